@@ -10,7 +10,7 @@ use anachron_scenario::{Bounds, Endpoint, Expectation, Scenario, Variant};
 use anachron_sim::plan::FaultPlan;
 use anachron_sim::{ClientPlan, Environment, PANIC_INVARIANT, Run};
 use anachron_trace::{BoundedRecorder, Event, MAX_EVENTS, NoopObserver, Trace, TraceLimits};
-use anachron_vocabulary::{Outcome, Reply, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use anachron_watch::RunObserver;
 use anachron_watch::metrics::MetricsCollector;
 
@@ -109,8 +109,13 @@ fn discard_invalid_replies(history: &mut History, options: &CheckOptions) -> Opt
             Reply::Answer(answer) => answer.to_string(),
             Reply::Done => "no result".to_owned(),
         };
+        // The built-in stores concatenate strings that are appended to null.
+        let advice = match (options.model, reply) {
+            (Model::List, Reply::Value(Value::Text(_))) => "; a list of strings needs `\"initial\": []`",
+            _ => "",
+        };
         let text = format!(
-            "{client}'s {name} returned {result}, but the `{}` model requires another type",
+            "{client}'s {name} returned {result}, but the `{}` model requires another type{advice}",
             options.model
         );
         let at = VirtualTime(u64::try_from(record.end.unwrap_or(record.call).0).unwrap_or(0));

@@ -1,8 +1,7 @@
 //! Parses and validates a strategy's options from a scenario's JSON.
 
-use anachron_scenario::{Model, Scenario, nearest, parse_duration};
-use anachron_sim::{ScriptedOperation, Workload};
-use anachron_vocabulary::{Initial, NodeId, Operation, Value, VirtualDuration};
+use anachron_scenario::{Scenario, nearest, parse_duration};
+use anachron_vocabulary::{Initial, NodeId, Value, VirtualDuration};
 use serde_json::Value as Json;
 
 use super::StrategyEntry;
@@ -108,16 +107,6 @@ impl<'s> Options<'s> {
     /// Returns the default initial value of an object. [`initial_values`](Self::initial_values) includes the
     /// per-object overrides.
     pub fn initial(&self) -> Value {
-        let scripts = self.scenario.clients.iter().filter_map(|client| match &client.workload {
-            Workload::Script(operations) => Some(operations),
-            Workload::Generated(_) => None,
-        });
-        let is_text =
-            |scripted: &ScriptedOperation| matches!(scripted.operation, Operation::Append(Value::Text(_)));
-        // A store that appends a string to null makes a string. Other lists must start as null to keep their fingerprints.
-        if self.scenario.model == Model::List && scripts.flatten().any(is_text) {
-            return Value::from_iter([]);
-        }
         self.scenario.initial.clone()
     }
 

@@ -35,10 +35,10 @@ fn validate_with_nodes(nodes: u32, strategy: &str) -> String {
     }
 }
 
-fn list_of_strings(strategy: &str) -> Scenario {
+fn list_of_strings(strategy: &str, initial: &str) -> Scenario {
     let text = format!(
         r#"{{"model": "list", "duration": "3s", "cluster": {{"nodes": {ENOUGH_NODES}}}, "strategy": "{strategy}",
-            "clients": [{{"name": "A", "node": "n5", "operations": [
+            "initial": {initial}, "clients": [{{"name": "A", "node": "n5", "operations": [
                 {{"at": "1s", "f": "append", "arg": "a"}}, {{"f": "append", "arg": "b"}}, {{"f": "read"}}]}}]}}"#
     );
     Scenario::parse(&text).unwrap_or_else(|errors| panic!("{errors}"))
@@ -47,7 +47,7 @@ fn list_of_strings(strategy: &str) -> Scenario {
 #[test]
 fn a_list_may_hold_strings() {
     for entry in &STRATEGIES {
-        let scenario = list_of_strings(entry.name);
+        let scenario = list_of_strings(entry.name, "[]");
         let experiment = Experiment::new(&scenario, &scenario.variants[0]).expect(entry.name);
         let result = experiment.run(0, single_threaded(), &AtomicBool::new(false));
         assert_eq!(result.invariant_violations().count(), 0, "{}", entry.name);
@@ -60,15 +60,12 @@ fn a_list_may_hold_strings() {
 
 #[test]
 fn a_reply_of_the_wrong_type_fails_the_run() {
-    // The strategy is configured for strings, and concatenates the elements.
-    let scenario = list_of_strings("lease-lock");
-    let strings = Scenario { model: anachron_scenario::Model::KeyValue, ..scenario.clone() };
-    let strategy = Experiment::new(&strings, &strings.variants[0]).expect("a valid scenario").strategy;
-    let experiment =
-        Experiment::with_strategy(strategy, &scenario, &scenario.variants[0]).expect("a valid scenario");
+    let scenario = list_of_strings("lease-lock", "null");
+    let experiment = Experiment::new(&scenario, &scenario.variants[0]).expect("a valid scenario");
     let result = experiment.run(0, single_threaded(), &AtomicBool::new(false));
     let texts: Vec<&str> = result.invariant_violations().map(|violation| &*violation.text).collect();
-    assert_eq!(texts, ["A's read returned ab, but the `list` model requires another type"]);
+    let problem = "A's read returned ab, but the `list` model requires another type";
+    assert_eq!(texts, [format!("{problem}; a list of strings needs `\"initial\": []`")]);
 }
 
 /// Enough nodes for every role of a lock service: lock servers, the resource and workers.
