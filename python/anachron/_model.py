@@ -169,8 +169,8 @@ class Server:
         self._numbers = {_freeze(initial): (0, "0,0")}
         return [name for name in self._used_fields if isinstance(name, str)]
 
-    def load(self, operations: list[str]) -> list[tuple[str, bool]]:
-        """Stores the operations. Returns the partition of each, and whether it is read-only."""
+    def load(self, operations: list[str]) -> list[tuple[str, bool, bool]]:
+        """Stores the operations. Returns each one's partition, whether it is read-only, and that `step_all` exists."""
         self._operations = operations
         self._decoded.cache_clear()
         parsed = [self._operation(index) for index in range(len(operations))]
@@ -189,9 +189,14 @@ class Server:
             if len(set(name_of.values())) < len(name_of):
                 name_of = {part: f"{part!r} #{index}" for index, part in enumerate(name_of)}
             names = [name_of[part] for part in parts]
-        return list(zip(names, self._read_only, strict=True))
+        return [(name, only, True) for name, only in zip(names, self._read_only, strict=True)]
 
-    def step(self, numbers: list[int], indices: list[int]) -> str:
+    def step(self, number: int, index: int) -> list[int] | None:
+        """Applies one operation, for an executable that does not use `step_all`."""
+        result = self._step(number, index)
+        return [int(part) for part in result.split(",")] if result else None
+
+    def step_all(self, numbers: list[int], indices: list[int]) -> str:
         """Applies each operation to the corresponding state.
 
         The results are separated by spaces. Each is the next state's `NUMBER,SIZE`, or empty if the step is illegal.

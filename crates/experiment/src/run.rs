@@ -111,7 +111,7 @@ fn discard_invalid_replies(history: &mut History, options: &CheckOptions) -> Opt
         };
         // The built-in stores concatenate strings that are appended to null.
         let advice = match (options.model, reply) {
-            (Model::List, Reply::Value(Value::Text(_))) => "; a list of strings needs `\"initial\": []`",
+            (Model::List, Reply::Value(Value::Text(_))) => "; to append strings, use `key-value`",
             _ => "",
         };
         let text = format!(

@@ -92,18 +92,23 @@ impl RawDetector {
     /// Adds the next part of the text, and returns whether it has had a watch or a request to etcd.
     fn scan(&mut self, text: &[u8]) -> bool {
         const OVERLAP: usize = 32;
-        let is_start = self.tail.len() < OVERLAP;
+        const DATA_FIELDS: [&str; 6] = ["key", "arg", "value", "ret", "client", "process"];
+        let (scanned, is_start) = (self.tail.len(), self.tail.len() < OVERLAP);
         self.tail.extend_from_slice(text);
         let text =
             str::from_utf8(&self.tail).map_or_else(|_| String::from_utf8_lossy(&self.tail), Cow::Borrowed);
         let is_delimiter = |byte: Option<&u8>| byte.is_some_and(|byte| b"\"':,;|\t ".contains(byte));
-        let is_word = |(at, word): (usize, &str)| {
+        let is_operation = |(at, word): (usize, &str)| {
+            let field = text[..at].trim_end_matches(['"', '\'', ':', ' ']);
             is_delimiter(text.as_bytes().get(at.wrapping_sub(1)))
                 && is_delimiter(text.as_bytes().get(at + word.len()))
+                // An earlier part has shown the field of a word in the overlap.
+                && at + word.len() >= scanned
+                && !DATA_FIELDS.iter().any(|name| field.ends_with(name))
         };
         let has = |fields: &[&str]| fields.iter().all(|field| text.contains(field));
         self.is_raw = self.is_raw
-            || text.contains("watch") && text.match_indices("watch").any(is_word)
+            || text.contains("watch") && text.match_indices("watch").any(is_operation)
             || is_start
                 && (has(&["\"Input\"", "\"Type\"", "\"Revision\""])
                     || has(&["\"Request\"", "\"WithPrefix\""]));

@@ -5,6 +5,8 @@
 //! without exhausting the search, and gives a counterexample of a few operations. If the rule fails and the search is
 //! exhausted, the counterexample is the entire prefix.
 
+use std::cell::LazyCell;
+
 use anachron_history::History;
 use anachron_vocabulary::{OperationId, Outcome};
 
@@ -35,8 +37,12 @@ pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Opt
     let (mut machine, operations) = LengthMachine::compile(subhistory)?;
     let instance = Instance::new(&machine, &operations);
     let history = subhistory.history;
-    let finder =
-        Finder { history, object: ObjectRecords::for_key(history, subhistory.key), instance: &instance };
+    // This scans the entire history, which a key that passes at once does not need.
+    let finder = LazyCell::new(|| Finder {
+        history,
+        object: ObjectRecords::for_key(history, subhistory.key),
+        instance: &instance,
+    });
     let mut explored = 0;
     for (strategy, factor) in ROUNDS {
         let limit = factor.saturating_mul(operations.len().max(MIN_OPERATIONS) as u64);

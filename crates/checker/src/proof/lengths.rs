@@ -38,8 +38,9 @@ use super::{CounterexampleOperation, OperationForm};
 const MAX_OPERATIONS: usize = u128::BITS as usize;
 /// The number of configurations at which the search gives up.
 const MAX_CONFIGURATIONS: usize = 50_000;
-/// A string that must grow by more bytes in one gap is assumed to be able to, if the suffixes are long enough in total.
-const MAX_GROWTH: usize = 1 << 16;
+/// If the bytes by which a string must grow in one gap, times the number of suffixes, exceed this, it is assumed to be able to,
+/// provided that the suffixes are long enough in total.
+const MAX_SUBSET_SUM_STEPS: usize = 1 << 20;
 
 enum Access {
     Read(Arc<str>),
@@ -97,7 +98,7 @@ impl Gap<'_> {
         let growths = self.starts.iter().filter_map(|(start, _)| length.checked_sub(*start));
         let growths: Vec<usize> = growths.filter(|&growth| growth <= total).collect();
         let Some(&most) = growths.iter().max() else { return self.starts.is_empty() };
-        if growths.contains(&0) || most > MAX_GROWTH {
+        if growths.contains(&0) || most.saturating_mul(self.suffixes.len()) > MAX_SUBSET_SUM_STEPS {
             return true;
         }
         let mut is_sum = vec![false; most + 1];

@@ -35,37 +35,36 @@ fn validate_with_nodes(nodes: u32, strategy: &str) -> String {
     }
 }
 
-fn list_of_strings(strategy: &str, initial: &str) -> Scenario {
+fn string_appends(strategy: &str, model: &str) -> Scenario {
     let text = format!(
-        r#"{{"model": "list", "duration": "3s", "cluster": {{"nodes": {ENOUGH_NODES}}}, "strategy": "{strategy}",
-            "initial": {initial}, "clients": [{{"name": "A", "node": "n5", "operations": [
+        r#"{{"model": "{model}", "duration": "3s", "cluster": {{"nodes": {ENOUGH_NODES}}}, "strategy": "{strategy}",
+            "clients": [{{"name": "A", "node": "n5", "operations": [
                 {{"at": "1s", "f": "append", "arg": "a"}}, {{"f": "append", "arg": "b"}}, {{"f": "read"}}]}}]}}"#
     );
     Scenario::parse(&text).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
 #[test]
-fn a_list_may_hold_strings() {
+fn strings_may_be_appended_with_any_strategy() {
     for entry in &STRATEGIES {
-        let scenario = list_of_strings(entry.name, "[]");
+        let scenario = string_appends(entry.name, "key-value");
         let experiment = Experiment::new(&scenario, &scenario.variants[0]).expect(entry.name);
         let result = experiment.run(0, single_threaded(), &AtomicBool::new(false));
         assert_eq!(result.invariant_violations().count(), 0, "{}", entry.name);
         if entry.name == "lease-lock" {
-            let list = ["a".into(), "b".into()].into_iter().collect();
-            assert_eq!(result.run.history.records[2].outcome, Outcome::Ok(Reply::Value(list)));
+            assert_eq!(result.run.history.records[2].outcome, Outcome::Ok(Reply::Value("ab".into())));
         }
     }
 }
 
 #[test]
 fn a_reply_of_the_wrong_type_fails_the_run() {
-    let scenario = list_of_strings("lease-lock", "null");
+    let scenario = string_appends("lease-lock", "list");
     let experiment = Experiment::new(&scenario, &scenario.variants[0]).expect("a valid scenario");
     let result = experiment.run(0, single_threaded(), &AtomicBool::new(false));
     let texts: Vec<&str> = result.invariant_violations().map(|violation| &*violation.text).collect();
     let problem = "A's read returned ab, but the `list` model requires another type";
-    assert_eq!(texts, [format!("{problem}; a list of strings needs `\"initial\": []`")]);
+    assert_eq!(texts, [format!("{problem}; to append strings, use `key-value`")]);
 }
 
 /// Enough nodes for every role of a lock service: lock servers, the resource and workers.

@@ -46,7 +46,7 @@ struct PythonModel<'a> {
     history: &'a History,
     /// The index of each record among the distinct operations.
     operations: BTreeMap<OperationId, usize>,
-    /// For each distinct operation, its partition and whether it is read-only.
+    /// For each distinct operation, its partition, whether it is read-only, and whether it can be part of a batch.
     properties: Json,
 }
 
@@ -61,17 +61,22 @@ impl Specification for PythonModel<'_> {
     }
 
     fn step(&self, state: &(u64, u64), operation: &usize, _: Option<&()>) -> Option<(u64, u64)> {
-        self.step_all(&[(state, operation, None)])[0]
+        if self.is_remote() {
+            return self.step_all(&[(state, operation, None)])[0];
+        }
+        let reply = self.connection.call(&format!(r#"["step",{},{operation}]"#, state.0));
+        reply[0].as_u64().zip(reply[1].as_u64())
     }
 
+    /// An older Python package evaluates only one step per request.
     fn is_remote(&self) -> bool {
-        true
+        self.properties[0][2] == true
     }
 
     fn step_all(&self, steps: &[(&(u64, u64), &usize, Option<&()>)]) -> Vec<Option<(u64, u64)>> {
         let (states, operations): (Vec<u64>, Vec<usize>) =
             steps.iter().map(|&(state, operation, _)| (state.0, *operation)).unzip();
-        let reply = self.connection.call(&format!(r#"["step",{states:?},{operations:?}]"#));
+        let reply = self.connection.call(&format!(r#"["step_all",{states:?},{operations:?}]"#));
         let parse = |result: &str| {
             let (number, bytes) = result.split_once(',')?;
             number.parse().ok().zip(bytes.parse().ok())
