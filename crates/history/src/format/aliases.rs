@@ -128,7 +128,9 @@ pub(super) fn ranks(name: &str) -> Option<Ranks> {
     for FieldAliases { field, strong, weak } in FIELD_ALIASES {
         let is_time = matches!(field, Field::Call | Field::Return);
         let name = if is_time { strip_time_suffixes(&name) } else { &name };
-        let position = |names: &str| names.split(' ').position(|alias| alias == name);
+        // The substring search is vectorized, and rules out most names.
+        let position =
+            |names: &str| names.contains(name).then(|| names.split(' ').position(|alias| alias == name))?;
         let strong = position(strong).map(|position| Rank { is_weak: false, position });
         let weak = || position(weak).map(|position| Rank { is_weak: true, position });
         ranks[field as usize] = strong.or_else(weak);
@@ -327,6 +329,18 @@ impl FlagMeaning {
     }
 }
 
+/// Returns the name under which [`parse_outcome_hint`] interprets a declared outcome field. Unless its own name says
+/// otherwise, as `failed` does, the field holds a word, an HTTP status, or `true` for success.
+pub(super) fn declared_outcome_name(path: &str) -> &str {
+    let name = path.rsplit('.').next().unwrap_or(path);
+    if FlagMeaning::from_name(&normalize_name(name)) == FlagMeaning::Word { "status" } else { name }
+}
+
+/// Returns whether a field with this name is set only if an operation did not succeed.
+pub(super) fn names_failure(name: &str) -> bool {
+    matches!(FlagMeaning::from_name(&normalize_name(name)), FlagMeaning::Error | FlagMeaning::Unknown)
+}
+
 /// Interprets the value of the outcome field `name`. `parse_word` maps a string value, such as `"aborted"`,
 /// to an outcome.
 pub(super) fn parse_outcome_hint(
@@ -366,6 +380,8 @@ pub(super) fn parse_outcome_hint(
         (FlagMeaning::Word | FlagMeaning::Success, None, _) if means_not_found(&text) => {
             OutcomeHint::Found(false)
         }
+        (FlagMeaning::Word, None, _) if text.is_empty() => OutcomeHint::Empty,
+
         (FlagMeaning::Word, None, _) => {
             let is_status = ["status", "http"].iter().any(|prefix| normalize_name(name).starts_with(prefix));
             http_outcome(&text).filter(|_| is_status).unwrap_or(OutcomeHint::Unrecognized)

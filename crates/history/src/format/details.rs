@@ -21,13 +21,17 @@ use anachron_vocabulary::Value;
 use super::conditions::Condition;
 use super::edn::map_entries;
 use super::error::{RawError, quoted};
+use super::ignored::Usage;
 use super::keys::key_name;
 use super::naming::Naming;
 use super::verb::Verb;
-pub(super) use role::{Flag, ROLES, Role, Side, is_unfamiliar, names_index};
+pub(super) use role::{
+    Flag, ROLES, Role, Side, is_failure_word, is_typical_of_metadata, is_unfamiliar, names_index,
+    names_origin,
+};
 pub(super) use screen::apply_status;
 use survey::Unfamiliar;
-pub(super) use survey::{MAX_NAMES, Survey};
+pub(super) use survey::{MAX_NAMES, Survey, TRIAL_LENGTH};
 
 /// A field that holds a condition or a result.
 #[derive(Clone, Debug)]
@@ -59,6 +63,11 @@ impl Detail {
             (Role::Result | Role::Size | Role::Other, _) if verb.adds_elements() => {
                 format!("if it is the length after the operation, pass `--names length={path}`; ")
             }
+            (Role::Result | Role::Size | Role::Previous | Role::Other, _)
+                if verb.sign().is_some() || verb.is_lookup() =>
+            {
+                format!("if it is the operation's result, pass `--names {verb}.ret={path}`; ")
+            }
             (Role::Other, Verb::CompareAndSet | Verb::WriteIfVersion | Verb::PutIfAbsent)
                 if as_bool(&self.value).is_some() =>
             {
@@ -82,6 +91,8 @@ pub(super) struct Details {
     /// value of an absent key.
     pub(super) ack: Option<Value>,
     pub(super) unfamiliar: Vec<Unfamiliar>,
+    /// What became of each field that has a role.
+    pub(super) usage: Vec<(String, Usage)>,
 }
 
 impl Details {
@@ -96,16 +107,17 @@ impl Details {
             }
             _ => {
                 self.add_nested(path, side.inside(path), &value, at, naming);
-                if self.unfamiliar.len() < MAX_NAMES && !is_map(&value) && role::is_unfamiliar(path, side) {
-                    self.add_unfamiliar(path, value, at);
+                if self.unfamiliar.len() < MAX_NAMES && !is_map(&value) && path.len() <= role::MAX_PATH_BYTES
+                {
+                    self.add_unfamiliar(path, value, at, !role::is_unfamiliar(path, side));
                 }
             }
         }
     }
 
     /// Adds a field for the [`Survey`].
-    pub(super) fn add_unfamiliar(&mut self, path: &str, value: Value, at: usize) {
-        self.unfamiliar.push(Unfamiliar { path: path.to_owned(), value, at });
+    pub(super) fn add_unfamiliar(&mut self, path: &str, value: Value, at: usize, is_typical: bool) {
+        self.unfamiliar.push(Unfamiliar { path: path.to_owned(), value, at, is_typical });
     }
 
     pub(super) fn is_empty(&self) -> bool {

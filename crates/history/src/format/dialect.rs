@@ -21,13 +21,16 @@
 mod remaining;
 mod resolve;
 
-use super::aliases::{Ranks, means_not_found, normalize_name, parse_outcome_word, ranks};
+use super::ReadOptions;
+use super::aliases::{
+    Ranks, is_call_or_return, is_operation_field, means_not_found, normalize_name, parse_outcome_word, ranks,
+};
 use super::details::{self, Details, MAX_NAMES, Role, Side, Survey};
 use super::error::ParseResult;
 use super::json::Json;
 use super::json_fields::{Field, ReportedOutcome};
 use super::json_steps::StepReader;
-use super::naming::Naming;
+use super::naming::{Inferred, Naming};
 use super::note::Note;
 use super::timestamp::TimeFormat;
 use super::verb::Verb;
@@ -38,7 +41,7 @@ const NODE: &str = "node";
 
 /// The object that contains a field: the line itself, or its nested request or response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Scope {
+pub(super) enum Scope {
     Line,
     Input,
     Output,
@@ -46,7 +49,7 @@ enum Scope {
 
 impl Scope {
     /// Returns the scope of a nested object with this name.
-    fn for_object(name: &str) -> Option<Self> {
+    pub(super) fn for_object(name: &str) -> Option<Self> {
         Some(match &*normalize_name(name) {
             "input" | "request" | "req" | "args" | "arguments" | "params" => Self::Input,
             "output" | "response" | "resp" | "result" | "reply" => Self::Output,
@@ -90,13 +93,19 @@ struct NameInfo {
     role: Option<Role>,
     /// Whether the field may be a condition or a result even if its value is a scalar.
     is_relevant: bool,
-    /// Whether only the field's values can show that it is metadata.
-    is_unfamiliar: bool,
-    /// Whether the field has held a condition or a result that is checked.
-    was_checked: bool,
+    /// Whether the field's values are examined, in case they contradict its name.
+    is_surveyed: bool,
+    /// Whether the name is typical of metadata.
+    is_typical: bool,
+    /// Whether the name is that of a time, which leaves only booleans to examine, as in `"completed":false`.
+    is_time: bool,
+    /// The number of values that have been examined.
+    surveyed: usize,
     /// The standard field that the name was mapped to, for reporting in a note.
     mapped_to: Option<Field>,
     was_ignored: bool,
+    /// Whether the field has held the argument of an operation that takes none.
+    has_lost_argument: bool,
 }
 
 /// The role of a field that holds a key's version. The discriminant is an index into `Fields::versions`.
@@ -182,11 +191,31 @@ pub(super) struct Dialect {
     /// Whether the reader takes `details` after each line. Otherwise, a line that has any is an error.
     pub(super) takes_details: bool,
     pub(super) survey: Survey,
+    pub(super) inferred: Inferred,
+    /// The standard names that the file uses for something else.
+    replaced: Vec<&'static str>,
+    /// Whether the mapping took fields out of a nested request object.
+    had_nested_input: bool,
+    /// Whether an operation has had `{}` as its argument, so that it may be a stored value.
+    pub(super) stores_empty_maps: bool,
+    /// Whether an update has had a list or a map as its argument, which may include its key.
+    pub(super) has_compound_arguments: bool,
+    /// Whether `arg` has held the argument of an operation that takes none.
+    has_lost_argument: bool,
+    /// Whether a field such as `swapped` has held the boolean result of an operation.
+    pub(super) has_answer_field: bool,
+    /// Set if the current line lacks its boolean result. Holds an error unless another field implies the result.
+    pub(super) omitted_answer: Option<ParseResult<()>>,
 }
 
 impl Dialect {
-    pub(super) fn new(naming: Naming) -> Self {
-        Self { naming, ..Self::default() }
+    pub(super) fn new(options: &ReadOptions) -> Self {
+        let naming = options.names.clone();
+        let is_in_request = |path: &String| {
+            path.split_once('.').is_some_and(|(name, _)| Scope::for_object(name) == Some(Scope::Input))
+        };
+        let had_nested_input = naming.moved_paths().iter().any(is_in_request);
+        Self { naming, inferred: Inferred::new(options), had_nested_input, ..Self::default() }
     }
 
     pub(super) fn naming(&self) -> &Naming {
@@ -243,17 +272,26 @@ impl Dialect {
                 version,
                 role: Role::classify(path, scope.side(), &self.naming),
                 is_relevant,
-                is_unfamiliar: !is_relevant
+                is_surveyed: !is_relevant
+                    && !is_ignored
                     && self.name_info.len() < MAX_NAMES
                     && !self.naming.is_standard_field(path)
-                    && (details::names_index(path) || details::is_unfamiliar(path, scope.side())),
-                was_checked: false,
+                    && (scope == Scope::Output && ranks.is_none() || !is_operation_field(name)),
+                is_typical: !details::names_index(path) && !details::is_unfamiliar(path, scope.side()),
+                is_time: !is_ignored && !self.naming.is_standard_field(path) && is_call_or_return(name),
+                surveyed: 0,
+                has_lost_argument: false,
                 mapped_to: None,
                 was_ignored: false,
             });
         }
         let info = &mut self.name_info[id as usize];
-        if info.is_relevant || info.is_unfamiliar || details::is_container(text.as_bytes().get(at).copied()) {
+        let first = text.as_bytes().get(at).copied();
+        if info.is_relevant
+            || info.is_surveyed
+            || details::is_container(first)
+            || info.is_time && matches!(first, Some(b't' | b'f'))
+        {
             self.remaining.push(ExtraField { name: id, name_at, at, is_used: false });
         }
         if info.version.is_some() {
@@ -286,19 +324,17 @@ impl Dialect {
         let mapped: Vec<_> = names_where(|info| info.mapped_to.is_some())
             .filter_map(|(name, info)| Some((name.to_owned(), info.mapped_to?.name())))
             .collect();
-        let ignored: Vec<_> =
-            names_where(|info| info.was_ignored && !info.was_checked && info.mapped_to.is_none())
-                .filter(|(name, info)| {
-                    // `node` is used in reports, so it does not count as ignored.
-                    *name != NODE
-                        && !self.naming.has_field_under(name)
-                        && !(self.has_versions && info.version.is_some())
-                })
-                .map(|(name, _)| name.to_owned())
-                .collect();
+        let unused =
+            names_where(|info| info.was_ignored && info.mapped_to.is_none() || info.has_lost_argument)
+                // `node` is used in reports, so it does not count as ignored.
+                .filter(|(name, info)| *name != NODE && !(self.has_versions && info.version.is_some()))
+                .map(|(name, _)| name);
+        let unused =
+            unused.chain(self.has_lost_argument.then_some("arg")).chain(self.replaced.iter().copied());
         let mut notes: Vec<Note> = Vec::new();
         notes.extend((!mapped.is_empty()).then_some(Note::Understood(mapped)));
-        notes.extend((!ignored.is_empty()).then_some(Note::NotRead(ignored)));
+        notes.extend(self.survey.ledger.note(unused, &self.naming));
+        notes.extend(self.inferred.note());
         notes.extend((self.has_clients == Some(false)).then_some(Note::NoClients));
         notes.extend((self.annotation_count > 0).then_some(Note::Remarks(self.annotation_count)));
         let count = self.ambiguous_results;
@@ -319,16 +355,16 @@ impl Dialect {
             Some(b'-' | b'0'..=b'9') => return Err(Verb::unknown_code_error(start)),
             _ => json.string("an operation name as a string")?,
         };
-        Ok(Verb::from_alias(self.naming.translate(&name)))
+        Ok(Verb::from_alias(self.naming.operation(&name)))
     }
 
     /// Returns the outcome that a word denotes, after applying the user's mappings.
     pub(super) fn outcome(&self, name: &str) -> Option<ReportedOutcome> {
-        parse_outcome_word(self.naming.translate(name))
+        parse_outcome_word(self.naming.outcome(name))
     }
 
     /// Returns whether the outcome word `name`, such as `ErrNoKey`, means that `verb` found no value.
     pub(super) fn is_not_found(&self, name: &str, verb: Verb) -> bool {
-        verb.is_lookup() && means_not_found(self.naming.translate(name))
+        verb.is_lookup() && means_not_found(self.naming.outcome(name))
     }
 }

@@ -33,7 +33,7 @@ use super::details::{MAX_NAMES, is_container};
 use super::edn::{Edn, Pool, unclosed};
 use super::edn_field::{Field, FieldName};
 use super::error::{ParseResult, RawError, count_newlines};
-use super::naming::Naming;
+use super::naming::{Naming, suggest_process};
 use super::pairing::{Event, EventCollector, EventType, Extras, PairedHistory, Process};
 use super::steps::{RawStep, is_transaction};
 use super::verb::Verb;
@@ -47,6 +47,7 @@ pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHist
         events: EventCollector::default(),
         keys: Vec::new(),
         wanted: BTreeMap::new(),
+        unused: Vec::new(),
         pool: Pool::for_text(text),
         steps: Vec::new(),
     };
@@ -63,7 +64,7 @@ pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHist
         edn.skip_blank()?;
         let start = edn.at;
         let event = match (edn.peek(), closing) {
-            (None, None) => return reader.events.finish(options),
+            (None, None) => return reader.finish(text, options),
             (None, Some(closing)) => Err(unclosed(start, &text[open..=open], closing, open)),
             (Some(byte), Some(closing)) if char::from(byte) == closing => break,
             (Some(_), _) => reader.read_event(&mut edn),
@@ -75,7 +76,7 @@ pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHist
                 } else {
                     Note::Unclosed
                 });
-                return reader.events.finish(options);
+                return reader.finish(text, options);
             }
             event => event?,
         }
@@ -86,7 +87,7 @@ pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHist
         return Err(RawError::expected(edn.at, "the end of the file")
             .note_line("this text is outside the list of events that starts", open));
     }
-    reader.events.finish(options)
+    reader.finish(text, options)
 }
 
 /// Returns whether the vector or list that starts here is a single event, as opposed to a list of events.
@@ -126,8 +127,11 @@ struct Reader<'a> {
     events: EventCollector,
     /// The positions of the current map's keys. The buffer is reused between maps.
     keys: Vec<Range<usize>>,
-    /// The result of [`Extras::wants`] for each name so far, because classifying a name takes longer than reading an event.
-    wanted: BTreeMap<String, bool>,
+    /// For each name so far, what remains of [`Extras::wanted_values`], and whether it is in `unused`. Classifying a name takes
+    /// longer than reading an event.
+    wanted: BTreeMap<&'a str, (usize, bool)>,
+    /// The names of the clients' fields that are not standard fields.
+    unused: Vec<String>,
     pool: Pool<'a>,
     /// The value of the current event, if it was read as the steps of a transaction. Otherwise it is empty.
     steps: Vec<RawStep>,
@@ -150,9 +154,22 @@ struct Fields {
     has_reason: bool,
     /// The offsets of the key and the value of each field that may be one of the [`Extras`].
     extras: Vec<(usize, usize)>,
+    /// The other names that no client's event has had yet.
+    new_names: Vec<Range<usize>>,
 }
 
 impl<'a> Reader<'a> {
+    fn finish(self, text: &str, options: &ReadOptions) -> ParseResult<PairedHistory> {
+        let lacks_processes = self.events.lacks_processes();
+        self.events.finish(&self.unused, options).map_err(|error| {
+            if lacks_processes {
+                suggest_process(&error, &self.unused, options, |options| parse(text, options).is_ok())
+            } else {
+                error
+            }
+        })
+    }
+
     fn read_event(&mut self, edn: &mut Edn<'a>) -> ParseResult<()> {
         let text = edn.text;
         let start = edn.at;
@@ -184,14 +201,14 @@ impl<'a> Reader<'a> {
             return Ok(());
         }
         let kind_field = fields.kind.ok_or_else(|| missing(":type"))?;
-        let kind = kind_field.name(text)?.and_then(|name| EventType::from_name(self.names.translate(&name)));
+        let kind = kind_field.name(text)?.and_then(|name| EventType::from_name(self.names.outcome(&name)));
         let kind = kind.ok_or_else(|| {
             RawError::expected(kind_field.at, "an event type (`:invoke`, `:ok`, `:fail` or `:info`)")
         })?;
         let f = match fields.f {
             Some(field) => {
                 let f = field.name(text)?.ok_or_else(|| RawError::expected(field.at, "an operation name"))?;
-                self.names.translate_cow(f)
+                self.names.operation_cow(f)
             }
             None => Cow::Borrowed(if has_steps { "txn" } else { "" }),
         };
@@ -211,6 +228,12 @@ impl<'a> Reader<'a> {
             Some(value) if !self.events.has_invocations() => value.ok(),
             _ => None,
         };
+        for name in
+            fields.new_names.iter().filter(|_| process != Process::Nemesis).map(|range| &text[range.clone()])
+        {
+            self.wanted.entry(name).or_default().1 = true;
+            self.unused.push(name.to_owned());
+        }
         let (mut extras, side) = (Extras::default(), kind.side(self.events.has_invocations()));
         for &(name_at, at) in fields.extras.iter().filter(|_| process != Process::Nemesis) {
             let name = Edn::new(text, name_at).token().trim_start_matches(':');
@@ -301,7 +324,7 @@ impl<'a> Reader<'a> {
                     fields.has_reason |= edn.clone().token() != "nil";
                     &mut unused
                 }
-                FieldName::Other(name) if self.is_extra(name, edn) => {
+                FieldName::Other(name) if self.is_extra(name, at, edn, &mut fields.new_names) => {
                     fields.extras.push((at, edn.at));
                     &mut unused
                 }
@@ -319,12 +342,24 @@ impl<'a> Reader<'a> {
         Ok(fields)
     }
 
-    /// Returns whether a field, whose value comes next, may be one of the [`Extras`].
-    fn is_extra(&mut self, name: &str, edn: &Edn<'_>) -> bool {
-        let is_wanted = match self.wanted.get(name) {
-            Some(&is_wanted) => is_wanted,
-            None if self.wanted.len() >= MAX_NAMES => Extras::interprets(name, self.names),
-            None => *self.wanted.entry(name.to_owned()).or_insert(Extras::wants(name, self.names)),
+    /// Returns whether the field whose key is at `at`, and whose value comes next, may be one of the [`Extras`].
+    fn is_extra(
+        &mut self,
+        name: &'a str,
+        at: usize,
+        edn: &Edn<'_>,
+        new_names: &mut Vec<Range<usize>>,
+    ) -> bool {
+        let count = self.wanted.len();
+        let is_wanted = if count >= MAX_NAMES && !self.wanted.contains_key(name) {
+            Extras::interprets(name, self.names)
+        } else {
+            let (remaining, is_listed) = self
+                .wanted
+                .entry(name)
+                .or_insert_with(|| (Extras::wanted_values(name, count, self.names), false));
+            new_names.extend((!*is_listed).then_some(at + 1..at + 1 + name.len()));
+            std::mem::replace(remaining, remaining.saturating_sub(1)) > 0
         };
         is_wanted || is_container(edn.peek()) && !self.names.ignores(name)
     }
@@ -332,6 +367,17 @@ impl<'a> Reader<'a> {
 
 /// Rejects a map in which two of the keys at `positions` are equal.
 fn require_unique_keys(text: &str, positions: &[Range<usize>]) -> ParseResult<()> {
+    // Comparing the few keywords of a typical event is faster than sorting them.
+    let key = |position: &Range<usize>| &text.as_bytes()[position.clone()];
+    let is_new = |(index, position): (usize, &Range<usize>)| {
+        key(position)[0] == b':'
+            && positions[..index]
+                .iter()
+                .all(|other| other.len() != position.len() || key(other) != key(position))
+    };
+    if positions.len() <= 16 && positions.iter().enumerate().all(is_new) {
+        return Ok(());
+    }
     let mut keys = Vec::with_capacity(positions.len());
     for position in positions {
         let key = match &text[position.clone()] {

@@ -75,6 +75,12 @@ impl RawError {
         self
     }
 
+    /// Sets what was found to the token in `text`, unless it is already set.
+    pub(super) fn describe_in(self, text: &str) -> Self {
+        let found = text.is_char_boundary(self.at()).then(|| describe(text, self.at()));
+        found.into_iter().fold(self, Self::or_found)
+    }
+
     /// Rewrites the description of what was expected.
     pub(super) fn map_expected(mut self, rewrite: impl FnOnce(&str) -> String) -> Self {
         self.0.expected = rewrite(&self.0.expected);

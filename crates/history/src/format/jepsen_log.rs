@@ -93,7 +93,7 @@ pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHist
     if has_report {
         events.notes.push(Note::Report);
     }
-    events.finish(options)
+    events.finish(&[], options)
 }
 
 /// Returns the offset of the last word of `text`.
@@ -117,7 +117,7 @@ fn parse_event<'a>(text: &'a str, at: usize, names: &Naming) -> ParseResult<Even
         .ok_or_else(|| columns.error(kind_at, "an event type (`:invoke`, `:ok`, `:fail` or `:info`)"))?;
     let (f_at, f) = columns.next();
     let f = f.strip_prefix(':').ok_or_else(|| columns.error(f_at, "an operation name such as `:read`"))?;
-    let f = names.translate_cow(Cow::Borrowed(f));
+    let f = names.operation_cow(Cow::Borrowed(f));
     let value_at = columns.skip_space();
     let mut event = Event {
         at,

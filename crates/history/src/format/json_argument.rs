@@ -27,7 +27,16 @@ pub(super) fn parse_operation(
     let arg = fields.at(Field::Arg);
     let argument = || {
         arg.map(|offset| Json::new(text, offset)).ok_or_else(|| {
-            RawError::expected(end, format!("a field `arg` for `{verb}` before the end of the object"))
+            let rule = if verb == Verb::CompareAndSet {
+                "expected=FIELD or null,cas.new=FIELD"
+            } else {
+                "arg=FIELD or 0"
+            };
+            RawError::expected(end, format!("a field `arg` for `{verb}` before the end of the object")).note(
+                format!(
+                    "name the field and the value that it has if omitted, as in `--names '{verb}.{rule}'`"
+                ),
+            )
         })
     };
     let shape = verb.argument_shape();

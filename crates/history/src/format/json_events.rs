@@ -15,23 +15,23 @@ use std::borrow::Cow;
 
 use anachron_vocabulary::Value;
 
+use super::ReadOptions;
 use super::aliases::{
     OutcomeHint, is_call_or_return, means_not_found, normalize_name, parse_outcome_hint, parse_outcome_word,
     timestamp_rank,
 };
-use super::details::{MAX_NAMES, is_container};
+use super::details::is_container;
 use super::error::{ParseResult, RawError};
 use super::json::Json;
 use super::json_fields::{ReportedOutcome, find, for_each_member};
 use super::json_lines::JsonFile;
 use super::json_objects::{Layout, for_each};
-use super::naming::Naming;
+use super::naming::{Inferred, Naming, suggest_process};
 use super::pairing::{Event, EventCollector, EventType, Extras, Process};
 use super::results::is_http_success;
 use super::steps::is_transaction;
 use super::timestamp::TimeFormat;
 use super::verb::Verb;
-use super::{Note, ReadOptions};
 use crate::{Names, Servers};
 
 /// A field of an event.
@@ -72,17 +72,26 @@ const NAMES: [(EventField, &str, &[&str]); 8] = [
     (EventField::Error, "error", &["error", "err", "exception", "reason"]),
 ];
 
+/// Returns how well a name matches the type of an event. Lower is better.
+pub(super) fn type_rank(name: &str) -> Option<usize> {
+    let name = normalize_name(name);
+    NAMES[EventField::Type as usize].2.iter().position(|alias| *alias == name)
+}
+
 /// The offset of each field's value, indexed like [`NAMES`].
 type FieldOffsets = [Option<usize>; NAMES.len()];
 
 /// Returns whether this object is an event rather than an operation. Returns `None` if it is invalid or may
 /// be an annotation, which can appear in either kind of file.
 pub(super) fn is_event(text: &str, mut json: Json<'_>, naming: &Naming) -> Option<bool> {
-    let mut parser = EventParser::new(naming.clone());
+    let mut parser = EventParser::new(naming);
     if is_completed_operation(text, json.clone(), naming) {
         return Some(false);
     }
-    let offsets = parser.locate_fields(text, &mut json).ok()?;
+    let Ok(offsets) = parser.locate_fields(text, &mut json) else {
+        // An operation may have two values, such as `Input` and `Output`.
+        return parser.has_call_or_return.then_some(false);
+    };
     let has = |field: EventField| offsets[field as usize].is_some();
     let is_event = has(EventField::Type) && !parser.has_call_or_return;
     (parser.has_call_or_return || has(EventField::Process) || has(EventField::F)).then_some(is_event)
@@ -107,7 +116,7 @@ fn is_completed_operation(text: &str, mut json: Json<'_>, naming: &Naming) -> bo
 
 /// Reads an entire file. `text` and `layout` come from [`Layout::detect`].
 pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseResult<JsonFile> {
-    let mut parser = EventParser::new(options.names.clone());
+    let mut parser = EventParser { inferred: Inferred::new(options), ..EventParser::new(&options.names) };
     let mut events = EventCollector::default();
     let truncated = for_each(text, layout, |json| match parser.parse_event(text, json)? {
         Ok(event) => events.push(event),
@@ -116,15 +125,22 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseR
             Ok(())
         }
     })?;
-    let mut paired = events.finish(options)?;
-    paired.notes.extend(parser.unread_fields_note());
+    let (unused, lacks_processes) = (parser.unused_names(), events.lacks_processes());
+    let mut paired = events.finish(&unused, options).map_err(|error| {
+        if lacks_processes {
+            suggest_process(&error, &unused, options, |options| parse(text, layout, options).is_ok())
+        } else {
+            error
+        }
+    })?;
+    paired.notes.extend(parser.inferred.note());
     Ok(JsonFile { paired, servers: Servers::default(), truncated })
 }
 
 /// An event parser, which caches the classification of the file's field names.
-#[derive(Default)]
-struct EventParser {
-    naming: Naming,
+struct EventParser<'n> {
+    naming: &'n Naming,
+    inferred: Inferred,
     /// The field names seen so far.
     names: Names,
     /// For each name, how well it matches each event field. Lower is better.
@@ -132,38 +148,97 @@ struct EventParser {
     /// Whether any object had a call or return time.
     has_call_or_return: bool,
     time_format: TimeFormat,
-    /// For each name, whether it is one of the [`Extras`].
-    is_extra: Vec<bool>,
+    /// For each name, the number of its values that may still be passed to the [`Extras`].
+    wanted: Vec<usize>,
+    /// For each name, whether a client's event has had it, and whether it was read as a standard field.
+    usage: Vec<[bool; 2]>,
+    /// The name ID and value offset of each field of the current event.
+    members: Vec<(usize, usize)>,
     /// The name ID, name offset and value offset of each field of the current event that may be one of them.
     extras: Vec<(usize, usize, usize)>,
     has_invocations: bool,
 }
 
-impl EventParser {
-    fn new(naming: Naming) -> Self {
-        Self { naming, ..Self::default() }
+impl<'n> EventParser<'n> {
+    fn new(naming: &'n Naming) -> Self {
+        Self {
+            naming,
+            inferred: Inferred::default(),
+            names: Names::default(),
+            ranks: Vec::new(),
+            has_call_or_return: false,
+            time_format: TimeFormat::default(),
+            wanted: Vec::new(),
+            usage: Vec::new(),
+            members: Vec::new(),
+            extras: Vec::new(),
+            has_invocations: false,
+        }
     }
 
-    /// Returns a note that lists the field names that match no event field, if there are any.
-    fn unread_fields_note(&self) -> Option<Note> {
-        let names = self.names.iter().zip(&self.ranks).filter(|(_, ranks)| ranks.iter().all(Option::is_none));
-        let names = names.filter(|(name, _)| !Extras::interprets(name, &self.naming));
-        let names: Vec<String> = names.map(|(name, _)| name.to_owned()).collect();
-        (!names.is_empty()).then_some(Note::NotRead(names))
+    /// Returns the names of the clients' fields that are not standard fields.
+    fn unused_names(&self) -> Vec<String> {
+        let names = self.names.iter().zip(&self.usage).filter(|(_, usage)| **usage == [true, false]);
+        names.map(|(name, _)| name.to_owned()).collect()
+    }
+
+    /// Records which fields of a client's event are standard fields. With `has_status`, its type came from a status field.
+    fn record_usage(&mut self, offsets: &FieldOffsets, has_status: bool) {
+        for &(id, at) in &self.members {
+            if self.usage[id][1] {
+                continue;
+            }
+            let field = offsets.iter().position(|offset| *offset == Some(at));
+            // A second field for the value or the key has been compared with the first.
+            let is_compared = [EventField::Value, EventField::Key].into_iter().any(|field| {
+                self.ranks[id][field as usize].is_some()
+                    && self.naming.field(NAMES[field as usize].1).is_none()
+            });
+
+            let name = self.names.name(u32::try_from(id).expect("an interned name"));
+            let is_status = (has_status || self.naming.declares_outcome())
+                && self.ranks[id][EventField::Type as usize].is_some()
+                && ["status", "outcome"].iter().any(|status| name.eq_ignore_ascii_case(status));
+            self.usage[id] = [true, field.is_some() || is_compared || is_status];
+            let standard = field
+                .or(is_compared
+                    .then_some(EventField::Value as usize)
+                    .filter(|&value| self.ranks[id][value].is_some()))
+                .map(|field| NAMES[field].1);
+            if let Some(standard) =
+                standard.filter(|standard| *standard != name && self.naming.field(standard).is_none())
+            {
+                self.inferred.field(None, standard, name);
+            }
+        }
     }
 
     /// Reads an object and returns the offset of the best match for each event field.
     fn locate_fields(&mut self, text: &str, json: &mut Json<'_>) -> ParseResult<FieldOffsets> {
         let start = json.at;
         self.extras.clear();
+        let mut count = 0;
         let mut offsets = FieldOffsets::default();
         let mut best = [usize::MAX; NAMES.len()];
         let mut duplicates: Vec<(EventField, usize, usize)> = Vec::new();
         let mut invalid_type_at = None;
-        let naming = self.naming.clone();
+        let naming = self.naming;
         for_each_member(json, |name_at, name, at| {
-            let id = self.intern_name(&name);
-            if self.is_extra[id] || is_container(text.as_bytes().get(at).copied()) {
+            // Most events have the same names in the same order as the previous one.
+            let is_same = |&id: &usize| self.names.name(u32::try_from(id).expect("an interned name")) == name;
+            let id = self
+                .members
+                .get(count)
+                .map(|&(id, _)| id)
+                .filter(is_same)
+                .unwrap_or_else(|| self.intern_name(&name));
+            match self.members.get_mut(count) {
+                Some(member) => *member = (id, at),
+                None => self.members.push((id, at)),
+            }
+            count += 1;
+            if self.wanted[id] > 0 || is_container(text.as_bytes().get(at).copied()) {
+                self.wanted[id] = self.wanted[id].saturating_sub(1);
                 self.extras.push((id, name_at, at));
             }
             for (field, rank) in self.ranks[id].into_iter().enumerate() {
@@ -178,7 +253,7 @@ impl EventParser {
                 let event_field = NAMES[field].0;
                 // In `{"event":"invoke","type":"read"}`, both names match but only one value is an event
                 // type.
-                if event_field == EventField::Type && parse_event_type(text, at, &naming).is_none() {
+                if event_field == EventField::Type && parse_event_type(text, at, naming).is_none() {
                     invalid_type_at = invalid_type_at.or((rank == 0).then_some(at));
                     continue;
                 }
@@ -195,12 +270,16 @@ impl EventParser {
             }
             Ok(())
         })?;
+        self.members.truncate(count);
         for (offset, (_, canonical, _)) in offsets.iter_mut().zip(NAMES) {
             if let Some(path) = naming.field(canonical) {
                 *offset = find(Json::new(text, start), path)?;
             }
         }
         for (field, name_at, at) in duplicates {
+            if naming.field(NAMES[field as usize].1).is_some() {
+                continue;
+            }
             let offset = &mut offsets[field as usize];
             let value = |at: usize| Json::new(text, at).value();
             let (chosen, other) = (offset.map(value).transpose()?.unwrap_or_default(), value(at)?);
@@ -235,21 +314,21 @@ impl EventParser {
     ) -> ParseResult<(EventType, bool)> {
         let hint = |name: &str, at: usize| {
             parse_outcome_hint(name, Json::new(text, at), |word| {
-                parse_outcome_word(self.naming.translate(word).trim_start_matches(':'))
+                parse_outcome_word(self.naming.outcome(word).trim_start_matches(':'))
             })
         };
         let is_error = |at: usize| matches!(hint("error", at), OutcomeHint::Outcome(outcome) if outcome != ReportedOutcome::Ok);
         let is_error_mapped = self.naming.field("error").is_some();
         let mut has_error = is_error_mapped && offsets[EventField::Error as usize].is_some_and(is_error);
-        let word_at =
-            |at: usize| parse_name(text, at).ok().flatten().map(|word| self.naming.translate_cow(word));
+        let word_at = |at: usize| parse_name(text, at).ok().flatten();
         // `None` if the completion does not name its operation.
         let is_lookup = offsets[EventField::F as usize].map(|f_at| {
             word_at(f_at)
-                .and_then(|f| Verb::from_alias(f.trim_start_matches(':')))
+                .and_then(|f| Verb::from_alias(self.naming.operation(&f).trim_start_matches(':')))
                 .is_some_and(Verb::is_lookup)
         });
-        let is_not_found = |at: usize| word_at(at).is_some_and(|word| means_not_found(&word));
+        let is_not_found =
+            |at: usize| word_at(at).is_some_and(|word| means_not_found(self.naming.outcome(&word)));
         let mut found_nothing = offsets[EventField::Error as usize].is_some_and(is_not_found);
         let mut kind = EventType::Ok;
         for_each_member(&mut Json::new(text, start), |_, name, at| {
@@ -262,7 +341,7 @@ impl EventParser {
                 }
                 "status" | "outcome" if kind == EventType::Ok => {
                     found_nothing |= is_not_found(at);
-                    kind = match (parse_event_type(text, at, &self.naming), hint("status", at)) {
+                    kind = match (parse_event_type(text, at, self.naming), hint("status", at)) {
                         (Some(EventType::Info), _) if is_lookup == Some(true) && is_not_found(at) => {
                             EventType::Ok
                         }
@@ -271,6 +350,16 @@ impl EventParser {
                             EventType::Info
                         }
                         (_, OutcomeHint::Outcome(ReportedOutcome::Fail)) => EventType::Fail,
+                        (_, OutcomeHint::Unrecognized)
+                            if let Some(other) = self.naming.other_outcome()
+                                && !is_blank_or_success(text, at) =>
+                        {
+                            match other {
+                                ReportedOutcome::Ok => EventType::Ok,
+                                ReportedOutcome::Fail => EventType::Fail,
+                                _ => EventType::Info,
+                            }
+                        }
                         (_, OutcomeHint::Unrecognized) if !is_blank_or_success(text, at) => {
                             return Err(RawError::expected(at, "an outcome (`ok`, `fail` or `unknown`)")
                                 .note(format!(
@@ -296,7 +385,7 @@ impl EventParser {
             // A second field for the value has already been compared with the first.
             if !offsets.contains(&Some(at)) && self.ranks[id][EventField::Value as usize].is_none() {
                 let name = self.names.name(u32::try_from(id).expect("an interned name"));
-                extras.add(name, side, Json::new(text, at).value()?, name_at, &self.naming);
+                extras.add(name, side, Json::new(text, at).value()?, name_at, self.naming);
             }
         }
         Ok(extras)
@@ -309,8 +398,8 @@ impl EventParser {
             let normalized = normalize_name(name);
             self.has_call_or_return |= is_call_or_return(name);
             let is_renamed = NAMES.iter().any(|(_, canonical, _)| self.naming.field(canonical) == Some(name));
-            let wants = if id < MAX_NAMES { Extras::wants } else { Extras::interprets };
-            self.is_extra.push(wants(name, &self.naming) && !is_renamed);
+            self.wanted.push(if is_renamed { 0 } else { Extras::wanted_values(name, id, self.naming) });
+            self.usage.push([false; 2]);
             self.ranks.push(NAMES.map(|(field, _, names)| match field {
                 EventField::Time => timestamp_rank(name),
                 _ => names.iter().position(|alias| *alias == normalized),
@@ -353,14 +442,14 @@ impl EventParser {
                 .map_or_else(|error| error, |offset| RawError::expected(offset, "a process"))));
         }
         let type_at = required(EventField::Type)?;
-        let kind = parse_event_type(text, type_at, &self.naming)
+        let kind = parse_event_type(text, type_at, self.naming)
             .ok_or_else(|| RawError::expected(type_at, "an event type (`invoke`, `ok`, `fail` or `info`)"))?;
         let is_nemesis = |process: &str| process.trim_start_matches(':').eq_ignore_ascii_case("nemesis");
         // A type such as `return` does not state the outcome, so look for the outcome in other fields.
         let is_neutral = kind == EventType::Ok
             && process.as_deref().is_some_and(|process| !is_nemesis(process))
             && parse_name(text, type_at)?.is_some_and(|word| {
-                parse_outcome_word(self.naming.translate(&word).trim().trim_start_matches(':')).is_none()
+                parse_outcome_word(self.naming.outcome(&word).trim().trim_start_matches(':')).is_none()
             });
         let (kind, found_nothing) =
             if is_neutral { self.completion_type(text, start, &offsets)? } else { (kind, false) };
@@ -380,6 +469,9 @@ impl EventParser {
         let has_reason = parser_at(EventField::Error).is_some_and(|mut json| !json.token("null"));
         let index = parser_at(EventField::Index).and_then(|mut json| json.integer("an index").ok());
         let extras = self.read_extras(text, kind, &offsets)?;
+        if !process.as_deref().is_some_and(is_nemesis) {
+            self.record_usage(&offsets, is_neutral);
+        }
         let previous_format = self.time_format;
         let time =
             parser_at(EventField::Time).and_then(|mut json| self.time_format.read(&mut json, "a time").ok());
@@ -394,7 +486,7 @@ impl EventParser {
                 None => Process::Unspecified,
             },
             kind,
-            f: self.naming.translate_cow(f),
+            f: self.naming.operation_cow(f),
             f_at,
             key,
             value,
@@ -410,7 +502,7 @@ impl EventParser {
 /// Parses the event type at `offset`, if there is a valid one.
 fn parse_event_type(text: &str, offset: usize, naming: &Naming) -> Option<EventType> {
     let name = parse_name(text, offset).ok()??;
-    EventType::from_alias(naming.translate(&name).trim().trim_start_matches(':'))
+    EventType::from_alias(naming.outcome(&name).trim().trim_start_matches(':'))
 }
 
 /// Returns whether the status at `offset` is an empty string or an HTTP status that reports success.

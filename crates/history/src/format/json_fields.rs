@@ -124,12 +124,17 @@ pub(super) enum ReportedOutcome {
 
 /// The offset of each field's value in the text, and other information gathered while reading an object.
 #[derive(Default)]
+#[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub(super) struct Fields {
     offsets: [Option<usize>; Field::COUNT],
     /// The outcome implied by fields other than `outcome`.
     pub(super) implied_outcome: Option<ReportedOutcome>,
+    /// Whether the declared outcome is not a word, and has been interpreted like an inferred one.
+    pub(super) is_outcome_implied: bool,
     /// Whether the key or element existed, if a field such as `found` reports it.
     pub(super) found: Option<bool>,
+    /// Whether the response is a nested object without any fields.
+    pub(super) is_response_empty: bool,
     /// Whether the request is a nested object, as in Porcupine's operations.
     pub(super) has_nested_input: bool,
     /// The offsets of the expected version and the returned version.
@@ -274,7 +279,7 @@ pub(super) fn read_members<'a>(
 /// Reads an object with a custom parser for names. `member` receives the offset of each name, the parsed name
 /// and the parser positioned at the value, which it must consume.
 #[inline]
-fn read_members_with<'a, N>(
+pub(super) fn read_members_with<'a, N>(
     json: &mut Json<'a>,
     read_name: impl Fn(&mut Json<'a>) -> ParseResult<N>,
     mut member: impl FnMut(usize, N, &mut Json<'a>) -> ParseResult<()>,

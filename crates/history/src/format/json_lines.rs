@@ -79,7 +79,7 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseR
             time_unit: TimeUnit::Unstated,
             ..History::default()
         },
-        dialect: Dialect::new(options.names.clone()),
+        dialect: Dialect::new(options),
         order: ClientOrder::default(),
         needs_validation: false,
         line_starts: Vec::new(),
@@ -90,6 +90,7 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseR
         updates: Updates::default(),
         faults: Vec::new(),
         servers: Servers::default(),
+        omitted_answers: Vec::new(),
     };
     reader.dialect.timing = Timing::Undetermined;
     reader.dialect.takes_details = true;
@@ -123,12 +124,14 @@ struct Reader<'a> {
     updates: Updates,
     faults: Vec<FaultEvent>,
     servers: Servers,
+    /// The records that lack their boolean result, each with an error unless another field implies the result.
+    omitted_answers: Vec<(usize, ParseResult<()>)>,
 }
 
 impl<'a> Reader<'a> {
     fn read_object(&mut self, json: &mut Json<'a>) -> ParseResult<()> {
         let (start, previous_format) = (json.at, self.dialect.time_format);
-        self.dialect.node = None;
+        (self.dialect.node, self.dialect.omitted_answer) = (None, None);
         let mut parsed = parse_line(self.text, json, &mut self.dialect);
         if self.dialect.time_format.scale() != previous_format.scale() {
             self.rescale_times(start)?;
@@ -146,7 +149,7 @@ impl<'a> Reader<'a> {
                 let client = synthetic_client.map_or(client, |number| number.to_string().into());
                 let client = ClientId(self.history.clients.intern(&client));
                 self.push(client, invocation, end.map(Timestamp), outcome, start)?;
-                self.record_server(self.history.records.len() - 1);
+                self.record_completion(self.history.records.len() - 1);
                 Ok(())
             }
             Line::Call { client, invocation } => {
@@ -166,8 +169,14 @@ impl<'a> Reader<'a> {
                     return Err(unmatched_return_error(completion.start, self.history.client_name(client)));
                 };
                 let record = &mut self.history.records[id];
-                let (end, outcome) =
-                    completion.read(self.text, verb, &record.operation, record.call.0, &mut self.dialect)?;
+                let (end, outcome) = completion.read(
+                    self.text,
+                    self.history.keys.name(record.key.0),
+                    verb,
+                    &record.operation,
+                    record.call.0,
+                    &mut self.dialect,
+                )?;
                 if self.dialect.time_format.scale() != previous_format.scale() {
                     // The return time is the first fractional timestamp. Read the line again in the new unit.
                     self.rescale_times(start)?;
@@ -181,7 +190,7 @@ impl<'a> Reader<'a> {
                 if let Some(version) = completion.version(self.text, verb) {
                     self.rewriter.record_version(id, version);
                 }
-                self.record_server(id);
+                self.record_completion(id);
                 // The incremental order check has not seen this return.
                 self.needs_validation = true;
                 Ok(())
@@ -198,8 +207,39 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Records the server that responded to operation `id`, if the current line names one.
-    fn record_server(&mut self, id: usize) {
+    /// Reads omitted boolean results as `false` if the file has a field for them that is never `false`, as Go's `omitempty` does.
+    fn resolve_omitted_answers(&mut self) -> ParseResult<()> {
+        let mut omitted = std::mem::take(&mut self.omitted_answers);
+        if omitted.is_empty() {
+            return Ok(());
+        }
+        let records = &mut self.history.records;
+        let count = |answer| {
+            records.iter().filter(|record| record.outcome == Outcome::Ok(Reply::Answer(answer))).count()
+        };
+        let omitted_false = omitted
+            .iter()
+            .filter(|(id, _)| records[*id].outcome == Outcome::Ok(Reply::Answer(false)))
+            .count();
+        let is_declared =
+            self.dialect.naming().field("ret").is_some() || self.dialect.naming().is_partial("ret");
+        if count(false) > omitted_false || count(true) == 0 || !self.dialect.has_answer_field && !is_declared
+        {
+            return omitted.drain(..).try_for_each(|(_, result)| result);
+        }
+        for (id, _) in omitted {
+            if let Outcome::Ok(Reply::Answer(answer)) = &mut records[id].outcome {
+                *answer = false;
+            }
+        }
+        Ok(())
+    }
+
+    /// Records whether the current line omits the result of operation `id`, and the server that it names.
+    fn record_completion(&mut self, id: usize) {
+        if let Some(omitted) = self.dialect.omitted_answer.take() {
+            self.omitted_answers.push((id, omitted));
+        }
         let server = self.dialect.node.and_then(|offset| parse_name(self.text, offset, "a server").ok());
         if let Some(server) = server {
             self.servers.set(OperationId::from_index(id), &server);
@@ -282,6 +322,7 @@ impl<'a> Reader<'a> {
     }
 
     fn finish(mut self, truncated: bool) -> ParseResult<JsonFile> {
+        self.resolve_omitted_answers()?;
         self.dialect.survey.require_metadata()?;
         if self.needs_validation {
             match self.history.validate() {

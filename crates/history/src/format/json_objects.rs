@@ -15,7 +15,7 @@ use std::borrow::Cow;
 use super::aliases::normalize_name;
 use super::error::{ParseResult, RawError};
 use super::json::Json;
-use super::json_fields::for_each_member;
+use super::json_fields::{for_each_member, read_members};
 
 /// How the objects are laid out.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -74,15 +74,43 @@ pub(super) fn unwrap_history(text: &str, layout: Layout) -> Option<String> {
     Some(format!("{}{}", " ".repeat(array_at?), array.text_since(array_at?)))
 }
 
+/// Returns the names of the wrapper's other members, given the `array` that [`unwrap_history`] has extracted from it.
+pub(super) fn wrapper_fields(text: &str, layout: Layout, array: &str) -> Vec<String> {
+    let (start, mut names) = (array.len() - array.trim_start().len(), Vec::new());
+    if let Some(mut json) = first(text, layout) {
+        // The wrapper is known to be valid, so the array need not be scanned again.
+        let _ = read_members(&mut json, |name, json| {
+            if json.at == start {
+                json.at = array.len();
+                return Ok(());
+            }
+            names.push(name.to_owned());
+            json.skip()
+        });
+    }
+    names
+}
+
 /// Calls `visit` at the start of each object, which it must consume. Returns whether the last object was
 /// truncated.
 #[inline]
 pub(super) fn for_each<'a>(
     text: &'a str,
     layout: Layout,
+    visit: impl FnMut(&mut Json<'a>) -> ParseResult<()>,
+) -> ParseResult<bool> {
+    for_each_record(text, layout, false, visit)
+}
+
+/// Like [`for_each`], but a record may also be an array if `accepts_arrays` is set.
+#[inline]
+pub(super) fn for_each_record<'a>(
+    text: &'a str,
+    layout: Layout,
+    accepts_arrays: bool,
     mut visit: impl FnMut(&mut Json<'a>) -> ParseResult<()>,
 ) -> ParseResult<bool> {
-    let mut objects = Objects::new(text, layout);
+    let mut objects = Objects { accepts_arrays, ..Objects::new(text, layout) };
     let mut has_objects = false;
     loop {
         let start = objects.json.at;
@@ -113,11 +141,12 @@ struct Objects<'a> {
     text: &'a str,
     layout: Layout,
     count: usize,
+    accepts_arrays: bool,
 }
 
 impl<'a> Objects<'a> {
     fn new(text: &'a str, layout: Layout) -> Self {
-        Self { json: Json::new(text, 0), text, layout, count: 0 }
+        Self { json: Json::new(text, 0), text, layout, count: 0, accepts_arrays: false }
     }
 
     /// Advances to the next object. Returns `false` at the end of the input.
@@ -129,7 +158,10 @@ impl<'a> Objects<'a> {
             Layout::Array => self.next_element()?,
             Layout::Concatenated => self.json.peek().is_some(),
         };
-        if has_next && self.json.peek() != Some(b'{') {
+        if has_next
+            && self.json.peek() != Some(b'{')
+            && !(self.accepts_arrays && self.json.peek() == Some(b'['))
+        {
             return Err(RawError::expected(self.json.at, "a JSON object"));
         }
         self.count += 1;

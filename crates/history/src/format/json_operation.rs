@@ -14,11 +14,11 @@ use super::error::{ParseResult, RawError, quoted};
 use super::json::Json;
 use super::json_argument::parse_operation;
 use super::json_fields::{Field, Fields, ReportedOutcome, for_each_member};
-use super::json_result::{add_write_results, parse_outcome};
+use super::json_result::{add_write_results, missing_result_error, parse_outcome};
 use super::keys::key_name;
 use super::nemesis::FaultEvent;
 use super::timestamp::TimeFormat;
-use super::verb::{ResultShape, Verb};
+use super::verb::{ArgumentShape, ResultShape, Verb};
 use crate::Timestamp;
 
 /// A parsed line.
@@ -124,6 +124,15 @@ pub(super) fn parse_line<'a>(
     let verb = verb.ok_or_else(|| Verb::unknown_name_error(verb_at))?.refine(&fields);
     let verb = refine_key_operation(text, verb, &key, &fields, dialect)?;
     dialect.has_versions |= verb == Verb::WriteIfVersion;
+    if let Some(at) = fields.at(Field::Arg).filter(|&at| text.as_bytes()[at] != b'n') {
+        dialect.stores_empty_maps |= text.as_bytes()[at..].starts_with(b"{}");
+        if verb.argument_shape() == ArgumentShape::Ignored {
+            dialect.check_lost_argument(text, verb, &fields, at, None)?;
+        } else if matches!(text.as_bytes()[at], b'[' | b'{') && verb.argument_shape() == ArgumentShape::Value
+        {
+            dialect.has_compound_arguments |= !matches!(verb, Verb::Send | Verb::CommitOffsets);
+        }
+    }
     let operation = parse_operation(text, verb, &mut fields, end, &mut dialect.step_reader)?;
     let (call, call_offset) = match call_time_offset(&fields, event.is_some(), end, dialect)? {
         Some(offset) => {
@@ -134,11 +143,12 @@ pub(super) fn parse_line<'a>(
     };
     let invocation = Invocation { key, verb, operation, call, call_offset };
     if is_event("call") && fields.at(Field::Return).is_none() && fields.at(Field::Outcome).is_none() {
-        dialect.screen(verb, &invocation.operation, &mut Outcome::Unknown)?;
+        dialect.screen(&invocation.key, verb, &invocation.operation, &mut Outcome::Unknown)?;
         return Ok(Line::Call { client, invocation });
     }
     let completion = Completion { fields, end, start };
-    let (return_time, outcome) = completion.read(text, verb, &invocation.operation, call, dialect)?;
+    let (return_time, outcome) =
+        completion.read(text, &invocation.key, verb, &invocation.operation, call, dialect)?;
     let version = completion.version(text, verb);
     Ok(Line::Complete { client, invocation, end: return_time, outcome, version })
 }
@@ -197,6 +207,19 @@ fn call_time_offset(
 }
 
 #[cold]
+pub(super) fn unknown_outcome_error(at: usize, word: &str) -> RawError {
+    let word = if word.len() <= 64 && word.chars().all(|c| c.is_alphanumeric() || "_-.".contains(c)) {
+        word
+    } else {
+        "WORD"
+    };
+    RawError::expected(at, "an outcome (`ok`, `fail` or `unknown`)").note(format!(
+        "pass `--names fail={word}` if the operation certainly had no effect, `--names unknown={word}` if it may have had \
+         one, or `--names ok={word}` if it succeeded"
+    ))
+}
+
+#[cold]
 fn invalid_time_error(at: usize, field: &str) -> RawError {
     RawError::expected(at, format!("a number or an RFC 3339 date as the {field} time"))
 }
@@ -232,6 +255,7 @@ impl Completion {
     pub(super) fn read(
         &self,
         text: &str,
+        key: &str,
         verb: Verb,
         operation: &Operation,
         call: i64,
@@ -275,7 +299,7 @@ impl Completion {
             dialect.details.push("outcome", Role::Rejected, Value::Null, self.start);
         }
         add_write_results(operation, &outcome, fields.at(Field::Ret).unwrap_or(end), dialect);
-        dialect.screen(verb, operation, &mut outcome)?;
+        dialect.screen(key, verb, operation, &mut outcome)?;
         Ok((returned, outcome))
     }
 
@@ -331,6 +355,7 @@ impl Completion {
                     && ret.is_none_or(|ret| parser_at(ret).token("null"))
                     && let Some(answer) = dialect.details.answer(verb) =>
             {
+                dialect.has_answer_field = true;
                 Outcome::Ok(Reply::Answer(answer))
             }
             // Like any other put, a versioned put that reports nothing has succeeded.
@@ -342,23 +367,56 @@ impl Completion {
             {
                 Outcome::Ok(Reply::Answer(true))
             }
-            (Some(ReportedOutcome::Ok), Some(_))
-                if ret.is_none()
-                    && verb.result_shape() == ResultShape::Bool
-                    && fields.implied_outcome.is_some() =>
+            (Some(ReportedOutcome::Ok) | None, Some(_))
+                if ret.is_none() && verb.result_shape() == ResultShape::Bool =>
             {
-                Outcome::Ok(Reply::Answer(verb != Verb::Contains || fields.found != Some(false)))
+                Outcome::Ok(Reply::Answer(self.implied_answer(verb, dialect)?))
             }
             (Some(ReportedOutcome::Ok) | None, Some(_)) => match (fields.found, verb.result_shape(), ret) {
-                (Some(found), ResultShape::Bool, None) => Outcome::Ok(Reply::Answer(found)),
                 (Some(true), _, None) if verb == Verb::Exists => Outcome::Ok(Reply::Answer(true)),
                 (Some(false), ResultShape::Value, _) => self.not_found_outcome(text)?,
+                (Some(true), ResultShape::Value, None) => {
+                    return Err(missing_result_error(end, verb).note(format!(
+                        "if the file omits a stored zero value, such as 0 or \"\", pass `--names '{verb}.ret=FIELD or 0,{verb}.ret=null if not FOUND'` \
+                         with the fields of the value and of the flag"
+                    )));
+                }
+                (None, _, None) if fields.is_response_empty && verb.is_lookup() => {
+                    Outcome::Ok(Reply::Value(Value::Null))
+                }
                 _ => match self.transaction_results(text, operation, dialect)? {
                     Some(results) => Outcome::Ok(Reply::Value(results)),
                     None => parse_outcome(text, verb, operation, ret, end, dialect)?,
                 },
             },
         })
+    }
+
+    /// Returns the boolean result of an operation that has no field for it.
+    #[cold]
+    fn implied_answer(&self, verb: Verb, dialect: &mut Dialect) -> ParseResult<bool> {
+        let naming = dialect.naming();
+        let is_declared =
+            naming.field("ret").is_some_and(|path| !path.is_empty()) || naming.is_partial("ret");
+        let is_success = self.fields.implied_outcome.is_some() && !is_declared;
+        match self.fields.found {
+            Some(found) if verb == Verb::Contains || !is_success => {
+                dialect.has_answer_field = true;
+                Ok(found)
+            }
+            // Go omits a field that is `false`.
+            _ if naming.field("applied").is_some() && !naming.is_partial("applied") => Ok(false),
+            _ if is_success => {
+                dialect.omitted_answer = Some(Ok(()));
+                Ok(true)
+            }
+            // Only the rest of the file can show whether it omits `false`.
+            _ if dialect.takes_details => {
+                dialect.omitted_answer = Some(Err(missing_result_error(self.end, verb)));
+                Ok(false)
+            }
+            _ => Err(missing_result_error(self.end, verb)),
+        }
     }
 
     /// Returns the results of a transaction if they have already been parsed or are part of its steps.
@@ -411,7 +469,9 @@ impl Completion {
 
     /// Returns the outcome that the line states, in `outcome` or in other fields.
     fn stated_outcome(&self, text: &str, dialect: &Dialect) -> ParseResult<Option<ReportedOutcome>> {
-        let Some(offset) = self.fields.at(Field::Outcome) else { return Ok(self.fields.implied_outcome) };
+        let Some(offset) = self.fields.at(Field::Outcome).filter(|_| !self.fields.is_outcome_implied) else {
+            return Ok(self.fields.implied_outcome);
+        };
         let mut json = Json::new(text, offset);
         if json.token("null") {
             return Ok(self.fields.implied_outcome);
@@ -423,7 +483,10 @@ impl Completion {
         } else {
             json.string(expected)?
         };
-        let outcome = dialect.outcome(&word).ok_or_else(|| RawError::expected(offset, expected))?;
+        let outcome = dialect
+            .outcome(&word)
+            .or_else(|| dialect.naming().other_outcome())
+            .ok_or_else(|| unknown_outcome_error(offset, &word))?;
         match self.fields.implied_outcome {
             Some(implied) if (implied == ReportedOutcome::Ok) != (outcome == ReportedOutcome::Ok) => {
                 Err(RawError::expected(offset, "a single outcome")

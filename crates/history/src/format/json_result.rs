@@ -10,6 +10,14 @@ use super::json::Json;
 use super::results;
 use super::verb::{ResultShape, Verb};
 
+#[cold]
+pub(super) fn missing_result_error(end: usize, verb: Verb) -> RawError {
+    let default = if verb.result_shape() == ResultShape::Bool { "false" } else { "null" };
+    RawError::expected(end, format!("a field `ret` for `{verb}` before the end of the object")).note(format!(
+        "name the field and the value that it has if omitted, as in `--names '{verb}.ret=FIELD or {default}'`"
+    ))
+}
+
 /// Parses the result of `operation`. `ret` is the offset of the field's value, and `end` is the end of the
 /// object.
 pub(super) fn parse_outcome(
@@ -20,11 +28,8 @@ pub(super) fn parse_outcome(
     end: usize,
     dialect: &mut Dialect,
 ) -> ParseResult<Outcome> {
-    let required_result = || {
-        ret.map(|offset| Json::new(text, offset)).ok_or_else(|| {
-            RawError::expected(end, format!("a field `ret` for `{verb}` before the end of the object"))
-        })
-    };
+    let required_result =
+        || ret.map(|offset| Json::new(text, offset)).ok_or_else(|| missing_result_error(end, verb));
     let value = |offset: usize| Json::new(text, offset).value();
     let ok = |reply: Reply| Ok(Outcome::Ok(reply));
     match (verb.result_shape(), ret) {

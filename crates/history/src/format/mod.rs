@@ -44,6 +44,7 @@ mod error;
 #[doc(hidden)]
 pub mod etcd;
 mod gzip;
+mod ignored;
 mod jepsen_log;
 mod json;
 mod json_argument;
@@ -88,19 +89,22 @@ use anachron_vocabulary::Value;
 
 pub use encoding::Decoder;
 pub use error::ParseError;
+#[doc(hidden)]
+pub use ignored::strict_hint;
 pub use json_write::{write_json_lines, write_operations};
 pub use keys::{Keys, UnknownKeys};
-pub use naming::{Naming, NamingError};
+pub use naming::{Alternative, AlternativeKind, Naming, NamingError, alternatives, propose_mapping};
 pub use nemesis::{FaultBand, FaultEvent, fault_bands};
 pub use note::{Note, observe_failed_cas};
 pub use pairing::FailedCas;
 pub use stream::{LineReader, ParsedLine};
 
 pub use crate::renamed::format::*;
-use crate::{History, Servers};
+use crate::{History, Servers, TimeUnit};
 use error::{ParseResult, RawError};
 use json_lines::JsonFile;
 use json_objects::Layout;
+use naming::translate::Translation;
 use pairing::PairedHistory;
 use table::Table;
 
@@ -187,6 +191,7 @@ impl Parsed {
 /// Options for reading a history. By default, the format and its conventions are detected from the content.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
+#[allow(clippy::struct_excessive_bools)] // the options are independent
 pub struct ReadOptions {
     /// The file's format.
     pub format: Option<Format>,
@@ -195,12 +200,16 @@ pub struct ReadOptions {
     pub raw: bool,
     /// Whether event values are `[key value]` tuples.
     pub keys: Keys,
-    /// The file's names for fields and operations.
+    /// The mapping from the file's fields and values to those of a history.
     pub names: Naming,
     /// How to interpret a compare-and-set that fails without a reason.
     pub failed_cas: FailedCas,
     /// Whether bank account balances may be negative.
     pub negative_balances: bool,
+    /// Whether a field that is neither used nor declared as ignored is an error.
+    pub strict: bool,
+    /// Whether to add [`Note::InferredRules`].
+    records_inference: bool,
 }
 
 /// Parses a history. If `format` is `None`, it is detected from the content.
@@ -217,7 +226,27 @@ pub fn parse(bytes: &[u8], format: Option<Format>) -> Result<Parsed, ParseError>
 /// See [`parse`].
 pub fn parse_with(bytes: &[u8], options: &ReadOptions) -> Result<Parsed, ParseError> {
     let decoded = encoding::decode_file(bytes)?;
-    let mut parsed = parse_text(&decoded.text, options)?;
+    let text = &*decoded.text;
+    let mut parsed = parse_text(text, options).map_err(|mut error| {
+        let unmatched = naming::unmatched_rule(&options.names, text, &[]);
+        error.note = unmatched
+            .into_iter()
+            .chain(error.note.take())
+            .reduce(|first, second| first + "\nhint: " + &second);
+        error
+    })?;
+    match naming::unmatched_rule(&options.names, text, &parsed.notes) {
+        Some(problem) if options.strict || options.records_inference => {
+            let error = RawError::expected(0, "every rule of the mapping to match the file")
+                .found("one that does not");
+            return Err(error.note(problem).locate(text));
+        }
+        problem => parsed.notes.extend(problem.map(Note::UnmatchedRule)),
+    }
+    ignored::require_declared(&parsed.notes, options.strict, text).map_err(|error| error.locate(text))?;
+    parsed
+        .notes
+        .extend(Some(options.names.ignored()).filter(|paths| !paths.is_empty()).map(Note::DeclaredIgnored));
     if decoded.truncated {
         // A Plume file stores its sessions one after another, so the surviving reads may have observed writes
         // that were lost in the truncation.
@@ -243,6 +272,12 @@ pub fn members(map: &Value) -> Option<Vec<(String, Value)>> {
 fn parse_text(text: &str, options: &ReadOptions) -> Result<Parsed, ParseError> {
     let locate = |error: RawError| error.locate(text);
     let start = text.trim_start();
+    if matches!(options.format, None | Some(Format::JsonLines))
+        && options.names.is_positional()
+        && start.starts_with('[')
+    {
+        return parse_as(Format::JsonLines, text, options).map_err(locate);
+    }
     if options.format.is_none() && plume::is_plume(start) {
         return plume::parse(text).map(|paired| paired.into_parsed(Format::JsonLines)).map_err(locate);
     }
@@ -266,7 +301,7 @@ fn parse_text(text: &str, options: &ReadOptions) -> Result<Parsed, ParseError> {
             detect_format(text).map_err(locate)?
         }
         None if jepsen_log::is_log(text) => Format::JepsenLog,
-        None => match Table::read(text).map_err(locate)? {
+        None => match Table::read(text, &options.names).map_err(locate)? {
             Some(table) => {
                 let parsed = parse_as(Format::JsonLines, &table.json, options);
                 let mut parsed = parsed.map_err(|error| locate(table.translate(error)))?;
@@ -280,7 +315,16 @@ fn parse_text(text: &str, options: &ReadOptions) -> Result<Parsed, ParseError> {
 }
 
 fn parse_as(format: Format, text: &str, options: &ReadOptions) -> ParseResult<Parsed> {
-    raw::reader::parse_or(format, text, options, || parse_built_in(format, text, options))
+    let Some(translation) = Translation::of(format, text, options)? else {
+        return raw::reader::parse_or(format, text, options, || parse_built_in(format, text, options));
+    };
+    let parsed = parse_as(Format::JsonLines, &translation.text, &translation.options);
+    let mut parsed = Parsed { format, ..parsed.map_err(|error| translation.locate(error))? };
+    translation.add_notes(&mut parsed.notes);
+    if translation.is_positional() {
+        parsed.history.time_unit = TimeUnit::EventIndex;
+    }
+    Ok(parsed)
 }
 
 fn parse_built_in(format: Format, text: &str, options: &ReadOptions) -> ParseResult<Parsed> {
@@ -311,16 +355,20 @@ impl PairedHistory {
 /// Parses a JSON file with the reader that matches its first objects.
 fn read_json(text: &str, options: &ReadOptions) -> ParseResult<JsonFile> {
     let (layout, text) = Layout::detect(text);
-    let (layout, text) = match json_objects::unwrap_history(&text, layout) {
-        Some(array) => (Layout::Array, Cow::Owned(array)),
-        None => (layout, text),
+    let (others, layout, text) = match json_objects::unwrap_history(&text, layout) {
+        Some(array) => {
+            (json_objects::wrapper_fields(&text, layout, &array), Layout::Array, Cow::Owned(array))
+        }
+        None => (Vec::new(), layout, text),
     };
-    match json_objects::first(&text, layout) {
+    let mut file = match json_objects::first(&text, layout) {
         Some(json) if porcupine_events::is_event(&json) => porcupine_events::parse(&text, layout, options),
         Some(json) if etcd::is_etcd(&json) => etcd::parse(&text, layout, options),
         _ if contains_events(&text, layout, options) => json_events::parse(&text, layout, options),
         _ => json_lines::parse(&text, layout, options),
-    }
+    }?;
+    ignored::add_ignored(&mut file.paired.notes, ignored::wrapper_note(&others, &options.names));
+    Ok(file)
 }
 
 /// Returns whether the file contains events rather than operations. Leading objects that are neither are

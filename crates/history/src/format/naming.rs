@@ -1,46 +1,99 @@
-//! User-specified names for a file's fields and operations, for files in which they cannot be inferred.
+//! Mappings, which declare how a file records its operations. See `docs/reference/mappings.md`.
 //!
-//! In each pair, Anachron's name is on the left and the file's is on the right. For example,
-//! `f=op,arg=input.value,write=SetValue` means that the operation name is in the field `op`, the argument is
-//! in the field `value` of `input`, and a write is called `SetValue`. An empty right side (`outcome=`) means
-//! that the file has no such field, even if one looks like it.
+//! ```text
+//! f = input.op                      a field, at a path
+//! read = 0, cas = 2                 a table from the file's values to operations or outcomes
+//! cas.ret = output.swapped or false a field of one kind of operation, with a default
+//! unknown if output.timed_out       a condition
+//! ```
+//!
+//! The readers themselves apply the tables and the rules that only rename a field. For any other rule,
+//! [`translate`] first rewrites each record with the standard names, so that every reader supports every rule.
+
+mod propose;
+mod rule;
+mod suggest;
+mod syntax;
+pub(super) mod translate;
 
 use std::borrow::Cow;
+use std::fmt;
 use std::str::FromStr;
 
+use super::aliases::parse_outcome_word;
 use super::details::{ROLES, Role};
-use super::verb::Verb;
+use super::json_fields::ReportedOutcome;
 
-/// The fields that can be mapped: those of an operation, those that only Jepsen's events have, and
-/// `if-version`.
-const FIELDS: [&str; 16] = [
-    "client", "key", "f", "arg", "ret", "call", "return", "outcome", "event", "process", "type", "value",
-    "time", "index", "error", IF_VERSION,
-];
+pub(super) use propose::Inferred;
+pub use propose::propose_mapping;
+use rule::{FIELDS, IGNORE, Rule, Source, Statement, Word};
+pub(super) use rule::{IF_VERSION, is_inside};
+pub use suggest::{Alternative, AlternativeKind, alternatives};
+pub(super) use suggest::{suggest_process, unmatched_rule};
+pub(super) use syntax::quote_path;
 
-/// The field that holds the version which a conditional write requires.
-pub(super) const IF_VERSION: &str = "if-version";
-
-/// The name in `ignore=FIELD`, which declares that a field does not affect the meaning of an operation. It
-/// may be given several times.
-const IGNORE: &str = "ignore";
-
-/// The values of `outcome` and `type`.
-const OUTCOMES: [&str; 5] = ["ok", "fail", "unknown", "info", "invoke"];
-
-/// A mapping between standard names and the names that a file uses.
+/// A mapping from a file's fields and values to those of a history.
+///
+/// ```
+/// use anachron_history::{ReadOptions, parse_with};
+///
+/// let mut options = ReadOptions::default();
+/// options.names = "f = cmd[0], key = cmd[1], write.arg = cmd[2]".parse()?;
+/// let parsed = parse_with(br#"{"cmd":["SET","x",7],"start":0,"end":5}"#, &options)?;
+/// assert_eq!(parsed.history.keys.name(0), "x");
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
+/// Rules are separated by commas or line breaks. `Display` prints one rule per line.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Naming {
-    /// Pairs of a standard field, or [`IGNORE`], and a dotted path in the file.
+    rules: Vec<Rule>,
+    words: Vec<Word>,
+    /// The rules that readers apply: a standard field, a role or [`IGNORE`], and a dotted path in the file.
     fields: Vec<(&'static str, String)>,
-    /// Pairs of a standard operation or outcome and the file's word for it.
-    words: Vec<(String, String)>,
+    /// What readers need to know about the original records, if they read a translation.
+    original: Option<Box<Original>>,
+}
+
+/// The properties of a mapping that its translated records do not show.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+struct Original {
+    /// The fields that are declared for only some records.
+    partial: Vec<&'static str>,
+    /// Every path that the mapping reads.
+    paths: Vec<String>,
+    outcome_path: String,
 }
 
 impl Naming {
     /// Returns whether there are no mappings.
     pub fn is_empty(&self) -> bool {
-        self.fields.is_empty() && self.words.is_empty()
+        self.rules.is_empty() && self.fields.is_empty() && self.words.is_empty() && self.original.is_none()
+    }
+
+    /// Parses the contents of a mapping file, in any encoding that a history may have.
+    ///
+    /// # Errors
+    /// Returns the first invalid rule, with its line.
+    pub fn from_file_contents(bytes: &[u8]) -> Result<Self, NamingError> {
+        let decoded = super::encoding::decode_file(bytes).map_err(|error| NamingError(error.to_string()))?;
+        format!("{}\n", decoded.text).parse()
+    }
+
+    /// Adds the rules of `other`, which replace any that they contradict.
+    #[must_use]
+    pub fn merge(mut self, other: &Self) -> Self {
+        self.rules.retain(|rule| !other.rules.iter().any(|new| new.conflicts_with(rule)));
+        self.words.retain(|word| !other.words.iter().any(|new| new.conflicts_with(word)));
+        self.rules.extend_from_slice(&other.rules);
+        self.words.extend_from_slice(&other.words);
+        self.with_fields()
+    }
+
+    fn with_fields(mut self) -> Self {
+        self.fields =
+            self.rules.iter().filter_map(|rule| Some((rule.target, rule.renames()?.to_owned()))).collect();
+        self
     }
 
     /// Returns the dotted path of a standard field, if it is mapped. An empty path means that the file has no
@@ -49,12 +102,38 @@ impl Naming {
         self.fields.iter().find(|(name, _)| *name == standard).map(|(_, path)| &**path)
     }
 
+    /// Returns whether a standard field is declared in those records that have it under its standard name.
+    pub(super) fn is_partial(&self, standard: &str) -> bool {
+        self.original.as_ref().is_some_and(|original| original.partial.contains(&standard))
+    }
+
+    /// Returns whether a translation has put declared outcomes in the field `outcome`.
+    pub(super) fn declares_outcome(&self) -> bool {
+        self.original.as_ref().is_some_and(|original| !original.outcome_path.is_empty())
+            || self.is_partial("outcome")
+    }
+
+    /// Returns the path at which the file has its declared outcome.
+    pub(super) fn outcome_path(&self) -> &str {
+        self.original
+            .as_ref()
+            .map_or(self.field("outcome").unwrap_or_default(), |original| &original.outcome_path)
+    }
+
     /// Returns whether the user asked to ignore the field at this path.
     pub(super) fn ignores(&self, path: &str) -> bool {
-        let covers = |ignored: &str| {
-            path.strip_prefix(ignored).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
-        };
-        self.fields.iter().any(|(name, ignored)| *name == IGNORE && covers(ignored))
+        self.fields
+            .iter()
+            .any(|(name, ignored)| *name == IGNORE && (path == ignored || is_inside(path, ignored)))
+    }
+
+    /// Returns the paths that are declared as ignored.
+    pub(super) fn ignored(&self) -> Vec<String> {
+        let mut paths: Vec<String> = Vec::new();
+        for path in self.rules.iter().filter(|rule| rule.target == IGNORE).flat_map(Rule::source_paths) {
+            paths.extend((!paths.iter().any(|known| known == path)).then(|| path.to_owned()));
+        }
+        paths
     }
 
     /// Returns the role that the user assigned to the field at this path.
@@ -68,25 +147,109 @@ impl Naming {
         self.fields.iter().any(|(name, mapped)| mapped == path && FIELDS.contains(name))
     }
 
-    /// Returns whether a mapped field is nested in the object at `path`.
+    /// Returns whether a mapped or ignored field is nested in the object at `path`.
     pub(super) fn has_field_under(&self, path: &str) -> bool {
-        self.fields
+        self.fields.iter().any(|(_, mapped)| is_inside(mapped, path))
+    }
+
+    /// Returns the paths that a translation has moved to standard fields.
+    pub(super) fn moved_paths(&self) -> &[String] {
+        self.original.as_ref().map_or(&[], |original| &original.paths)
+    }
+
+    /// Returns whether a rule reads `name` as the first step of a path.
+    pub(super) fn reads(&self, name: &str) -> bool {
+        self.rules.iter().flat_map(Rule::paths).any(|path| path == name || is_inside(path, name))
+    }
+
+    /// Returns whether the rules refer to the fields of a record by position, as in `[0]`.
+    pub(super) fn is_positional(&self) -> bool {
+        self.rules
             .iter()
-            .any(|(_, mapped)| mapped.strip_prefix(path).is_some_and(|rest| rest.starts_with('.')))
+            .filter(|rule| !rule.part.is_each)
+            .flat_map(Rule::paths)
+            .any(|path| rule::position(path).is_some())
     }
 
-    /// Returns the standard name for one of the file's operations or outcomes, or `word` itself if it is not
-    /// mapped.
-    pub(super) fn translate<'a>(&'a self, word: &'a str) -> &'a str {
-        self.words.iter().find(|(_, name)| name == word).map_or(word, |(standard, _)| standard)
+    fn look_up(&self, is_outcome: bool, value: &str) -> Option<&str> {
+        let word = self.words.iter().find(|word| word.is_outcome == is_outcome && word.value == value);
+        word.map(|word| &*word.meaning)
     }
 
-    /// Like [`Self::translate`], but the result does not borrow from `self`.
-    pub(super) fn translate_cow<'a>(&self, word: Cow<'a, str>) -> Cow<'a, str> {
-        match self.words.iter().find(|(_, name)| *name == *word) {
-            Some((standard, _)) => Cow::Owned(standard.clone()),
-            None => word,
+    /// Returns the standard name for one of the file's operations, or `word` itself if it is not mapped.
+    pub(super) fn operation<'a>(&'a self, word: &'a str) -> &'a str {
+        self.look_up(false, word).unwrap_or(word)
+    }
+
+    /// Like [`Self::operation`], but the result does not borrow from `self`.
+    pub(super) fn operation_cow<'a>(&self, word: Cow<'a, str>) -> Cow<'a, str> {
+        self.look_up(false, &word).map_or(word, |standard| Cow::Owned(standard.to_owned()))
+    }
+
+    /// Returns the standard name for one of the file's outcomes or event types, or `word` itself if it is not mapped.
+    pub(super) fn outcome<'a>(&'a self, word: &'a str) -> &'a str {
+        self.look_up(true, word).unwrap_or(word)
+    }
+
+    /// Returns the outcome for the values that have no other meaning, as in `unknown = *`.
+    pub(super) fn other_outcome(&self) -> Option<ReportedOutcome> {
+        self.look_up(true, "*").and_then(parse_outcome_word)
+    }
+
+    fn add(&mut self, statement: Statement) -> Result<(), String> {
+        match statement {
+            Statement::Rule(rule) if self.rules.iter().any(|other| other.conflicts_with(&rule)) => {
+                Err(format!(
+                    "field `{}` is mapped more than once\nhint: list the alternatives in one rule, as in `{0} = a or b`",
+                    rule.left_side()
+                ))
+            }
+            // Readers can ignore single fields without a translation.
+            Statement::Rule(rule) if rule.target == IGNORE && rule.is_general() && rule.sources.len() > 1 => {
+                self.rules.extend(rule.source_paths().map(|path| Rule {
+                    text: format!("{IGNORE} = {}", quote_path(path)),
+                    sources: vec![Source::Path(path.to_owned())],
+                    ..rule.clone()
+                }));
+                Ok(())
+            }
+            Statement::Rule(rule) => {
+                self.rules.push(rule);
+                Ok(())
+            }
+            Statement::Table(words) => words.into_iter().try_for_each(|word| {
+                if let Some(other) = self.words.iter().find(|other| other.conflicts_with(&word)) {
+                    return Err(format!(
+                        "`{}` is mapped to both `{}` and `{}`\nhint: remove one of the rules",
+                        word.value, other.meaning, word.meaning
+                    ));
+                }
+                self.words.push(word);
+                Ok(())
+            }),
         }
+    }
+
+    /// Returns whether only a translation can apply the rules.
+    #[doc(hidden)]
+    pub fn needs_translation(&self) -> bool {
+        self.rules.iter().any(|rule| rule.renames().is_none())
+    }
+
+    /// Returns whether a rule names a field that Jepsen's events do not have.
+    fn has_operation_fields(&self) -> bool {
+        let is_set = |rule: &&Rule| matches!(rule.sources.first(), Some(Source::Path(_)));
+        let targets = ["client", "arg", "ret", "call", "return", "outcome"];
+        self.rules.iter().filter(is_set).any(|rule| targets.contains(&rule.target))
+    }
+}
+
+impl fmt::Display for Naming {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.rules.iter().try_for_each(|rule| writeln!(f, "{}", rule.text))?;
+        self.words
+            .iter()
+            .try_for_each(|word| writeln!(f, "{} = {}", word.meaning, syntax::quote_value(&word.value)))
     }
 }
 
@@ -98,54 +261,22 @@ pub struct NamingError(String);
 impl FromStr for Naming {
     type Err = NamingError;
 
+    /// Parses rules. If the text has a line break, it may have comments, and errors name their line.
     fn from_str(text: &str) -> Result<Self, NamingError> {
-        let mut naming = Self::default();
-        for pair in text.split(',').map(str::trim).filter(|pair| !pair.is_empty()) {
-            let Some((standard, custom)) = pair.split_once('=') else {
-                return Err(NamingError(format!(
-                    "invalid mapping `{pair}`: expected `KNOWN=NAME` (Anachron's name, then the file's), such as `f=op` or `write=SetValue`"
-                )));
-            };
-            let (standard, custom) = (standard.trim(), custom.trim());
-            if standard == IGNORE {
-                naming.fields.push((IGNORE, custom.to_owned()));
-            } else if let Some((role, _)) = ROLES.into_iter().find(|(role, _)| *role == standard) {
-                naming.fields.push((role, custom.to_owned()));
-            } else if let Some(field) = FIELDS.into_iter().find(|field| *field == standard) {
-                if naming.field(field).is_some() {
-                    return Err(NamingError(format!("field `{field}` is mapped more than once")));
-                }
-                naming.fields.push((field, custom.to_owned()));
-            } else if OUTCOMES.contains(&standard) || Verb::from_name(standard).is_some() {
-                if custom.is_empty() {
-                    return Err(NamingError(format!("missing name after `{standard}=`")));
-                }
-                if let Some((other, _)) = naming.words.iter().find(|(_, name)| name == custom) {
-                    return Err(NamingError(format!(
-                        "`{custom}` is mapped to both `{other}` and `{standard}`"
-                    )));
-                }
-                // If the file's word is itself a known counter operation with the same sign, keep its
-                // meaning. For example, `increment=add-and-get` maps to `add-and-get`, which is more
-                // specific. Likewise, `write=putIfAbsent` does not discard the condition.
-                let specific =
-                    Verb::from_name(standard).zip(Verb::from_alias(custom)).filter(|(standard, custom)| {
-                        *standard == Verb::Write && matches!(custom, Verb::PutIfAbsent | Verb::GetAndSet)
-                            || !standard.always_returns_count()
-                                && standard.sign().is_some()
-                                && standard.sign() == custom.sign()
-                    });
-                let standard = specific.map_or_else(|| standard.to_owned(), |(_, custom)| custom.to_string());
-                naming.words.push((standard, custom.to_owned()));
-            } else {
-                return Err(NamingError(format!(
-                    "unknown field, operation or outcome `{standard}`\nhint: use an operation such as `write`, \
-                     an outcome such as `ok`, or one of the fields {}",
-                    [&FIELDS[..], &ROLES.map(|(role, _)| role)].concat().join(", ")
-                )));
+        let (mut naming, is_file) = (Self::default(), text.contains('\n'));
+        for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
+            let number = is_file.then_some(number);
+            for statement in syntax::statements(line, is_file) {
+                syntax::parse(statement, number).and_then(|statement| naming.add(statement)).map_err(
+                    |message| {
+                        NamingError(
+                            number.map_or_else(String::new, |number| format!("line {number}: ")) + &message,
+                        )
+                    },
+                )?;
             }
         }
-        Ok(naming)
+        Ok(naming.with_fields())
     }
 }
 
@@ -155,15 +286,27 @@ mod tests {
 
     #[test]
     fn parses_field_paths_and_operation_names() {
-        let naming: Naming =
-            "f=op, arg=input.value,write=SetValue,write=Put,ok=200,outcome=".parse().expect("valid mappings");
-        assert_eq!((naming.field("f"), naming.field("arg")), (Some("op"), Some("input.value")));
+        let naming: Naming = "f=op, arg=Start Value,write=SetValue,write=Put,read=0,ok=0,outcome="
+            .parse()
+            .expect("valid mappings");
+        assert_eq!((naming.field("f"), naming.field("arg")), (Some("op"), Some("Start Value")));
         assert_eq!((naming.field("outcome"), naming.field("key")), (Some(""), None));
         assert_eq!(
-            (naming.translate("SetValue"), naming.translate("Put"), naming.translate("read")),
-            ("write", "write", "read")
+            ["SetValue", "Put", "read", "0"].map(|word| naming.operation(word)),
+            ["write", "write", "read", "read"]
         );
+        assert_eq!(naming.outcome("0"), "ok");
+        assert!(!naming.needs_translation());
         assert!("".parse::<Naming>().expect("an empty mapping is valid").is_empty());
+    }
+
+    #[test]
+    fn later_mappings_replace_the_rules_that_they_contradict() {
+        let parse = |text: &str| text.parse::<Naming>().expect(text);
+        let merged = parse("key=a, ignore=x, fail=7 or \"no, never\" # why\n")
+            .merge(&parse("key=b,ignore=y,unknown=7"));
+        assert_eq!(merged.to_string(), "ignore=x\nkey=b\nignore=y\nfail = \"no, never\"\nunknown = 7\n");
+        assert_eq!(parse(&merged.to_string()).to_string(), merged.to_string());
     }
 
     #[test]
@@ -174,9 +317,25 @@ mod tests {
             ("f=a,f=b", "`f` is mapped more than once"),
             ("write=", "missing name after `write=`"),
             ("write=set,read=set", "`set` is mapped to both `write` and `read`"),
+            (
+                "# a comment\n\nclinet = c",
+                "line 3: unknown field, operation or outcome `clinet`\nhint: did you mean `client`?",
+            ),
+            ("cas.expectd = old", "did you mean `expected`?"),
+            ("path = key", "hint: put Anachron's name on the left: `key = path`"),
+            ("ret = a or", "missing field or value"),
+            ("ret = \"a", "unclosed quote"),
+            ("ret = a[]", "`ret[] = FIELD`"),
+            ("unknown if", "missing field or value"),
+            ("unknown if code = 4", "`code is 4`"),
+            ("read.f = op", "cannot depend on the kind"),
+            ("key[] = a", "only `arg`, `ret` and `value`"),
+            ("fail = 4 if x", "`fail if FIELD is 4`"),
+            ("read = *", "only for an outcome"),
+            ("ignore = \"a\"", "backticks"),
         ] {
             let error = text.parse::<Naming>().expect_err(text).to_string();
-            assert!(error.contains(expected), "{error}");
+            assert!(error.contains(expected), "{text}: {error}");
         }
     }
 }

@@ -5,7 +5,7 @@ use std::fmt;
 use anachron_vocabulary::{OperationId, Outcome, Reply};
 
 use super::error::quoted;
-use crate::History;
+use crate::{History, Record};
 
 /// Something that was inferred, ignored, rewritten or detected while reading a history.
 ///
@@ -17,7 +17,7 @@ pub enum Note {
     IndependentKeys,
     /// Fields that were recognized as aliases. Each pair is the alias and the standard field name.
     Understood(Vec<(String, &'static str)>),
-    /// Fields that were ignored, in order of first appearance.
+    /// Fields that were neither used nor declared as ignored.
     NotRead(Vec<String>),
     /// The last line was truncated, as can happen when a test is killed, and was ignored.
     LastLineCut {
@@ -105,6 +105,21 @@ pub enum Note {
     /// A result that the history does not represent and that may be wrong, so the history must not pass. The text
     /// names the result and ends with a hint.
     Unchecked(String),
+    /// The fields that the mapping declares as ignored.
+    DeclaredIgnored(Vec<String>),
+    /// A description of a rule of the mapping that matches nothing in the file.
+    UnmatchedRule(String),
+    /// Generated IDs were rewritten as insertions into a set.
+    UniqueIds,
+    /// The `:index` of each client event, if it differs from the event's time in the history.
+    #[doc(hidden)]
+    EventIndices(Vec<i64>),
+    /// The history with each register replaced by a counter of its versions. It explains a [`Self::Unchecked`] version.
+    #[doc(hidden)]
+    VersionCounters(Vec<Record>),
+    /// The two sides of each rule that the reader inferred.
+    #[doc(hidden)]
+    InferredRules(Vec<(String, String)>),
 }
 
 impl fmt::Display for Note {
@@ -180,7 +195,17 @@ impl fmt::Display for Note {
                  linearizability",
             ),
             Self::ResultsAs { operation, meaning } => write!(f, "the result of `{operation}` is read as {meaning}"),
-            Self::PollAnomaly(description) | Self::Unchecked(description) => f.write_str(description),
+            Self::PollAnomaly(description) | Self::Unchecked(description) | Self::UnmatchedRule(description) => f.write_str(description),
+            Self::DeclaredIgnored(names) => {
+                let names: Vec<String> = names.iter().map(|name| quoted(name)).collect();
+                write!(f, "fields declared as ignored: {}", format_list(&names))
+            }
+            Self::UniqueIds => f.write_str("generating an ID is checked as adding it to a set that must not contain it"),
+            Self::EventIndices(_) => f.write_str("events are numbered by their `:index`"),
+            Self::VersionCounters(_) => f.write_str(
+                "versions are checked as a counter: each update increments it, and each read returns it",
+            ),
+            Self::InferredRules(rules) => write!(f, "inferred {} rules", rules.len()),
         }
     }
 }
@@ -199,7 +224,7 @@ pub fn observe_failed_cas(history: &mut History, notes: &[Note]) -> bool {
 }
 
 /// Joins names with commas, and abbreviates a long list.
-fn format_list(names: &[String]) -> String {
+pub(super) fn format_list(names: &[String]) -> String {
     const MAX_SHOWN: usize = 12;
     let shown = names[..names.len().min(MAX_SHOWN)].join(", ");
     if names.len() > MAX_SHOWN { format!("{shown} and {} more", names.len() - MAX_SHOWN) } else { shown }

@@ -31,7 +31,7 @@ use std::sync::Arc;
 
 use anachron_vocabulary::{ClientId, Key, Step, Value};
 
-use super::aliases::{normalize_name, parse_outcome_word};
+use super::aliases::{is_operation_field, normalize_name, parse_outcome_word};
 use super::arguments::{EventOffsets, Workload};
 use super::bank::Transfers;
 use super::details::{self, Details, Side};
@@ -157,10 +157,19 @@ pub(super) struct Extras {
     details: Details,
 }
 
+fn is_rebalance_log(name: &str) -> bool {
+    matches!(name, "rebalance-log" | "rebalance_log")
+}
+
 impl Extras {
-    /// Returns whether a field with this name should be passed to [`Self::add`] even if it contains no other fields.
-    pub(super) fn wants(name: &str, naming: &Naming) -> bool {
-        Self::interprets(name, naming) || !naming.ignores(name) && details::is_unfamiliar(name, Side::Line)
+    /// Returns how many scalar values of the `index`th distinct name should be passed to [`Self::add`].
+    pub(super) fn wanted_values(name: &str, index: usize, naming: &Naming) -> usize {
+        match () {
+            () if Self::interprets(name, naming) => usize::MAX,
+            () if index >= details::MAX_NAMES || naming.ignores(name) || is_operation_field(name) => 0,
+            () if details::is_unfamiliar(name, Side::Line) => usize::MAX,
+            () => details::TRIAL_LENGTH,
+        }
     }
 
     /// Returns whether a field's name gives it a meaning.
@@ -170,7 +179,7 @@ impl Extras {
     }
 
     pub(super) fn add(&mut self, name: &str, side: Side, value: Value, at: usize, naming: &Naming) {
-        if matches!(name, "rebalance-log" | "rebalance_log") {
+        if is_rebalance_log(name) {
             self.was_rebalanced = matches!(value, Value::List(log) if !log.is_empty());
         } else {
             self.details.add(name, side, value, at, naming);
@@ -468,8 +477,32 @@ impl EventCollector {
             }
     }
 
-    /// Pairs the events. Operations that are still pending have an unknown outcome.
-    pub(super) fn finish(mut self, options: &ReadOptions) -> ParseResult<PairedHistory> {
+    /// Returns whether no event names its process although operations overlap.
+    pub(super) fn lacks_processes(&self) -> bool {
+        let is_call = |event: &ClientEvent| event.kind == EventType::Invoke;
+        self.first_with_process.is_none()
+            && self.client_events.windows(2).any(|pair| pair.iter().all(is_call))
+    }
+
+    /// Returns the `:index` of each client event in order, if the file has other events between them.
+    fn event_indices(&self) -> Option<Note> {
+        let last = self.client_events.iter().filter_map(|event| event.index).max()?;
+        if !self.has_invocations
+            || !self.run_starts.is_empty()
+            || usize::try_from(last) == Ok(self.client_events.len() - 1)
+        {
+            return None;
+        }
+        let mut indices: Vec<i64> =
+            self.client_events.iter().map(|event| event.index).collect::<Option<_>>()?;
+        indices.sort_unstable();
+        Some(Note::EventIndices(indices))
+    }
+
+    /// Pairs the events. Operations that are still pending have an unknown outcome. `unused` lists the names of the fields
+    /// that are not standard fields.
+    pub(super) fn finish(mut self, unused: &[String], options: &ReadOptions) -> ParseResult<PairedHistory> {
+        self.notes.extend(self.event_indices());
         if let (Some(without_process), Some(with_process)) =
             (self.first_without_process, self.first_with_process)
         {
@@ -542,7 +575,7 @@ impl EventCollector {
         let mut paired =
             PairedHistory { history: History::default(), faults, notes: self.notes, initial_hint: None };
         let bank = (!self.transfers.is_empty()).then_some((&self.transfers, options.negative_balances));
-        builder.finish(&mut paired, is_clockless, bank)?;
+        builder.finish(&mut paired, is_clockless, bank, unused)?;
         if !self.has_non_key_value_event
             && !paired.history.records.is_empty()
             && is_key_value(&paired.history)

@@ -10,12 +10,14 @@
 
 use std::fmt::Write as _;
 
-use super::ReadOptions;
 use super::error::{ParseResult, RawError};
+use super::ignored::{Ledger, Usage, add_ignored};
 use super::json::Json;
-use super::json_fields::find;
+use super::json_fields::{find, for_each_member};
 use super::json_lines::{self, JsonFile};
 use super::json_objects::{Layout, for_each};
+use super::naming::translate::Translation;
+use super::{Format, ReadOptions};
 use crate::TimeUnit;
 
 /// Returns whether this object, the first in a file, is a Porcupine event.
@@ -42,12 +44,18 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseR
     let mut lines = String::with_capacity(text.len());
     // The offset of each generated line, and of the event that it came from.
     let mut source_map: Vec<(usize, usize)> = Vec::new();
+    let mut others = Ledger::default();
     let truncated = for_each(text, layout, |json| {
         let start = json.at;
         let event = parse_event(json)?;
         let (is_return, id, value) =
             event.ok_or_else(|| RawError::expected(start, "an event with `Kind`, `Value` and `Id`"))?;
-        json.skip()?;
+        for_each_member(json, |_, name, _| {
+            if !matches!(&*name, "ClientId" | "Kind" | "Value" | "Id") {
+                others.record(&name, Usage::Unread);
+            }
+            Ok(())
+        })?;
         let mut value = json.moved_to(value);
         let value_at = value.at;
         value.skip()?;
@@ -58,13 +66,24 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseR
             .expect("writing to a String cannot fail");
         Ok(())
     })?;
-    let result = json_lines::parse(&lines, Layout::Lines, options);
+    let result = parse_lines(&lines, options);
     let mut file = result.map_err(|error| {
         error.map_offsets(|at| {
             source_map[source_map.partition_point(|(line, _)| *line <= at).saturating_sub(1)].1
         })
     })?;
+    add_ignored(&mut file.paired.notes, others.note(std::iter::empty(), &options.names));
     json_lines::reassign_clients(&mut file.paired.history);
     file.paired.history.time_unit = TimeUnit::EventIndex;
     Ok(JsonFile { truncated, ..file })
+}
+
+fn parse_lines(lines: &str, options: &ReadOptions) -> ParseResult<JsonFile> {
+    let Some(translation) = Translation::of(Format::JsonLines, lines, options)? else {
+        return json_lines::parse(lines, Layout::Lines, options);
+    };
+    let file = json_lines::parse(&translation.text, Layout::Lines, &translation.options);
+    let mut file = file.map_err(|error| translation.locate(error))?;
+    translation.add_notes(&mut file.paired.notes);
+    Ok(file)
 }

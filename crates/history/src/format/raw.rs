@@ -11,7 +11,8 @@ mod translate;
 
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
-pub use object::{is_metadata, null_means_absent};
+pub use object::{declaration_hint, is_metadata, null_means_absent};
+pub(super) use translate::edn_to_lines;
 pub use translate::to_json;
 
 use crate::History;

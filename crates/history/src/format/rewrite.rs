@@ -84,7 +84,9 @@ impl Rewriter {
         naming: &Naming,
         result_field: &str,
     ) -> ParseResult<Vec<Note>> {
+        let has_ids = !self.id_operations.is_empty();
         let mut notes = self.rewrite(history)?;
+        notes.extend(has_ids.then_some(Note::UniqueIds));
         let unchecked = notes.iter().find_map(|note| match note {
 Note::LeftOut { what: what @ (offsets::UNREADABLE_POLLS | versions::AMBIGUOUS_READS), .. } => Some(Note::Unchecked(format!(
 "the field `{result_field}` cannot be checked for {what}\nhint: to check only the other operations, \

@@ -21,8 +21,9 @@ use super::json::Json;
 use super::json_lines::unmatched_return_error;
 use super::json_objects::is_unclosed;
 use super::json_operation::{Invocation, Line, parse_line};
+use super::naming::translate::{Output, Translator};
 use super::verb::Verb;
-use super::{Note, ReadOptions, json_events};
+use super::{Note, ReadOptions, ignored, json_events};
 use crate::ParseError;
 
 /// The number of lines after which a stream's unfamiliar fields are classified again.
@@ -98,17 +99,34 @@ pub struct LineReader {
     has_operations: bool,
     /// Whether the last line was truncated.
     truncated: bool,
+    translator: Option<Box<Translator>>,
+    is_strict: bool,
+    /// The fields that are declared as ignored.
+    declared: Vec<String>,
 }
 
 impl LineReader {
     /// Creates a reader with the given options.
     pub fn with_options(options: &ReadOptions) -> Self {
-        Self { dialect: Dialect::new(options.names.clone()), ..Self::default() }
+        let translator = Translator::if_needed(&options.names).map(Box::new);
+        let names = translator
+            .as_ref()
+            .map_or_else(|| options.names.clone(), |translator| translator.reader_naming());
+        let dialect = Dialect::new(&ReadOptions { names, ..options.clone() });
+        Self {
+            dialect,
+            translator,
+            is_strict: options.strict,
+            declared: options.names.ignored(),
+            ..Self::default()
+        }
     }
 
     /// Returns notes on how the lines so far were interpreted.
     pub fn notes(&self) -> Vec<Note> {
         let mut notes = self.dialect.notes();
+        self.translator.iter().for_each(|translator| translator.add_notes(&mut notes));
+        notes.extend((!self.declared.is_empty()).then(|| Note::DeclaredIgnored(self.declared.clone())));
         let line = usize::try_from(self.lines).unwrap_or(usize::MAX);
         notes.extend(self.truncated.then_some(Note::LastLineCut { line }));
         notes
@@ -133,14 +151,17 @@ impl LineReader {
     /// # Errors
     /// If the line is invalid. Earlier lines remain valid, but no further lines should be read.
     pub fn read(&mut self, bytes: &[u8]) -> Result<ParsedLine, ParseError> {
+        // The first lines have most names, and a violation among them must not preempt the error.
         if self.lines.is_multiple_of(SURVEY_INTERVAL) {
             self.require_metadata()?;
+        } else if self.is_strict && self.lines < SURVEY_INTERVAL {
+            self.locate_late(ignored::require_declared(&self.notes(), true, ""))?;
         }
         self.lines += 1;
         let bytes =
             if self.lines == 1 { bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes) } else { bytes };
         let result = match std::str::from_utf8(bytes) {
-            Ok(text) => self.read_text(text).map_err(|error| error.locate(text)),
+            Ok(text) => self.translate_and_read(text).map_err(|error| error.locate(text)),
             Err(error) => Err(not_utf8(bytes, error.valid_up_to())),
         };
         result
@@ -150,11 +171,21 @@ impl LineReader {
     /// Requires the fields that were ignored so far to look like metadata. Call this once the stream has ended.
     ///
     /// # Errors
-    /// If the values of an ignored field suggest that it is a condition or a result.
+    /// If the values of an ignored field suggest that it is a condition or a result, or if the options are strict and the
+    /// field is not declared as ignored.
     pub fn require_metadata(&self) -> Result<(), ParseError> {
+        self.locate_late(self.dialect.survey.require_metadata())?;
+        if self.is_strict {
+            self.locate_late(ignored::require_declared(&self.notes(), true, ""))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Reports an error about a line that is gone at the current one.
+    fn locate_late(&self, result: ParseResult<()>) -> Result<(), ParseError> {
         let line = usize::try_from(self.lines).unwrap_or(usize::MAX);
-        // The line that contained the field is gone.
-        self.dialect.survey.require_metadata().map_err(|error| ParseError { line, ..error.locate("") })
+        result.map_err(|error| ParseError { line, ..error.locate("") })
     }
 
     /// Returns the number of lines read.
@@ -165,6 +196,19 @@ impl LineReader {
     /// Sets the number of lines read to `line`, after some lines were parsed elsewhere.
     pub fn resume_after(&mut self, line: u64) {
         self.lines = line;
+    }
+
+    fn translate_and_read(&mut self, text: &str) -> ParseResult<ParsedLine> {
+        let mut json = Json::new(text, 0);
+        let Some(translator) = self.translator.as_mut().filter(|_| text.trim_start().starts_with(['{', '[']))
+        else {
+            return self.read_text(text);
+        };
+        let mut out = Output::traced();
+        json.skip_space();
+        translator.translate(text, &mut json, &mut out)?;
+        expect_end_of_line(&mut json)?;
+        self.read_text(out.text.trim_end()).map_err(|error| out.locate(error))
     }
 
     fn read_text(&mut self, text: &str) -> ParseResult<ParsedLine> {
@@ -225,6 +269,7 @@ impl LineReader {
                 };
                 let (end, outcome) = completion.read(
                     text,
+                    &pending.key,
                     pending.verb,
                     &pending.operation,
                     pending.call,

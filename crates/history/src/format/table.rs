@@ -11,7 +11,6 @@
 mod numbers;
 mod rows;
 
-use super::Note;
 use super::aliases::{is_call_or_return, ranks, timestamp_rank};
 use super::canonical::quote;
 use super::error::{ParseResult, RawError, quoted};
@@ -19,6 +18,7 @@ use super::json::Json;
 use super::json_fields::Field;
 use super::pairing::EventType;
 use super::verb::Verb;
+use super::{Naming, Note};
 use numbers::{DecimalMark, Evidence};
 use rows::{Cell, Separator, line, next_line};
 
@@ -55,9 +55,11 @@ struct Column {
 }
 
 impl<'a> Table<'a> {
-    /// Reads a table, or returns `None` if the text has no header.
-    pub(super) fn read(text: &'a str) -> ParseResult<Option<Self>> {
-        let Some(header) = Header::find(text)? else { return Ok(None) };
+    /// Reads a table, or returns `None` if the text has no header and `naming` does not refer to columns by position.
+    pub(super) fn read(text: &'a str, naming: &Naming) -> ParseResult<Option<Self>> {
+        let header =
+            if naming.is_positional() { Header::by_position(text) } else { Header::find(text, naming)? };
+        let Some(header) = header else { return Ok(None) };
         let mut evidence = Evidence::default();
         header.for_each_row(text, |_, cells| {
             let mut times = header.columns.iter().zip(cells).filter(|(column, _)| column.is_time);
@@ -124,9 +126,22 @@ impl<'a> Table<'a> {
 }
 
 impl Header {
+    /// Names the columns of a table without a header `[0]`, `[1]` and so on.
+    fn by_position(text: &str) -> Option<Self> {
+        let rows = || text.lines().filter(|row| comment_text(row).is_none());
+        let width = |separator: Separator| {
+            rows().filter_map(move |row| separator.row(row, 0).ok()).map(|(cells, _)| cells.len())
+        };
+        let separator = Separator::ALL
+            .into_iter()
+            .find(|&separator| width(separator).take(MAX_TITLE_LINES).any(|cells| cells > 1))?;
+        let columns = (0..width(separator).max()?).map(|index| Column::new(&format!("[{index}]"))).collect();
+        Some(Self { separator, columns, body: 0, title_lines: 0 })
+    }
+
     /// Finds the header. It may be written as a comment, and may be preceded by title lines or by Excel's
     /// `sep=;` line.
-    fn find(text: &str) -> ParseResult<Option<Self>> {
+    fn find(text: &str, naming: &Naming) -> ParseResult<Option<Self>> {
         let mut separators = Separator::ALL.to_vec();
         let (mut start, mut title_lines) = (0, 0);
         while start < text.len() && title_lines <= MAX_TITLE_LINES {
@@ -144,7 +159,7 @@ impl Header {
                 let comment = comment_text(content);
                 for &separator in &separators {
                     let Ok((cells, _)) = separator.row(comment.unwrap_or(content), 0) else { continue };
-                    if is_header_row(&cells) {
+                    if is_header_row(&cells, naming) {
                         let columns = cells.iter().map(|cell| Column::new(&cell.text)).collect();
                         return Ok(Some(Self { separator, columns, body, title_lines }));
                     }
@@ -273,8 +288,10 @@ fn comment_text(line: &str) -> Option<&str> {
 }
 
 /// Returns whether these cells are column names.
-fn is_header_row(cells: &[Cell<'_>]) -> bool {
-    let is_name = |cell: &&Cell<'_>| ranks(&cell.text).is_some() || timestamp_rank(&cell.text).is_some();
+fn is_header_row(cells: &[Cell<'_>], naming: &Naming) -> bool {
+    let is_name = |cell: &&Cell<'_>| {
+        ranks(&cell.text).is_some() || timestamp_rank(&cell.text).is_some() || naming.reads(&cell.text)
+    };
     cells.iter().filter(is_name).count() > 2 && !cells.iter().any(|cell| is_number(&cell.text))
 }
 
@@ -293,7 +310,7 @@ fn reject_if_data_row(row: &str, at: usize) -> ParseResult<()> {
             let names = suggest_column_names(&cells).join(&char::from(separator.0).to_string());
             return Err(RawError::expected(at, "a header row with column names")
                 .found("a data row")
-                .note(format!("add a first line such as `{names}`")));
+                .note(format!("add a first line such as `{names}`, or map the columns by position, as in `--names 'f=[1]'`")));
         }
     }
     Ok(())

@@ -24,13 +24,17 @@ fn written(record: &Record) -> Option<&Value> {
     }
 }
 
-/// Checks that ordering each key's operations by the versions that they returned respects real time and explains
-/// their values. Each item has a record index, its verb and its version.
+/// The operations that returned a version, by key, version, whether they only observed it, call time and record index.
+type Versions<'a> = BTreeMap<(Key, i64, bool, Timestamp, usize), (Verb, &'a Detail)>;
+
+/// Checks the versions that operations returned. Each item has a record index, its verb and its version. With `is_counted`,
+/// each update must add exactly 1.
 pub(super) fn check_versions<'a>(
     history: &History,
     operations: impl Iterator<Item = (usize, Verb, Option<&'a Detail>)>,
-) -> Option<Note> {
-    let mut sorted = BTreeMap::new();
+    is_counted: bool,
+) -> Vec<Note> {
+    let mut sorted = Versions::new();
     for (index, verb, detail) in operations {
         if let Some(detail @ Detail { value: Value::Integer(version), .. }) = detail {
             let record = &history.records[index];
@@ -40,6 +44,88 @@ pub(super) fn check_versions<'a>(
             );
         }
     }
+    let Some(index) =
+        find_misordered(history, &sorted).or_else(|| find_skipped(history, &sorted).filter(|_| is_counted))
+    else {
+        return Vec::new();
+    };
+    let (&(_, version, ..), &(verb, detail)) =
+        sorted.iter().find(|((.., other), _)| *other == index).expect("the operation has a version");
+    let (client, path) = (quoted(history.client_name(history.records[index].client)), &detail.path);
+    let unchecked = Note::Unchecked(format!(
+        "the version {version} in the field {} of client {client}'s `{verb}` (operation {index}) contradicts the other \
+         versions of its key\nhint: this is a bug in the store if every write must increase the version; otherwise pass \
+         `--names ignore={path}`",
+        quoted(path)
+    ));
+    [unchecked].into_iter().chain(is_counted.then(|| version_counters(history, &sorted)).flatten()).collect()
+}
+
+/// Returns the history with each update as an increment of the version, and each read as a read of it.
+fn version_counters(history: &History, sorted: &Versions<'_>) -> Option<Note> {
+    let versions: BTreeMap<usize, i64> =
+        sorted.keys().map(|&(_, version, .., index)| (index, version)).collect();
+    let convert = |(index, record): (usize, &Record)| {
+        let version = versions
+            .get(&index)
+            .copied()
+            .or(finds_nothing(record).then_some(0))
+            .map(|version| Outcome::Ok(Reply::Value(version.into())));
+        let (operation, outcome) = match (&record.operation, written(record), &record.outcome) {
+            (
+                Operation::Read | Operation::Write(_) | Operation::CompareAndSet { .. },
+                None,
+                Outcome::Ok(_),
+            ) => (Operation::Read, version.unwrap_or(Outcome::Unknown)),
+            (Operation::Read, None, outcome) => (Operation::Read, outcome.clone()),
+            (Operation::Write(_) | Operation::CompareAndSet { .. }, _, Outcome::Ok(_)) => {
+                (Operation::Increment(1), version.unwrap_or(Outcome::Ok(Reply::Done)))
+            }
+            (Operation::Write(_) | Operation::CompareAndSet { .. }, _, outcome) => {
+                (Operation::Increment(1), outcome.clone())
+            }
+            // A delete may restart the versions.
+            _ => return None,
+        };
+        Some(Record { operation, outcome, ..*record })
+    };
+    history.records.iter().enumerate().map(convert).collect::<Option<_>>().map(Note::VersionCounters)
+}
+
+/// Returns whether a read found no value, which is version 0.
+fn finds_nothing(record: &Record) -> bool {
+    record.operation == Operation::Read && record.outcome == Outcome::Ok(Reply::Value(Value::Null))
+}
+
+/// Finds an operation whose version exceeds the number of updates that can have preceded it.
+fn find_skipped(history: &History, sorted: &Versions<'_>) -> Option<usize> {
+    sorted.first_key_value()?;
+    let versioned: SortedSet<usize> = sorted.keys().map(|&(.., index)| index).collect();
+    let mut others: Vec<(Key, Timestamp)> = Vec::new();
+    for (index, record) in history.records.iter().enumerate() {
+        others.extend(
+            (written(record).is_some() && !versioned.contains(&index)).then_some((record.key, record.call)),
+        );
+    }
+    others.sort_unstable();
+    let absent: SortedSet<Key> =
+        history.records.iter().filter(|record| finds_nothing(record)).map(|record| record.key).collect();
+    let mut updates: BTreeMap<Key, i64> = BTreeMap::new();
+    let skipped = sorted.keys().find(|&&(key, version, is_observer, _, index)| {
+        // A key that was never seen to be absent may have started at any version.
+        let start = if absent.contains(&key) { 0 } else { version.saturating_sub(i64::from(!is_observer)) };
+        let known = updates.entry(key).or_insert(start);
+        *known = known.saturating_add(i64::from(!is_observer));
+        let end = history.records[index].end.unwrap_or(Timestamp(i64::MAX));
+        let possible = others.partition_point(|&other| other <= (key, end))
+            - others.partition_point(|&(other, _)| other < key);
+        usize::try_from(version.saturating_sub(*known)).is_ok_and(|missing| missing > possible)
+    });
+    skipped.map(|&(.., index)| index)
+}
+
+/// Finds an operation that prevents the order of the versions from respecting real time and explaining the values.
+fn find_misordered(history: &History, sorted: &Versions<'_>) -> Option<usize> {
     sorted.first_key_value()?;
     let versioned: SortedSet<usize> = sorted.keys().map(|&(.., index)| index).collect();
     let stored = |is_versioned: bool| -> SortedSet<(Key, &Value)> {
@@ -49,13 +135,17 @@ pub(super) fn check_versions<'a>(
     };
     let (with_version, without_version) = (stored(true), stored(false));
     // For each key: the latest call so far, and the latest version whose value is known.
-    let mut latest_calls: BTreeMap<Key, Timestamp> = BTreeMap::new();
+    let mut latest_calls: BTreeMap<Key, (Timestamp, usize)> = BTreeMap::new();
     let mut states: BTreeMap<Key, (i64, &Value)> = BTreeMap::new();
-    for (&(key, version, is_observer, call, index), &(verb, detail)) in &sorted {
+    for (&(key, version, is_observer, call, index), &(verb, _)) in sorted {
         let record = &history.records[index];
-        let latest = latest_calls.entry(key).or_insert(call);
-        *latest = call.max(*latest);
-        let mut is_valid = record.returned().is_none_or(|returned| returned >= *latest);
+        let latest = latest_calls.entry(key).or_insert((call, index));
+        *latest = (call, index).max(*latest);
+        if record.returned().is_some_and(|returned| returned < latest.0) {
+            // That operation returned a lower version after this one had completed.
+            return Some(latest.1);
+        }
+        let mut is_valid = true;
         let read = if let Outcome::Ok(Reply::Value(value)) = &record.outcome { Some(value) } else { None };
         if let Some(value) = written(record).or(read) {
             is_valid &= match states.insert(key, (version, value)) {
@@ -71,13 +161,7 @@ pub(super) fn check_versions<'a>(
             is_valid &= is_observer || *expected == version.saturating_sub(1).into();
         }
         if !is_valid {
-            let (client, path) = (quoted(history.client_name(record.client)), &detail.path);
-            return Some(Note::Unchecked(format!(
-                "the version {version} in the field {} of client {client}'s `{verb}` (operation {index}) \
-                 contradicts the other versions of its key\nhint: this is a bug in the store if every write \
-                 must increase the version; otherwise pass `--names ignore={path}`",
-                quoted(path)
-            )));
+            return Some(index);
         }
     }
     None

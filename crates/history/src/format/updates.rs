@@ -16,9 +16,9 @@ mod store;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_vocabulary::command::Command;
-use anachron_vocabulary::{Outcome, Value};
+use anachron_vocabulary::{Operation, Outcome, Value};
 
-use super::details::{Detail, Details, Flag, Role, Side, is_zero_value};
+use super::details::{Detail, Details, Flag, Role, Side, boolean, is_zero_value};
 use super::error::ParseResult;
 use super::verb::Verb;
 use super::{Note, unmodelled};
@@ -32,6 +32,8 @@ pub(super) struct Updates {
     acks: Vec<(usize, Verb, Value)>,
     /// The operations that need interpreting, by record index.
     entries: BTreeMap<usize, Entry>,
+    /// Whether each update adds exactly 1 to its key's version, as in Jepsen's `[version value]` registers.
+    pub(super) counts_versions: bool,
 }
 
 /// An operation that needs interpreting.
@@ -83,7 +85,7 @@ impl Updates {
     pub(super) fn finish(mut self, history: &mut History) -> ParseResult<Vec<Note>> {
         self.drop_unset_fields();
         let has_batches = store::has_batches(history);
-        let mut notes = Vec::new();
+        let mut notes = Vec::from_iter(self.fill_omitted_flags(history));
         if let Some(at) = self.entries.values().next().map(|entry| entry.at) {
             for (index, verb, ack) in std::mem::take(&mut self.acks) {
                 self.entry(index, verb, at).details.ack = Some(ack);
@@ -91,7 +93,7 @@ impl Updates {
             let meanings = meaning::infer_all(history, &mut self.entries, has_batches, &mut notes)?;
             let versions =
                 self.entries.iter().map(|(&index, entry)| (index, entry.verb, entry.find(Role::Version)));
-            notes.extend(unmodelled::check_versions(history, versions));
+            notes.extend(unmodelled::check_versions(history, versions, self.counts_versions));
             let has_tags = self.entries.values().any(|entry| entry.find(Role::IfMatch).is_some());
             for (index, entry) in &self.entries {
                 let meaning = meanings.get(&meaning::group(entry)).copied().unwrap_or_default();
@@ -106,6 +108,57 @@ impl Updates {
         }
         store::combine_writes_and_increments(history);
         Ok(notes)
+    }
+
+    /// Reads an omitted flag as `false`, as Go's `omitempty` requires, if deletes or conditional updates of the same kind have
+    /// that flag and it is never `false`.
+    fn fill_omitted_flags(&mut self, history: &History) -> Option<Note> {
+        let is_answer = |detail: &&Detail| {
+            matches!(detail.role, Role::Flag(Flag::Applied | Flag::Swapped | Flag::Existed | Flag::Removed))
+        };
+        let mut flags: BTreeMap<(Verb, bool), Option<Detail>> = BTreeMap::new();
+        for entry in
+            self.entries.values().filter(|entry| entry.verb == Verb::Delete || entry.is_conditional())
+        {
+            for detail in entry.details.fields.iter().filter(is_answer) {
+                let flag = flags.entry(meaning::group(entry)).or_insert_with(|| Some(detail.clone()));
+                flag.take_if(|flag| flag.path != detail.path || is_zero_value(&detail.value));
+            }
+        }
+        flags.values().flatten().next()?;
+        let has_result: BTreeSet<usize> =
+            self.acks.iter().filter(|(.., ack)| !is_zero_value(ack)).map(|(index, ..)| *index).collect();
+        let mut note = None;
+        for (index, record) in history
+            .records
+            .iter()
+            .enumerate()
+            .filter(|(index, record)| is_ok(record) && !has_result.contains(index))
+        {
+            let group = match self.entries.get(&index) {
+                Some(entry)
+                    if entry.details.fields.iter().any(|detail| {
+                        is_answer(&detail) || matches!(detail.role, Role::Result | Role::Rejected)
+                    }) =>
+                {
+                    continue;
+                }
+                Some(entry) => meaning::group(entry),
+                None if record.operation == Operation::Delete => (Verb::Delete, false),
+                None => continue,
+            };
+            if let Some(Some(flag)) = flags.get(&group) {
+                self.entry(index, group.0, flag.at)
+                    .details
+                    .fields
+                    .push(Detail { value: boolean(false), ..flag.clone() });
+                note = Some(Note::ResultsAs {
+                    operation: group.0.to_string(),
+                    meaning: "`false` where it is omitted",
+                });
+            }
+        }
+        note
     }
 
     /// Removes the results that a kind of operation never sets. Go writes every field of a struct, and a table has
@@ -132,6 +185,7 @@ impl Updates {
                     _ if is_conditional || verb.is_command() => false,
                     _ if verb == Verb::Delete => {
                         detail.side == Side::Response && on_writes.contains(&detail.path)
+                            || detail.path.eq_ignore_ascii_case("value")
                     }
                     Role::Flag(_) => {
                         // The flags of reads and compare-and-sets have already been applied, so they are not in `set`.

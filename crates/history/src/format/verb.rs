@@ -257,6 +257,11 @@ impl Verb {
         })
     }
 
+    /// Returns the standard names of all verbs.
+    pub(super) fn names<'a>() -> impl Iterator<Item = &'a str> {
+        NAMES.iter().flat_map(|(_, names)| names.iter().copied())
+    }
+
     fn name(self) -> &'static str {
         let entry = NAMES.iter().find(|(verb, _)| *verb == self);
         entry.expect("every verb has names").1[0]

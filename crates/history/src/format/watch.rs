@@ -16,6 +16,7 @@ use super::json::Json;
 use super::json_operation::parse_name;
 use super::raw::object::Object;
 use super::raw::{InvalidRaw, RawModel, RawOperation, to_json};
+use super::verb::Verb;
 use crate::History;
 
 /// A change to one key.
@@ -96,6 +97,17 @@ impl WatchHistory {
     }
 }
 
+/// Returns the name under which the decoder knows an operation, given any of its aliases.
+pub(super) fn standard_name(name: &str) -> &str {
+    match (!name.starts_with("watch")).then(|| Verb::from_alias(name)).flatten() {
+        Some(Verb::Read) => "read",
+        Some(Verb::Write) => "write",
+        Some(Verb::Delete) => "delete",
+        Some(Verb::CompareAndSet) => "cas",
+        _ => name,
+    }
+}
+
 /// Rejects any operation or field that the check would not account for.
 pub(super) fn validate(history: &History, names: &Naming) -> Result<(), (OperationId, RawError)> {
     decode(history, Some(names)).map(drop)
@@ -160,7 +172,7 @@ fn revision(object: &mut Object<'_>, name: &str) -> ParseResult<Option<i64>> {
 
 /// Decodes the revision of a change, under any of its names.
 fn position(object: &mut Object<'_>) -> ParseResult<Option<i64>> {
-    ["revision", "rev", "offset", "lsn"]
+    ["revision", "rev", "mod_revision", "offset", "lsn"]
         .into_iter()
         .find_map(|name| revision(object, name).transpose())
         .transpose()
@@ -182,7 +194,7 @@ impl Decoder<'_> {
         object: &mut Object<'_>,
     ) -> ParseResult<()> {
         let outcome = &self.history.record(id).outcome;
-        let (is_ok, is_read) = (matches!(outcome, Outcome::Ok(_)), matches!(raw.f, "read" | "get"));
+        let (is_ok, is_read) = (matches!(outcome, Outcome::Ok(_)), raw.f == "read");
         let (mut arg, mut ret, mut access) = (object.value("arg")?, raw.ret.clone(), Access::default());
         if !is_read && ret != arg && matches!(&ret, Value::Literal(text) if text.starts_with('{')) {
             access.revision = object.object("ret", position)?.flatten();
@@ -193,6 +205,8 @@ impl Decoder<'_> {
             let value = if is_read { &mut ret } else { &mut arg };
             if *value == Value::Null {
                 *value = fields.value("value")?;
+            } else if raw.named_fields().any(|(name, other)| name == "value" && other == value) {
+                fields.take("value");
             }
             if !is_read && access.revision.is_none() {
                 access.revision = position(fields)?;
@@ -209,8 +223,8 @@ impl Decoder<'_> {
         let invalid =
             |expected| Err(object.expected(expected).found(quoted(&format!("{}({arg}) → {ret}", raw.f))));
         match (raw.f, &arg) {
-            ("read" | "get", Value::Null) => access.observed = Some((ret.clone(), true)),
-            ("write" | "put" | "set", _) if is_plain || to_json(&ret) == "true" => {
+            ("read", Value::Null) => access.observed = Some((ret.clone(), true)),
+            ("write", _) if is_plain || to_json(&ret) == "true" => {
                 access.written = Some(arg.clone());
             }
             ("delete", Value::Null) if is_plain || answer.is_some() => {
@@ -222,7 +236,7 @@ impl Decoder<'_> {
                 access.observed = Some((pair[0].clone(), is_swapped));
                 access.written = is_swapped.then(|| pair[1].clone());
             }
-            ("read" | "get" | "write" | "put" | "set" | "delete" | "cas", _) => {
+            ("read" | "write" | "delete" | "cas", _) => {
                 return invalid("an argument and a result that the `watch` model checks");
             }
             _ => {

@@ -134,14 +134,14 @@ fn ambiguous_keys_require_an_option() {
 }
 
 #[test]
-fn register_versions_are_ignored() {
+fn register_versions_are_separated_from_values() {
     let events = [
         "0 invoke write [x [nil 5]]",
-        "0 ok write [x [3 5]]",
+        "0 ok write [x [1 5]]",
         "1 invoke read [x [nil nil]]",
-        "1 ok read [x [3 5]]",
+        "1 ok read [x [1 5]]",
         "1 invoke cas [x [nil [5 6]]]",
-        "1 ok cas [x [4 [5 6]]]",
+        "1 ok cas [x [2 [5 6]]]",
     ];
     let notes = [Note::Versions, Note::IndependentKeys];
     assert_parses_as(&edn(&events), &["0 x: write 5", "1 x: read → 5", "1 x: cas 5 6 → true"], &notes);

@@ -56,15 +56,19 @@ fn json_events_match_edn() {
         assert_eq!(parsed.history.time_unit, edn.history.time_unit);
     }
     let failed = Note::FailedCas(vec![OperationId(2)]);
-    assert_eq!(read(&scientific).notes, [failed.clone(), Note::NotRead(vec!["node".to_owned()])]);
-    assert_eq!(read(LINES).notes, [failed]);
+    let indices = Note::EventIndices(vec![0, 1, 3, 4, 5, 6, 7, 8]);
+    assert_eq!(
+        read(&scientific).notes,
+        [indices.clone(), failed.clone(), Note::NotRead(vec!["node".to_owned()])]
+    );
+    assert_eq!(read(LINES).notes, [indices, failed]);
 }
 
 #[test]
 fn truncated_last_event_is_ignored() {
     let truncated = &LINES[..LINES.len() - 20];
     let parsed = read(truncated);
-    assert_eq!(parsed.notes, [Note::FailedCas(vec![OperationId(2)]), Note::LastLineCut { line: 9 }]);
+    assert_eq!(parsed.notes[1..], [Note::FailedCas(vec![OperationId(2)]), Note::LastLineCut { line: 9 }]);
     assert_eq!(parsed.history.records.len(), 4);
     assert_eq!(parsed.history.records[3].end, None, "the last operation is still pending");
     let error = parse(truncated.replacen("\"f\":\"read\"", "\"f\"", 1).as_bytes(), None)

@@ -2,7 +2,10 @@
 
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
-use super::role::{names_error, names_index, names_unchecked_data, names_value_size, states_condition};
+use super::role::{
+    names_error, names_index, names_number, names_status, names_unchecked_data, names_value_size,
+    states_condition,
+};
 use super::{is_zero_value, word};
 use crate::format::aliases::parse_outcome_word;
 use crate::format::disambiguate::{is_acquire, returns_element};
@@ -23,6 +26,9 @@ pub(super) enum Suggestion {
     Index,
     /// The size of the argument, or of the value after an append.
     ValueSize,
+    /// The number of a request, or one that it returned.
+    Number,
+    Status,
 }
 
 impl Suggestion {
@@ -32,6 +38,8 @@ impl Suggestion {
             _ if names_unchecked_data(path) => Self::Data,
             _ if names_index(path) => Self::Index,
             _ if names_value_size(path) => Self::ValueSize,
+            _ if names_number(path) => Self::Number,
+            _ if names_status(path) => Self::Status,
             _ => Self::Nothing,
         }
     }
@@ -40,7 +48,7 @@ impl Suggestion {
         match self {
             Self::Index => verb.adds_elements(),
             Self::ValueSize => matches!(verb, Verb::Append | Verb::AppendAll),
-            Self::Nothing | Self::Error | Self::Data => true,
+            Self::Nothing | Self::Error | Self::Data | Self::Number | Self::Status => true,
         }
     }
 }
@@ -52,6 +60,10 @@ pub(super) enum Resemblance {
     Data,
     Error,
     Status,
+    /// A word such as `DeadlineExceeded`, on an operation that counts as successful.
+    Failure,
+    /// Any other word than `OK`, on such an operation.
+    Word,
     Condition,
     Flag,
     /// 0 or 1, for whether the update found or changed anything.
@@ -66,6 +78,7 @@ pub(super) enum Resemblance {
 
 /// A field's value on one operation.
 pub(super) struct Occurrence<'a> {
+    pub(super) key: &'a str,
     pub(super) verb: Verb,
     pub(super) operation: &'a Operation,
     pub(super) arguments: &'a [Value],
@@ -88,7 +101,7 @@ impl Occurrence<'_> {
         matches!(self.outcome, Outcome::Ok(reply) if !matches!(reply, Reply::Answer(false) | Reply::Value(Value::Null)))
     }
 
-    fn repeats_result(&self) -> bool {
+    pub(super) fn repeats_result(&self) -> bool {
         match self.outcome {
             Outcome::Ok(Reply::Value(result)) => *result == self.value,
             Outcome::Ok(Reply::Answer(answer)) => self.flag() == Some(*answer),
@@ -102,7 +115,8 @@ impl Occurrence<'_> {
             return None;
         }
         let is_ok = || word(&self.value).and_then(parse_outcome_word) == Some(ReportedOutcome::Ok);
-        let is_one_row = self.verb == Verb::Write && self.value == Value::Integer(1);
+        // A write affects one row, unless it leaves the field unset.
+        let is_one_row = self.verb == Verb::Write && matches!(self.value, Value::Integer(0 | 1));
         match suggestion {
             Suggestion::Error if self.succeeded() && !is_ok() && !is_zero_value(&self.value) => {
                 Some(Resemblance::Error)
@@ -156,23 +170,35 @@ pub(super) fn is_observer(operation: &Operation) -> bool {
     operation.is_read() || returns_element(operation)
 }
 
-/// Returns how to have the field checked.
-pub(super) fn advice(kind: Resemblance, verb: Verb, path: &str) -> String {
+/// Returns how to have the field checked. `is_usually_set` is whether most of its values are not zero values.
+pub(super) fn advice(kind: Resemblance, verb: Verb, path: &str, is_usually_set: bool) -> String {
     let option = |meaning: &str, role: &str| format!("if it {meaning}, pass `--names {role}={path}`");
+    let failure =
+        format!("if it means that the operation may have failed, pass `--names 'unknown if {path}'`");
+    // Most operations complete, so a flag that is mostly false cannot say that they did.
+    let completion = if is_usually_set {
+        option("says whether the operation completed", "outcome")
+    } else {
+        failure.clone()
+    };
     match kind {
-        Resemblance::Error => {
-            "if the operation failed or may have failed, record that as its outcome".to_owned()
-        }
+        Resemblance::Error => failure,
         Resemblance::Status => option("is an HTTP status", "status"),
+        Resemblance::Failure | Resemblance::Word => option("is the outcome", "outcome"),
+        Resemblance::Count if verb.sign().is_some() => {
+            option("is the count after the operation", &format!("{verb}.ret"))
+        }
+        Resemblance::Count if verb == Verb::Acquire => option("is the fencing token", "acquire.ret"),
         Resemblance::Concatenation => option("is the value after the operation", "current"),
         Resemblance::Condition => "record a conditional write as a `cas` or a `put-if-absent`".to_owned(),
         Resemblance::Flag if verb == Verb::Write => [
             option("says that the key must be absent", "if-absent"),
             option("says whether the key existed", "existed"),
             option("says whether the value was written", "applied"),
+            completion,
         ]
         .join("; "),
-        Resemblance::Flag | Resemblance::Affected if verb == Verb::Delete => {
+        Resemblance::Flag | Resemblance::Affected | Resemblance::Data if verb == Verb::Delete => {
             option("says whether the key existed", "existed")
         }
         Resemblance::Count | Resemblance::Data if verb.adds_elements() => {
@@ -190,6 +216,7 @@ pub(super) fn advice(kind: Resemblance, verb: Verb, path: &str) -> String {
             ]
             .join("; ")
         }
-        _ => "if it is the operation's result, record it as such".to_owned(),
+        Resemblance::Flag => completion,
+        _ => option("is the operation's result", &format!("{verb}.ret")),
     }
 }

@@ -1,7 +1,8 @@
 //! Classifies a field as a condition, a result or metadata, by its name and its position.
 
-use crate::format::aliases::{is_operation_field, normalize_name};
+use crate::format::aliases::{is_operation_field, means_not_found, normalize_name, parse_outcome_word};
 use crate::format::conditions::Condition;
+use crate::format::json_fields::ReportedOutcome;
 use crate::format::naming::Naming;
 use crate::format::verb::Verb;
 
@@ -81,7 +82,7 @@ pub(in crate::format) enum Flag {
 
 impl Flag {
     /// Returns whether the flag is the boolean result of `verb`.
-    pub(super) fn answers(self, verb: Verb) -> bool {
+    pub(in crate::format) fn answers(self, verb: Verb) -> bool {
         let is_general = matches!(self, Self::Succeeded | Self::Applied);
         match verb {
             Verb::CompareAndSet | Verb::WriteIfVersion => is_general || self == Self::Swapped,
@@ -156,21 +157,23 @@ const METADATA: &str = "id uuid node server host hostname addr address endpoint 
     correlation";
 
 /// Words that also mark a field as metadata, unless it is in a response.
-const CONTEXT: &str = "index idx line step round run test seed iteration sequence number num no tag tags label \
-    labels name comment description desc level logger log phase stage workload scenario schema env pid tid gid conn \
-    connection target dest destination rack az datacenter partition primary follower master role quorum lamport \
-    clock hlc wall wait delay cost priority weight user tenant payload checksum hash crc sync fsync synced async \
-    durable flush compressed encrypted tls ssl batch batched pipelined retried retriable retryable resent \
-    forwarded redirected proxied local remote stale linearizable serializable read readonly idempotent sampled \
-    traced verbose slow fast warmup final dry nemesis fault faults partitioned healthy \
-    nodes servers hosts peers replicas replication rf shards vnode broker gateway proxy site machine container \
-    cpu core goroutine fiber task job proc process threads writer producer consumer publisher sender caller agent \
-    db database table bucket namespace backend driver protocol proto transport socket fd pool channel \
-    lat dur sec secs seconds msec usec nsec micro milli nano deadline jitter lag skew rtts inflight \
-    txid xid lsn rid reqid opid msgid guid nonce nbytes kb \
-    acks w dw pw concern wal journal journaled persist persistent durability compress compression keepalive \
-    backoff resend resends reconnect reconnects reconnected redirect failover hedge hedged hinted speculative \
-    try echo echoed ctx context";
+const CONTEXT: &str = "\
+    index idx line step round run test seed iteration tag tags label labels name level log phase stage \
+    schema env pid tid gid conn connection target dest destination rack partition primary follower master \
+    role quorum lamport clock hlc wall wait delay cost priority weight user tenant payload checksum hash \
+    crc sync fsync synced async durable flush compressed encrypted tls ssl batch batched pipelined retried \
+    retriable retryable resent forwarded redirected proxied local remote stale linearizable serializable \
+    read readonly idempotent sampled traced verbose slow fast warmup final dry nemesis fault faults \
+    partitioned healthy nodes servers hosts peers replicas replication rf shards vnode broker proxy site \
+    machine container cpu core goroutine fiber task job threads writer producer consumer publisher sender \
+    caller agent db bucket socket fd pool channel lat dur sec secs seconds msec usec nsec micro milli nano \
+    deadline jitter lag skew rtts inflight txid xid lsn rid reqid opid msgid nonce nbytes kb acks w dw pw \
+    concern wal journal journaled persist persistent durability compress compression keepalive backoff \
+    resend resends reconnect reconnects reconnected redirect failover hedge hedged hinted speculative try \
+    echo echoed ctx context";
+
+/// Last words of a name that may denote the number of a request, or the number that it returned.
+const NUMBERS: &str = "sequence number num no";
 
 /// Last words that describe the effect of an update whatever precedes them, as in `num_removed`.
 const EFFECTS: &str = "deleted removed inserted affected matched";
@@ -179,7 +182,7 @@ const EFFECTS: &str = "deleted removed inserted affected matched";
 const UNCHECKED_DATA: &str = "displaced overwrote evicted saw assume eq equals depth remaining rows";
 
 /// A longer path is data that is used as a name.
-const MAX_PATH_BYTES: usize = 256;
+pub(super) const MAX_PATH_BYTES: usize = 256;
 
 impl Role {
     /// Returns the role of the field at `path`, or `None` if it is metadata.
@@ -248,7 +251,39 @@ fn is_context(name: &str) -> bool {
     let is_typical = |word: &String| is_one_of(word, CONTEXT);
     // Next to a write, `from` may be the value that it replaces.
     (is_metadata(name) && name != "from" || words.first().into_iter().chain(words.last()).any(is_typical))
-        && !words.last().is_some_and(|word| is_one_of(word, EFFECTS))
+        && !words.last().is_some_and(|word| is_one_of(word, EFFECTS) || word == "token")
+}
+
+/// Returns whether any part of a path is named like metadata.
+pub(in crate::format) fn is_typical_of_metadata(path: &str) -> bool {
+    path.split('.').any(is_context)
+}
+
+/// Returns whether a field is named like the server, the client or the request that an operation came from.
+pub(in crate::format) fn names_origin(path: &str) -> bool {
+    let words = words(path);
+    let is_origin = |word: &String| word != "key" && is_one_of(word, METADATA);
+    words.first().is_some_and(is_origin) || words.last().is_some_and(|word| word != "id" && is_origin(word))
+}
+
+/// Returns whether a field is named like a sequence number.
+pub(super) fn names_number(path: &str) -> bool {
+    words(path).last().is_some_and(|word| is_one_of(word, NUMBERS))
+}
+
+/// Returns whether the last word of a name is one that outcomes have, as in `grpc_code`.
+pub(super) fn names_status(path: &str) -> bool {
+    words(path)
+        .last()
+        .is_some_and(|word| word == "code" || matches!(result_role(word), Some(Role::Status | Role::Result)))
+}
+
+/// Returns whether a value, or one of its words, says that an operation did not succeed.
+pub(in crate::format) fn is_failure_word(text: &str) -> bool {
+    let is_failure =
+        |word: &str| parse_outcome_word(word).is_some_and(|outcome| outcome != ReportedOutcome::Ok);
+    text.len() <= MAX_PATH_BYTES
+        && (is_failure(text) || means_not_found(text) || words(text).iter().any(|word| is_failure(word)))
 }
 
 /// Returns the role that the last name of `path` would have in a response.

@@ -7,9 +7,11 @@ use crate::format::aliases::{OutcomeHint, http_outcome, means_not_found, parse_o
 use crate::format::conditions::Condition;
 use crate::format::disambiguate::returns_element;
 use crate::format::error::{ParseResult, RawError, quoted};
+use crate::format::ignored::Usage;
 use crate::format::json_fields::ReportedOutcome;
 use crate::format::keys::key_name;
 use crate::format::naming::Naming;
+use crate::format::results::parse_counter;
 use crate::format::verb::{ResultShape, Verb};
 
 impl Details {
@@ -29,8 +31,15 @@ impl Details {
         if self.fields.is_empty() {
             return Ok(());
         }
-        let mut screen =
-            Screen { verb, operation, arguments: operation.arguments(), outcome, naming, can_rename };
+        let mut screen = Screen {
+            verb,
+            operation,
+            arguments: operation.arguments(),
+            outcome,
+            naming,
+            can_rename,
+            is_unread: false,
+        };
         // A map is a response object, unless the stored values may be maps.
         let stores_maps = screen.arguments.iter().any(is_map) || verb.returns_previous_value();
         let is_response = |detail: &Detail| detail.role == Role::Result && is_map(&detail.value);
@@ -50,12 +59,16 @@ impl Details {
             {
                 detail.value = tag.into();
             }
+            // The result of an operation that did not succeed says nothing about whether the field is checked.
+            let has_effect = detail.role.is_condition() || matches!(screen.outcome, Outcome::Ok(_));
+            self.usage.push((detail.path.clone(), if has_effect { Usage::Used } else { Usage::Unset }));
             let is_kept = if detail.role.is_condition() {
                 screen.condition(&detail)?
             } else if !matches!(screen.outcome, Outcome::Ok(_)) {
                 // Without a response, a version or a tag can only be a condition.
                 if detail.role == Role::Version && detail.side == Side::Line {
                     screen.version(&detail)?;
+                    screen.is_unread = false;
                 }
                 if detail.role == Role::Tag
                     && detail.side == Side::Line
@@ -72,6 +85,12 @@ impl Details {
             } else {
                 screen.result(&mut detail)?
             };
+            let is_unread = std::mem::take(&mut screen.is_unread);
+            match self.usage.last_mut().filter(|_| !is_kept) {
+                Some((_, usage)) if is_zero_value(&detail.value) => *usage = Usage::Unset,
+                Some((_, usage)) if is_unread => *usage = Usage::Unread,
+                _ => {}
+            }
             self.fields.extend(is_kept.then_some(detail));
         }
         Ok(())
@@ -100,6 +119,8 @@ struct Screen<'a> {
     outcome: &'a mut Outcome,
     naming: &'a Naming,
     can_rename: bool,
+    /// Whether the current field was dropped without affecting the check.
+    is_unread: bool,
 }
 
 impl Screen<'_> {
@@ -114,7 +135,7 @@ impl Screen<'_> {
 
     fn reported(&self, value: &Value) -> Option<ReportedOutcome> {
         let text = key_name(value);
-        parse_outcome_word(self.naming.translate(text.trim_start_matches(':')).trim_start_matches("200 "))
+        parse_outcome_word(self.naming.outcome(text.trim_start_matches(':')).trim_start_matches("200 "))
     }
 
     fn is_ack(&self, value: &Value) -> bool {
@@ -143,7 +164,14 @@ impl Screen<'_> {
         condition.reject(&detail.path, detail.at, self.verb, self.can_rename)
     }
 
-    fn condition(&self, detail: &Detail) -> ParseResult<bool> {
+    /// Drops a field that has no bearing on the operation.
+    #[allow(clippy::unnecessary_wraps)] // the result of the calling method
+    fn leave_unread(&mut self) -> ParseResult<bool> {
+        self.is_unread = true;
+        Ok(false)
+    }
+
+    fn condition(&mut self, detail: &Detail) -> ParseResult<bool> {
         let kind = match detail.role {
             Role::Unsupported(kind) => kind,
             Role::IfValue => Condition::Value,
@@ -172,7 +200,11 @@ impl Screen<'_> {
             }
             _ => false,
         };
-        if is_result && matches!(self.outcome, Outcome::Ok(_)) { self.other(detail) } else { Ok(false) }
+        if is_result && matches!(self.outcome, Outcome::Ok(_)) {
+            self.other(detail)
+        } else {
+            self.leave_unread()
+        }
     }
 
     fn result(&mut self, detail: &mut Detail) -> ParseResult<bool> {
@@ -185,6 +217,16 @@ impl Screen<'_> {
             Role::Result if self.is_update() => self.update_result(detail),
             Role::Result if self.reported(&detail.value) == Some(ReportedOutcome::Ok) => Ok(false),
             Role::Previous | Role::Current if self.is_update() => Ok(true),
+            Role::Previous | Role::Current
+                if let (Operation::Increment(amount), Value::Integer(_), Outcome::Ok(Reply::Done)) =
+                    (self.operation, &detail.value, &*self.outcome)
+                    && self.is_declared(detail)
+                    && let Some(reply) =
+                        parse_counter(&detail.value, *amount, detail.role == Role::Previous) =>
+            {
+                *self.outcome = Outcome::Ok(reply);
+                Ok(false)
+            }
             Role::Size if self.is_declared(detail) || detail.side == Side::Response => {
                 if self.is_update() {
                     Ok(detail.value != Value::Null)
@@ -199,7 +241,7 @@ impl Screen<'_> {
                 self.other(detail)
             }
             // Next to any other operation, a size is that of the payload.
-            Role::Size => Ok(false),
+            Role::Size => self.leave_unread(),
             Role::Tag if verb == Verb::Read || verb.takes_conditions() => Ok(!is_zero_value(&detail.value)),
             Role::Version => self.version(detail),
             _ => self.other(detail),
@@ -239,13 +281,13 @@ impl Screen<'_> {
         Err(detail.unchecked(self.verb))
     }
 
-    fn version(&self, detail: &Detail) -> ParseResult<bool> {
+    fn version(&mut self, detail: &Detail) -> ParseResult<bool> {
         let may_be_condition =
             detail.side == Side::Line && !detail.path.to_ascii_lowercase().starts_with("new");
         let is_update =
             self.verb.takes_conditions() || matches!(self.verb, Verb::CompareAndSet | Verb::MultiWrite);
         match (self.verb, &detail.value) {
-            (_, Value::Text(text)) if is_release_number(text) => Ok(false),
+            (_, Value::Text(text)) if is_release_number(text) => self.leave_unread(),
             (verb, value) if may_be_condition && is_update && Condition::Version.affects(verb, value) => {
                 Err(self.reject(Condition::Version, detail))
             }
@@ -256,7 +298,7 @@ impl Screen<'_> {
             ) => Ok(*version != 0),
             (Verb::Read, Value::Text(text)) if text.parse::<i64>().is_ok() => self.other(detail),
             _ if detail.side == Side::Response || is_update => self.other(detail),
-            _ => Ok(false),
+            _ => self.leave_unread(),
         }
     }
 
@@ -275,7 +317,7 @@ impl Screen<'_> {
             (None, None) if detail.side == Side::Response || matches!(detail.value, Value::Integer(_)) => {
                 return self.other(detail);
             }
-            (None, None) => return Ok(false),
+            (None, None) => return self.leave_unread(),
         };
         apply_status(&hint, self.verb, self.outcome, detail)
     }
@@ -289,7 +331,7 @@ impl Screen<'_> {
         }
         let is_insertion = self.verb.adds_elements() && !self.verb.takes_conditions();
         let text = key_name(&detail.value);
-        let is_mapped = self.naming.translate(&text) != text;
+        let is_mapped = self.naming.outcome(&text) != text;
         *self.outcome = match self.reported(&detail.value) {
             // The collection was full.
             None if is_insertion && text == "false" => Outcome::Failed,
@@ -315,7 +357,7 @@ impl Screen<'_> {
                 return Err(detail.unchecked(verb));
             }
             let is_result = detail.side == Side::Response || matches!(flag, Flag::Existed | Flag::Removed);
-            return if is_result { self.other(detail) } else { Ok(false) };
+            return if is_result { self.other(detail) } else { self.leave_unread() };
         };
         match (flag, &*self.outcome) {
             (Flag::Succeeded, _) if is_set => {}
@@ -328,6 +370,9 @@ impl Screen<'_> {
                 (*self.outcome, detail.role) = (Outcome::Unknown, Role::Rejected);
                 return Ok(true);
             }
+            // A read that found a value has left the result of an update unset.
+            (Flag::Existed, Outcome::Ok(Reply::Value(value)))
+                if verb.is_lookup() && self.is_declared(detail) && !is_zero_value(value) => {}
             (Flag::Existed, _) if verb.is_lookup() && !is_set => {
                 return apply_status(&OutcomeHint::Found(false), verb, self.outcome, detail);
             }

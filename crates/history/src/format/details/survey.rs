@@ -7,6 +7,8 @@
 //! ```
 //!
 //! Metadata accompanies every kind of operation, whereas a condition or a result belongs to particular updates.
+//! A zero value counts as absent, because Go writes one for every field that an operation does not set.
+//! A name that is typical of metadata only raises the evidence needed.
 //! A field that looks like the latter is an error until the user declares or ignores it, so a wrong guess costs an
 //! option but never a verdict. Memory is bounded, so that streams follow the same rule as files.
 
@@ -15,8 +17,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::resemblance::{Occurrence, Resemblance, Suggestion, advice, is_observer};
-use super::{is_zero_value, word};
+use super::role::is_failure_word;
+use super::{Details, is_zero_value, word};
+use crate::format::aliases::{means_not_found, parse_outcome_word};
+
 use crate::format::error::{ParseResult, RawError, quoted};
+use crate::format::ignored::{Ledger, Usage};
+use crate::format::json_fields::ReportedOutcome;
 use crate::format::verb::Verb;
 
 /// The number of field names that are classified. A history has more only if it uses data as names.
@@ -28,12 +35,22 @@ const MAX_SAMPLES: usize = 32;
 /// On this many updates, a field's values show a pattern that a few wrong results cannot explain.
 const MANY_UPDATES: usize = 8;
 
-/// A scalar field whose name is typical of neither metadata, conditions nor results.
+/// The number of values after which a field that is named like metadata, and has behaved like it, is no longer examined.
+pub(in crate::format) const TRIAL_LENGTH: usize = MAX_SAMPLES * MANY_UPDATES;
+
+/// Returns whether `part` is at least three quarters of `whole`.
+fn is_most(part: usize, whole: usize) -> bool {
+    part >= whole - whole / 4
+}
+
+/// A scalar field whose name does not make it a condition or a result.
 #[derive(Clone, Debug)]
 pub(in crate::format) struct Unfamiliar {
     pub(super) path: String,
     pub(super) value: Value,
     pub(super) at: usize,
+    /// Whether the name is typical of metadata.
+    pub(super) is_typical: bool,
 }
 
 /// A set of verbs.
@@ -58,12 +75,67 @@ struct Matches {
     first: (Verb, String, usize),
 }
 
+/// How closely a field follows the running total of the updates of each key.
+#[derive(Debug, Default)]
+struct Total {
+    /// The total so far, by the fingerprint of the key.
+    sums: BTreeMap<u64, i64>,
+    /// The number of updates that were not the first of their key, and of those whose value was near the total.
+    compared: usize,
+    near: usize,
+    recent: BTreeSet<(u64, i64)>,
+    /// Whether two updates of a key had the same value, which is what a lost update produces.
+    has_repeat: bool,
+}
+
+impl Total {
+    /// Records an update by `amount` whose field is `value`, which may be `slack` further from the total.
+    fn add(&mut self, key: &str, amount: i64, value: i64, slack: u64) {
+        if self.recent.len() >= MAX_WRITTEN {
+            self.recent.clear();
+        }
+        let key = hash(key);
+        if self.sums.len() >= MAX_WRITTEN && !self.sums.contains_key(&key) {
+            return;
+        }
+        let sum = self.sums.entry(key).or_default();
+        self.compared += usize::from(*sum != 0);
+        let is_first = *sum == 0;
+        *sum = sum.saturating_add(amount);
+        let is_near = value.abs_diff(*sum) <= (sum.unsigned_abs() / 4).max(slack);
+        self.near += usize::from(is_near && !is_first);
+        self.has_repeat |= !self.recent.insert((key, value)) && is_near;
+    }
+
+    fn is_followed(&self) -> bool {
+        self.compared > 0 && is_most(self.near, self.compared)
+    }
+}
+
 /// What is known about one field.
 #[derive(Debug, Default)]
+#[allow(clippy::struct_excessive_bools)] // the flags are independent
 struct Profile {
     suggestion: Suggestion,
+    is_typical: bool,
+    occurrences: usize,
+    /// The verbs on which the field has had a value other than a zero value.
     verbs: Verbs,
     is_on_observer: bool,
+    /// Whether it has had a zero value on a read, and on a plain write.
+    is_zero_on_observer: bool,
+    is_zero_on_write: bool,
+    /// The number of its zero values.
+    zeros: usize,
+    /// The largest magnitude of an integer on a plain write.
+    largest_on_write: u64,
+    total: Total,
+    /// The fingerprints of the first distinct words, and what each resembles. `None` is a word for success.
+    words: BTreeMap<u64, Option<Resemblance>>,
+    /// The number of successful operations on which it is a word.
+    word_count: usize,
+    /// Whether an operation that returned a value has had a word for failure, which therefore is not its outcome.
+    has_failure_beside_value: bool,
     /// Whether the field has been `false` and `true` anywhere.
     flags: [bool; 2],
     /// Whether it has been `false` and `true` next to a value that was observed.
@@ -95,6 +167,10 @@ pub(in crate::format) struct Survey {
     updates: usize,
     /// The number of calls and completions.
     events: usize,
+    /// The number of successful operations.
+    successes: usize,
+    /// What became of the fields that are not standard fields.
+    pub(in crate::format) ledger: Ledger,
     /// The largest count or list length that a read returned.
     largest_read: u64,
     /// The fingerprints of the first written values.
@@ -107,10 +183,11 @@ impl Survey {
     #[inline]
     pub(in crate::format) fn record(
         &mut self,
+        key: &str,
         verb: Verb,
         operation: &Operation,
         outcome: &Outcome,
-        fields: &mut Vec<Unfamiliar>,
+        details: &mut Details,
     ) {
         self.verbs.insert(verb);
         self.has_overwrites |= matches!(operation, Operation::Write(_));
@@ -119,22 +196,45 @@ impl Survey {
             self.largest_read = self.largest_read.max(magnitude(value));
         }
         self.events += 1;
+        self.successes += usize::from(matches!(outcome, Outcome::Ok(_)));
         if self.events <= MAX_WRITTEN {
             self.written.extend(operation.arguments().last().map(fingerprint));
         }
-        if fields.is_empty() {
-            return;
+        if !details.unfamiliar.is_empty() || !details.usage.is_empty() {
+            self.add_fields(key, verb, operation, outcome, details);
         }
+    }
+
+    fn add_fields(
+        &mut self,
+        key: &str,
+        verb: Verb,
+        operation: &Operation,
+        outcome: &Outcome,
+        details: &mut Details,
+    ) {
+        details.usage.drain(..).for_each(|(path, usage)| self.ledger.record(&path, usage));
         let arguments = &operation.arguments();
-        for Unfamiliar { path, value, at } in fields.drain(..) {
+        for Unfamiliar { path, value, at, is_typical } in details.unfamiliar.drain(..) {
             if self.profiles.len() < MAX_NAMES || self.profiles.contains_key(&path) {
-                let profile = self.profiles.entry(path).or_insert_with_key(|path| Profile {
-                    suggestion: Suggestion::from_path(path),
-                    ..Profile::default()
+                let profile = self.profiles.entry(path).or_insert_with_key(|path| {
+                    if path.contains('.') {
+                        self.ledger.record(path, Usage::Unread);
+                    }
+                    let suggestion = Suggestion::from_path(path);
+                    Profile { suggestion, is_typical, ..Profile::default() }
                 });
-                profile.add(&Occurrence { verb, operation, arguments, outcome, value, at });
+                profile.occurrences += 1;
+                profile.add(&Occurrence { key, verb, operation, arguments, outcome, value, at });
             }
         }
+    }
+
+    /// Returns whether the values so far leave no doubt that a field which is named like metadata is metadata.
+    pub(in crate::format) fn is_settled(&self, path: &str) -> bool {
+        self.profiles.get(path).is_none_or(|profile| {
+            !profile.has_success_word() && (profile.is_on_observer || !profile.total.is_followed())
+        })
     }
 
     /// Requires every unfamiliar field so far to look like metadata.
@@ -150,7 +250,7 @@ impl Survey {
                     .found(format!("{value} in the field {} of `{verb}`", quoted(path)))
                     .note(format!(
                         "{}; if it depends on neither the stored data nor the outcome, pass `--names ignore={path}`",
-                        advice(kind, *verb, path)
+                        advice(kind, *verb, path, profile.flags_beside_values[1] || !profile.flags_beside_values[0] && 2 * profile.zeros < profile.occurrences)
                     )));
             }
         }
@@ -159,7 +259,24 @@ impl Survey {
 
     /// Returns whether a field as a whole fits what `count` of its values resemble.
     fn confirms(&self, profile: &Profile, kind: Resemblance, count: usize) -> bool {
+        let is_never_set = profile.verbs == Verbs::default();
         match kind {
+            Resemblance::Failure
+                if profile.has_failure_beside_value && profile.suggestion != Suggestion::Status =>
+            {
+                false
+            }
+            Resemblance::Failure if profile.has_success_word() => true,
+            // Some harnesses record a status only if it is not success.
+            Resemblance::Failure => {
+                !profile.is_typical
+                    && count == profile.word_count
+                    && count < self.successes
+                    && self.written.iter().all(|value| !profile.words.contains_key(value))
+            }
+            Resemblance::Word => profile.has_success_word() && profile.suggestion == Suggestion::Status,
+            _ if profile.is_typical => self.outweighs_name(profile, kind),
+            _ if is_never_set && (profile.is_zero_on_observer || profile.is_zero_on_write) => false,
             Resemblance::Data | Resemblance::Error => true,
             // A rejection matters only to the operations that could observe the update.
             Resemblance::Status => !profile.has_other_than_statuses && self.events > 1,
@@ -175,12 +292,35 @@ impl Survey {
                 let is_setting = profile.verbs.has_several() && profile.updates >= MANY_UPDATES;
                 !is_setting && !is_unconditional
             }
+            // A plain write affects exactly one row, so a number that varies on writes counts something else.
+            Resemblance::Affected if profile.largest_on_write > u64::from(!profile.is_zero_on_write) => false,
+            Resemblance::Affected
+                if profile.largest_on_write == 1 && profile.zeros == 0 && profile.updates >= MANY_UPDATES =>
+            {
+                false
+            }
             // Other small integers are 0 or 1 some of the time.
-            Resemblance::Affected if profile.largest > 1 => 4 * count >= 3 * profile.updates,
+            Resemblance::Affected if profile.largest > 1 => is_most(count, profile.updates),
             Resemblance::Affected => !profile.is_echo(),
             Resemblance::Count => self.confirms_count(profile),
             Resemblance::StoredText | Resemblance::StoredInteger => self.confirms_stored(profile, kind),
         }
+    }
+
+    /// Returns whether a field that is named like metadata behaves so much like a result that it must be declared.
+    fn outweighs_name(&self, profile: &Profile, kind: Resemblance) -> bool {
+        let Profile { total, candidates, .. } = profile;
+        !profile.is_on_observer
+            && match kind {
+                Resemblance::Count => {
+                    total.compared >= MANY_UPDATES && total.is_followed() && total.has_repeat
+                }
+                Resemblance::StoredText => {
+                    candidates.intersection(&self.written).count() >= MANY_UPDATES
+                        && self.confirms_stored(profile, kind)
+                }
+                _ => false,
+            }
     }
 
     /// Returns whether a field may be a counter's value, a length, a position or a fencing token.
@@ -189,13 +329,26 @@ impl Survey {
         if profile.suggestion == Suggestion::Index {
             return profile.repeats > 0 && profile.values.first().is_some_and(|&least| least <= 1);
         }
+        if profile.suggestion == Suggestion::Number {
+            return profile.total.is_followed() && profile.total.has_repeat;
+        }
+        // Zero-filled metadata, such as a log index or a tally of retries, is common. A count is rarely 0, and varies.
+        if profile.is_zero_on_observer {
+            let (verb, ..) = profile.matches[&Resemblance::Count].first;
+            let is_constant = profile.values.len() == 1 && profile.largest > 1;
+            if verb.sign().is_some() {
+                return profile.total.is_followed();
+            } else if is_constant || !is_most(profile.set_updates, profile.total.compared) {
+                return false;
+            }
+        }
         if profile.updates < MANY_UPDATES {
             return true;
         }
         let is_setting = profile.values.len() == 1 && profile.largest > 1 && profile.echoes < profile.updates;
         // An object that was never overwritten has reached its size through the updates.
         let stays_behind = !self.has_overwrites
-            && 2 * profile.updates > self.updates
+            && is_most(profile.updates, self.updates)
             && self.largest_read > profile.largest.saturating_add(1).saturating_mul(2);
         !is_setting && !stays_behind && !profile.is_echo()
     }
@@ -224,8 +377,14 @@ impl Profile {
         if *value == Value::Null || word(value) == Some("") || *outcome == Outcome::Failed {
             return;
         }
-        self.verbs.insert(verb);
-        self.is_on_observer |= is_observer(operation);
+        if is_zero_value(value) {
+            self.zeros += 1;
+            self.is_zero_on_observer |= is_observer(operation);
+            self.is_zero_on_write |= verb == Verb::Write;
+        } else {
+            self.verbs.insert(verb);
+            self.is_on_observer |= is_observer(operation);
+        }
         if !self.suggestion.may_be_result_of(verb) {
             return;
         }
@@ -239,10 +398,48 @@ impl Profile {
             && self.suggestion != Suggestion::Index;
         let by_value = if is_observer(operation) { None } else { self.add_update(occurrence) };
         let by_name = occurrence.resemblance_by_name(self.suggestion);
-        for kind in [by_name, is_rejection.then_some(Resemblance::Status), by_value].into_iter().flatten() {
+        for kind in
+            [by_name, is_rejection.then_some(Resemblance::Status), self.add_word(occurrence), by_value]
+                .into_iter()
+                .flatten()
+        {
             let start = || Matches { count: 0, first: (verb, quoted(&value.to_string()), at) };
             self.matches.entry(kind).or_insert_with(start).count += 1;
         }
+    }
+
+    fn has_success_word(&self) -> bool {
+        self.words.values().any(Option::is_none)
+    }
+
+    /// Records a word on an operation that counts as successful, and returns whether it resembles another outcome.
+    fn add_word(&mut self, occurrence: &Occurrence<'_>) -> Option<Resemblance> {
+        let Occurrence { arguments, outcome, ref value, .. } = *occurrence;
+        let text =
+            word(value).filter(|_| matches!(outcome, Outcome::Ok(_)) && occurrence.flag().is_none())?;
+        self.word_count += 1;
+        if occurrence.repeats_result() || arguments.contains(value) {
+            return None;
+        }
+        let kind = match self.words.get(&hash(text)) {
+            Some(kind) => *kind,
+            // A field with this many words holds IDs or messages.
+            None if self.words.len() >= MAX_SAMPLES => return None,
+            None => *self.words.entry(hash(text)).or_insert(match parse_outcome_word(text) {
+                Some(ReportedOutcome::Ok) => None,
+                // A message may mention an error that was overcome.
+                _ if is_failure_word(text) && !(self.is_typical && text.contains(' ')) => {
+                    Some(Resemblance::Failure)
+                }
+                _ => Some(Resemblance::Word),
+            }),
+        };
+        // The word may only explain a negative result that is already checked.
+        let is_explained =
+            *outcome == Outcome::Ok(Reply::Answer(false)) || !occurrence.succeeded() && means_not_found(text);
+        self.has_failure_beside_value |= kind == Some(Resemblance::Failure)
+            && matches!(outcome, Outcome::Ok(Reply::Value(result)) if !is_zero_value(result));
+        kind.filter(|_| !is_explained)
     }
 
     /// Records the field's value on an update, and returns what it resembles.
@@ -253,6 +450,14 @@ impl Profile {
         self.set_updates += usize::from(matches!(outcome, Outcome::Ok(_)) && !is_zero_value(value));
         self.echoes += usize::from(arguments.last() == Some(value));
         self.largest = self.largest.max(magnitude(value));
+        if occurrence.verb == Verb::Write {
+            self.largest_on_write = self.largest_on_write.max(magnitude(value));
+        }
+        if let (Some(Resemblance::Count), &Value::Integer(number), Outcome::Ok(_)) = (kind, value, outcome) {
+            let amount = if let Operation::Increment(amount) = occurrence.operation { *amount } else { 1 };
+            let slack = if self.is_typical { 0 } else { amount.unsigned_abs() };
+            self.total.add(occurrence.key, amount, number, slack);
+        }
         self.repeats += usize::from(self.values.contains(&fingerprint));
         if self.values.len() < MAX_SAMPLES {
             self.values.insert(fingerprint);
@@ -280,11 +485,16 @@ fn magnitude(value: &Value) -> u64 {
     }
 }
 
-/// Hashes a value with FNV-1a, so that large values need not be kept.
+/// Returns a hash of a value, so that large values need not be kept.
 fn fingerprint(value: &Value) -> u64 {
-    let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
     match value {
         Value::Integer(number) => number.cast_unsigned(),
-        _ => word(value).unwrap_or_default().bytes().fold(0xcbf2_9ce4_8422_2325, step),
+        _ => hash(word(value).unwrap_or_default()),
     }
+}
+
+/// Hashes a text with FNV-1a.
+fn hash(text: &str) -> u64 {
+    text.bytes()
+        .fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
 }

@@ -3,11 +3,15 @@
 use anachron_vocabulary::{Operation, Outcome, Value};
 
 use super::Dialect;
-use crate::format::details::{Detail, Role, Side, is_container};
-use crate::format::error::ParseResult;
+use crate::format::aliases::ranks;
+use crate::format::details::{Detail, ROLES, Role, Side, TRIAL_LENGTH, is_container, is_zero_value};
+use crate::format::error::{ParseResult, RawError, quoted};
+use crate::format::ignored::Usage;
 use crate::format::json::Json;
 use crate::format::json_fields::{Field, Fields};
-use crate::format::verb::Verb;
+use crate::format::keys::key_name;
+use crate::format::members;
+use crate::format::verb::{ArgumentShape, Verb};
 
 impl Dialect {
     /// Forgets the fields of the previous line.
@@ -16,6 +20,7 @@ impl Dialect {
         self.remaining.clear();
         self.details.fields.clear();
         self.details.unfamiliar.clear();
+        self.details.usage.clear();
         (self.details.ack, self.result_name) = (None, None);
     }
 
@@ -35,7 +40,7 @@ impl Dialect {
                 continue;
             }
             let (side, value) = (info.scope.side(), Json::new(text, field.at).value()?);
-            let count = self.details.fields.len();
+
             match info.role {
                 // Go writes every field of a struct, with 0 for those that are unset.
                 Some(role)
@@ -43,7 +48,10 @@ impl Dialect {
                         && !matches!(path.rsplit_once('.'), Some((_, "cas")))
                         && value == Value::Integer(0)
                         && self.naming.role(path).is_none()
-                        && (role.is_condition() || role == Role::Version) => {}
+                        && (role.is_condition() || role == Role::Version) =>
+                {
+                    self.survey.ledger.record(path, Usage::Unset);
+                }
                 Some(role) if role != Role::Other => {
                     let side = if self.naming.role(path).is_some() { Side::Completion } else { side };
                     self.details.fields.push(Detail {
@@ -54,16 +62,15 @@ impl Dialect {
                         at: field.name_at,
                     });
                 }
-                None if info.is_unfamiliar && !is_container(text.as_bytes().get(field.at).copied()) => {
-                    self.details.add_unfamiliar(path, value, field.name_at);
+                None if !info.is_relevant && !is_container(text.as_bytes().get(field.at).copied()) => {
+                    info.surveyed += 1;
+                    if info.is_typical && info.surveyed % TRIAL_LENGTH == 0 && self.survey.is_settled(path) {
+                        info.is_surveyed = false;
+                    }
+                    self.details.add_unfamiliar(path, value, field.name_at, info.is_typical && !info.is_time);
                 }
                 _ => self.details.add(path, side, value, field.name_at, &self.naming),
             }
-            let is_checked = |detail: &Detail| {
-                !matches!(detail.role, Role::Unsupported(_) | Role::Other)
-                    && (detail.side != Side::Line || !matches!(detail.role, Role::Size | Role::Version))
-            };
-            info.was_checked |= self.details.fields[count..].iter().any(is_checked);
         }
         Ok(())
     }
@@ -88,17 +95,101 @@ impl Dialect {
     #[inline]
     pub(in crate::format) fn screen(
         &mut self,
+        key: &str,
         verb: Verb,
         operation: &Operation,
         outcome: &mut Outcome,
     ) -> ParseResult<()> {
         if !self.details.fields.is_empty() {
+            if self.inferred.is_recording() {
+                self.record_roles(verb);
+            }
             self.details.screen(verb, operation, outcome, &self.naming, true)?;
             if !self.takes_details {
                 self.details.require_streamable(verb)?;
             }
         }
-        self.survey.record(verb, operation, outcome, &mut self.details.unfamiliar);
+        self.survey.record(key, verb, operation, outcome, &mut self.details);
+        Ok(())
+    }
+
+    /// Records the roles that the names of the current line's fields imply.
+    #[cold]
+    fn record_roles(&mut self, verb: Verb) {
+        for detail in self
+            .details
+            .fields
+            .iter()
+            .filter(|detail| self.naming.role(&detail.path).is_none() && !is_zero_value(&detail.value))
+        {
+            let name = match detail.role {
+                Role::Flag(flag) if flag.answers(verb) => Some("applied"),
+                Role::Size if detail.side != Side::Response => None,
+                role => ROLES.iter().find(|(_, known)| *known == role).map(|(name, _)| *name),
+            };
+            if let Some(name) = name.filter(|name| *name != "status" && !verb.is_lookup()) {
+                self.inferred.field(None, name, &detail.path);
+            }
+        }
+    }
+
+    /// Accounts for the value at offset `at`, which is in the place of an argument although `verb` takes none. `name` is the
+    /// index of its field's name, unless that is `arg`.
+    ///
+    /// # Errors
+    /// If the value may be the key of an operation that has none.
+    pub(in crate::format) fn check_lost_argument(
+        &mut self,
+        text: &str,
+        verb: Verb,
+        fields: &Fields,
+        at: usize,
+        name: Option<u32>,
+    ) -> ParseResult<()> {
+        let takes_none = verb.argument_shape() == ArgumentShape::Ignored && !matches!(verb, Verb::Acquire | Verb::ListCommittedOffsets)
+// In `arg`, a delete's argument is a condition.
+&& (verb != Verb::Delete || name.is_some());
+        if !takes_none || text.as_bytes()[at] == b'n' {
+            return Ok(());
+        }
+        let value = Json::new(text, at).value()?;
+        let parts = if let Value::List(parts) = &value { &**parts } else { std::slice::from_ref(&value) };
+        let other = |field| {
+            fields
+                .at(field)
+                .and_then(|at| Json::new(text, at).value().ok())
+                .filter(|value| *value != Value::Null)
+        };
+        let key = other(Field::Key).map(|key| key_name(&key));
+        let path = name.map_or("arg", |name| self.names.name(name));
+        if parts.iter().all(|part| is_zero_value(part) || Some(key_name(part)) == key)
+            || other(Field::Ret).as_ref() == Some(&value)
+            || self.naming.ignores(path)
+        {
+            return Ok(());
+        }
+        let is_key = |name: &String| ranks(name).is_some_and(|ranks| ranks[Field::Key as usize].is_some());
+        let rules = match members(&value) {
+            Some(members) => members
+                .into_iter()
+                .map(|(name, _)| name)
+                .find(is_key)
+                .map(|name| format!("key={path}.{name},arg={path}.value")),
+            None => matches!(value, Value::List(_)).then(|| format!("key={path}[0],arg={path}[1]")),
+        };
+        // The native format allows anything in an unused `arg`, so that field needs more evidence.
+        let may_be_key = key.is_none()
+            && self.naming.field("key").is_none()
+            && (name.is_some() || self.has_compound_arguments);
+        if let Some(rules) = rules.filter(|_| may_be_key) {
+            return Err(RawError::expected(at, format!("no argument for `{verb}`")).found(quoted(&value.to_string())).note(format!(
+                "if the arguments include the key, pass `--names '{rules}'`; otherwise pass `--names ignore={path}`"
+            )));
+        }
+        match name {
+            Some(name) => self.name_info[name as usize].has_lost_argument = true,
+            None => self.has_lost_argument = true,
+        }
         Ok(())
     }
 }

@@ -3,12 +3,15 @@
 use anachron_vocabulary::Value;
 
 use super::{Dialect, ExtraField, Scope, Version};
-use crate::format::aliases::{OutcomeHint, Rank, normalize_name, parse_outcome_hint, parse_outcome_word};
-use crate::format::details::{Detail, Flag, Role, boolean};
+use crate::format::aliases::{
+    OutcomeHint, Rank, declared_outcome_name, names_failure, normalize_name, parse_outcome_hint,
+    parse_outcome_word,
+};
+use crate::format::details::{Detail, Flag, Role, Side, boolean, is_zero_value, word};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::json::Json;
 use crate::format::json_fields::{Field, Fields, ReportedOutcome, find, for_each_member};
-use crate::format::naming::IF_VERSION;
+use crate::format::naming::{IF_VERSION, is_inside};
 use crate::format::results;
 use crate::format::timestamp::is_time;
 use crate::format::verb::{ArgumentShape, ResultShape, Verb};
@@ -25,11 +28,18 @@ impl Dialect {
         fields: &mut Fields,
         extras: Vec<ExtraField>,
     ) -> ParseResult<()> {
-        let mut line = Line { text, dialect: self, fields, extras };
+        let declared = Field::ALL.map(|field| {
+            self.naming.field(field.name()).is_some()
+                || self.naming.is_partial(field.name()) && fields.at(field).is_some()
+        });
+        let mut line = Line { text, dialect: self, fields, extras, declared, verb: None };
         line.apply_naming(start)?;
         line.flatten_objects()?;
         for field in [Field::Client, Field::Key, Field::Event, Field::Call, Field::Return, Field::F] {
             line.map_field(field);
+        }
+        if line.dialect.had_nested_input && line.fields.at(Field::F).is_some() {
+            (line.fields.has_nested_input, line.dialect.is_porcupine) = (true, true);
         }
         line.find_versions(start)?;
         line.find_invalid_times();
@@ -39,9 +49,14 @@ impl Dialect {
             }
             None => None,
         };
+        line.verb = verb;
+        if line.dialect.inferred.is_recording() {
+            line.record_operation();
+        }
         line.find_argument(verb);
         line.find_result(verb);
         line.find_outcome(verb)?;
+
         line.select_remaining(verb)?;
         line.reject_contradictions(verb)
     }
@@ -53,6 +68,10 @@ struct Line<'a, 'd> {
     dialect: &'d mut Dialect,
     fields: &'d mut Fields,
     extras: Vec<ExtraField>,
+    /// Whether the mapping declares each field for this line.
+    declared: [bool; Field::COUNT],
+    /// The operation, once it is known.
+    verb: Option<Verb>,
 }
 
 impl<'a> Line<'a, '_> {
@@ -70,14 +89,32 @@ impl<'a> Line<'a, '_> {
 
     /// Returns whether the user specified the name of `field`.
     fn is_explicit(&self, field: Field) -> bool {
-        self.dialect.naming.field(field.name()).is_some()
+        self.declared[field as usize]
+    }
+
+    #[cold]
+    fn record_operation(&mut self) {
+        let word = self.fields.at(Field::F).and_then(|at| self.json(at).string("a name").ok());
+        if let Some(word) = word.filter(|word| self.dialect.naming.operation(word) == word)
+            && let Some(verb) = Verb::from_alias(&word)
+        {
+            self.dialect.inferred.operation(verb, &word);
+        }
     }
 
     /// Resolves the fields whose names the user specified.
     fn apply_naming(&mut self, start: usize) -> ParseResult<()> {
-        for field in Field::ALL {
-            let Some(path) = self.dialect.naming.field(field.name()) else { continue };
-            let offset = find(self.json(start), path)?;
+        for field in Field::ALL.into_iter().filter(|field| !matches!(field, Field::Expected | Field::New)) {
+            let Dialect { naming, replaced, .. } = &mut *self.dialect;
+            let Some(path) = naming.field(field.name()).filter(|path| *path != field.name()) else {
+                continue;
+            };
+            if self.fields.at(field).is_some_and(|at| !self.text[at..].starts_with("null"))
+                && !replaced.contains(&field.name())
+            {
+                replaced.push(field.name());
+            }
+            let offset = find(Json::new(self.text, start), path)?;
             self.fields.set(field, offset);
             self.extras.retain(|extra| Some(extra.at) != offset);
         }
@@ -104,7 +141,15 @@ impl<'a> Line<'a, '_> {
             })?;
             self.fields.has_nested_input |= scope == Scope::Input;
             self.dialect.is_porcupine |= scope == Scope::Input;
-            if !inner.is_empty() {
+            // Go omits every field of the response to a read that found nothing.
+            let is_empty = json.text_since(at)[1..].trim_start() == "}";
+            let is_empty_response = is_empty
+                && scope == Scope::Output
+                && !self.dialect.stores_empty_maps
+                && self.rank(&self.extras[index], Field::Outcome).is_none();
+            self.fields.is_response_empty |= is_empty_response;
+            let is_opened = self.dialect.naming.moved_paths().iter().any(|path| is_inside(path, &parent));
+            if !inner.is_empty() || is_empty_response || is_opened {
                 self.extras[index].is_used = true;
                 self.extras.extend(inner);
             }
@@ -146,15 +191,19 @@ impl<'a> Line<'a, '_> {
     fn select_remaining(&mut self, verb: Option<Verb>) -> ParseResult<()> {
         let is_update = verb.is_none_or(|verb| verb.result_shape() == ResultShape::Ack);
         let has_outcome = self.is_explicit(Field::Outcome);
-        let has_result = self.dialect.naming.field("ret").is_some_and(|path| path.is_empty() || !is_update);
+        let has_result =
+            self.is_explicit(Field::Ret) && (self.dialect.naming.field("ret") == Some("") || !is_update);
         let version = self.fields.versions[0].filter(|_| verb == Some(Verb::WriteIfVersion));
-        let Dialect { remaining, name_info, .. } = &mut *self.dialect;
+        let Dialect { remaining, name_info, naming, names, .. } = &mut *self.dialect;
         remaining.retain(|field| {
             let info = &name_info[field.name as usize];
             let is_outcome = info.ranks.is_some_and(|ranks| ranks[Field::Outcome as usize].is_some());
             // By naming the result or the outcome, the user has dismissed its aliases.
-            let is_dismissed =
-                if info.role == Some(Role::Result) { has_result } else { has_outcome && is_outcome };
+            let is_dismissed = if info.role == Some(Role::Result) {
+                has_result
+            } else {
+                has_outcome && is_outcome && naming.role(names.name(field.name)).is_none()
+            };
             !is_dismissed && Some(field.at) != version
         });
         // A delete has no argument, so its `value` is what it returned.
@@ -203,6 +252,8 @@ impl<'a> Line<'a, '_> {
             !extra.is_used
                 && self.rank(extra, field).is_some()
                 && self.has_valid_type(field, extra)
+                && !(matches!(field, Field::Client | Field::Key)
+                    && self.dialect.naming.ignores(self.dialect.names.name(extra.name)))
                 && predicate(self, extra)
         });
         // For the result, prefer a field in the response object. Then prefer a non-null key, argument or
@@ -213,7 +264,11 @@ impl<'a> Line<'a, '_> {
             |extra: &ExtraField| field == Field::Ret && self.scope(extra) != Scope::Output;
         let priority = |&index: &usize| {
             let extra = &self.extras[index];
-            (is_outside_output(extra), is_null(extra), self.rank(extra, field))
+            (
+                is_outside_output(extra),
+                is_null(extra) || field == Field::Ret && self.is_unset_argument(extra),
+                self.rank(extra, field),
+            )
         };
         let Some(index) = candidates.min_by_key(priority) else {
             return false;
@@ -225,7 +280,31 @@ impl<'a> Line<'a, '_> {
         if field == Field::Ret {
             self.dialect.result_name = Some(extra.name);
         }
+        let target = match field {
+            Field::Expected => "expected",
+            Field::New => "new",
+            _ => field.name(),
+        };
+        self.dialect.inferred.field(self.verb, target, self.dialect.names.name(extra.name));
         true
+    }
+
+    /// Returns whether a field such as `value` is a zero-filled argument, because another one holds the result.
+    fn is_unset_argument(&self, extra: &ExtraField) -> bool {
+        let value = |extra: &ExtraField| self.json(extra.at).value().ok();
+        let is_result = |other: &ExtraField| {
+            self.dialect.name_info[other.name as usize].role == Some(Role::Result)
+                && self.rank(other, Field::Ret).is_some()
+                && !other.is_used
+                && value(other).is_some_and(|value| {
+                    !is_zero_value(&value)
+                        && value != boolean(true)
+                        && word(&value).and_then(parse_outcome_word).is_none()
+                })
+        };
+        self.rank(extra, Field::Arg).is_some()
+            && self.extras.iter().any(is_result)
+            && value(extra).is_some_and(|value| is_zero_value(&value))
     }
 
     fn has_valid_type(&self, field: Field, extra: &ExtraField) -> bool {
@@ -338,9 +417,85 @@ impl<'a> Line<'a, '_> {
             && self.rank(extra, Field::Ret).is_some()
     }
 
+    /// Interprets a declared outcome that is not a known word, such as `true`, 404 or `NotFound`.
+    fn interpret_declared_outcome(&mut self, verb: Option<Verb>) {
+        let Some(at) = self.fields.at(Field::Outcome) else { return };
+        let (naming, mut json) = (&self.dialect.naming, self.json(at));
+        let text = if json.peek() == Some(b'"') {
+            json.string("a word").ok()
+        } else {
+            json.skip().ok().map(|()| json.text_since(at).into())
+        };
+        // Python writes booleans to a table as `True` and `False`.
+        let is_flag = text.as_deref().is_some_and(|text| matches!(text, "True" | "False" | "TRUE" | "FALSE"));
+        if let Some(outcome) = text.and_then(|text| self.dialect.outcome(&text)) {
+            self.fields.implied_outcome = Some(outcome).filter(|outcome| *outcome == ReportedOutcome::Ok);
+            return;
+        }
+        let name = declared_outcome_name(naming.outcome_path());
+        let hint = parse_outcome_hint(
+            if is_flag && name == "status" { "ok" } else { name },
+            self.json(at),
+            |word| self.dialect.outcome(word),
+        );
+        self.fields.implied_outcome = match (hint, naming.other_outcome()) {
+            (OutcomeHint::Unrecognized | OutcomeHint::Outcome(ReportedOutcome::Error), Some(outcome))
+            | (OutcomeHint::Outcome(outcome), _) => Some(outcome),
+            (OutcomeHint::Unrecognized, None) => return,
+            (OutcomeHint::Found(found), _) => {
+                self.fields.found = Some(found);
+                if !found
+                    && verb.is_none_or(|verb| {
+                        !matches!(verb.result_shape(), ResultShape::Value | ResultShape::Bool)
+                    })
+                {
+                    let path = naming.outcome_path().to_owned();
+                    self.dialect.details.fields.push(Detail {
+                        path,
+                        role: Role::Status,
+                        side: Side::Line,
+                        value: "not found".into(),
+                        at,
+                    });
+                }
+                None
+            }
+            (OutcomeHint::Known | OutcomeHint::Empty, _) => None,
+        };
+        self.fields.is_outcome_implied = true;
+    }
+
+    /// Records the rule that an inferred outcome field follows.
+    #[cold]
+    fn record_outcome_rule(&mut self, index: usize, hint: &OutcomeHint) {
+        let ExtraField { name, at, .. } = self.extras[index];
+        let Dialect { inferred, names, name_info, .. } = &mut *self.dialect;
+        let (path, value) = (names.name(name), &self.text[at..]);
+        match (hint, self.verb) {
+            (OutcomeHint::Found(false), Some(verb)) if verb.is_lookup() && value.starts_with(['t', 'f']) => {
+                inferred.condition(
+                    &format!("{verb}.ret = null"),
+                    path,
+                    if value.starts_with('t') { "" } else { " is false" },
+                );
+            }
+            (OutcomeHint::Found(_), _) if value.starts_with(['t', 'f']) => {}
+            _ if names_failure(path.rsplit('.').next().unwrap_or(path)) => {
+                inferred.condition("unknown", path, "");
+            }
+            (OutcomeHint::Outcome(_), _) if name_info[name as usize].role != Some(Role::Result) => {
+                inferred.field(None, "outcome", path);
+            }
+            _ => {}
+        }
+    }
+
     fn find_outcome(&mut self, verb: Option<Verb>) -> ParseResult<()> {
-        if self.is_explicit(Field::Outcome) {
+        let is_explicit = self.is_explicit(Field::Outcome);
+        if self.dialect.naming.field("outcome") == Some("") {
             return Ok(());
+        } else if is_explicit {
+            self.interpret_declared_outcome(verb);
         }
         let mut previous_at: Option<usize> = None;
         let mut is_outcome_known = false;
@@ -361,6 +516,15 @@ impl<'a> Line<'a, '_> {
                 && self.dialect.is_not_found(&word, verb)
             {
                 hint = OutcomeHint::Found(false);
+            }
+            // A declared outcome leaves open whether a value was found.
+            if is_explicit
+                && !(matches!(hint, OutcomeHint::Found(_)) && self.text[extra.at..].starts_with(['t', 'f']))
+            {
+                continue;
+            }
+            if self.dialect.inferred.is_recording() {
+                self.record_outcome_rule(index, &hint);
             }
             self.extras[index].is_used = true;
             // `"result":null` may still be the previous value of an absent key.
@@ -435,6 +599,14 @@ impl<'a> Line<'a, '_> {
             {
                 return Err(Verb::unknown_code_error(extra.at));
             }
+            let is_argument =
+                self.rank(extra, Field::Arg).is_some() && self.rank(extra, Field::Ret).is_none();
+            if let Some(verb) = verb.filter(|verb| {
+                has_no_argument && is_argument && !matches!(verb, Verb::Acquire) && normalized_name != "arg"
+            }) {
+                self.dialect.check_lost_argument(self.text, verb, self.fields, extra.at, Some(extra.name))?;
+                continue;
+            }
             if self.dialect.naming.ignores(path)
                 || self.is_redundant(extra)
                 || has_no_argument && self.is_request_value(extra)
@@ -487,8 +659,11 @@ impl<'a> Line<'a, '_> {
                 .at(field)
                 .is_some_and(|at| self.json(at).value().is_ok_and(|resolved| resolved == value))
         };
-        let is_empty =
-            value == Value::Null || self.fields.has_nested_input && (value == 0.into() || value == "".into());
+        let is_filled_in = self.fields.has_nested_input
+            || [Field::Arg, Field::Ret]
+                .into_iter()
+                .any(|field| self.rank(extra, field).is_some_and(|rank| !rank.is_weak));
+        let is_empty = value == Value::Null || is_filled_in && (value == 0.into() || value == "".into());
         is_empty || Field::ALL.into_iter().any(|field| self.rank(extra, field).is_some() && same(field))
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
-use super::{ClientEvent, EventType, FailedCas, PairedHistory, Payload, Span};
+use super::{ClientEvent, EventType, FailedCas, PairedHistory, Payload, Span, is_rebalance_log};
 use crate::format::arguments::{EventOffsets, Workload, parse_operation, parse_result, transaction_outcome};
 use crate::format::bank::{self, Transfers};
 use crate::format::details::{Details, Role, Survey};
@@ -101,6 +101,7 @@ impl HistoryBuilder {
         paired: &mut PairedHistory,
         is_clockless: bool,
         bank: Option<(&Transfers, bool)>,
+        unused: &[String],
     ) -> ParseResult<()> {
         const MISSING: &str = "an `:invoke` before each completion";
         let PairedHistory { history, faults, notes, initial_hint } = paired;
@@ -109,6 +110,11 @@ impl HistoryBuilder {
         if !self.cas_failures_without_reason.is_empty() {
             notes.push(Note::FailedCas(self.cas_failures_without_reason));
         }
+        notes.extend(
+            self.survey
+                .ledger
+                .note(unused.iter().map(String::as_str).filter(|name| !is_rebalance_log(name)), &self.naming),
+        );
         notes.extend(self.updates.finish(history)?);
         // A bank history that consists only of reads needs no conversion, because its invariant does not
         // depend on their order.
@@ -274,7 +280,7 @@ impl HistoryBuilder {
         // In a file without invocations, the completion has the same offset and needs the same fields.
         let mut details = self.details.get(&offsets.event).cloned().unwrap_or_default();
         details.screen(verb, &operation, &mut Outcome::Unknown, &self.naming, false)?;
-        self.survey.record(verb, &operation, &Outcome::Unknown, &mut details.unfamiliar);
+        self.survey.record("", verb, &operation, &Outcome::Unknown, &mut details);
         self.updates.record(self.history.records.len(), verb, offsets.event, &mut details);
         self.spans.push(Span { call: offsets.event, end: offsets.event });
         let key = Key(self.history.keys.intern(&objects.name(key)));
@@ -300,6 +306,7 @@ impl HistoryBuilder {
         let mut details = self.details.remove(&offsets.event).unwrap_or_default();
         if let Some(version) = workload.version(verb, value.as_ref()).filter(|_| !naming.ignores("version")) {
             details.push("version", Role::Version, version, offsets.value);
+            updates.counts_versions = true;
         }
         let path = naming.field("value").unwrap_or("value");
         let is_update = verb.result_shape() == ResultShape::Ack
@@ -327,7 +334,13 @@ impl HistoryBuilder {
             parse_result(verb, &record.operation, value, offsets, call_at, workload)?
         };
         details.screen(verb, &record.operation, &mut record.outcome, naming, false)?;
-        survey.record(verb, &record.operation, &record.outcome, &mut details.unfamiliar);
+        survey.record(
+            history.keys.name(record.key.0),
+            verb,
+            &record.operation,
+            &record.outcome,
+            &mut details,
+        );
         updates.record(index, verb, offsets.event, &mut details);
         Ok(())
     }

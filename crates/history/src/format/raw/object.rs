@@ -4,11 +4,14 @@ use std::borrow::Cow;
 
 use anachron_vocabulary::Value;
 
+use super::{RawOperation, to_json};
 use crate::format::Naming;
-use crate::format::aliases::normalize_name;
+use crate::format::aliases::{
+    OutcomeHint, names_failure, normalize_name, parse_outcome_hint, parse_outcome_word, ranks,
+};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::json::Json;
-use crate::format::json_fields::for_each_member;
+use crate::format::json_fields::{Field, ReportedOutcome, for_each_member};
 
 /// Returns whether a field with this name describes how an operation was run or logged, rather than what it did.
 pub fn is_metadata(name: &str) -> bool {
@@ -24,6 +27,32 @@ pub fn is_metadata(name: &str) -> bool {
 pub fn null_means_absent(name: &str) -> bool {
     let name = normalize_name(name);
     ["prev", "old", "prior", "expect", "ifvalue"].iter().any(|prefix| name.starts_with(prefix))
+}
+
+/// Returns what a built-in model would take one of an operation's other fields for, and the rule that declares it.
+pub fn declaration_hint(
+    operation: &RawOperation<'_>,
+    name: &str,
+    value: &Value,
+) -> Option<(&'static str, String)> {
+    let ranks = ranks(name).filter(|_| *value != Value::Null)?;
+    let is_strong = |field: Field| ranks[field as usize].is_some_and(|rank| !rank.is_weak);
+    let hint = ranks[Field::Outcome as usize]
+        .map(|_| parse_outcome_hint(name, Json::new(&to_json(value), 0), parse_outcome_word));
+    Some(match hint {
+        Some(OutcomeHint::Outcome(outcome)) if outcome != ReportedOutcome::Ok => (
+            "outcome",
+            if names_failure(name) { format!("'unknown if {name}'") } else { format!("outcome={name}") },
+        ),
+        _ if is_strong(Field::Key) && *operation.key == Value::Null => ("key", format!("key={name}")),
+        _ if is_strong(Field::Ret) && *operation.ret == Value::Null && value != operation.arg => {
+            ("result", format!("{}.ret={name}", operation.f))
+        }
+        _ if is_strong(Field::Arg) && *operation.arg == Value::Null && value != operation.ret => {
+            ("argument", format!("{}.arg={name}", operation.f))
+        }
+        _ => return None,
+    })
 }
 
 /// The fields of an object that have not been decoded yet. A field that is `null` counts as missing.

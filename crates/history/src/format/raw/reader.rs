@@ -11,12 +11,18 @@ use anachron_vocabulary::{ClientId, Key, OperationId, Outcome, Value};
 use super::object::{is_metadata, members};
 use super::translate::{edn_to_lines, name_of};
 use super::{RawModel, RawOperation, succeeded};
-use crate::format::aliases::{normalize_name, parse_outcome_word, ranks};
+use crate::format::aliases::{
+    OutcomeHint, declared_outcome_name, normalize_name, parse_outcome_hint, parse_outcome_word, ranks,
+};
 use crate::format::error::{ParseResult, RawError, count_newlines, quoted};
+use crate::format::ignored::{Ledger, Usage, add_ignored, wrapper_note};
 use crate::format::json::Json;
 use crate::format::json_fields::{Field, ReportedOutcome, find};
-use crate::format::json_objects::{Layout, for_each, unwrap_history};
+use crate::format::json_objects::{Layout, for_each, unwrap_history, wrapper_fields};
+use crate::format::json_operation::unknown_outcome_error;
+use crate::format::naming::Inferred;
 use crate::format::timestamp::TimeFormat;
+use crate::format::verb::{ArgumentShape, Verb};
 use crate::format::{FaultEvent, Format, Naming, Note, Parsed, ReadOptions, json_lines, watch};
 use crate::{History, Malformed, Record, Servers, TimeUnit, Timestamp};
 
@@ -30,12 +36,11 @@ pub(in crate::format) fn parse_or(
 ) -> ParseResult<Parsed> {
     let mut has_watch = false;
     if options.raw {
-        return parse(format, text, &options.names, RawModel::Custom, &mut has_watch);
+        return parse(format, text, options, RawModel::Custom, &mut has_watch);
     }
     interpret().or_else(|error| {
-        let parsed = text
-            .contains("watch")
-            .then(|| parse(format, text, &options.names, RawModel::Watch, &mut has_watch));
+        let parsed = (text.contains("watch") || options.names.to_string().contains("watch"))
+            .then(|| parse(format, text, options, RawModel::Watch, &mut has_watch));
         parsed.filter(|_| has_watch).unwrap_or(Err(error))
     })
 }
@@ -43,17 +48,17 @@ pub(in crate::format) fn parse_or(
 fn parse(
     format: Format,
     text: &str,
-    names: &Naming,
+    options: &ReadOptions,
     model: RawModel,
     has_watch: &mut bool,
 ) -> ParseResult<Parsed> {
     match format {
-        Format::JsonLines => parse_json(text, names, model, has_watch),
+        Format::JsonLines => parse_json(text, options, model, has_watch),
         Format::Edn => {
             let (lines, offsets) = edn_to_lines(text)?;
             let source = |at| offsets[offsets.partition_point(|&(line, _)| line <= at) - 1].1;
             let parsed =
-                parse_json(&lines, names, model, has_watch).map_err(|error| error.map_offsets(source))?;
+                parse_json(&lines, options, model, has_watch).map_err(|error| error.map_offsets(source))?;
             Ok(Parsed { format, ..parsed })
         }
         Format::JepsenLog => Err(RawError::expected(0, "JSON, EDN or a table")
@@ -62,15 +67,25 @@ fn parse(
     }
 }
 
-fn parse_json(text: &str, names: &Naming, model: RawModel, has_watch: &mut bool) -> ParseResult<Parsed> {
+fn parse_json(
+    text: &str,
+    options: &ReadOptions,
+    model: RawModel,
+    has_watch: &mut bool,
+) -> ParseResult<Parsed> {
     let (layout, prepared) = Layout::detect(text);
-    let (layout, prepared) = match unwrap_history(&prepared, layout) {
-        Some(array) => (Layout::Array, Cow::Owned(array)),
-        None => (layout, prepared),
+    let (others, layout, prepared) = match unwrap_history(&prepared, layout) {
+        Some(array) => (wrapper_fields(&prepared, layout, &array), Layout::Array, Cow::Owned(array)),
+        None => (Vec::new(), layout, prepared),
     };
-    let mut lines = Vec::new();
+    let (names, mut inferred, mut lines) = (&options.names, Inferred::new(options), Vec::new());
     let truncated = for_each(&prepared, layout, |json| {
-        let line = Line::read(&mut Fields { object: json.clone(), members: members(json)?, names })?;
+        let line = Line::read(&mut Fields {
+            object: json.clone(),
+            members: members(json)?,
+            names,
+            inferred: &mut inferred,
+        })?;
         *has_watch |= line.f == "watch";
         lines.push(line);
         Ok(())
@@ -114,8 +129,33 @@ fn parse_json(text: &str, names: &Naming, model: RawModel, has_watch: &mut bool)
     }
     if model == RawModel::Watch {
         watch::validate(&parsed.history, names).map_err(|(id, error)| error.map_offsets(|_| offset(id)))?;
+        parsed.notes.extend(skipped_metadata(&operations).note(std::iter::empty(), names));
     }
+    add_ignored(&mut parsed.notes, wrapper_note(&others, names));
+    parsed.notes.extend(inferred.note());
     Ok(parsed)
+}
+
+/// Returns the fields that the `watch` model skips, in operations and in the events that they return.
+fn skipped_metadata(operations: &[Line<'_>]) -> Ledger {
+    let mut ledger = Ledger::default();
+    for operation in operations {
+        let events = if let (Value::List(events), true) = (&operation.ret, operation.f.starts_with("watch")) {
+            &**events
+        } else {
+            &[]
+        };
+        let nested: Vec<_> = events.iter().filter_map(crate::format::members).flatten().collect();
+        for name in operation
+            .fields
+            .keys()
+            .chain(nested.iter().map(|(name, _)| name))
+            .filter(|name| is_metadata(name))
+        {
+            ledger.record(name, Usage::Unread);
+        }
+    }
+    ledger
 }
 
 fn overlap(at: usize, earlier: usize) -> RawError {
@@ -125,13 +165,14 @@ fn overlap(at: usize, earlier: usize) -> RawError {
 }
 
 /// The fields of an object that have not been given a role.
-struct Fields<'a> {
+struct Fields<'a, 'i> {
+    inferred: &'i mut Inferred,
     object: Json<'a>,
     members: Vec<(Cow<'a, str>, Json<'a>)>,
     names: &'a Naming,
 }
 
-impl<'a> Fields<'a> {
+impl<'a> Fields<'a, '_> {
     fn take_if(&mut self, accept: impl Fn(&str, &Json<'a>) -> bool) -> Option<Json<'a>> {
         let index = self.members.iter().position(|(name, value)| accept(name, value))?;
         Some(self.members.remove(index).1)
@@ -143,7 +184,16 @@ impl<'a> Fields<'a> {
             let nested = find(self.object.clone(), path).ok()?.map(|at| self.object.moved_to(at));
             return self.take_if(|name, _| name == path).or(nested);
         }
-        aliases.iter().find_map(|alias| self.take_if(|name, _| name.eq_ignore_ascii_case(alias)))
+        aliases.iter().find_map(|alias| self.infer(aliases[0], |name| name.eq_ignore_ascii_case(alias)))
+    }
+
+    /// Removes the first field whose name may stand for `standard`.
+    fn infer(&mut self, standard: &str, accept: impl Fn(&str) -> bool) -> Option<Json<'a>> {
+        let (name, json) = self.members.remove(self.members.iter().position(|(name, _)| accept(name))?);
+        if name != standard {
+            self.inferred.field(None, standard, &name);
+        }
+        Some(json)
     }
 
     fn value(&mut self, aliases: &[&str]) -> ParseResult<Value> {
@@ -155,22 +205,33 @@ impl<'a> Fields<'a> {
     }
 
     fn time(&mut self, field: Field) -> Option<Json<'a>> {
-        let is_alias =
-            |name: &str, _: &Json<'a>| ranks(name).is_some_and(|ranks| ranks[field as usize].is_some());
-        self.take(&[field.name()]).or_else(|| self.take_if(is_alias))
+        let is_alias = |name: &str| ranks(name).is_some_and(|ranks| ranks[field as usize].is_some());
+        self.take(&[field.name()]).or_else(|| self.infer(field.name(), is_alias))
     }
 
     /// Removes the outcome. A field such as `status` is left to the model unless it names one.
     fn outcome(&mut self) -> ParseResult<Option<ReportedOutcome>> {
         let names = self.names;
         let parse = |json: &Json<'a>| {
-            let outcome = parse_outcome_word(names.translate(&name_of(&json.clone().value().ok()?)))?;
+            let outcome = parse_outcome_word(names.outcome(&name_of(&json.clone().value().ok()?)))?;
             matches!(outcome, ReportedOutcome::Ok | ReportedOutcome::Fail | ReportedOutcome::Unknown)
                 .then_some(outcome)
         };
         if let Some(json) = self.take(&["outcome"]).filter(|json| json.peek() != Some(b'n')) {
-            let invalid = || RawError::expected(json.at, "an outcome (`ok`, `fail` or `unknown`)");
-            return parse(&json).map(Some).ok_or_else(invalid);
+            let hint =
+                || parse_outcome_hint(declared_outcome_name(names.outcome_path()), json.clone(), |_| None);
+            return match parse(&json).map_or_else(hint, OutcomeHint::Outcome) {
+                OutcomeHint::Outcome(outcome @ (ReportedOutcome::Ok | ReportedOutcome::Fail)) => {
+                    Ok(Some(outcome))
+                }
+                OutcomeHint::Outcome(
+                    ReportedOutcome::Unknown | ReportedOutcome::NotOk | ReportedOutcome::Error,
+                ) => Ok(Some(ReportedOutcome::Unknown)),
+                OutcomeHint::Empty | OutcomeHint::Known => Ok(None),
+                _ => names.other_outcome().map(Some).ok_or_else(|| {
+                    unknown_outcome_error(json.at, &name_of(&json.clone().value().unwrap_or_default()))
+                }),
+            };
         }
         let is_free = names.field("outcome").is_none();
         Ok(self
@@ -216,9 +277,9 @@ struct Line<'a> {
 }
 
 impl<'a> Line<'a> {
-    fn read(fields: &mut Fields<'a>) -> ParseResult<Self> {
+    fn read(fields: &mut Fields<'a, '_>) -> ParseResult<Self> {
         let names = fields.names;
-        fields.members.retain(|(name, _)| !names.ignores(name));
+        fields.members.retain(|(name, _)| !names.ignores(name) || names.is_standard_field(name));
         if fields.object.rest().starts_with(b"{\"v\":1,") {
             fields.take(&["v"]);
         }
@@ -229,7 +290,7 @@ impl<'a> Line<'a> {
             client: name_of(&recorded[0]),
             key: name_of(&recorded[1]),
             recorded,
-            f: names.translate(&fields.name(&["f", "op", "operation"])?).to_owned(),
+            f: names.operation(&fields.name(&["f", "op", "operation"])?).to_owned(),
             node: fields.name(&["node"])?,
             is_in_nanoseconds: fields.name(&["time_unit"])? == "ns",
             ..Self::default()
@@ -257,12 +318,12 @@ impl<'a> Line<'a> {
     }
 
     /// Reads an event of Jepsen or Porcupine. Returns `false` if the object is neither.
-    fn read_event(&mut self, fields: &mut Fields<'a>) -> ParseResult<bool> {
+    fn read_event(&mut self, fields: &mut Fields<'a, '_>) -> ParseResult<bool> {
         let names = fields.names;
         if fields.members.iter().any(|(name, _)| normalize_name(name) == "call") {
             return Ok(false);
         }
-        let event_type = |json: &Json<'a>| match names.translate(&json.clone().string("a type").ok()?) {
+        let event_type = |json: &Json<'a>| match names.outcome(&json.clone().string("a type").ok()?) {
             "invoke" => Some((Kind::Call, None)),
             "ok" => Some((Kind::Return, Some(ReportedOutcome::Ok))),
             "fail" => Some((Kind::Return, Some(ReportedOutcome::Fail))),
@@ -288,13 +349,22 @@ impl<'a> Line<'a> {
         Ok(true)
     }
 
-    fn read_operation(&mut self, fields: &mut Fields<'a>) -> ParseResult<()> {
+    fn read_operation(&mut self, fields: &mut Fields<'a, '_>) -> ParseResult<()> {
         // An event has one time, so a field such as the `end` of a range is not the other.
         let call = if self.kind == Kind::Return { fields.take(&["call"]) } else { fields.time(Field::Call) };
         let end = if self.kind == Kind::Call { fields.take(&["return"]) } else { fields.time(Field::Return) };
         self.outcome = fields.outcome()?;
         self.arg = fields.value(&["arg", "argument", "args", "input"])?;
         self.ret = fields.value(&["ret", "result", "output"])?;
+        // As for a built-in model, `value` is the argument of an operation that takes one. It also remains a field.
+        if let Some((_, json)) =
+            fields.members.iter().find(|(name, _)| name == "value" && self.arg == Value::Null)
+            && self.kind != Kind::Return
+            && fields.names.field("arg").is_none()
+            && Verb::from_alias(&self.f).is_some_and(|verb| verb.argument_shape() == ArgumentShape::Value)
+        {
+            self.arg = json.clone().value()?;
+        }
         let is_blank =
             self.client.is_empty() && self.f.is_empty() && self.arg == Value::Null && self.ret == Value::Null;
         if is_blank && self.kind == Kind::Complete && call.is_none() && end.is_none() {
@@ -350,14 +420,16 @@ impl<'a> Line<'a> {
     fn push(&self, model: RawModel, parsed: &mut Parsed) {
         let fields: Vec<Value> =
             self.fields.iter().flat_map(|(name, value)| [name.as_str().into(), value.clone()]).collect();
-        let shown = self.fields.iter().filter(|(name, value)| !is_metadata(name) && **value != Value::Null);
+        let shown = self.fields.iter().filter(|(name, value)| {
+            !is_metadata(name) && **value != Value::Null && (*name != "value" || **value != self.arg)
+        });
         let arg = (self.arg != Value::Null).then(|| self.arg.to_string());
         let arguments: Vec<String> =
             arg.into_iter().chain(shown.map(|(name, value)| format!("{name}={value}"))).collect();
         let label = format!("{}({})", self.f, arguments.join(", "));
+        let f = if model == RawModel::Watch { watch::standard_name(&self.f) } else { &self.f };
         let [client, key] = &self.recorded;
-        let raw =
-            RawOperation { model, f: &self.f, client, key, arg: &self.arg, ret: &self.ret, fields: &fields };
+        let raw = RawOperation { model, f, client, key, arg: &self.arg, ret: &self.ret, fields: &fields };
         let has_error = self
             .fields
             .get("error")
@@ -376,7 +448,7 @@ impl<'a> Line<'a> {
         history.records.push(Record {
             client: ClientId(history.clients.intern(&self.client)),
             key: Key(history.keys.intern(&self.key)),
-            operation: raw.pack(&label, matches!(&*self.f, "read" | "get" | "watch" | "watch-next")),
+            operation: raw.pack(&label, matches!(f, "read" | "get" | "watch" | "watch-next")),
             call: Timestamp(self.times[0].expect("an operation has a call time")),
             end: self.times[1].map(Timestamp),
             outcome,

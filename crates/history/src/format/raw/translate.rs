@@ -48,7 +48,7 @@ pub(super) fn object_json<'a>(members: impl Iterator<Item = (&'a str, &'a Value)
 }
 
 /// Translates a file of EDN maps to JSON Lines. Also returns the offset of each line and of its map.
-pub(super) fn edn_to_lines(text: &str) -> ParseResult<(String, Vec<(usize, usize)>)> {
+pub(in crate::format) fn edn_to_lines(text: &str) -> ParseResult<(String, Vec<(usize, usize)>)> {
     let (mut edn, mut lines, mut offsets) = (Edn::new(text, 0), String::new(), vec![(0, 0)]);
     loop {
         edn.skip_blank()?;
