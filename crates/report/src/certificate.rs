@@ -98,6 +98,12 @@ impl Certificate {
         self.claim.verdict
     }
 
+    /// Returns whether the certificate was made for this history.
+    #[doc(hidden)]
+    pub fn is_for(&self, history: &History) -> bool {
+        self.history_hash == digest(history)
+    }
+
     /// Returns the number of objects.
     pub fn objects(&self) -> usize {
         self.claim.objects.len()

@@ -192,16 +192,19 @@ pub struct FileVerdict<'a> {
 
 /// Formats a `verdict` record.
 pub fn file_verdict(verdict: &FileVerdict<'_>) -> String {
-    line(
-        "verdict",
-        json!({
-            "file": verdict.file,
-            "model": verdict.model,
-            "operations": verdict.operations,
-            "verdict": verdict.verdict,
-            "check_ms": verdict.check_ms,
-        }),
-    )
+    line("verdict", file_verdict_fields(verdict))
+}
+
+/// Returns the fields of a [`file_verdict`], so that more can be added.
+#[doc(hidden)]
+pub fn file_verdict_fields(verdict: &FileVerdict<'_>) -> serde_json::Value {
+    json!({
+        "file": verdict.file,
+        "model": verdict.model,
+        "operations": verdict.operations,
+        "verdict": verdict.verdict,
+        "check_ms": verdict.check_ms,
+    })
 }
 
 /// The verdict on one object of a history.

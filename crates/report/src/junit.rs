@@ -68,13 +68,27 @@ impl Outcome {
 
 /// Returns a JUnit XML document with the given suites.
 pub fn document(name: &str, suites: &[Suite]) -> String {
+    document_with_output(name, suites, &|_| None)
+}
+
+/// The standard output of each case that has any.
+type CaseOutput<'a> = &'a dyn Fn(&Case) -> Option<String>;
+
+/// Like [`document`], but `output` returns the standard output of each case.
+#[doc(hidden)]
+pub fn document_with_output(name: &str, suites: &[Suite], output: CaseOutput<'_>) -> String {
     let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
-    write(&mut writer, name, suites).expect("writing to a Vec cannot fail");
+    write(&mut writer, name, suites, output).expect("writing to a Vec cannot fail");
     let body = String::from_utf8(writer.into_inner()).expect("the document is UTF-8");
     format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{body}\n")
 }
 
-fn write(writer: &mut Writer<Vec<u8>>, name: &str, suites: &[Suite]) -> io::Result<()> {
+fn write(
+    writer: &mut Writer<Vec<u8>>,
+    name: &str,
+    suites: &[Suite],
+    output: CaseOutput<'_>,
+) -> io::Result<()> {
     let all: Vec<&Case> = suites.iter().flat_map(|suite| &suite.cases).collect();
     let counts = counts(&all);
     writer
@@ -82,11 +96,13 @@ fn write(writer: &mut Writer<Vec<u8>>, name: &str, suites: &[Suite]) -> io::Resu
         .with_attribute(("name", &*escape_controls(name)))
         // The schema allows `skipped` on `testsuite`, but not on `testsuites`.
         .with_attributes(counts[..3].iter().map(|(attribute, number)| (*attribute, &**number)))
-        .write_inner_content(|writer| suites.iter().try_for_each(|suite| write_suite(writer, suite)))?;
+        .write_inner_content(|writer| {
+            suites.iter().try_for_each(|suite| write_suite(writer, suite, output))
+        })?;
     Ok(())
 }
 
-fn write_suite(writer: &mut Writer<Vec<u8>>, suite: &Suite) -> io::Result<()> {
+fn write_suite(writer: &mut Writer<Vec<u8>>, suite: &Suite, output: CaseOutput<'_>) -> io::Result<()> {
     let counts = counts(&suite.cases.iter().collect::<Vec<_>>());
     let file = suite.cases.first().map(|case| escape_controls(&case.file));
     writer
@@ -95,22 +111,30 @@ fn write_suite(writer: &mut Writer<Vec<u8>>, suite: &Suite) -> io::Result<()> {
         .with_attributes(file.iter().map(|file| ("file", &**file)))
         .with_attributes(counts.iter().map(|(attribute, number)| (*attribute, &**number)))
         .write_inner_content(|writer| {
-            suite.cases.iter().try_for_each(|case| write_case(writer, &suite.name, case))
+            suite
+                .cases
+                .iter()
+                .try_for_each(|case| write_case(writer, &suite.name, case, output(case).as_deref()))
         })?;
     Ok(())
 }
 
-fn write_case(writer: &mut Writer<Vec<u8>>, suite: &str, case: &Case) -> io::Result<()> {
+fn write_case(
+    writer: &mut Writer<Vec<u8>>,
+    suite: &str,
+    case: &Case,
+    output: Option<&str>,
+) -> io::Result<()> {
     let element = writer
         .create_element("testcase")
         .with_attribute(("name", &*escape_controls(&case.name)))
         .with_attribute(("classname", &*escape_controls(suite)));
-    let Some(name) = case.outcome.element() else {
+    if case.outcome.element().is_none() && output.is_none() {
         element.write_empty()?;
         return Ok(());
-    };
+    }
     element.write_inner_content(|writer| {
-        let child = writer.create_element(name);
+        let child = writer.create_element(case.outcome.element().unwrap_or_default());
         match &case.outcome {
             Outcome::Failed(message, detail) | Outcome::Error(message, detail) => {
                 let lines: Vec<String> = detail.lines().map(escape_controls).collect();
@@ -122,6 +146,11 @@ fn write_case(writer: &mut Writer<Vec<u8>>, suite: &str, case: &Case) -> io::Res
                 child.with_attribute(("message", &*escape_controls(reason))).write_empty()?;
             }
             Outcome::Passed => {}
+        }
+        if let Some(output) = output {
+            writer
+                .create_element("system-out")
+                .write_text_content(BytesText::new(&escape_controls(output)))?;
         }
         Ok(())
     })?;

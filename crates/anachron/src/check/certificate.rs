@@ -3,7 +3,9 @@
 use anachron_checker::normalize;
 use anachron_history::format::observe_failed_cas;
 
-use super::{Certificate, Input, Verified, VerifyError};
+use anachron_history::{Note, Parsed};
+
+use super::{Certificate, Input, Verified, VerifyError, readings};
 
 /// Verifies that a certificate proves its verdict for a history, without the code that found the verdict.
 ///
@@ -25,11 +27,23 @@ use super::{Certificate, Input, Verified, VerifyError};
 /// # Errors
 /// Fails if the certificate is wrong, is for another history, or is inconclusive.
 pub fn verify(certificate: &Certificate, input: Input) -> Result<Verified, VerifyError> {
-    let Input(mut parsed) = input;
+    let Input(mut parsed, _) = input;
     if let Some(model) = anachron_history::format::raw::RawModel::of(&parsed.history) {
         return Err(VerifyError::Rejected(format!("the `{}` model has no certificates", model.name())));
     }
     normalize(&mut parsed.history, certificate.model());
+    // A certificate may number events by their rank or by their `:index`, and may be about the versions of registers.
+    if parsed.notes.iter().any(|note| matches!(note, Note::EventIndices(_) | Note::VersionCounters(_))) {
+        let mut numbered = parsed.clone();
+        readings::number_events(&mut numbered);
+        let is_for = |parsed: &Parsed| {
+            let mut observed = parsed.history.clone();
+            certificate.is_for(&observed)
+                || observe_failed_cas(&mut observed, &parsed.notes) && certificate.is_for(&observed)
+        };
+        let counters = readings::version_counters(&numbered).map(|(counters, _)| counters);
+        parsed = counters.into_iter().chain([numbered]).find(is_for).unwrap_or(parsed);
+    }
     match certificate.verify(&parsed.history) {
         // The certificate does not record how failed compare-and-sets were interpreted.
         Err(VerifyError::Rejected(_)) if observe_failed_cas(&mut parsed.history, &parsed.notes) => {

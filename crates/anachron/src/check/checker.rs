@@ -7,12 +7,13 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anachron_checker::{CheckOptions, normalize};
+use anachron_history::format::propose_mapping;
 use anachron_history::{Note, Parsed};
 
 use super::inference::{infer_model, widen_model};
 use super::{
     ConsistencyLevel, Error, FailedCas, Format, Guarantee, History, Input, IsolationLevel, Limits, Model,
-    ReadOptions, Report, Setting, Syntax, Value, Verdict, caveats, pipeline,
+    Naming, ReadOptions, Report, Setting, Syntax, Value, Verdict, caveats, pipeline, readings,
 };
 
 static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -159,7 +160,42 @@ impl Checker {
         self
     }
 
-    /// Replaces all of the parser's options, including [`format`](Self::format) and [`failed_cas`](Self::failed_cas).
+    /// Sets the mapping from the file's fields and values to those of a history.
+    ///
+    /// ```
+    /// use anachron::check::Checker;
+    ///
+    /// let history = r#"{"op": 1, "args": ["x", 7], "start": 0, "end": 5, "lane": 3}"#;
+    /// let mapping = "f = op, write = 1, key = args[0], write.arg = args[1], ignore = lane".parse()?;
+    /// let report = Checker::new().mapping(mapping).strict(true).check_str(history)?;
+    /// assert_eq!(report.ignored_fields(), ["lane"]);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    pub fn mapping(mut self, mapping: Naming) -> Self {
+        self.read_options.names = mapping;
+        self
+    }
+
+    /// Sets whether a field that is neither used nor declared as ignored is an error.
+    pub fn strict(mut self, strict: bool) -> Self {
+        self.read_options.strict = strict;
+        self
+    }
+
+    /// Returns the text of the mapping with which this checker reads a file. It includes what is inferred, and declares
+    /// every ignored field.
+    ///
+    /// # Errors
+    /// Fails if the bytes cannot be parsed. With a [`model_file`](Self::model_file), also fails if the check does, because
+    /// only the check shows which fields the model reads.
+    pub fn infer_mapping(&self, bytes: &[u8]) -> Result<String, Error> {
+        let report =
+            self.model_file.as_ref().map(|_| self.clone().strict(false).check_bytes(bytes)).transpose()?;
+        let unread = report.as_ref().map_or(&[][..], Report::undeclared_fields);
+        Ok(propose_mapping(bytes, &self.read_options, unread)?)
+    }
+
+    /// Replaces all of the parser's options, including [`format`](Self::format) and [`mapping`](Self::mapping).
     pub fn read_options(self, mut read_options: ReadOptions) -> Self {
         read_options.raw = self.model_file.is_some();
         Self { read_options, ..self }
@@ -263,7 +299,8 @@ impl Checker {
     /// With [`verify`](Self::verify), also fails if the verifier rejects a certificate.
     pub fn check_input(&self, input: Input) -> Result<Report, Error> {
         let mut notes = input.notes();
-        let Input(mut parsed) = input;
+        let Input(mut parsed, source) = input;
+        readings::number_events(&mut parsed);
         // A history with no successful operations is trivially linearizable, but usually indicates a broken test.
         if parsed.history.is_vacuous() {
             return Ok(Report::empty(self, parsed, notes));
@@ -276,16 +313,24 @@ impl Checker {
         // An inferred model must not ignore the tokens, so they get a check of their own.
         let has_ignored_tokens =
             tokens > 0 && self.model.is_none() && self.resolve_model(&parsed)? == Model::OwnedLock;
-        let with_tokens = has_ignored_tokens.then(|| Input(parsed.clone()));
+        let with_tokens = has_ignored_tokens.then(|| Input(parsed.clone(), None));
+        let versions = readings::version_counters(&parsed).filter(|_| self.guarantee.is_none());
         let unchecked =
             parsed.notes.iter().find(|note| matches!(note, Note::Unchecked(_))).map(ToString::to_string);
         let options = self.prepare_keys(&mut parsed)?;
         if !has_ignored_tokens {
             notes.extend(caveats::ignored_fencing_tokens(tokens, options.model, self.syntax));
         }
-        let report = pipeline::run(self.clone(), parsed, options, notes, false)?;
+        let report = pipeline::run(self.clone(), Input(parsed, source), options, notes, false)?;
         match (report.verdict(), unchecked, with_tokens) {
-            (Verdict::Pass, Some(reason), _) => Err(Error::Unchecked(reason)),
+            (Verdict::Pass, Some(reason), _) => {
+                let counted = versions
+                    .map(|(counters, note)| self.check_versions(counters, note, &report))
+                    .transpose()?;
+                counted
+                    .filter(|report| report.verdict() == Verdict::Violation)
+                    .ok_or(Error::Unchecked(reason))
+            }
             (Verdict::Pass, None, Some(input)) => {
                 let mut checker = self.clone().model(Model::FencingLock);
                 checker.limits.time = self.limits.time.map(|time| time.saturating_sub(report.elapsed()));
@@ -294,6 +339,15 @@ impl Checker {
             }
             _ => Ok(report),
         }
+    }
+
+    /// Checks the versions of registers whose values have passed with `report`.
+    fn check_versions(&self, mut counters: Parsed, note: String, report: &Report) -> Result<Report, Error> {
+        let mut checker = self.clone().model(Model::Counter).any_initial().all_levels(false);
+        checker.limits.time = self.limits.time.map(|time| time.saturating_sub(report.elapsed()));
+        let options = checker.prepare(&mut counters)?;
+        let notes = report.notes().iter().cloned().chain([note]).collect();
+        pipeline::run(checker, Input(counters, None), options, notes, false)
     }
 
     /// Explains a violation from a normalized excerpt of a larger input, within `limits`.
@@ -305,7 +359,7 @@ impl Checker {
         options: CheckOptions,
         limits: Limits,
     ) -> Result<Report, Error> {
-        pipeline::run(self.clone().limits(limits), excerpt, options, Vec::new(), true)
+        pipeline::run(self.clone().limits(limits), Input(excerpt, None), options, Vec::new(), true)
     }
 
     /// Determines the model and the initial state, and normalizes the history for that model.

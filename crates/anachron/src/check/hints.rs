@@ -4,14 +4,17 @@
 //! |---|---|
 //! | `read → 50` before any write | The initial value is 50 |
 //! | `write 83`, `read → "83"` | The types differ |
+//! | An ignored field has a value for each object | That field is the key |
 //! | One client acquires a lock twice | The lock is reentrant |
 //! | `write 1`, `write 2`, `read → 1` | The first write was retried |
 //!
-//! Every hint except the type mismatch is tested before it is shown: following it makes the history
+//! Every hint is tested before it is shown: following it makes the history
 //! linearizable or changes its first violation.
 
+mod fields;
+
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_checker::{CheckOptions, HistoryVerdict, Model, VerdictKind, normalize};
 use anachron_history::{History, Record};
@@ -49,13 +52,16 @@ pub(super) struct Hints<'a> {
 }
 
 impl Hints<'_> {
-    /// Returns the hints that apply.
-    pub(super) fn find(&self) -> Vec<String> {
+    /// Returns the hints that apply. `misread_field` looks for the one that needs the file.
+    pub(super) fn find(&self, misread_field: impl FnOnce() -> Option<String>) -> Vec<String> {
         if self.options.model == Model::Transactions {
-            return self.transaction_initial_value().into_iter().collect();
+            return self.transaction_initial_value().or_else(misread_field).into_iter().collect();
         }
-        let initial = self.initial_value().or_else(|| self.initial_value_revealing_another_violation());
-        let hints = [self.type_mismatch(), initial, self.other_model()];
+        let (mismatch, initial) = (self.type_mismatch(), self.initial_value());
+        let field = misread_field();
+        let initial =
+            initial.or_else(|| field.is_none().then(|| self.initial_value_revealing_another_violation())?);
+        let hints = [mismatch, field, initial, self.other_model()];
         let hints: Vec<String> = hints.into_iter().flatten().collect();
         if hints.is_empty() { self.retries().into_iter().collect() } else { hints }
     }
@@ -293,6 +299,31 @@ impl Hints<'_> {
             let similar = written.iter().find(|value| untyped(value) == untyped(&observed))?;
             Some((observed, similar.clone()))
         })?;
+        let mut converted = self.history.clone();
+        let by_text: BTreeMap<String, &Value> = written.iter().map(|value| (untyped(value), value)).collect();
+        let convert = |value: &Value| {
+            by_text
+                .get(&untyped(value))
+                .filter(|_| !written.contains(value))
+                .map_or(value, |similar| *similar)
+                .clone()
+        };
+        for record in converted.records.iter_mut().filter(|record| record.key == subhistory.key) {
+            if let Outcome::Ok(Reply::Value(value)) = &mut record.outcome {
+                *value = if let Value::List(elements) = value {
+                    elements.iter().map(convert).collect()
+                } else {
+                    convert(value)
+                };
+            }
+        }
+        let result = self.checks.check(&converted, self.options)?;
+        if result
+            .first_violation(&converted)
+            .is_some_and(|(_, other)| other.operations == counterexample.operations)
+        {
+            return None;
+        }
         let describe = |value: &Value| match value {
             Value::Text(text) => format!("the string {text:?}"),
             Value::Integer(number) => format!("the number {number}"),

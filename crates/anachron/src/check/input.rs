@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 use std::path::Path;
+use std::sync::Arc;
 
 use anachron_experiment::memory::can_read_history;
 use anachron_history::{Note, Parsed, Servers, parse_with};
@@ -10,7 +11,17 @@ use super::{Error, Format, History, ReadOptions};
 
 /// A history that has been read and validated, but not yet checked.
 #[derive(Clone, Debug)]
-pub struct Input(pub(crate) Parsed);
+pub struct Input(pub(crate) Parsed, pub(crate) Option<Arc<Source>>);
+
+/// The largest file that is kept to test hints with. A larger one could not be read again in the time that hints get.
+const MAX_SOURCE_BYTES: usize = 8 << 20;
+
+/// A file whose fields may have been misread, and the options that it was read with.
+#[derive(Debug)]
+pub(crate) struct Source {
+    pub(super) bytes: Vec<u8>,
+    pub(super) options: ReadOptions,
+}
 
 impl Input {
     /// Validates a history that was built in memory.
@@ -25,14 +36,17 @@ impl Input {
             return Err(Error::Unnamed(id));
         }
         history.validate()?;
-        Ok(Self(Parsed {
-            history,
-            format: Format::JsonLines,
-            initial_hint: None,
-            notes: Vec::new(),
-            faults: Vec::new(),
-            servers: Servers::default(),
-        }))
+        Ok(Self(
+            Parsed {
+                history,
+                format: Format::JsonLines,
+                initial_hint: None,
+                notes: Vec::new(),
+                faults: Vec::new(),
+                servers: Servers::default(),
+            },
+            None,
+        ))
     }
 
     /// Reads a file in any supported format, which may be compressed with gzip.
@@ -55,10 +69,20 @@ impl Input {
     /// # Errors
     /// Fails if the bytes are not a well-formed history, or if there is too little memory to parse them.
     pub fn parse(bytes: &[u8], options: &ReadOptions) -> Result<Self, Error> {
-        if !can_read_history(bytes.len()) || !Self::can_parse(bytes, options.raw) {
+        // A mapping may need a second copy of the text, and may give watches another name.
+        let copies = 1 + usize::from(options.names.needs_translation());
+        let is_raw = options.raw || options.names.to_string().contains("watch");
+        if !can_read_history(bytes.len().saturating_mul(copies)) || !Self::can_parse(bytes, is_raw) {
             return Err(Error::TooLarge);
         }
-        Ok(Self(parse_with(bytes, options)?))
+        let parsed = parse_with(bytes, options)?;
+        let has_guesses = !options.names.is_empty()
+            || parsed.notes.iter().any(|note| matches!(note, Note::NotRead(_) | Note::Understood(_)));
+        let is_kept = has_guesses && !options.raw && bytes.len() <= MAX_SOURCE_BYTES;
+        Ok(Self(
+            parsed,
+            is_kept.then(|| Arc::new(Source { bytes: bytes.to_vec(), options: options.clone() })),
+        ))
     }
 
     /// Returns the history as it was recorded.
@@ -70,9 +94,19 @@ impl Input {
     ///
     /// [`Report::notes`]: super::Report::notes
     pub fn notes(&self) -> Vec<String> {
-        // Omit the note on failed compare-and-sets. The report adds one if the verdict depends on them.
-        let notes =
-            self.0.notes.iter().filter(|note| !matches!(note, Note::FailedCas(_) | Note::Unchecked(_)));
-        notes.map(ToString::to_string).collect()
+        self.0.notes.iter().filter(|note| is_shown(note)).map(ToString::to_string).collect()
     }
+}
+
+/// Returns whether a note is shown as such. A report shows the others with the verdict, or if the verdict depends on them.
+pub(crate) fn is_shown(note: &Note) -> bool {
+    !matches!(
+        note,
+        Note::FailedCas(_)
+            | Note::Unchecked(_)
+            | Note::NotRead(_)
+            | Note::DeclaredIgnored(_)
+            | Note::EventIndices(_)
+            | Note::VersionCounters(_)
+    )
 }

@@ -19,9 +19,10 @@ use super::analysis::{
     verify_objects,
 };
 use super::hints::{Assumptions, Hints};
+use super::input::Source;
 use super::{
     AnomalyKind, Checker, Detail, Error, Guarantee, History, Input, IsolationLevel, Model, Phase, Report,
-    VerdictKind, caveats, equal_timestamps,
+    VerdictKind, caveats, equal_timestamps, readings,
 };
 
 /// The stack size of the checking thread. Some searches recurse, so it matches that of a main thread on Linux and macOS.
@@ -38,6 +39,8 @@ pub(super) struct Task {
     pub(super) deadline: Deadline<'static>,
     /// Whether the history is only a part of the input.
     pub(super) is_excerpt: bool,
+    /// The file, if hints may read it in another way.
+    pub(super) source: Option<Arc<Source>>,
 }
 
 /// The results of the phases that have finished.
@@ -76,14 +79,14 @@ impl Shared {
 /// Checks a normalized history until the phases finish or overrun the budget.
 pub(super) fn run(
     checker: Checker,
-    parsed: Parsed,
+    Input(parsed, source): Input,
     options: CheckOptions,
     mut notes: Vec<String>,
     is_excerpt: bool,
 ) -> Result<Report, Error> {
     checker.notify_phase(Phase::Verdict);
     let deadline = Deadline::supervised(checker.limits, checker.interrupt, &parsed.history);
-    let task = Arc::new(Task { checker, parsed, options, deadline, is_excerpt });
+    let task = Arc::new(Task { checker, parsed, options, deadline, is_excerpt, source });
     let shared = Arc::new(Shared::default());
     let result = supervise(&task.deadline, {
         let (task, shared) = (Arc::clone(&task), Arc::clone(&shared));
@@ -114,7 +117,7 @@ impl Checker {
         history: History,
         decide: impl FnOnce(&History, &mut Budget<'_>) -> (HistoryVerdict, Option<Explanation>),
     ) -> Result<Report, Error> {
-        let Input(parsed) = Input::new(history)?;
+        let Input(parsed, _) = Input::new(history)?;
         if parsed.history.is_vacuous() {
             return Ok(Report::empty(self, parsed, Vec::new()));
         }
@@ -139,7 +142,7 @@ impl Checker {
         };
         // The model is a placeholder: `Task` requires one, but it is never applied to custom operations.
         let options = CheckOptions::new(Model::Register);
-        let task = Task { checker: self.clone(), parsed, options, deadline, is_excerpt: false };
+        let task = Task { checker: self.clone(), parsed, options, deadline, is_excerpt: false, source: None };
         Report::new(Arc::new(task), findings, notes)
     }
 }
@@ -229,6 +232,9 @@ impl Task {
             let known = known.filter(|explanation| explanation.kind != AnomalyKind::NoOrder).cloned();
             known.or_else(|| explain_first_within(history, options, &verdict, budget))
         });
+        let has_ids = parsed.notes.contains(&Note::UniqueIds);
+        let explanation = explanation
+            .map(|found| if has_ids { readings::explain_duplicate_id(history, found) } else { found });
         findings.lock().explanation.clone_from(&explanation);
         findings.lock().is_classified = !is_unclassified;
         if let Some(explanation) = explanation.filter(|_| !self.is_excerpt) {
@@ -237,7 +243,9 @@ impl Task {
                 let explanation = deadline.add_extent(explanation, history, options, &verdict);
                 findings.lock().explanation = Some(explanation);
             }
+            // Any setting that explains a duplicate ID hides the one bug that such a workload can find.
             if verdict.kind() == VerdictKind::NotLinearizable
+                && !has_ids
                 && isolation.as_deref().is_none_or(Isolation::should_look_for_hints)
             {
                 begin("looking for hints");
@@ -272,7 +280,9 @@ impl Task {
                 && !parsed.notes.contains(&Note::Bank),
         };
         let checks = deadline.optional_checks("looking for hints");
-        Hints { history: &parsed.history, options, verdict, assumed, checks, syntax: checker.syntax }.find()
+        let hints =
+            Hints { history: &parsed.history, options, verdict, assumed, checks, syntax: checker.syntax };
+        hints.find(|| hints.misread_field(checker, parsed, self.source.as_deref()?))
     }
 }
 

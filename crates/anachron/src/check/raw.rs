@@ -12,10 +12,11 @@ use anachron_checker::{
     Algorithm, Budget, Counterexample, CounterexampleOperation, OperationForm, Specification,
     SubhistoryVerdict, Verdict, combine,
 };
-use anachron_history::Parsed;
 use anachron_history::format::etcd::{EtcdHistory, Request};
 use anachron_history::format::raw::{InvalidRaw, RawModel};
+use anachron_history::format::strict_hint;
 use anachron_history::format::watch::WatchHistory;
+use anachron_history::{Note, Parsed};
 use anachron_vocabulary::{Key, Outcome};
 
 use super::analysis::Deadline;
@@ -56,7 +57,7 @@ impl Checker {
         let limits =
             super::Limits { memory: raw_search_bytes(&parsed.history, self.limits.memory), ..self.limits };
         let deadline = Deadline::supervised(limits, self.interrupt, &parsed.history);
-        let history = &mut parsed.history;
+        let (history, mut unread) = (&mut parsed.history, Vec::new());
         let objects = match (model, &self.model_file) {
             (RawModel::Etcd, _) => vec![deadline.with_remaining(|budget| check_etcd(history, budget))?],
             (RawModel::Watch, _) => {
@@ -64,7 +65,7 @@ impl Checker {
                     if let Some(Initial::Value(value)) = &self.initial { value } else { &Value::Null };
                 deadline.with_remaining(|budget| check_watches(history, initial, budget))?
             }
-            (RawModel::Custom, Some(path)) => python::check(path, history, &deadline, &mut notes)?,
+            (RawModel::Custom, Some(path)) => python::check(path, history, &deadline, &mut unread)?,
             (RawModel::Custom, None) => {
                 return Err(Error::Model("this history needs a model file".to_owned()));
             }
@@ -79,6 +80,15 @@ impl Checker {
             verdict.first_violation(history).and_then(|(part, _)| explanations.remove(&part.key)?);
         notes.extend(explained.as_ref().and_then(|explained| explained.caveat).map(str::to_owned));
         let explanation = explained.map(|explained| explained.explanation);
+        if !unread.is_empty() {
+            if self.read_options.strict {
+                let (names, hint) = (unread.join("`, `"), strict_hint(&unread));
+                return Err(Error::Model(format!(
+                    "the model never read `{names}`, and every field must be used or declared as ignored\nhint: {hint}"
+                )));
+            }
+            parsed.notes.push(Note::NotRead(unread));
+        }
         Ok(self.clone().all_levels(false).custom_report(parsed, deadline, (verdict, explanation), notes))
     }
 

@@ -20,6 +20,7 @@ use anachron_history::Parsed;
 use anachron_report::ReportInput;
 
 use super::analysis::{Deadline, Levels, Verification, Wording};
+use super::ignored::IgnoredFields;
 use super::pipeline::{Findings, Task};
 use super::{
     AnomalyKind, Certificate, Checker, ConsistencyLevel, History, IsolationLevel, Model, OperationId, Style,
@@ -68,6 +69,7 @@ pub struct Report {
     findings: Findings,
     name: String,
     notes: Vec<String>,
+    pub(crate) ignored: IgnoredFields,
     elapsed: Duration,
     is_empty: bool,
     /// The totals of a linearizable file that was not held in memory.
@@ -83,6 +85,7 @@ impl Report {
     pub(super) fn new(task: Arc<Task>, findings: Findings, notes: Vec<String>) -> Self {
         let (elapsed, interrupted) = (task.deadline.elapsed(), task.deadline.is_interrupted());
         Self {
+            ignored: IgnoredFields::from_notes(&task.parsed.notes),
             task,
             findings,
             name: String::new(),
@@ -100,7 +103,8 @@ impl Report {
     pub(super) fn empty(checker: &Checker, parsed: Parsed, notes: Vec<String>) -> Self {
         let options = CheckOptions::new(checker.resolve_model(&parsed).unwrap_or(Model::Register));
         let deadline = Deadline::start(checker.limits, checker.interrupt);
-        let task = Task { checker: checker.clone(), parsed, options, deadline, is_excerpt: false };
+        let task =
+            Task { checker: checker.clone(), parsed, options, deadline, is_excerpt: false, source: None };
         Self {
             is_empty: true,
             elapsed: Duration::ZERO,
@@ -215,6 +219,16 @@ impl Report {
     /// Returns caveats: how the input was interpreted, what the verdict depends on, and which phases ran out of time.
     pub fn notes(&self) -> &[String] {
         &self.notes
+    }
+
+    /// Returns the paths of the file's fields that the verdict does not cover, including those declared as ignored.
+    pub fn ignored_fields(&self) -> &[String] {
+        &self.ignored.all
+    }
+
+    /// Returns the [ignored fields](Self::ignored_fields) that the mapping does not declare, which [`Checker::strict`] rejects.
+    pub fn undeclared_fields(&self) -> &[String] {
+        self.ignored.undeclared()
     }
 
     /// Returns possible causes of a violation other than a bug in the system, such as a wrong initial value.

@@ -120,7 +120,7 @@ pub(super) fn complete_lines(text: &str) -> &str {
 
 /// Shifts the history's timestamps so that they are relative to `start`, as the times of the faults are. Does nothing unless
 /// they are nanosecond readings of the client's wall clock or monotonic clock.
-fn align_timestamps(Input(parsed): &mut Input, start: VirtualTime) {
+fn align_timestamps(Input(parsed, _): &mut Input, start: VirtualTime) {
     let first = parsed.history.records.iter().map(|record| record.call.0).min().unwrap_or(0);
     let Some(base) = [EPOCH, UPTIME].into_iter().find(|base| first >= base.cast_signed()) else { return };
     if parsed.history.time_unit == TimeUnit::Nanoseconds {

@@ -5,6 +5,7 @@ use std::{fmt, io};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
 
+use crate::check::ignored::IgnoredFields;
 use crate::check::{self, Report, Style, Verdict, VerdictKind};
 
 /// An event that occurs while a stream is being checked.
@@ -95,6 +96,8 @@ pub struct Summary {
     pub interrupted: bool,
     /// The first line of the rendered summary, if there is neither a violation nor a report.
     headline: Option<String>,
+    /// The ignored fields, if there is no report.
+    pub(super) ignored: IgnoredFields,
 }
 
 impl Summary {
@@ -107,6 +110,7 @@ impl Summary {
             undecided: Vec::new(),
             interrupted: false,
             headline,
+            ignored: IgnoredFields::default(),
         }
     }
 
@@ -143,6 +147,20 @@ impl Summary {
         Self { interrupted: true, ..Self::new(Verdict::Undecided, progress, Some(headline)) }
     }
 
+    /// Returns the paths of the fields that the verdict does not cover. See [`Report::ignored_fields`].
+    pub fn ignored_fields(&self) -> &[String] {
+        &self.ignored().all
+    }
+
+    /// Returns the ignored fields that the mapping does not declare.
+    pub fn undeclared_fields(&self) -> &[String] {
+        self.ignored().undeclared()
+    }
+
+    fn ignored(&self) -> &IgnoredFields {
+        self.report.as_ref().map_or(&self.ignored, |report| &report.ignored)
+    }
+
     /// Panics with the summary's text unless the verdict is [`Verdict::Pass`].
     #[track_caller]
     pub fn assert(&self) {
@@ -155,6 +173,9 @@ impl Summary {
     /// Renders the part of the result that precedes the text of [`report`](Self::report).
     pub fn text(&self, style: Style) -> String {
         let mut text: String = self.headline.iter().flat_map(|headline| [headline, "\n"]).collect();
+        if self.violation.is_none() {
+            text += &self.ignored.text("  ", style);
+        }
         text.extend(self.undecided.iter().map(|message| paragraph("  ", message, style)));
         match (&self.violation, &self.report) {
             (Some(violation), Some(report)) => {
@@ -170,6 +191,7 @@ impl Summary {
             (Some(Violation { reason, operations, .. }), None) => {
                 text += &paragraph("", &format!("NOT LINEARIZABLE: {reason}"), style);
                 text.extend(operations.iter().map(|(marker, operation)| paragraph(marker, operation, style)));
+                text += &self.ignored.text("  ", style);
             }
             (None, _) => {}
         }

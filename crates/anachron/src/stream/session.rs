@@ -423,7 +423,14 @@ impl Session {
                 self.engine.as_mut().expect("the input is no longer buffered").conclude();
             }
         }
-        self.events.extend(self.parser.reader.notes().iter().map(|note| Event::Note(note.to_string())));
+        self.events.extend(
+            self.parser
+                .reader
+                .notes()
+                .iter()
+                .filter(|note| check::input::is_shown(note))
+                .map(|note| Event::Note(note.to_string())),
+        );
         if is_interrupted(&self.checker) {
             return Ok(self.interrupt());
         }

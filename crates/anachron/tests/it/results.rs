@@ -1,6 +1,6 @@
 //! Tests that every condition and result of a history is checked, explicitly ignored, or refused.
 
-mod examples;
+pub(crate) mod examples;
 mod formats;
 mod properties;
 mod stores;

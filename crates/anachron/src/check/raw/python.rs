@@ -6,7 +6,10 @@ use std::path::Path;
 
 use anachron_checker::stores::{Anomaly, Diagnose, event_of};
 use anachron_checker::{Budget, Event, Limit, Progress, Specification, Verdict};
-use anachron_history::format::raw::{RawModel, RawOperation, is_metadata, null_means_absent, to_json};
+use anachron_history::Record;
+use anachron_history::format::raw::{
+    RawModel, RawOperation, declaration_hint, is_metadata, null_means_absent, to_json,
+};
 use anachron_vocabulary::{Key, Outcome};
 use serde_json::{Value as Json, json};
 
@@ -115,7 +118,7 @@ struct Operations {
     /// The distinct operations, as JSON text.
     distinct: Vec<String>,
     indices: BTreeMap<OperationId, usize>,
-    /// The extra fields that may be conditions or results.
+    /// The extra fields that have a value.
     fields: BTreeSet<String>,
 }
 
@@ -127,7 +130,8 @@ impl Operations {
             let is_unknown = record.outcome == Outcome::Unknown;
             let fields = raw.named_fields().filter(|(name, value)| {
                 let is_cause = is_unknown && matches!(*name, "error" | "exception");
-                !is_cause && !is_metadata(name) && (**value != Value::Null || null_means_absent(name))
+                let is_argument = *name == "value" && *value == raw.arg;
+                !is_cause && !is_argument && (**value != Value::Null || null_means_absent(name))
             });
             operations.fields.extend(fields.map(|(name, _)| name.to_owned()));
             let (key, ret) = (to_json(raw.key), to_json(if is_unknown { &Value::Null } else { raw.ret }));
@@ -143,12 +147,13 @@ impl Operations {
     }
 }
 
-/// Checks each partition of a history, and adds the partitions' names to its keys.
+/// Checks each partition of a history, and adds the partitions' names to its keys. `unread` receives the fields that the
+/// model never read.
 pub(super) fn check(
     path: &Path,
     history: &mut History,
     deadline: &Deadline<'_>,
-    notes: &mut Vec<String>,
+    unread: &mut Vec<String>,
 ) -> Result<Vec<Checked>, Error> {
     let Operations { distinct, indices, mut fields } = Operations::new(history)?;
     let connection = Connection { process: RefCell::new(Ok(ModelProcess::start(path)?)), deadline };
@@ -191,17 +196,43 @@ pub(super) fn check(
         }
         objects.push((part, explanation));
     }
-    match fields.first() {
-        Some(name) if objects.iter().all(|(part, _)| part.verdict.kind() == VerdictKind::Linearizable) => {
-            Err(Error::Model(format!(
-                "the model never read the field {name:?}\nhint: use `op.fields[{name:?}]`, or pass `--names ignore={name}` if it is neither a condition nor a result"
-            )))
-        }
-        _ => {
-            notes.extend(fields.iter().map(|name| {
-                format!("the model never read the field {name:?}, on which the verdict may depend")
-            }));
-            Ok(objects)
+    require_read(history, &objects, &fields)?;
+    unread.extend(fields);
+    Ok(objects)
+}
+
+/// Rejects a pass if the model never read a field that may be a condition or a result, and a violation if it never read what
+/// a built-in model would take for the key, the argument, the result or the outcome of an operation up to that violation.
+fn require_read(history: &History, objects: &[Checked], unread: &BTreeSet<String>) -> Result<(), Error> {
+    let is_pass = objects.iter().all(|(part, _)| part.verdict.kind() == VerdictKind::Linearizable);
+    let involved = objects.iter().flat_map(|(part, _)| match &part.verdict {
+        Verdict::NotLinearizable(counterexample) => &*counterexample.operations,
+        _ => &[],
+    });
+    let latest = involved.filter_map(|operation| history.record(operation.id).end).max();
+    let is_relevant = |record: &&Record| {
+        !unread.is_empty()
+            && matches!(record.outcome, Outcome::Ok(_))
+            && (is_pass || Some(record.call) <= latest)
+    };
+    for raw in history
+        .records
+        .iter()
+        .filter(is_relevant)
+        .filter_map(|record| RawOperation::unpack(&record.operation))
+    {
+        for (name, value) in raw.named_fields().filter(|(name, _)| unread.contains(*name)) {
+            if let Some((meaning, rule)) = declaration_hint(&raw, name, value) {
+                return Err(Error::Model(format!(
+                    "the model never read the field {name:?}\nhint: if it is the {meaning}, pass `--names {rule}`; otherwise use \
+                     `op.fields[{name:?}]`, or pass `--names ignore={name}`"
+                )));
+            }
         }
     }
+    unread.iter().find(|name| is_pass && !is_metadata(name)).map_or(Ok(()), |name| {
+        Err(Error::Model(format!(
+            "the model never read the field {name:?}\nhint: use `op.fields[{name:?}]`, or pass `--names ignore={name}` if it is neither a condition nor a result"
+        )))
+    })
 }

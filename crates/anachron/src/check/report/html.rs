@@ -36,6 +36,7 @@ impl Report {
         });
         let mut coverage = Coverage::default();
         coverage.isolation_levels = settled.collect();
+        coverage.note = self.ignored.sentence().unwrap_or_default().replace('`', "");
         coverage
     }
 

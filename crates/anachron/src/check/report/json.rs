@@ -59,7 +59,7 @@ impl Report {
             _ => {}
         }
         records.extend(self.guarantee_json(file));
-        records.push(jsonl::file_verdict(&jsonl::FileVerdict {
+        let mut verdict = jsonl::file_verdict_fields(&jsonl::FileVerdict {
             file,
             model: if self.is_empty && checker.model.is_none() { "" } else { self.model_name() },
             operations: self
@@ -68,7 +68,9 @@ impl Report {
                 .map_or(history.records.len(), |file| usize::try_from(file.operations).unwrap_or(usize::MAX)),
             verdict: if self.is_empty { "nothing-observed" } else { self.linearizability().name() },
             check_ms: self.elapsed.as_secs_f64() * 1e3,
-        }));
+        });
+        self.ignored.add_to(&mut verdict);
+        records.push(jsonl::line("verdict", verdict));
         records.into_iter().try_for_each(emit)
     }
 }

@@ -23,10 +23,11 @@ impl Report {
             report.elapsed += file.elapsed;
             return report;
         }
-        let Input(parsed) = Input::new(History::default()).expect("an empty history is well-formed");
+        let Input(parsed, _) = Input::new(History::default()).expect("an empty history is well-formed");
         let (options, deadline) =
             (CheckOptions::new(file.model), Deadline::start(checker.limits, checker.interrupt));
-        let task = Task { checker: checker.clone(), parsed, options, deadline, is_excerpt: true };
+        let task =
+            Task { checker: checker.clone(), parsed, options, deadline, is_excerpt: true, source: None };
         let report =
             Self::new(Arc::new(task), Findings::default(), Vec::new()).with_large_file(file.location.clone());
         Self { elapsed: file.elapsed, large_file_totals: Some(Box::new(file)), ..report }

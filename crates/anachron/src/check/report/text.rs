@@ -22,6 +22,12 @@ impl Report {
 
     /// Like [`text`](Self::text). Unless `cause` is empty, it replaces the cause that the history alone shows.
     pub(crate) fn text_with_cause(&self, cause: &[CauseLine], style: Style) -> String {
+        let mut text = self.text_without_fields(cause, style);
+        text.insert_str(split(&text).0.len(), &self.ignored.text("  ", style));
+        text
+    }
+
+    fn text_without_fields(&self, cause: &[CauseLine], style: Style) -> String {
         if self.is_empty {
             return self.empty_text("", style);
         }
@@ -70,7 +76,7 @@ impl Report {
     /// The name is padded to `name_width` columns. With `explain`, a violation is shown in full.
     pub fn list_entry(&self, name_width: usize, explain: bool, style: Style) -> String {
         if self.is_empty {
-            return self.empty_text(&format!("  {}", self.name), style);
+            return self.empty_text(&format!("  {}", self.name), style) + &self.ignored.text("    ", style);
         }
         if let Some(file) = &self.large_file_totals {
             let (sign, operations) = (style.verdict(true), count(file.operations, "operation"));
@@ -93,7 +99,7 @@ impl Report {
             count(self.history().records.len() as u64, "operation"),
             format_elapsed(self.elapsed)
         );
-        let mut out = text::sanitize(&line, style) + "\n";
+        let mut out = text::sanitize(&line, style) + "\n" + &self.ignored.text("    ", style);
         match (kind, &self.findings.verdict) {
             (VerdictKind::NotLinearizable, Some(verdict)) if explain => {
                 out = out + "\n" + &self.evidence(verdict, true, &[], style);

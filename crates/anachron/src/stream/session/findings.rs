@@ -5,6 +5,7 @@ use anachron_history::parse_with;
 use anachron_report::number::thousands;
 
 use super::{End, Session};
+use crate::check::ignored::IgnoredFields;
 use crate::check::{self, Verdict};
 use crate::stream::buffer::Buffer;
 use crate::stream::engine::{Engine, EngineError};
@@ -125,7 +126,19 @@ impl Session {
         Progress { lines, operations, checked_until: (watermark > i64::MIN).then_some(watermark) }
     }
 
-    pub(in crate::stream) fn summarize(mut self, end: End) -> Result<Summary, Error> {
+    pub(in crate::stream) fn summarize(self, end: End) -> Result<Summary, Error> {
+        let ignored = IgnoredFields::from_notes(&self.parser.reader.notes());
+        let is_streamed = !matches!(end, End::Buffered(_));
+        let mut summary = self.summarize_verdict(end)?;
+        match &mut summary.report {
+            Some(report) if is_streamed => report.ignored = ignored,
+            Some(_) => {}
+            None => summary.ignored = ignored,
+        }
+        Ok(summary)
+    }
+
+    fn summarize_verdict(mut self, end: End) -> Result<Summary, Error> {
         let progress = self.progress();
         // Make room for the explanation.
         self.engine.iter_mut().for_each(Engine::clear_objects);

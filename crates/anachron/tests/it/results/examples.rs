@@ -30,19 +30,23 @@ fn events(operations: &str) -> String {
 pub(crate) fn check(names: &str, operations: &str) -> Result<Report, Error> {
     let mut options = ReadOptions::default();
     options.names = names.parse().unwrap();
-    let text = if operations.contains(" => ") { events(operations) } else { history(operations) };
-    Checker::new().read_options(options).verify(true).check_str(&text)
+    Checker::new().read_options(options).verify(true).check_str(&text(operations))
+}
+
+/// Expands operations with [`events`] or [`history`].
+pub(crate) fn text(operations: &str) -> String {
+    if operations.contains(" => ") { events(operations) } else { history(operations) }
 }
 
 /// Returns the two histories of a template with one `<correct|broken>`.
-fn twins(template: &str) -> [String; 2] {
+pub(crate) fn twins(template: &str) -> [String; 2] {
     let parts: Vec<&str> = template.splitn(2, '<').flat_map(|part| part.split('|')).collect();
     let (broken, rest) = parts[2].split_once('>').unwrap();
     [parts[1], broken].map(|choice| format!("{}{choice}{rest}", parts[0]))
 }
 
 /// Each line is a template, optionally after a value for `--names` and `: `.
-const TWINS: &str = "\
+pub(crate) const TWINS: &str = "\
 put 'arg':'p','ret':null; put 'arg':'q','ret':'p'; put 'arg':'r','ret':<'q'|'p'>
 put 'arg':5,'result':null; put 'arg':6,'result':5; put 'arg':7,'result':<6|null>
 put 'arg':'p'; put 'arg':'q','output':{'prev':<'p'|null>}
@@ -135,7 +139,6 @@ fn a_field_that_cannot_be_checked_is_named_and_can_be_ignored() {
         ("arg", "delete 'arg':'p'"),
         ("rejections", "acquire 'ret':false; acquire 'ret':true"),
         ("result", "write :value 1 => :value 1 :result 17"),
-        ("version", "write :value [nil 1] => :value [4 1]; read :value [nil nil] => :value [3 1]"),
     ] {
         let error = check("", operations).expect_err(operations);
         assert!(format!("{error:?}").contains(&format!("ignore={field}`")), "{operations}: {error:?}");

@@ -1,0 +1,51 @@
+//! Tests of mappings, and of how a check accounts for every field of a file.
+
+mod fields;
+mod harnesses;
+mod layouts;
+mod rules;
+
+use anachron::check::{Checker, Verdict};
+
+fn checker(mapping: &str) -> Checker {
+    Checker::new().mapping(mapping.parse().unwrap_or_else(|error| panic!("{mapping}\n{error}")))
+}
+
+/// Returns the verdict on a file, and requires the same one from the printed mapping in strict mode.
+fn verdict(mapping: &str, text: &str) -> Verdict {
+    let check = |checker: &Checker, mapping: &str| {
+        checker.check_str(text).unwrap_or_else(|error| panic!("{mapping}\n{text}\n{error}")).verdict()
+    };
+    let verdict = check(&checker(mapping), mapping);
+    let printed = checker(mapping).infer_mapping(text.as_bytes()).unwrap();
+    assert_eq!(check(&checker(&printed).strict(true), &printed), verdict, "{printed}\n{text}");
+    verdict
+}
+
+/// Returns the legal and the illegal history of a template with one `«legal|illegal»`.
+fn twins(template: &str) -> [String; 2] {
+    let (before, rest) = template.split_once('«').unwrap();
+    let (choices, after) = rest.split_once('»').unwrap();
+    let (legal, illegal) = choices.split_once('|').unwrap();
+    [legal, illegal].map(|choice| format!("{before}{choice}{after}"))
+}
+
+/// Checks each entry of a table of titles, mappings and templates in strict mode, and returns the titles and mappings.
+fn check_table(table: &str) -> Vec<(&str, &str)> {
+    let mut failures = Vec::new();
+    let entries = table.split("\n== ").skip(1).map(|entry| {
+        let (header, template) = entry.split_once("--\n").unwrap();
+        let (title, mapping) = header.split_once('\n').unwrap();
+        for (text, expected) in twins(template).iter().zip([Verdict::Pass, Verdict::Violation]) {
+            match checker(mapping).strict(true).check_str(text) {
+                Ok(report) if report.verdict() == expected => assert_eq!(verdict(mapping, text), expected),
+                Ok(report) => failures.push(format!("{title}: expected {expected:?}\n{report}")),
+                Err(error) => failures.push(format!("{title}: {error}")),
+            }
+        }
+        (title, mapping)
+    });
+    let entries = entries.collect();
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    entries
+}
