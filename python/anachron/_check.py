@@ -40,6 +40,8 @@ def check(
     model: str | _model.Model | object | None = None,
     initial: object = None,
     expect: str | None = None,
+    mapping: str | os.PathLike[str] | None = None,
+    strict: bool = False,
     options: Sequence[str] = (),
 ) -> Verdict:
     """Checks a history given as a file, a data frame, a `Recorder` or an iterable of dicts.
@@ -47,7 +49,10 @@ def check(
     `model` is the data type of the objects, such as `register`, `queue` or `mutex`. By default it is inferred
     from the operations. It may also be a custom `Model`, whose exceptions propagate. `initial` is the objects'
     value before the first write. `expect` is a guarantee to require instead of linearizability, such as
-    `causal`, `snapshot-isolation` or `at-least-once`. `options` are extra arguments for `anachron check`.
+    `causal`, `snapshot-isolation` or `at-least-once`. `mapping` declares what the fields mean: either the
+    rules as a string, such as `"key = args[0], read = 0"`, or the `Path` of a file with them. With `strict`, a
+    field that is neither used nor declared as ignored is an error. `options` are extra arguments for
+    `anachron check`.
 
     Raises `InputError` if the history is invalid, or its subclass `UncertainValue` if a type conversion may
     have altered a value, as when pandas rounds a number.
@@ -56,7 +61,11 @@ def check(
     if isinstance(model, str):
         arguments += ["--model", model]
     custom = None if isinstance(model, str) else model
-    arguments += [*initial_option(initial), *options]
+    if isinstance(mapping, str):
+        arguments.append(f"--names={mapping}")
+    elif mapping is not None:
+        arguments.append(f"--mapping={os.fspath(mapping)}")
+    arguments += [*initial_option(initial), *["--strict"] * strict, *options]
     if expect is not None:
         arguments.append(f"--expect={expect}")
     if isinstance(history, (str, os.PathLike)):
@@ -76,7 +85,7 @@ def check(
         raise InputError(message, error.code) from None
 
 
-OUTPUT_OPTIONS = ("--report", "--certificate")
+OUTPUT_OPTIONS = ("--report", "--certificate", "--junit")
 """The options of `anachron check` that name an output file."""
 
 
@@ -89,7 +98,7 @@ def _split_output_options(arguments: Sequence[str]) -> tuple[list[str], list[str
         if option in OUTPUT_OPTIONS:
             path = path if has_value else next(remaining, "")
             outputs.append(f"{option}={Path(path).absolute()}")
-        elif option == "--model-file":
+        elif option in ("--model-file", "--mapping"):
             rest.append(f"{option}={Path(path if has_value else next(remaining, '')).absolute()}")
         else:
             rest.append(argument)
@@ -169,6 +178,17 @@ class Verdict(Renderable):
     def model(self) -> str:
         """The model that the history was checked against."""
         return str(self.facts["model"])
+
+    @property
+    def ignored_fields(self) -> list[str]:
+        """The fields that the verdict does not cover, including those that the mapping declares as ignored."""
+        return list(self.facts.get("ignored_fields", []))
+
+    @cached_property
+    def mapping(self) -> str:
+        """The mapping that the history was read with, including what was inferred. `check` accepts it."""
+        records = self._call(["--print-mapping", "--output", "jsonl"]).records()
+        return str(next(record["text"] for record in records if record["kind"] == "mapping"))
 
     @property
     def headline(self) -> str:

@@ -90,7 +90,7 @@ def test_a_field_that_the_model_never_reads_prevents_a_pass() -> None:
     timed_out = [rows[0] | {"return": None}, history((1, 1), (1, 2))[1]]
     with pytest.raises(an.InputError, match="if_balance"):
         an.check(timed_out, model=ACCOUNT)
-    assert "if_balance" in an.check(history((1, 2), if_balance=0), model=ACCOUNT).notes[0]
+    assert an.check(history((1, 2), if_balance=0), model=ACCOUNT).ignored_fields == ["if_balance"]
     assert an.check(rows, model=ACCOUNT, options=["--names", "ignore=if_balance"])
     assert an.check(
         rows, model=an.Model(0, lambda n, op: account(n, op) if op.fields["if_balance"] == n else [])
@@ -184,3 +184,36 @@ def test_a_model_that_runs_out_of_memory_is_undecided(tmp_path: Path) -> None:
     file = tmp_path / "model.py"
     file.write_text("initial = 0\ndef step(state, op): raise MemoryError\n")
     assert an.check(history((1, 1)), options=["--model-file", str(file)]).verdict == "undecided"
+
+
+def register(value: object, op: an.ModelOperation) -> tuple[object, object]:
+    return (value, value) if op.f == "read" else (op.arg, None)
+
+
+def test_an_unread_error_prevents_a_violation_until_it_is_mapped() -> None:
+    operations: list[dict[str, object]] = [
+        {"f": "write", "value": 1, "call": 0, "return": 1, "request_id": 1},
+        {"f": "write", "value": 2, "call": 2, "return": 3, "error": "timeout"},
+        {"f": "read", "result": 1, "call": 4, "return": 5},
+    ]
+    model = an.Model(None, register)
+    with pytest.raises(an.InputError, match="unknown if error"):
+        an.check(operations, model=model)
+    verdict = an.check(operations, model=model, mapping="unknown if error")
+    assert verdict
+    assert verdict.ignored_fields == ["request_id"]
+    with pytest.raises(an.InputError, match="request_id"):
+        an.check(operations, model=model, mapping="unknown if error", strict=True)
+    assert an.check(operations, model=model, mapping=verdict.mapping, strict=True)
+    assert an.check(operations, model=model, mapping="ignore = error").verdict == "not-linearizable"
+
+
+def test_a_model_reads_through_a_mapping_file(tmp_path: Path) -> None:
+    mapping = tmp_path / "mapping"
+    mapping.write_text('f = "adjust" if in.code is 7\nadjust.arg = in.by\nret = out.balance or 0\n')
+    for balance, expected in [({}, True), ({"balance": 5}, False)]:
+        operations: list[dict[str, object]] = [
+            {"in": {"code": 7, "by": 5}, "out": {"balance": 5}, "call": 0, "return": 1},
+            {"in": {"code": 7, "by": -5}, "out": balance, "call": 2, "return": 3},
+        ]
+        assert bool(an.check(operations, model=ACCOUNT, mapping=mapping, strict=True)) is expected

@@ -1,13 +1,14 @@
 //! Arguments of `check` and `verify`, including the input options that they share.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anachron::check::{CERTIFICATE_FORMAT, FailedCas, Format, Keys, Model, Naming, ReadOptions};
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 
 use super::values::{parse_expected_or_level, parse_initial, parse_keys};
 use super::{Budget, Expected, Initial, parse_expected};
+use crate::exit::describe_io_error;
 
 /// Arguments of `check`.
 #[allow(clippy::struct_excessive_bools)] // each is a separate command-line flag
@@ -55,6 +56,11 @@ pub(crate) struct CheckArgs {
     /// docs/guides/write-a-model.md.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["model", "initial", "certificate", "verify"])]
     pub model_file: Option<PathBuf>,
+    /// Print the mapping that the file is read with, and exit
+    ///
+    /// Save the output, correct it, and pass it with `--mapping`. It declares every ignored field, so it satisfies `--strict`.
+    #[arg(long, conflicts_with_all = ["report", "certificate", "junit"], help_heading = "Input")]
+    pub print_mapping: bool,
     /// Maximum number of lines by which an operation on standard input may be out of order
     ///
     /// Use 0 if the lines are sorted by call time. With a smaller lag, violations are reported sooner.
@@ -74,6 +80,9 @@ pub(crate) struct CheckArgs {
     /// evidence.
     #[arg(long, value_name = "FILE", help_heading = "Evidence")]
     pub certificate: Option<PathBuf>,
+    /// Write the results as JUnit XML
+    #[arg(long, value_name = "FILE", help_heading = "Evidence")]
+    pub junit: Option<PathBuf>,
     /// Generate a certificate for each history and verify it
     #[arg(long, help_heading = "Evidence")]
     pub verify: bool,
@@ -175,6 +184,12 @@ pub(super) fn verify_long_help() -> String {
 }
 
 impl CheckArgs {
+    /// Returns the files that an output must not replace.
+    pub(crate) fn inputs(&self) -> Vec<&Path> {
+        let mapping = self.input.mapping.iter().map(|(path, _)| path);
+        self.files.iter().chain(&self.model_file).chain(mapping).map(PathBuf::as_path).collect()
+    }
+
     /// Returns whether standard input can be checked as it arrives: the input format allows JSON Lines, and no
     /// option needs the entire history.
     pub(crate) fn can_stream(&self) -> bool {
@@ -205,16 +220,21 @@ pub(crate) struct InputArgs {
         help_heading = "Input"
     )]
     pub input_format: InputFormat,
-    /// Map field and operation names, e.g. f=op,write=Set
+    /// Map fields and operations, e.g. f=op,write=Set
     ///
-    /// In each pair, put the name that Anachron expects on the left, and the name that your file uses on the right. Use dots
-    /// for nested fields, as in `arg=input.value`.
+    /// In each rule, put the name that Anachron expects on the left, and what your file has on the right:
+    /// `key=args[0]`, `arg=input.value`, `read=0`, `fail=409`, `cas.ret=output.swapped or false`, `unknown if error`.
     ///
-    /// A condition or result that cannot be checked is an error. To declare what a field holds, pass `if-version`, `if-match`,
-    /// `if-value`, `if-absent`, `previous`, `current`, `length`, `etag`, `applied`, `existed` or `status`, as in `previous=old`.
-    /// To check the history without a field, pass `ignore=FIELD`.
-    #[arg(long, value_name = "NAMES", default_value = "", hide_default_value = true, help_heading = "Input")]
-    pub names: Naming,
+    /// A condition or result that cannot be checked is an error. Declare what its field holds, as in `previous=old`, or pass
+    /// `ignore=FIELD`. docs/reference/mappings.md lists all rules. These rules override those of `--mapping`.
+    #[arg(long, value_name = "NAMES", help_heading = "Input")]
+    pub names: Vec<Naming>,
+    /// File with the rules of `--names`, one per line
+    #[arg(long, value_name = "FILE", value_parser = PathBufValueParser::new().try_map(read_mapping), help_heading = "Input")]
+    pub mapping: Option<(PathBuf, Naming)>,
+    /// Reject fields that are neither used nor declared as ignored
+    #[arg(long, help_heading = "Input")]
+    pub strict: bool,
     /// Whether Jepsen values are `[key value]` pairs: auto, tuples or none
     ///
     /// Jepsen tests with independent keys record each value as such a pair. `auto` detects this, `tuples` always reads values
@@ -249,6 +269,11 @@ pub(crate) struct InputArgs {
     pub raw: bool,
 }
 
+fn read_mapping(path: PathBuf) -> Result<(PathBuf, Naming), String> {
+    let bytes = std::fs::read(&path).map_err(|error| describe_io_error(&path, &error))?;
+    Ok((path, Naming::from_file_contents(&bytes).map_err(|error| error.to_string())?))
+}
+
 fn parse_failed_cas() -> impl TypedValueParser<Value = FailedCas> {
     PossibleValuesParser::new(FailedCas::ALL.map(FailedCas::name)).map(|name| {
         FailedCas::ALL.into_iter().find(|choice| choice.name() == name).expect("one of the possible values")
@@ -262,7 +287,13 @@ impl InputArgs {
         options.format = format;
         options.raw = self.raw;
         options.keys = self.keys;
-        options.names = self.names.clone();
+        options.names = self
+            .mapping
+            .iter()
+            .map(|(_, naming)| naming)
+            .chain(&self.names)
+            .fold(Naming::default(), Naming::merge);
+        options.strict = self.strict;
         options.failed_cas = self.failed_cas;
         options.negative_balances = self.negative_balances;
         options

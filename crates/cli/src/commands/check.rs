@@ -1,6 +1,7 @@
 //! `anachron check`: checks histories from files or standard input.
 
 mod input;
+mod junit;
 mod large_file;
 
 use std::path::{Path, PathBuf};
@@ -9,7 +10,7 @@ use std::time::Duration;
 
 use anachron::check::analysis::{Verification, Wording};
 use anachron::check::{
-    Checker, Detail, Error, Guarantee, Input, Model, Phase, Report, Setting, Syntax, Verdict,
+    Checker, Detail, Error, Guarantee, Input, Model, Naming, Phase, Report, Setting, Syntax, Verdict,
 };
 use anachron::stream::Summary;
 use anachron::studies::Severity;
@@ -65,18 +66,39 @@ struct Tally {
     /// The number of files that failed with a usage error, such as a parse error or an unsupported operation.
     unreadable: u64,
     check_time: Duration,
+    /// The results for `--junit`.
+    cases: junit::Cases,
 }
 
 /// Checks every file.
 pub(crate) fn check(args: &CheckArgs, output: &mut Output) -> Result<Exit, CliError> {
     validate(args)?;
+    if args.print_mapping {
+        return input::print_mapping(&args.files[0], &checker(args, output.format), output)
+            .map(|()| Exit::Success);
+    }
+    let mut reserved = args.inputs();
+    reserved.extend(args.report.iter().chain(&args.certificate).map(PathBuf::as_path));
+    let junit = args.junit.as_deref().map(|path| OutputTarget::open(path, &reserved)).transpose()?;
+    let mut tally = Tally::default();
+    let result = check_files(args, &mut tally, output);
+    if let (Err(CliError::Message(exit, message)), [path]) = (&result, &*args.files) {
+        tally.cases.push(path, *exit, message, &[]);
+    }
+    if let Some(target) = junit.filter(|_| !interrupted() && (result.is_ok() || args.files.len() == 1)) {
+        output.flush()?;
+        tally.cases.write(target)?;
+    }
+    result
+}
+
+fn check_files(args: &CheckArgs, tally: &mut Tally, output: &mut Output) -> Result<Exit, CliError> {
     let guarantee = args.expect.and_then(|expected| expected.level);
     if let Some(guarantee) = guarantee.filter(|_| args.verify || args.certificate.is_some()) {
         note(&format!(
             "note: a certificate proves only the verdict on linearizability, not the one on `{guarantee}`"
         ));
     }
-    let mut tally = Tally::default();
     let mut buffered_stdin = None;
     if args.files.len() == 1 && is_stdin(&args.files[0]) && args.can_stream() {
         let path = &args.files[0];
@@ -86,24 +108,25 @@ pub(crate) fn check(args: &CheckArgs, output: &mut Output) -> Result<Exit, CliEr
             Err(stream) => {
                 let summary = stream.finish();
                 drop(progress);
-                return print_stream(path, summary, args, output);
+                return print_stream(path, summary, args, tally, output);
             }
         }
     }
     for path in args.files.iter().take_while(|_| !interrupted()) {
-        if buffered_stdin.is_none() && large_file::check_if_large(path, args, &mut tally, output)? {
+        if buffered_stdin.is_none() && large_file::check_if_large(path, args, tally, output)? {
             output.flush()?;
             continue;
         }
         if interrupted() {
             break;
         }
-        let result = check_file(path, buffered_stdin.take(), args, &mut tally, output);
+        let result = check_file(path, buffered_stdin.take(), args, tally, output);
         // Show each verdict before starting on the next file.
         output.flush()?;
         match result {
             Err(CliError::Message(Exit::Usage, message)) => {
                 tally.unreadable += 1;
+                tally.cases.push(path, Exit::Usage, &message, &[]);
                 note(&format!("error: {message}"));
             }
             result => result?,
@@ -127,8 +150,12 @@ fn is_stdin(path: &Path) -> bool {
 
 /// Rejects invalid combinations of arguments that clap cannot detect.
 fn validate(args: &CheckArgs) -> Result<(), CliError> {
-    let single_file_flag =
-        args.certificate.as_ref().map(|_| "--certificate").or(args.report.as_ref().map(|_| "--report"));
+    let single_file_flag = args
+        .certificate
+        .as_ref()
+        .map(|_| "--certificate")
+        .or(args.report.as_ref().map(|_| "--report"))
+        .or(args.print_mapping.then_some("--print-mapping"));
     if let (Some(flag), files @ 2..) = (single_file_flag, args.files.len()) {
         let message = format!("`{flag}` requires a single history, but {files} files were given");
         return Err(CliError::usage(message).with_hint("run `anachron check` once per file"));
@@ -172,21 +199,31 @@ fn checker(args: &CheckArgs, format: args::Format) -> Checker {
     }
 }
 
+/// Counts a report's verdict, as far as it matches `--expect`.
+fn record(verdicts: &mut VerdictCounts, report: &Report, args: &CheckArgs) {
+    let verdict_kind = report.linearizability();
+    let expects_level = args.expect.is_some_and(|expected| expected.level.is_some());
+    let expects_kind = args.expect.is_some_and(|expected| expected.kind.is_some());
+    match report.verdict() {
+        Verdict::Empty => verdicts.record_empty(),
+        verdict if expects_level => {
+            verdicts.record_result(verdict_kind, guarantee_severity(verdict), args.expect)
+        }
+        Verdict::Violation if expects_kind && report.anomaly().is_none() => {
+            verdicts.record_result(verdict_kind, Severity::Undecided, args.expect);
+        }
+        _ => verdicts.record(verdict_kind, report.anomaly(), args.expect),
+    }
+}
+
 impl Tally {
-    fn add(&mut self, report: &Report, args: &CheckArgs) {
+    fn add(&mut self, path: &Path, report: &Report, args: &CheckArgs) {
         self.check_time += report.elapsed();
-        let verdict_kind = report.linearizability();
-        let expects_level = args.expect.is_some_and(|expected| expected.level.is_some());
-        let expects_kind = args.expect.is_some_and(|expected| expected.kind.is_some());
-        match report.verdict() {
-            Verdict::Empty => self.verdicts.record_empty(),
-            verdict if expects_level => {
-                self.verdicts.record_result(verdict_kind, guarantee_severity(verdict), args.expect);
-            }
-            Verdict::Violation if expects_kind && report.anomaly().is_none() => {
-                self.verdicts.record_result(verdict_kind, Severity::Undecided, args.expect);
-            }
-            _ => self.verdicts.record(verdict_kind, report.anomaly(), args.expect),
+        record(&mut self.verdicts, report, args);
+        if args.junit.is_some() {
+            let mut own = VerdictCounts::default();
+            record(&mut own, report, args);
+            self.cases.push(path, own.exit_code(), &report.to_string(), report.ignored_fields());
         }
     }
 
@@ -227,15 +264,19 @@ fn print_stream(
     path: &Path,
     summary: Result<Summary, anachron::stream::Error>,
     args: &CheckArgs,
+    tally: &mut Tally,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let summary = stream::print_summary(summary, output)?;
-    let mut tally = Tally::default();
+    let plain = summary.report.is_none().then(|| (summary.to_string(), summary.ignored_fields().to_vec()));
     match (summary.report, summary.verdict) {
         _ if summary.interrupted => return Ok(Exit::Interrupted),
-        (Some(report), _) => tally_and_print(path, report, args, &mut tally, output)?,
+        (Some(report), _) => tally_and_print(path, report, args, tally, output)?,
         (None, Verdict::Empty) => tally.verdicts.record_empty(),
         (None, verdict) => tally.verdicts.record(stream::verdict_kind(verdict), None, args.expect),
+    }
+    if let Some((text, ignored_fields)) = plain {
+        tally.cases.push(path, tally.verdicts.exit_code(), &text, &ignored_fields);
     }
     Ok(tally.verdicts.exit_code())
 }
@@ -249,10 +290,10 @@ fn tally_and_print(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let report = report.named(quote_path(path, output.style));
-    tally.add(&report, args);
+    tally.add(path, &report, args);
     print_report(path, &report, 0, args, output)?;
     output.flush()?;
-    let html = args.report.as_deref().map(|html| Outputs::new(&[path]).open(html)).transpose()?;
+    let html = args.report.as_deref().map(|html| Outputs::new(&args.inputs()).open(html)).transpose()?;
     save(path, &report, None, html, args, output)
 }
 
@@ -275,7 +316,7 @@ fn check_file(
     }
     let printed_notes = input.notes().len();
     // Open the outputs first, so that a bad path does not waste a long check.
-    let mut outputs = Outputs::new(&[path, args.model_file.as_deref().unwrap_or(path)]);
+    let mut outputs = Outputs::new(&args.inputs());
     let writes_files = !input.history().is_vacuous();
     let mut open = |path: &Option<PathBuf>| {
         path.as_deref().filter(|_| writes_files).map(|path| outputs.open(path)).transpose()
@@ -283,7 +324,7 @@ fn check_file(
     let (certificate, html) = (open(&args.certificate)?, open(&args.report)?);
 
     let report = run_checker(path, args, output, input)?;
-    tally.add(&report, args);
+    tally.add(path, &report, args);
     print_report(path, &report, printed_notes, args, output)?;
     // Flush the verdict first, so that it survives a failure to write a file.
     output.flush()?;
@@ -414,7 +455,12 @@ fn save(
         };
         let expect =
             args.expect.and_then(|expected| expected.level).map(|level| format!(" --expect {level}"));
-        let command = command + &expect.unwrap_or_default();
+        let mapping =
+            args.input.mapping.iter().map(|(file, _)| format!(" --mapping {}", quote_path(file, style)));
+        let rules = |names: &Naming| names.to_string().trim_end().replace('\n', ", ").replace('\'', r"'\''");
+        let names = args.input.names.iter().map(|names| format!(" --names '{}'", rules(names)));
+        let options: String = expect.into_iter().chain(mapping).chain(names).collect();
+        let command = if command.is_empty() { command } else { command + &options };
         target.write(|file| report.write_html_with(path, &command, !args.small, file))
     });
     if let (Some(()), Some(certificate)) = (certificate_result.transpose()?, &args.certificate) {

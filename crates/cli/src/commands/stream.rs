@@ -97,9 +97,12 @@ pub(super) fn print_summary(
         } else {
             verdict_kind(summary.verdict).name()
         };
-        output.json_line(|| {
-            jsonl::line("verdict", json!({ "file": "-", "operations": operations, "verdict": verdict }))
-        })?;
+        let mut fields = json!({ "file": "-", "operations": operations, "verdict": verdict });
+        if !summary.ignored_fields().is_empty() {
+            fields["ignored_fields"] = json!(summary.ignored_fields());
+            fields["undeclared_fields"] = json!(summary.undeclared_fields());
+        }
+        output.json_line(|| jsonl::line("verdict", fields))?;
     }
     Ok(summary)
 }

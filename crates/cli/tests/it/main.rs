@@ -32,6 +32,7 @@ mod lecture;
 mod levels;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod maelstrom;
+mod mappings;
 mod matrix;
 #[cfg(target_os = "linux")]
 mod memory_limits;

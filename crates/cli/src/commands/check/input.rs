@@ -3,8 +3,9 @@
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
-use anachron::check::{Error, Input};
-use anachron_report::jsonl;
+use anachron::check::{Checker, Error, Input};
+use anachron_report::{Style, jsonl, text};
+use serde_json::json;
 
 use super::{is_stdin, print_note};
 use crate::args::InputArgs;
@@ -22,7 +23,7 @@ pub(crate) fn read_history(
     args: &InputArgs,
     output: &mut Output,
 ) -> Result<Input, CliError> {
-    let (name, file) = (quote_path(path, output.style), path.display().to_string());
+    let name = quote_path(path, output.style);
     let options = args.options(args.input_format.format());
     let progress = Progress::start(&format!("reading {name}"), output.style);
     let input = exit_on_signal(|| match buffered {
@@ -31,22 +32,45 @@ pub(crate) fn read_history(
         None => Input::read(path, &options),
     });
     drop(progress);
-    match input {
-        Ok(input) => {
-            input.notes().iter().try_for_each(|note| print_note(path, note, output))?;
-            Ok(input)
-        }
-        Err(Error::Parse(error)) => {
+    let input = input.or_else(|error| report_error(path, error, output))?;
+    input.notes().iter().try_for_each(|note| print_note(path, note, output))?;
+    Ok(input)
+}
+
+/// Prints the mapping with which `checker` reads a history.
+pub(super) fn print_mapping(path: &Path, checker: &Checker, output: &mut Output) -> Result<(), CliError> {
+    let mapping = exit_on_signal(|| {
+        let bytes = if is_stdin(path) {
+            read_stdin()?
+        } else {
+            std::fs::read(path).map_err(|source| Error::Read { path: path.to_owned(), source })?
+        };
+        checker.infer_mapping(&bytes)
+    });
+    let mapping = mapping.or_else(|error| report_error(path, error, output))?;
+    output.json_line(|| {
+        jsonl::line("mapping", json!({ "file": path.display().to_string(), "text": mapping }))
+    })?;
+    // Wrapping or escaping a rule would change it, so only control characters are escaped.
+    let style = Style { ascii: false, ..output.style };
+    Ok(mapping.lines().try_for_each(|line| output.verbatim(&(text::sanitize(line, style) + "\n")))?)
+}
+
+/// Converts an error in reading a history, and adds it to the JSON output.
+fn report_error<T>(path: &Path, error: Error, output: &mut Output) -> Result<T, CliError> {
+    let (name, file) = (quote_path(path, output.style), path.display().to_string());
+    match error {
+        Error::Parse(error) => {
             let position = Some((error.line as u64, error.column as u64));
             output.json_line(|| jsonl::error(&file, position, &error.to_string()))?;
             Err(CliError::usage(history_error(&name, &error, output.style)))
         }
-        Err(Error::Read { source, .. }) => {
+        Error::Read { source, .. } => {
             output.json_line(|| jsonl::error(&file, None, &describe_io_error(path, &source)))?;
             Err(CliError::unreadable(path, &source))
         }
-        Err(Error::TooLarge) => Err(CliError::internal(format_args!("not enough memory to read {name}"))),
-        Err(error) => Err(CliError::usage(format!("{name}: {error}"))),
+        Error::TooLarge => Err(CliError::internal(format_args!("not enough memory to read {name}"))),
+        error => Err(CliError::usage(format!("{name}: {error}"))),
     }
 }
 
