@@ -207,7 +207,7 @@ fn record(verdicts: &mut VerdictCounts, report: &Report, args: &CheckArgs) {
     match report.verdict() {
         Verdict::Empty => verdicts.record_empty(),
         verdict if expects_level => {
-            verdicts.record_result(verdict_kind, guarantee_severity(verdict), args.expect)
+            verdicts.record_result(verdict_kind, guarantee_severity(verdict), args.expect);
         }
         Verdict::Violation if expects_kind && report.anomaly().is_none() => {
             verdicts.record_result(verdict_kind, Severity::Undecided, args.expect);

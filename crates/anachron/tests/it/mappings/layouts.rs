@@ -75,6 +75,7 @@ const SLOTS: [&str; 13] = [
     "id", "noise",
 ];
 
+#[allow(clippy::struct_excessive_bools)] // the choices are independent
 struct Layout {
     container: Container,
     /// The path of each of the [`SLOTS`].
