@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The *relaxation* of an object replaces each command with a plain operation, or omits it if it changes no value.
-//! A counterexample is valid if it is one for the relaxation, or if it omits no earlier update and has no
+//! A counterexample is valid if it is one for the relaxation, if it satisfies the rule in `lengths`, or if it omits no earlier update and has no
 //! linearization.
 //!
 //! # Proof
@@ -19,6 +19,7 @@ use anachron_history::{History, Record};
 use anachron_vocabulary::command::{Command, Guard, Returns};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
+use super::lengths::is_length_counterexample;
 use super::records::{ObjectRecords, included_ids};
 use super::replay::ReplayState;
 use super::search::{SearchResult, find_linearization};
@@ -140,6 +141,11 @@ pub(super) fn verify(
 ) -> Result<(), Flaw> {
     let operations = &counterexample.operations;
     verify_ids(object, operations.iter().map(|entry| entry.id))?;
+    if (options.model, counterexample.start) == (Model::KeyValue, Start::Any)
+        && is_length_counterexample(object, operations)
+    {
+        return Ok(());
+    }
     if let Some(relaxation) = Relaxation::new(object.iter(), options.model) {
         let options = CheckOptions { model: relaxation.model, ..options.clone() };
         let records = ObjectRecords::for_key(&relaxation.history, object.key);

@@ -6,7 +6,10 @@ use std::path::Path;
 
 use anachron_checker::stores::{Anomaly, Diagnose, event_of};
 use anachron_checker::{Budget, Event, Limit, Progress, Specification, Verdict};
-use anachron_history::format::raw::{RawModel, RawOperation, is_metadata, null_means_absent, to_json};
+use anachron_history::Record;
+use anachron_history::format::raw::{
+    RawModel, RawOperation, declaration_hint, is_metadata, null_means_absent, to_json,
+};
 use anachron_vocabulary::{Key, Outcome};
 use serde_json::{Value as Json, json};
 
@@ -46,7 +49,7 @@ struct PythonModel<'a> {
     history: &'a History,
     /// The index of each record among the distinct operations.
     operations: BTreeMap<OperationId, usize>,
-    /// For each distinct operation, its partition and whether it is read-only.
+    /// For each distinct operation, its partition, whether it is read-only, and whether it can be part of a batch.
     properties: Json,
 }
 
@@ -60,9 +63,29 @@ impl Specification for PythonModel<'_> {
         (0, 0)
     }
 
-    fn step(&self, (state, _): &(u64, u64), operation: &usize, _: Option<&()>) -> Option<(u64, u64)> {
-        let reply = self.connection.call(&format!(r#"["step",{state},{operation}]"#));
+    fn step(&self, state: &(u64, u64), operation: &usize, _: Option<&()>) -> Option<(u64, u64)> {
+        if self.is_remote() {
+            return self.step_all(&[(state, operation, None)])[0];
+        }
+        let reply = self.connection.call(&format!(r#"["step",{},{operation}]"#, state.0));
         reply[0].as_u64().zip(reply[1].as_u64())
+    }
+
+    /// An older Python package evaluates only one step per request.
+    fn is_remote(&self) -> bool {
+        self.properties[0][2] == true
+    }
+
+    fn step_all(&self, steps: &[(&(u64, u64), &usize, Option<&()>)]) -> Vec<Option<(u64, u64)>> {
+        let (states, operations): (Vec<u64>, Vec<usize>) =
+            steps.iter().map(|&(state, operation, _)| (state.0, *operation)).unzip();
+        let reply = self.connection.call(&format!(r#"["step_all",{states:?},{operations:?}]"#));
+        let parse = |result: &str| {
+            let (number, bytes) = result.split_once(',')?;
+            number.parse().ok().zip(bytes.parse().ok())
+        };
+        let mut results = reply.as_str().unwrap_or_default().split(' ');
+        steps.iter().map(|_| results.next().and_then(parse)).collect()
     }
 
     fn is_observer(&self, operation: &usize, _: Option<&()>) -> bool {
@@ -95,7 +118,7 @@ struct Operations {
     /// The distinct operations, as JSON text.
     distinct: Vec<String>,
     indices: BTreeMap<OperationId, usize>,
-    /// The extra fields that may be conditions or results.
+    /// The extra fields that have a value.
     fields: BTreeSet<String>,
 }
 
@@ -107,7 +130,8 @@ impl Operations {
             let is_unknown = record.outcome == Outcome::Unknown;
             let fields = raw.named_fields().filter(|(name, value)| {
                 let is_cause = is_unknown && matches!(*name, "error" | "exception");
-                !is_cause && !is_metadata(name) && (**value != Value::Null || null_means_absent(name))
+                let is_argument = *name == "value" && *value == raw.arg;
+                !is_cause && !is_argument && (**value != Value::Null || null_means_absent(name))
             });
             operations.fields.extend(fields.map(|(name, _)| name.to_owned()));
             let (key, ret) = (to_json(raw.key), to_json(if is_unknown { &Value::Null } else { raw.ret }));
@@ -123,12 +147,13 @@ impl Operations {
     }
 }
 
-/// Checks each partition of a history, and adds the partitions' names to its keys.
+/// Checks each partition of a history, and adds the partitions' names to its keys. `unread` receives the fields that the
+/// model never read.
 pub(super) fn check(
     path: &Path,
     history: &mut History,
     deadline: &Deadline<'_>,
-    notes: &mut Vec<String>,
+    unread: &mut Vec<String>,
 ) -> Result<Vec<Checked>, Error> {
     let Operations { distinct, indices, mut fields } = Operations::new(history)?;
     let connection = Connection { process: RefCell::new(Ok(ModelProcess::start(path)?)), deadline };
@@ -161,8 +186,9 @@ pub(super) fn check(
                 ids.iter().filter(|&&id| history.record(id).returned().is_some()).count()
             };
             let (placed, required) = (successes(&longest_order), successes(&ids));
-            part.verdict =
-                Verdict::Undecided(Progress { longest_order, placed, required, limit: Limit::Stopped });
+            let is_out_of_memory = matches!(*connection.process.borrow(), Err(Failure::OutOfMemory));
+            let limit = if is_out_of_memory { Limit::Memory } else { Limit::Stopped };
+            part.verdict = Verdict::Undecided(Progress { longest_order, placed, required, limit });
         } else if part.verdict.kind() == VerdictKind::NotLinearizable && explanation.is_none() {
             return Err(Error::Model(
                 "the model's `step` gave different results for the same state and operation".to_owned(),
@@ -170,17 +196,43 @@ pub(super) fn check(
         }
         objects.push((part, explanation));
     }
-    match fields.first() {
-        Some(name) if objects.iter().all(|(part, _)| part.verdict.kind() == VerdictKind::Linearizable) => {
-            Err(Error::Model(format!(
-                "the model never read the field {name:?}\nhint: use `op.fields[{name:?}]`, or pass `--names ignore={name}` if it is neither a condition nor a result"
-            )))
-        }
-        _ => {
-            notes.extend(fields.iter().map(|name| {
-                format!("the model never read the field {name:?}, on which the verdict may depend")
-            }));
-            Ok(objects)
+    require_read(history, &objects, &fields)?;
+    unread.extend(fields);
+    Ok(objects)
+}
+
+/// Rejects a pass if the model never read a field that may be a condition or a result, and a violation if it never read what
+/// a built-in model would take for the key, the argument, the result or the outcome of an operation up to that violation.
+fn require_read(history: &History, objects: &[Checked], unread: &BTreeSet<String>) -> Result<(), Error> {
+    let is_pass = objects.iter().all(|(part, _)| part.verdict.kind() == VerdictKind::Linearizable);
+    let involved = objects.iter().flat_map(|(part, _)| match &part.verdict {
+        Verdict::NotLinearizable(counterexample) => &*counterexample.operations,
+        _ => &[],
+    });
+    let latest = involved.filter_map(|operation| history.record(operation.id).end).max();
+    let is_relevant = |record: &&Record| {
+        !unread.is_empty()
+            && matches!(record.outcome, Outcome::Ok(_))
+            && (is_pass || Some(record.call) <= latest)
+    };
+    for raw in history
+        .records
+        .iter()
+        .filter(is_relevant)
+        .filter_map(|record| RawOperation::unpack(&record.operation))
+    {
+        for (name, value) in raw.named_fields().filter(|(name, _)| unread.contains(*name)) {
+            if let Some((meaning, rule)) = declaration_hint(&raw, name, value) {
+                return Err(Error::Model(format!(
+                    "the model never read the field {name:?}\nhint: if it is the {meaning}, pass `--names {rule}`; otherwise use \
+                     `op.fields[{name:?}]`, or pass `--names ignore={name}`"
+                )));
+            }
         }
     }
+    unread.iter().find(|name| is_pass && !is_metadata(name)).map_or(Ok(()), |name| {
+        Err(Error::Model(format!(
+            "the model never read the field {name:?}\nhint: use `op.fields[{name:?}]`, or pass `--names ignore={name}` if it is neither a condition nor a result"
+        )))
+    })
 }
