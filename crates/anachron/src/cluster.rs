@@ -21,6 +21,7 @@ mod assertions;
 mod coverage;
 mod debug;
 mod diagnostics;
+mod guided;
 mod history;
 mod html;
 mod identity;
@@ -42,13 +43,13 @@ use anachron_cluster::description::ClusterFile;
 use anachron_scenario::{Scenario, ScenarioError};
 
 pub use coverage::Coverage;
+pub use guided::GuidedRuns;
 pub use run::ClusterRun;
 pub use shrink::Shrunk;
 
 use crate::artefact::sha256;
 use crate::check::{Guarantee, Limits};
 use crate::output::display_path;
-use crate::runs::Status;
 use crate::sweeps::{self, Programs, Repeat, Repeatability, Sweep};
 
 /// An error that prevents a cluster from being tested. A failed test is a [`ClusterRun`], not an error.
@@ -99,6 +100,7 @@ pub fn check_support() -> Result<(), Error> {
 /// The options of one run.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
+#[allow(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub struct RunOptions {
     /// Stops the run at this time, measured from the start of the workload, when the client prints its first line.
     pub until: Option<Duration>,
@@ -111,6 +113,8 @@ pub struct RunOptions {
     /// Whether to return a run that has broken before its first operation, so that its trace can be written, instead of the error.
     /// [`ClusterRun::boot_error`] then has the error.
     pub keeps_failed_boot: bool,
+    /// Whether to record the files that the servers use, for a guided search.
+    traces_files: bool,
 }
 
 /// A cluster file that is ready to run.
@@ -193,27 +197,28 @@ impl Cluster {
     /// # Errors
     /// Fails if an option is invalid, or if the sweep file is unusable or belongs to another sweep.
     pub fn sweep(&self, options: &sweeps::Options) -> Result<Sweep, sweeps::Error> {
-        let mut cluster = self.clone();
-        cluster.limits = options.limits.per_thread();
-        let is_saved = options.storage.path().is_some();
+        let (cluster, is_saved) = (self.for_one_thread(options), options.storage.path().is_some());
         let run = move |seed, repeat: Repeat, interrupted: &AtomicBool| {
-            let result = cluster.run(seed, &RunOptions::default(), interrupted).and_then(|mut run| {
-                let has_failed = !matches!(run.status(), Status::Pass | Status::Empty);
-                if has_failed && repeat.after_failure || !has_failed && repeat.after_pass {
-                    run.repeat(None, interrupted)?;
-                }
-                Ok(run.sweep_entry(is_saved))
-            });
-            match result {
-                Err(Error::Interrupted) => None,
-                result => Some(result.unwrap_or_else(|error| run::failed_entry(seed, &error))),
-            }
+            let result = cluster.run(seed, &RunOptions::default(), interrupted);
+            run::sweep_entry(seed, result, repeat, is_saved, interrupted)
         };
-        let (name, directory) = (self.name(), self.file.directory.clone());
+        Ok(self.empty_sweep(&self.name(), &self.digest(), options)?.with_runner(Arc::new(run)))
+    }
+
+    /// Plans a sweep that has one row and no runner yet.
+    fn empty_sweep(
+        &self,
+        row: &str,
+        digest: &str,
+        options: &sweeps::Options,
+    ) -> Result<Sweep, sweeps::Error> {
+        let directory = self.file.directory.clone();
         let programs = Programs { directory, scripts: None, repeatability: Repeatability::Required };
-        let sweep =
-            Sweep::with_rows((&name, &self.digest()), &[&name], &[&self.path], Some(&programs), options)?;
-        Ok(sweep.with_runner(Arc::new(run)))
+        Sweep::with_rows((&self.name(), digest), &[row], &[&self.path], Some(&programs), options)
+    }
+
+    fn for_one_thread(&self, options: &sweeps::Options) -> Self {
+        Self { limits: options.limits.per_thread(), ..self.clone() }
     }
 
     /// Returns the file's name without its extension or, for `cluster.toml`, the name of its directory.

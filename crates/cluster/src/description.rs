@@ -5,6 +5,7 @@
 //! | Topic | Location |
 //! |---|---|
 //! | The commands and environment of each host, and files for shrunk runs | `hosts.rs`, `write.rs` |
+//! | Plans that continue an earlier run | `branch.rs` |
 //! | The file's top-level fields | `file.rs` |
 //! | Random faults | `generator.rs`, then `aim.rs` |
 //! | `faults`, `[actions]` and `schedule` | `fault_settings.rs`, `schedule.rs` |
@@ -14,6 +15,7 @@
 //! | Error messages | `errors.rs` |
 
 mod aim;
+mod branch;
 mod errors;
 mod fault_settings;
 mod file;
@@ -27,6 +29,7 @@ mod times;
 mod workload;
 mod write;
 
+pub(crate) use branch::{Brancher, Trunk};
 pub use file::ClusterFile;
 pub use plan::Plan;
 pub use times::Times;

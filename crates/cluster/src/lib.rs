@@ -11,6 +11,7 @@
 //! | Topic | Location |
 //! |---|---|
 //! | Cluster files, and the faults that a seed gives them | `description.rs` |
+//! | The runs of a guided search | `guide.rs` |
 //! | The adapter from a host and its program to a replica | `linux/machine.rs` |
 //! | Faults that act on a host's processes or disk | `linux/faults.rs` |
 //! | Setup commands that run once for all seeds | `linux/setup.rs` |
@@ -21,6 +22,7 @@
 //! This requires Linux on x86-64. Elsewhere, [`simulate`] returns an error.
 
 pub mod description;
+pub mod guide;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 mod options;
@@ -55,6 +57,9 @@ pub const SDK_PREFIX: &str = "[sdk] ";
 
 /// Replaces [`SDK_PREFIX`] if the program ended before it had written the newline.
 pub const UNFINISHED_SDK_PREFIX: &str = "[sdk, unfinished] ";
+
+/// The start of the line with which the client names the leader in its log.
+const LEADER_PREFIX: &str = "anachron: leader ";
 
 /// The configuration of one host: its name, commands, environment and initial files.
 #[derive(Clone, Debug, Default)]
@@ -182,6 +187,8 @@ pub struct Outcome {
     pub capture: Vec<u8>,
     /// The time, host and description of each system call, if [`Options::traces_calls`] is set.
     pub calls: Vec<(VirtualTime, NodeId, String)>,
+    /// The time, host, verb and path of each access to a file on a server's disk, if [`Options::traces_files`] is set.
+    pub file_accesses: Vec<(VirtualTime, NodeId, &'static str, PathBuf)>,
     /// The time of the client's first line, if it printed one.
     pub start: Option<VirtualTime>,
     /// The time at which the client exited normally, if it did.

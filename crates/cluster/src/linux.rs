@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -77,6 +77,7 @@ struct Progress {
     new_packets: Vec<Packet>,
     /// The system calls that have been traced since then.
     new_calls: Vec<String>,
+    new_accesses: Vec<(&'static str, PathBuf)>,
     /// The unfinished log lines of the machines that have been dropped since the last event.
     last_words: Vec<EventKind>,
 }
@@ -125,6 +126,9 @@ pub(crate) fn simulate(
     if options.traces_calls {
         cluster.hosts.iter().for_each(Host::trace_calls);
     }
+    if options.traces_files {
+        cluster.hosts.iter().rev().skip(1).for_each(Host::trace_files);
+    }
     if let Some((node, call)) = options.breakpoint {
         cluster.hosts[node.index()].set_breakpoint(call);
     }
@@ -133,6 +137,7 @@ pub(crate) fn simulate(
         cluster: &cluster,
         events: Vec::new(),
         calls: Vec::new(),
+        file_accesses: Vec::new(),
         capture,
         now: (VirtualTime::ZERO, 0),
         report_end: 0,
@@ -166,6 +171,7 @@ pub(crate) fn simulate(
         traffic,
         capture: recorder.capture.map(Capture::into_bytes).unwrap_or_default(),
         calls: recorder.calls,
+        file_accesses: recorder.file_accesses,
         start,
         finish,
         termination,
@@ -259,6 +265,7 @@ struct Recorder<'a> {
     cluster: &'a Cluster,
     events: Vec<Event>,
     calls: Vec<(VirtualTime, NodeId, String)>,
+    file_accesses: Vec<(VirtualTime, NodeId, &'static str, PathBuf)>,
     capture: Option<Capture>,
     /// The time and the step of the latest event.
     now: (VirtualTime, u64),
@@ -292,6 +299,8 @@ impl Recorder<'_> {
             }
         }
         self.calls.extend(progress.new_calls.drain(..).map(|call| (time, node, call)));
+        self.file_accesses
+            .extend(progress.new_accesses.drain(..).map(|(verb, path)| (time, node, verb, path)));
     }
 }
 

@@ -64,6 +64,8 @@ pub struct Options {
     pub captures_packets: bool,
     /// Whether to fill [`Outcome::calls`](crate::Outcome::calls).
     pub traces_calls: bool,
+    /// Whether to fill [`Outcome::file_accesses`](crate::Outcome::file_accesses).
+    pub traces_files: bool,
     /// Called at the end of the run for each host whose program is running, before that is killed.
     pub inspector: Option<Inspector>,
     /// Ends the run before a host makes the system call with this number. The inspector gets that process first.

@@ -23,6 +23,7 @@ use crate::{Experiment, RunResult};
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::sweep::*;
+pub(crate) use in_order::with_lookahead;
 pub use in_order::{in_batches, in_order, over_seeds};
 
 /// The result of one seed.

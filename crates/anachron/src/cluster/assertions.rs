@@ -38,6 +38,8 @@ pub(super) struct Assertions {
     pub(super) failed: Vec<FailedAssertion>,
     /// For each assertion that was evaluated or has to be, whether it was. A `sometimes` must also have been true.
     pub(super) reached: BTreeMap<String, bool>,
+    /// The time, host and name of each evaluation that counts as reaching an assertion.
+    pub(super) hits: Vec<(VirtualTime, NodeId, String)>,
     /// The records that could not be read in full.
     malformed: Vec<MalformedRecord>,
     /// The first of those that has no result, although its program finished writing it.
@@ -112,9 +114,11 @@ impl Assertions {
 
     fn evaluate(&mut self, record: Record, node: NodeId, time: VirtualTime) {
         let Record { kind, name, hit, must_hit, condition, details } = record;
+        let is_reached = hit && (condition || kind != Kind::Sometimes);
         if hit || must_hit {
-            *self.reached.entry(name.clone()).or_default() |= hit && (condition || kind != Kind::Sometimes);
+            *self.reached.entry(name.clone()).or_default() |= is_reached;
         }
+        self.hits.extend(is_reached.then(|| (time, node, name.clone())));
         let has_failed = match kind {
             Kind::Always => !condition,
             Kind::Sometimes => false,

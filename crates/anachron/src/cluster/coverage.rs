@@ -1,10 +1,11 @@
 //! Counts what one run or a sweep has exercised, which is what gives a pass its meaning.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use anachron_cluster::Effect;
 use anachron_history::format::raw::RawOperation;
-use anachron_report::number::thousands;
+use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, jsonl};
 use anachron_trace::EventKind;
@@ -13,7 +14,8 @@ use anachron_world::{Fault, UnsyncedTail};
 use serde_json::{Value as Json, json};
 
 use super::{ClusterRun, history};
-use crate::sweeps::{Results, intern};
+use crate::output::display_path;
+use crate::sweeps::{Entry, Results, intern};
 
 // The prefixes of the counts' names, which are stored in sweep files.
 const FAULT: &str = "fault:";
@@ -28,9 +30,16 @@ const POWER_LOSS: &str = "power-loss";
 /// The maximum number of assertions that the text names.
 const MAX_LISTED_ASSERTIONS: usize = 10;
 
+/// The maximum number of assertions for which the text names a seed.
+const MAX_LISTED_SEEDS: usize = 30;
+
 /// The faults, operations and assertions that one run, or all runs of a sweep, have exercised.
 #[derive(Clone, Debug, Default)]
-pub struct Coverage(BTreeMap<String, u64>);
+pub struct Coverage {
+    counts: BTreeMap<String, u64>,
+    /// In a sweep, the first seed that has added to some of the counts.
+    first_seeds: BTreeMap<String, u64>,
+}
 
 /// Returns the name by which a cluster file asks for a fault.
 fn fault_name<'a>(fault: &Fault, effect: Option<&'a Effect>) -> Option<&'a str> {
@@ -80,26 +89,53 @@ impl ClusterRun {
             add(REACHED, name, is_reached.into());
         }
         add(MALFORMED, "", self.assertions.malformed_count());
-        Coverage(counts)
+        Coverage { counts, first_seeds: BTreeMap::new() }
     }
 }
 
 impl Coverage {
     /// Returns the sum over the runs of a sweep of a cluster, including those that it has loaded from its file.
     pub fn of_sweep(results: &Results) -> Self {
-        Self(results.rows().flat_map(|row| row.counts().clone()).collect())
+        Self {
+            counts: results.rows().flat_map(|row| row.counts().clone()).collect(),
+            first_seeds: results.rows().flat_map(|row| row.first_seeds().clone()).collect(),
+        }
     }
 
-    pub(super) fn into_counts(self) -> Vec<(&'static str, u64)> {
-        self.0.into_iter().map(|(name, count)| (intern(name), count)).collect()
+    pub(super) fn add_to(self, entry: &mut Entry) {
+        entry.milestones = self.counts.keys().filter(|name| name.starts_with(REACHED)).cloned().collect();
+        entry.counts = self.counts.into_iter().map(|(name, count)| (intern(name), count)).collect();
+    }
+
+    /// Returns the first seed of each name that has a prefix.
+    fn seeds(&self, prefix: &str) -> BTreeMap<&str, u64> {
+        self.first_seeds.iter().filter_map(|(name, &seed)| Some((name.strip_prefix(prefix)?, seed))).collect()
+    }
+
+    /// Renders the number of runs and the first seed of each assertion that a sweep has reached, starting with the rarest. `files`
+    /// has the cluster files of the seeds that need one. Empty if there are no such assertions.
+    pub fn seeds_text(&self, files: &BTreeMap<u64, PathBuf>, style: Style) -> String {
+        let runs = |name: &str| self.count(&format!("{REACHED}{name}"));
+        let mut seeds: Vec<(&str, u64)> = self.seeds(REACHED).into_iter().collect();
+        anachron_sorted::by_key(&mut seeds, |(name, _)| runs(name));
+        let mut text = String::from(if seeds.is_empty() { "" } else { "Reached:\n" });
+        for &(name, seed) in seeds.iter().take(MAX_LISTED_SEEDS) {
+            let line = format!("{name} ({}, starting with seed {seed})", count(runs(name), "run"));
+            text += &paragraph("  ", &sanitize(&line, style), style);
+            text.extend(files.get(&seed).map(|path| format!("    {}\n", display_path(path))));
+        }
+        if let omitted @ 1.. = seeds.len().saturating_sub(MAX_LISTED_SEEDS) {
+            text += &paragraph("  ", &format!("and {omitted} more (see `--output jsonl`)"), style);
+        }
+        text
     }
 
     fn group(&self, prefix: &str) -> BTreeMap<&str, u64> {
-        self.0.iter().filter_map(|(name, &count)| Some((name.strip_prefix(prefix)?, count))).collect()
+        self.counts.iter().filter_map(|(name, &count)| Some((name.strip_prefix(prefix)?, count))).collect()
     }
 
     fn count(&self, name: &str) -> u64 {
-        self.0.get(name).copied().unwrap_or(0)
+        self.counts.get(name).copied().unwrap_or(0)
     }
 
     fn unreached(&self) -> Vec<&str> {
@@ -157,6 +193,8 @@ impl Coverage {
 
     /// Returns a JSON Lines record of kind `coverage`.
     pub fn json_line(&self) -> String {
-        jsonl::line("coverage", self.to_json())
+        let mut fields = self.to_json();
+        fields["assertion_seeds"] = json!(self.seeds(REACHED));
+        jsonl::line("coverage", fields)
     }
 }

@@ -24,7 +24,7 @@ use super::{Cluster, Error, RunOptions, history};
 use crate::check::{Report, Verdict};
 use crate::output::display_path;
 use crate::runs::Status;
-use crate::sweeps::Entry;
+use crate::sweeps::{Entry, Repeat};
 
 /// The exit code with which the client reports that the cluster is unavailable (`EX_TEMPFAIL`).
 const UNAVAILABLE: i32 = 75;
@@ -126,6 +126,7 @@ impl ClusterRun {
         (extras.effects, extras.epoch) = (plan.effects(), Some(times.epoch));
         extras.start_limit = Some(times.start_limit);
         (extras.captures_packets, extras.traces_calls) = (options.captures_packets, options.traces_calls);
+        extras.traces_files = options.traces_files;
         let hosts = cluster.hosts(&scenario, seed);
         let mut outcome = simulate(&hosts, &environment, extras, options.data.as_deref(), interrupted)?;
         let scenario = plan.resolve(&outcome).labelled_scenario();
@@ -317,13 +318,13 @@ impl ClusterRun {
     }
 
     /// Returns the run's entry in a sweep. Only a sweep that is saved needs the hashes of every run's files.
-    pub(super) fn sweep_entry(&self, is_saved: bool) -> Entry {
-        let mut entry = Entry::new(self.seed, self.fingerprint(), &self.assess());
+    fn sweep_entry(&self, seed: u64, is_saved: bool) -> Entry {
+        let mut entry = Entry::new(seed, self.fingerprint(), &self.assess());
         entry.outcome.core = self.report.counterexample().map_or(0, |operations| operations.len());
         entry.outcome.progressed = entry.outcome.progressed.or(self.finding.is_none().then_some(true));
         entry.outcome.troubles = self.run_failures();
         entry.outcome.troubles.dedup_by_key(|failure| failure.name());
-        entry.counts = self.coverage().into_counts();
+        self.coverage().add_to(&mut entry);
         // The faults of one seed may block every write, which is counted but does not end the search.
         entry.cause.take_if(|_| self.status() == Status::Empty);
         entry.identity =
@@ -375,8 +376,29 @@ pub(super) fn log_lines(outcome: &Outcome) -> impl Iterator<Item = (VirtualTime,
     })
 }
 
+/// Returns the entry in a sweep for the result of `seed`, after repeating its run if that is due. Returns `None` if interrupted.
+pub(super) fn sweep_entry(
+    seed: u64,
+    result: Result<ClusterRun, Error>,
+    repeat: Repeat,
+    is_saved: bool,
+    interrupted: &AtomicBool,
+) -> Option<Entry> {
+    let result = result.and_then(|mut run| {
+        let has_failed = !matches!(run.status(), Status::Pass | Status::Empty);
+        if has_failed && repeat.after_failure || !has_failed && repeat.after_pass {
+            run.repeat(None, interrupted)?;
+        }
+        Ok(run.sweep_entry(seed, is_saved))
+    });
+    match result {
+        Err(Error::Interrupted) => None,
+        result => Some(result.unwrap_or_else(|error| failed_entry(seed, &error))),
+    }
+}
+
 /// Returns the entry in a sweep for a seed that could not be run.
-pub(super) fn failed_entry(seed: u64, error: &Error) -> Entry {
+fn failed_entry(seed: u64, error: &Error) -> Entry {
     let finding = broken_test(error.to_string().lines().next().unwrap_or_default());
     let assessment = Assessment::from_iter([finding, assess::Finding::empty()]);
     Entry::new(seed, FingerprintHasher::default().fingerprint(), &assessment)

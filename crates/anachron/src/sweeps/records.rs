@@ -139,6 +139,9 @@ pub(super) fn summary_json(row: Row<'_>) -> String {
         let to_json = |(cause, runs, seed)| json!({ "cause": cause, "runs": runs, "first_seed": seed });
         extra_fields["causes"] = row.causes().into_iter().map(to_json).collect();
     }
+    if !row.first_seeds().is_empty() {
+        extra_fields["first_seeds"] = json!(row.first_seeds());
+    }
     if row.excused().next().is_some() {
         extra_fields["excused"] = row.excused().collect();
     }

@@ -236,6 +236,11 @@ impl<'a> Row<'a> {
         &self.tally().counts
     }
 
+    /// Returns the first seed of each of the runs' [`milestones`](super::Entry::milestones).
+    pub(crate) fn first_seeds(self) -> &'a std::collections::BTreeMap<String, u64> {
+        &self.tally().first_seeds
+    }
+
     /// Returns the sum of one of the [`counts`](super::Entry::counts) of the runs.
     pub(crate) fn count(self, name: &str) -> u64 {
         self.tally().counts.get(name).copied().unwrap_or(0)

@@ -42,6 +42,8 @@ pub struct Sweep {
     experiments: Vec<(Source, Experiment)>,
     /// The function that runs the seeds of a sweep without experiments. Such a sweep has a single row.
     runner: Option<Runner>,
+    /// If runs depend on earlier ones, the number of runs that may be unfinished when the run at an index starts.
+    lookahead: Option<fn(u64) -> u64>,
     expectation: Option<Expectation>,
     limits: Limits,
     time: Option<Duration>,
@@ -114,6 +116,16 @@ impl Sweep {
         Self { runner: Some(runner), ..self }
     }
 
+    /// Declares that each run depends on all earlier ones but the last `lookahead(index)`.
+    #[cfg(feature = "clusters")]
+    pub(crate) fn with_lookahead(mut self, lookahead: fn(u64) -> u64) -> Self {
+        if self.loaded.is_some() {
+            self.warnings
+                .push("note: the loaded seeds run again, to restore the state of the search".to_owned());
+        }
+        Self { lookahead: Some(lookahead), ..self }
+    }
+
     /// Returns whether the first run that does not pass ends the sweep.
     #[cfg(feature = "programs")]
     pub(crate) fn stops_at_failure(&self) -> bool {
@@ -167,6 +179,7 @@ impl Sweep {
             results,
             experiments: Vec::new(),
             runner: None,
+            lookahead: None,
             expectation,
             limits,
             time: None,
@@ -290,9 +303,16 @@ impl Sweep {
             (self.remaining_seeds(), self.results.rows().len(), self.expectation);
         let search =
             SeedSearch { seeds, rows, time: self.time, threads: self.limits.threads, is_slow, interrupted };
+        let first = self.results.header.first_seed;
+        let lookahead = self.lookahead.map(|lookahead| move |seed| lookahead(seed - first));
+        let lookahead = lookahead.as_ref().map(|lookahead| lookahead as &(dyn Fn(u64) -> u64 + Sync));
+        if lookahead.is_some() {
+            let loaded = SeedSearch { seeds: first..search.seeds.start, time: None, ..search };
+            loaded.run_dependent(lookahead, work, &mut |_| ControlFlow::Continue(()));
+        }
         let Results { header, progress, baselines, .. } = &mut self.results;
         let (header, mut save_result) = (&*header, Ok(()));
-        let is_out_of_time = search.run(work, &mut |runs| {
+        let is_out_of_time = search.run_dependent(lookahead, work, &mut |runs| {
             let (entries, values): (Vec<Entry>, Vec<T>) = runs.into_iter().unzip();
             let mut records = Vec::with_capacity(rows);
             for (index, (entry, tally)) in entries.iter().zip(&mut progress.tallies).enumerate() {

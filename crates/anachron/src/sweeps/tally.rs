@@ -36,6 +36,8 @@ pub(crate) struct Entry {
     pub excused: Vec<String>,
     /// Further numbers to add up, by name.
     pub counts: Vec<(&'static str, u64)>,
+    /// The names of what the run has reached, for each of which the first seed is kept.
+    pub milestones: Vec<String>,
     /// The binaries and other files that a run of programs has read.
     pub binaries: FileHashes,
     /// The identity of a run of programs that has a cause and can be replayed.
@@ -58,6 +60,7 @@ impl Entry {
             cause: None,
             excused: Vec::new(),
             counts: Vec::new(),
+            milestones: Vec::new(),
             binaries: FileHashes::default(),
             identity: None,
         }
@@ -83,6 +86,8 @@ pub(crate) struct Tally {
     pub excused: BTreeMap<String, u64>,
     /// The sums of [`Entry::counts`].
     pub counts: BTreeMap<String, u64>,
+    /// The first seed of each of [`Entry::milestones`].
+    pub first_seeds: BTreeMap<String, u64>,
     /// The union of [`Entry::binaries`].
     pub binaries: FileHashes,
     /// The [`Entry::identity`] of the first seed of each cause, by cause.
@@ -108,7 +113,7 @@ impl Tally {
 
     /// Counts a run and returns whether it passed.
     pub(super) fn add(&mut self, entry: &Entry, expectation: Option<Expectation>) -> bool {
-        let Entry { outcome, metrics, cause, excused, counts, binaries, identity } = entry;
+        let Entry { outcome, metrics, cause, excused, counts, milestones, binaries, identity } = entry;
         self.binaries.extend(binaries);
         self.metrics.add(metrics);
         if let Some(cause) = cause {
@@ -122,6 +127,9 @@ impl Tally {
         }
         for &(name, count) in counts.iter().filter(|(_, count)| *count > 0) {
             *self.counts.entry(name.to_owned()).or_default() += count;
+        }
+        for name in milestones {
+            self.first_seeds.entry(name.clone()).or_insert(outcome.seed);
         }
         self.summary.add(outcome);
         let of_verdict = expectation.unwrap_or_default().severity(outcome.decision, outcome.kind);
@@ -160,6 +168,9 @@ impl Tally {
             for (name, count) in later {
                 *sums.entry(name.clone()).or_default() += count;
             }
+        }
+        for (name, &seed) in &later.first_seeds {
+            self.first_seeds.entry(name.clone()).or_insert(seed);
         }
         for (example, later) in self.examples.iter_mut().zip(later.examples) {
             *example = example.or(later);
@@ -221,6 +232,8 @@ pub(super) struct StoredTally {
     #[serde(default, skip_serializing_if = "is_default")]
     counts: BTreeMap<String, u64>,
     #[serde(default, skip_serializing_if = "is_default")]
+    first_seeds: BTreeMap<String, u64>,
+    #[serde(default, skip_serializing_if = "is_default")]
     binaries: FileHashes,
     #[serde(default, skip_serializing_if = "is_default")]
     identities: BTreeMap<String, String>,
@@ -271,6 +284,7 @@ impl From<&Tally> for StoredTally {
             causes: tally.causes.clone(),
             excused: tally.excused.clone(),
             counts: tally.counts.clone(),
+            first_seeds: tally.first_seeds.clone(),
             binaries: tally.binaries.clone(),
             identities: tally.identities.clone(),
         }
@@ -330,6 +344,7 @@ impl TryFrom<StoredTally> for Tally {
             causes,
             excused,
             counts,
+            first_seeds,
             binaries,
             identities,
             ..
@@ -344,6 +359,7 @@ impl TryFrom<StoredTally> for Tally {
             causes,
             excused,
             counts,
+            first_seeds,
             binaries,
             identities,
         })

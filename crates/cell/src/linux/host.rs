@@ -17,7 +17,7 @@
 //! | SDK output and crashed child processes | `reports.rs` |
 //! | LeakSanitizer's use of `ptrace` | `leak_check.rs` |
 //! | Aimed crashes, stalls and short sends | `process_faults.rs` |
-//! | System call traces and packet captures | `call_trace.rs`, `wire.rs` |
+//! | Traces of system calls and files, and packet captures | `call_trace.rs`, `file_accesses.rs`, `wire.rs` |
 //! | Stopping a process for a debugger | `breakpoint.rs` |
 //! | Host names, `/proc`, limits and the user | `system.rs`, `identity.rs` |
 
@@ -31,6 +31,7 @@ mod directory_log;
 mod disk;
 mod dispatch;
 mod entry_calls;
+mod file_accesses;
 mod file_calls;
 mod identity;
 mod image;

@@ -14,6 +14,7 @@ use super::values::{Seeds, parse_guarantee, parse_integer, parse_time};
 pub(super) const HELP: &str = "\
 Examples:
   anachron cluster etcd.toml --seed-count 200
+  anachron cluster etcd.toml --guided --time 10m
   anachron cluster etcd.toml --seed 17 --report run.html
   anachron cluster etcd.toml --seed 17 --shrink smallest.toml
   anachron cluster etcd.toml --seed 17 --until 8s --data disks
@@ -43,6 +44,15 @@ pub(crate) struct ClusterArgs {
     /// Seeds to run: A..B, or N for 0..N
     #[arg(long, value_name = "RANGE", value_parser = parse_seeds_or_count, help_heading = "Search")]
     pub seeds: Option<Seeds>,
+    /// Search from the rare states that earlier runs have reached
+    ///
+    /// Most runs repeat an earlier one up to a rare assertion, log line, file access or leader change, and continue with new
+    /// faults. This finds bugs that need several events in order. A failure is saved as a cluster file.
+    #[arg(long, conflicts_with_all = ["seed", "expect_run", "binaries", "attach", "until", "data"], help_heading = "Search")]
+    pub guided: bool,
+    /// Directory for the cluster files that --guided saves [default: cluster-runs]
+    #[arg(long, value_name = "DIR", requires = "guided", help_heading = "Search")]
+    pub save: Option<PathBuf>,
     /// The option that confirms a replay.
     #[command(flatten)]
     pub replay: ReplayArgs,

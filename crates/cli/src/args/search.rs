@@ -160,11 +160,20 @@ impl SearchArgs {
 
     /// Returns the options for `test` or `cluster`, or `None` if it is to run a single seed.
     pub(crate) fn options_if_requested(&self, seeds: Option<Seeds>) -> Result<Option<Options>, CliError> {
-        let mut options = self.options(seeds)?;
-        let runs_all_seeds = self.keep_going || self.file().is_some();
-        options.stop_at = options.stop_at.or((!runs_all_seeds).then_some(StopAt::Failure));
-        options.every_run = true;
+        let options = self.program_options(seeds)?;
         let has_extent = seeds.is_some() || self.seed_count.is_some() || self.time.is_some();
-        Ok((has_extent || runs_all_seeds || self.fail_fast).then_some(options))
+        Ok((has_extent || self.runs_all_seeds() || self.fail_fast).then_some(options))
+    }
+
+    /// Returns the options for a search by `test` or `cluster`.
+    pub(crate) fn program_options(&self, seeds: Option<Seeds>) -> Result<Options, CliError> {
+        let mut options = self.options(seeds)?;
+        options.stop_at = options.stop_at.or((!self.runs_all_seeds()).then_some(StopAt::Failure));
+        options.every_run = true;
+        Ok(options)
+    }
+
+    fn runs_all_seeds(&self) -> bool {
+        self.keep_going || self.file().is_some()
     }
 }

@@ -1,18 +1,19 @@
 //! `anachron cluster`: tests unmodified servers under faults, in virtual time.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write as _;
 use std::ops::ControlFlow;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anachron::cluster::{Cluster, ClusterRun, Coverage, Error, RunOptions, check_support};
 use anachron::runs::{Fingerprint, Status};
 use anachron::scenarios::quote;
-use anachron::sweeps::{Options, Results, Row, RunIdentity, Storage};
+use anachron::sweeps::{Results, Row, RunIdentity, Storage};
 use anachron_report::number::{count, format_elapsed};
-use anachron_report::{Style, verdict};
+use anachron_report::{Style, jsonl, verdict};
 
 use super::sweep::{ensure_distinct, print_causes, print_results, show_progress};
 use crate::args::ClusterArgs;
@@ -26,6 +27,12 @@ use crate::source;
 
 /// The directory for the hosts' disks, if `--until` is given without `--data`.
 const DEFAULT_DATA: &str = "cluster-data";
+
+/// The directory for the files of a guided search, unless `--save` is given.
+const DEFAULT_SAVE: &str = "cluster-runs";
+
+/// The cluster files that a guided search has saved, by seed.
+type SavedRuns = BTreeMap<u64, PathBuf>;
 
 /// Unless it is privileged, gdb cannot find the files in a host's root by itself.
 const DEFAULT_DEBUGGER: &str = "gdb -iex \"set sysroot /proc/$PID/root\" /proc/$PID/exe -p $PID";
@@ -77,13 +84,12 @@ impl Files {
 /// Runs one seed and reports on it. With `--seeds`, runs a sweep and then reports on its first failing seed, if any.
 pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, CliError> {
     check_support()?;
-    let cluster = load(args)?;
+    let mut cluster = load(args, None)?;
     let files = Files::open(args)?;
     let writes_files = files.is_requested(args);
 
-    let search = args.search.options_if_requested(args.seeds)?;
-    let totals = search.map(|options| sweep(&cluster, options, args, output)).transpose()?;
-    let (seed, earlier) = match totals.as_ref().map(|totals| (totals, first_failure(totals))) {
+    let (totals, saved) = search(&cluster, args, output)?.unzip();
+    let (mut seed, earlier) = match totals.as_ref().map(|totals| (totals, first_failure(totals))) {
         None => (args.seed.unwrap_or(cluster.default_seed()), None),
         Some((_, Some((seed, fingerprint)))) => (seed, Some(fingerprint)),
         Some((totals, None)) => {
@@ -93,6 +99,11 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
             return Ok(Exit::of_search(totals));
         }
     };
+    let saved = saved.and_then(|mut saved| saved.remove(&seed));
+    if saved.is_some() {
+        cluster = load(args, saved.as_deref())?;
+        seed = cluster.default_seed();
+    }
     if let Some((host, time)) = &args.attach {
         attach(&cluster, seed, host, *time, args.debugger.as_deref())?;
     }
@@ -103,7 +114,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     drop(progress);
     let mut run = result?;
     if let Some(error) = run.boot_error() {
-        files.write(&run, &replay_command(args, seed, None, Style::default()), args)?;
+        files.write(&run, &replay_command(args, seed, saved.as_deref(), None, Style::default()), args)?;
         let error = CliError::from(error);
         let hint = "to investigate, add `--log FILE`, `--strace FILE`, `--pcap FILE` or `--attach HOST@0s`";
         return Err(if writes_files || args.attach.is_some() { error } else { error.with_hint(hint) });
@@ -120,7 +131,8 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     // A run that stops early has another fingerprint, and may load fewer binaries.
     let is_whole = args.until.is_none();
     let identity = (is_replayed && is_whole && is_deterministic != Some(false)).then(|| run.identity());
-    let replay = |style| is_replayed.then(|| replay_command(args, seed, identity.clone(), style));
+    let replay =
+        |style| is_replayed.then(|| replay_command(args, seed, saved.as_deref(), identity.clone(), style));
 
     output.text(&run.text(style))?;
     output.text(&verdict::footer(&[format!("finished in {}", format_elapsed(elapsed))], style))?;
@@ -192,10 +204,11 @@ fn write_logs(run: &ClusterRun, directory: &Path, outputs: &mut Outputs) -> Resu
     })
 }
 
-/// Loads the cluster file, and applies the variables and limits of the command line.
-fn load(args: &ClusterArgs) -> Result<Cluster, CliError> {
-    let mut cluster = exit_on_signal(|| Cluster::load(&args.file)).map_err(|error| match error {
-        Error::File(errors) => CliError::usage(scenario_errors(&display_path(&args.file), &errors)),
+/// Loads the cluster file or a `saved` run of it, and applies the variables and limits of the command line.
+fn load(args: &ClusterArgs, saved: Option<&Path>) -> Result<Cluster, CliError> {
+    let path = saved.unwrap_or(&args.file);
+    let mut cluster = exit_on_signal(|| Cluster::load(path)).map_err(|error| match error {
+        Error::File(errors) => CliError::usage(scenario_errors(&display_path(path), &errors)),
         Error::Read { path, source } => CliError::unreadable(&path, &source),
         error => error.into(),
     })?;
@@ -249,13 +262,16 @@ fn first_failure(results: &Results) -> Option<(u64, Fingerprint)> {
     results.rows().find_map(Row::first_failure).filter(|_| !results.is_interrupted())
 }
 
-/// Runs many seeds, and prints their totals unless the first failure says everything.
-fn sweep(
+/// Runs many seeds if the arguments ask for that, and prints their totals unless the first failure says everything.
+fn search(
     cluster: &Cluster,
-    mut options: Options,
     args: &ClusterArgs,
     output: &mut Output,
-) -> Result<Results, CliError> {
+) -> Result<Option<(Results, SavedRuns)>, CliError> {
+    if !args.guided && args.search.options_if_requested(args.seeds)?.is_none() {
+        return Ok(None);
+    }
+    let mut options = args.search.program_options(args.seeds)?;
     ensure_distinct(
         args.search.file(),
         [&args.history, &args.log, &args.report, &args.shrink, &args.strace, &args.pcap],
@@ -265,7 +281,13 @@ fn sweep(
     if let Storage::Create(path) = options.storage {
         options.storage = Storage::Resume(path);
     }
-    let sweep = exit_on_signal(|| cluster.sweep(&options))?;
+    let directory = args.save.as_deref().unwrap_or(DEFAULT_SAVE.as_ref());
+    let (sweep, guided) = if args.guided {
+        check_directory(directory)?;
+        exit_on_signal(|| cluster.guided_sweep(&options)).map(|(sweep, runs)| (sweep, Some(runs)))?
+    } else {
+        (exit_on_signal(|| cluster.sweep(&options))?, None)
+    };
     sweep.warnings().iter().for_each(|warning| note(warning));
     let (start, progress) = (Instant::now(), show_progress("testing", &sweep, output));
     let mut printed = Ok(());
@@ -283,7 +305,13 @@ fn sweep(
         ControlFlow::Continue(())
     })?;
     drop(progress);
+    let saved = guided.map(|runs| runs.save(&results, directory)).transpose()?.unwrap_or_default();
     printed?;
+    for (seed, path) in &saved {
+        output.json_line(|| {
+            jsonl::line("saved", serde_json::json!({ "seed": seed, "file": path.to_string_lossy() }))
+        })?;
+    }
     let summary = format!("{} in {}", count(results.runs(), "run"), format_elapsed(start.elapsed()));
     let failure = first_failure(&results);
     let coverage = Coverage::of_sweep(&results);
@@ -293,22 +321,29 @@ fn sweep(
         output.text(&format!("\n{}", coverage.text(output.style)))?;
     } else if options.stop_at.is_none() {
         let style = output.style;
+        let file = |seed| saved.get(&seed).map(PathBuf::as_path);
         print_causes(
             &results,
-            &|seed| Some(replay_command(args, seed, results.identity(seed), style)),
+            &|seed| Some(replay_command(args, seed, file(seed), results.identity(seed), style)),
             output,
         )?;
+    }
+    let seeds = coverage.seeds_text(&saved, output.style);
+    if !seeds.is_empty() {
+        output.verbatim(&if failure.is_some() { seeds + "\n" } else { format!("\n{seeds}") })?;
     }
     output.flush()?;
     if let Some(seed) = results.nondeterministic_seed() {
         note(&format!("Two runs of seed {seed} differed"));
     }
-    note(
-        &failure.map_or(summary.clone(), |(seed, _)| {
-            format!("Seed {seed} is the first that failed ({summary})\n")
-        }),
-    );
-    Ok(results)
+    match failure {
+        Some((seed, _)) => {
+            let file = saved.get(&seed).map(|path| format!(", and is saved as {}", display_path(path)));
+            note(&format!("Seed {seed} is the first that failed ({summary}){}\n", file.unwrap_or_default()));
+        }
+        None => note(&summary),
+    }
+    Ok(Some((results, saved)))
 }
 
 fn shrink(run: &ClusterRun, path: &Path, target: OutputTarget, output: &mut Output) -> Result<(), CliError> {
@@ -333,17 +368,24 @@ fn shrink(run: &ClusterRun, path: &Path, target: OutputTarget, output: &mut Outp
     Ok(output.verbatim(&format!("Replay: {executable} cluster {file}\n"))?)
 }
 
-/// Returns the command that runs one seed again.
-fn replay_command(args: &ClusterArgs, seed: u64, identity: Option<RunIdentity>, style: Style) -> String {
-    let mut words =
-        vec![source::executable(style), "cluster".to_owned(), quote(args.file.as_os_str(), style)];
-    words.extend(
-        args.variables
-            .iter()
-            .map(|(name, value)| format!("--env {}", quote(format!("{name}={value}").as_ref(), style))),
-    );
-    words.extend(args.expect.map(|guarantee| format!("--expect {guarantee}")));
-    words.push(format!("--seed {seed}"));
+/// Returns the command that runs one seed again. A `saved` file has its own seed, variables and guarantee.
+fn replay_command(
+    args: &ClusterArgs,
+    seed: u64,
+    saved: Option<&Path>,
+    identity: Option<RunIdentity>,
+    style: Style,
+) -> String {
+    let file = quote(saved.unwrap_or(&args.file).as_os_str(), style);
+    let mut words = vec![source::executable(style), "cluster".to_owned(), file];
+    if saved.is_none() {
+        let variable = |(name, value): &(String, String)| {
+            format!("--env {}", quote(format!("{name}={value}").as_ref(), style))
+        };
+        words.extend(args.variables.iter().map(variable));
+        words.extend(args.expect.map(|guarantee| format!("--expect {guarantee}")));
+        words.push(format!("--seed {seed}"));
+    }
     words.extend(identity.map(|identity| format!("--expect-run {identity}")));
     words.join(" ")
 }

@@ -9,6 +9,7 @@ mod debugging;
 mod disk;
 mod faults;
 mod findings;
+mod guided;
 mod isolation;
 mod network;
 mod options;
@@ -67,6 +68,24 @@ fn cluster(parts: &[&str]) -> TestDir {
     let dir = TestDir::new();
     write_cluster(&dir, parts);
     dir
+}
+
+/// Returns a directory with one of the benchmark's servers, its client and its cluster file as `test.toml`. Reports a skip and
+/// returns `None` if there is no C compiler.
+fn planted_bug(name: &str) -> Option<TestDir> {
+    let (sources, dir) =
+        (Path::new(env!("CARGO_MANIFEST_DIR")).join("../../python/benches/planted_bugs"), TestDir::new());
+    for program in [name, "client"] {
+        let mut compiler = Command::new("cc");
+        compiler.arg(sources.join(format!("{program}.c"))).arg("-o").arg(dir.path().join(program));
+        let Ok(status) = compiler.status() else {
+            report_skip("cc not found");
+            return None;
+        };
+        assert!(status.success(), "cannot compile {program}");
+    }
+    dir.write("test.toml", std::fs::read(sources.join(format!("{name}.toml"))).expect("a cluster file"));
+    Some(dir)
 }
 
 /// Builds an `anachron` command that finds Python and the other programs.

@@ -27,7 +27,7 @@ const STALL_LIMITS: [VirtualDuration; 3] =
 /// The maximum number of times that one action runs, per minute of a run.
 const MAX_ACTIONS_PER_MINUTE: u64 = 24;
 
-fn pick<T: Clone>(items: &[T], random: &mut Random) -> T {
+pub(super) fn pick<T: Clone>(items: &[T], random: &mut Random) -> T {
     items[usize::try_from(random.below(items.len() as u64)).expect("the index is in range")].clone()
 }
 

@@ -23,7 +23,7 @@ const MAX_PATTERNS: usize = 4;
 const MAX_CRASHES_PER_MINUTE: u64 = 32;
 
 /// The limit on faults of all types among the servers. With more, few operations would succeed.
-const MAX_FAULTS_PER_MINUTE: u64 = 64;
+pub(super) const MAX_FAULTS_PER_MINUTE: u64 = 64;
 /// The limit on faults on the links between the clients and the servers, for the same reason.
 const MAX_CLIENT_FAULTS_PER_MINUTE: u64 = 16;
 
@@ -78,7 +78,7 @@ pub(super) fn can_generate(settings: &FaultSettings) -> bool {
 
 /// Samples random schedules and returns the first that has a fault. The result is empty if the file lists no fault types,
 /// or if all [`MAX_ATTEMPTS`] schedules are empty.
-fn sample_faults(settings: &FaultSettings, random: &mut Random) -> Vec<PlannedFault> {
+pub(super) fn sample_faults(settings: &FaultSettings, random: &mut Random) -> Vec<PlannedFault> {
     let attempts = if settings.has_random_faults() { MAX_ATTEMPTS } else { 0 };
     let sample = |_| {
         let mut faults = random_faults(settings, random);
@@ -197,6 +197,11 @@ fn limit_rate(
     faults.retain(|scheduled| !is_counted(&scheduled.fault) || starts.contains(&scheduled.at));
 }
 
+/// Returns the time to which the durations of random faults are proportional.
+pub(super) fn time_scale(settings: &FaultSettings) -> VirtualDuration {
+    settings.timeout.min(VirtualDuration(settings.duration.0 / 5)).max(VirtualDuration::millis(1))
+}
+
 /// Generates faults among the first `nodes` hosts.
 fn generate(
     settings: &FaultSettings,
@@ -207,8 +212,7 @@ fn generate(
 ) -> Vec<ScheduledFault> {
     let mut scenario = Scenario::new(Model::Register, nodes, "cluster");
     let mut swarm = Swarm::new(&scenario, VirtualTime::ZERO..VirtualTime(settings.duration.0));
-    swarm.timeout =
-        settings.timeout.min(VirtualDuration(settings.duration.0 / 5)).max(VirtualDuration::millis(1));
+    swarm.timeout = time_scale(settings);
     (swarm.kinds, swarm.max_patterns, swarm.max_drift_ppm) = (kinds, MAX_PATTERNS, 100_000);
     swarm.max_down = settings.max_down.unwrap_or(swarm.max_down);
     swarm.has_leader = has_leader;

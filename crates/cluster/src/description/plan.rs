@@ -84,6 +84,16 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Returns the seed of the run.
+    pub fn seed(&self) -> u64 {
+        self.scenario.variants[0].seed
+    }
+
+    /// Returns whether any fault targets the leader.
+    pub fn targets_leader(&self) -> bool {
+        self.faults.iter().any(|fault| matches!(fault.scheduled.fault, Fault::AtLeader(_)))
+    }
+
     /// Returns the scenario with the faults and their labels.
     pub fn labelled_scenario(&self) -> Scenario {
         let label = |fault: &PlannedFault| ScheduledFault {

@@ -6,6 +6,9 @@ use super::file::ClusterFile;
 use super::plan::Plan;
 use super::schedule;
 
+/// The fields that an explicit schedule replaces.
+const FAULT_FIELDS: [&str; 3] = ["faults", "max_down", "schedule"];
+
 impl ClusterFile {
     /// Returns the text of this file with the seed, duration and faults of `plan`, and the current values of its
     /// variables. Its `directory` is adjusted for a file saved at `path`.
@@ -26,7 +29,7 @@ impl ClusterFile {
         head.insert("duration".to_owned(), schedule::format_duration(scenario.duration).into());
         let mut rest = self.table.clone();
         rest.retain(|key, _| {
-            !["directory", "seed", "duration", "faults", "max_down", "schedule"].contains(&key)
+            !["directory", "seed", "duration"].contains(&key) && !FAULT_FIELDS.contains(&key)
         });
         if !self.variables.is_empty() {
             rest.insert("env".to_owned(), self.variables.clone().into());
@@ -35,6 +38,19 @@ impl ClusterFile {
         let faults =
             schedule::write(plan)?.iter().fold(String::new(), |lines, entry| format!("{lines}  {entry},\n"));
         Ok(format!("{head}schedule = [\n{faults}]\n\n{rest}"))
+    }
+
+    /// Like [`with_plan`](Self::with_plan), but takes only the seed from `plan`, and keeps the file's own faults.
+    ///
+    /// # Errors
+    /// Fails if TOML cannot represent the seed.
+    pub fn with_seed(&self, plan: &Plan, path: &Path) -> Result<String, String> {
+        let text = self.with_plan(&Plan { faults: Vec::new(), scenario: plan.scenario.clone() }, path)?;
+        let mut table: toml::Table = text.parse().map_err(|error: toml::de::Error| error.to_string())?;
+        table.remove("schedule");
+        let own = self.table.iter().filter(|(key, _)| FAULT_FIELDS.contains(&key.as_str()));
+        table.extend(own.map(|(key, value)| (key.clone(), value.clone())));
+        Ok(table.to_string())
     }
 }
 

@@ -28,13 +28,10 @@ use anachron_trace::EventKind;
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, VirtualTime};
 
 use super::{Cluster, FIRST_ADDRESS, TICK, address};
-use crate::{Command, HostSpec, PacketRecord, Termination, UPTIME};
+use crate::{Command, HostSpec, LEADER_PREFIX, PacketRecord, Termination, UPTIME};
 
 /// The start of the lines that a program addresses to Anachron, which are never part of the history.
 const REPORT_PREFIX: &str = "anachron: ";
-
-/// The start of the line with which the client names the leader in its log.
-const LEADER_PREFIX: &str = "anachron: leader ";
 
 /// The longest time between a boot and the start of the program. The delay is random, because servers that
 /// start together would split the vote.
@@ -411,7 +408,11 @@ impl Machine {
             self.send_packets(cx);
         }
         let (calls, mut progress) = (self.host.take_traced_calls(), self.cluster.progress.borrow_mut());
-        if !calls.is_empty() || !progress.new_packets.is_empty() || self.cluster.faults.borrow().has_events()
+        progress.new_accesses.extend(self.host.take_file_accesses());
+        if !calls.is_empty()
+            || !progress.new_accesses.is_empty()
+            || !progress.new_packets.is_empty()
+            || self.cluster.faults.borrow().has_events()
         {
             progress.new_calls.extend(calls);
             cx.note(|| TICK.to_owned());

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use super::{Assessment, Excused, Finding, Kind, Severity};
-use crate::sweep::{in_batches, in_order};
+use crate::sweep::{in_batches, in_order, with_lookahead};
 
 /// A system under test whose runs may need a retry.
 pub trait Subject {
@@ -101,6 +101,17 @@ impl SeedSearch<'_> {
         work: &(dyn Fn(usize, u64) -> Option<T> + Sync),
         consume: &mut (dyn FnMut(Vec<T>) -> ControlFlow<()> + Send),
     ) -> bool {
+        self.run_dependent(None, work, consume)
+    }
+
+    /// Like [`run`](Self::run), for a search with one row whose seeds depend on earlier ones. A seed starts only once all earlier
+    /// ones but the last `lookahead(seed)` have been consumed.
+    pub fn run_dependent<T: Send>(
+        &self,
+        lookahead: Option<&(dyn Fn(u64) -> u64 + Sync)>,
+        work: &(dyn Fn(usize, u64) -> Option<T> + Sync),
+        consume: &mut (dyn FnMut(Vec<T>) -> ControlFlow<()> + Send),
+    ) -> bool {
         let deadline = self.time.and_then(|time| Instant::now().checked_add(time));
         let (rows, is_out_of_time) = (self.rows as u64, AtomicBool::new(false));
         let work = |index: u64| {
@@ -121,7 +132,10 @@ impl SeedSearch<'_> {
             }
         };
         let runs = 0..self.seeds.end.saturating_sub(self.seeds.start).saturating_mul(rows);
-        if self.is_slow {
+        if let Some(lookahead) = lookahead {
+            let lookahead = |index| lookahead(self.seeds.start + index);
+            with_lookahead(1, &lookahead, runs, self.threads, self.interrupted, &work, &mut collect);
+        } else if self.is_slow {
             in_batches(1, runs, self.threads, self.interrupted, &work, &mut collect);
         } else {
             in_order(runs, self.threads, self.interrupted, &work, &mut collect);

@@ -77,6 +77,19 @@ pub fn in_batches<T: Send>(
     work: &(dyn Fn(u64) -> Option<T> + Sync),
     consume: &mut (dyn FnMut(T) -> ControlFlow<()> + Send),
 ) {
+    with_lookahead(batch_size, &|_| MAX_LOOKAHEAD, numbers, threads, interrupted, work, consume);
+}
+
+/// Like [`in_batches`], but the batch that starts at `n` waits until at most `lookahead(n)` earlier results have not been consumed.
+pub(crate) fn with_lookahead<T: Send>(
+    batch_size: u64,
+    lookahead: &(dyn Fn(u64) -> u64 + Sync),
+    numbers: Range<u64>,
+    threads: NonZeroUsize,
+    interrupted: &AtomicBool,
+    work: &(dyn Fn(u64) -> Option<T> + Sync),
+    consume: &mut (dyn FnMut(T) -> ControlFlow<()> + Send),
+) {
     let next = AtomicU64::new(numbers.start);
     let buffer = Mutex::new(ReorderBuffer {
         next_expected: numbers.start,
@@ -98,7 +111,7 @@ pub fn in_batches<T: Send>(
             let end = first.saturating_add(batch_size).min(numbers.end);
             {
                 let mut buffer = buffer.lock().expect("no thread panics while it holds the lock");
-                while first - buffer.next_expected > MAX_LOOKAHEAD && !buffer.is_closed {
+                while first - buffer.next_expected > lookahead(first) && !buffer.is_closed {
                     if buffer.is_stopping || interrupted.load(Ordering::Relaxed) {
                         return;
                     }

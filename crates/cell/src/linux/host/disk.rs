@@ -102,6 +102,8 @@ pub(super) struct Disk {
     pub(super) has_writeback_journal: bool,
     /// The changes that power losses have undone.
     pub(super) lost_changes: Vec<LostChange>,
+    /// The recent accesses to files, or `None` if they are not traced.
+    pub(super) accesses: Option<Vec<(&'static str, PathBuf)>>,
     pub(super) now: Clocks,
     /// The virtual metadata of each real inode.
     inodes: BTreeMap<u64, Inode>,
@@ -128,6 +130,7 @@ impl Disk {
             is_write_through: false,
             has_writeback_journal: false,
             lost_changes: Vec::new(),
+            accesses: None,
             now: Clocks { monotonic: 0, wall: 0 },
             inodes: BTreeMap::new(),
             unsynced: BTreeMap::new(),
@@ -197,6 +200,7 @@ impl Disk {
         let change =
             self.track(&proc_fd_path(file), stat.st_ino, |file, now| file.prepare_write(now, range, size));
         file.write_all_at(bytes, offset)?;
+        self.trace_file("write", file);
         self.record(stat.st_ino, change);
         Ok(())
     }
@@ -213,6 +217,7 @@ impl Disk {
     pub(super) fn resize(&mut self, file: &File, stat: &libc::stat, size: u64) -> io::Result<()> {
         let change = self.track(&proc_fd_path(file), stat.st_ino, |file, now| file.prepare_resize(now, size));
         file.set_len(size)?;
+        self.trace_file("resize", file);
         if size <= stat.st_size.cast_unsigned() {
             self.inode(stat.st_ino).reserved = 0;
         }
@@ -283,6 +288,7 @@ impl Disk {
     /// Prepares for a change to a directory that the kernel is about to attempt.
     pub(super) fn expect(&mut self, change: EntryChange) {
         let timestamp = self.next_timestamp();
+        self.trace_entry(&change);
         self.log.expect(change, timestamp);
     }
 

@@ -72,6 +72,7 @@ impl Context<'_> {
         {
             self.host.record_outside_access(&inside, false);
         }
+        self.host.disk.trace_path("open", &path);
         match place {
             Place::Disk if flags.contains(OFlag::O_TMPFILE) => return Err(Errno::EOPNOTSUPP),
             Place::Disk if flags.contains(OFlag::O_PATH) || names_directory(&name) => {}

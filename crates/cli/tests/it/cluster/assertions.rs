@@ -30,7 +30,8 @@ fn an_sdk_assertion_survives_a_power_loss_and_is_shrunk() {
     output
         .assert_code(0)
         .assert_stdout_has("Assertions reached: 1 of 2")
-        .assert_stdout_has("Never reached: full");
+        .assert_stdout_has("Never reached: full")
+        .assert_stdout_has("clean start (2 runs, starting with seed 0)");
 
     let output = run(&dir, "--env CLEAN=false --shrink small.toml --output jsonl").unwrap().assert_code(6);
     assert_eq!(summary(&output)["failed_assertions"], json!(["clean start"]));

@@ -1,0 +1,274 @@
+//! Chooses the runs of a guided search, which branches from the rare states that earlier runs have reached.
+//!
+//! ```text
+//! run ─▶ features, each with the time at which it first appeared   (`guide/features.rs`)
+//!     ─▶ a rare feature from which few runs have branched          (this file)
+//!     ─▶ that run's seed and faults up to then, and new faults     (`description/branch.rs`)
+//! ```
+//!
+//! Runs are deterministic, so a branch reaches the same state again without a snapshot. Each run is chosen from the results of a
+//! fixed set of earlier ones (see [`lookahead`]), so the search does not depend on the number of threads.
+
+mod features;
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use anachron_node::Random;
+use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
+
+use crate::Outcome;
+use crate::description::{Brancher, ClusterFile, Plan, Trunk};
+use features::Sighting;
+
+/// The IDs of the random streams with which a run's starting point and its new faults are chosen.
+const CHOICE_STREAM: u64 = 0x6775_6964_6500;
+const FAULT_STREAM: u64 = CHOICE_STREAM + 1;
+
+/// The number of runs at the start that are ordinary seeds.
+const FIRST_ORDINARY_RUNS: u64 = 8;
+
+/// One run in this many is an ordinary seed. The number is odd because the lowest bits of a seed select faults.
+const ORDINARY_PERIOD: u64 = 7;
+
+/// The number of runs that are kept for each feature. They are those that reached it earliest, and so have the most time left.
+const MAX_EXAMPLES: usize = 3;
+
+/// The number of branches after which a new example replaces one. A feature does not show the whole state, so an example may be a
+/// dead end.
+const WORN_OUT: u32 = 4;
+
+/// The number of features that a family may have before they share its weight, and before further ones are ignored.
+const SMALL_FAMILY: u32 = 4;
+const MAX_FAMILY: u32 = 256;
+
+/// Returns how many of the runs just before the one at `index` may still be unfinished when it starts.
+///
+/// A discovery goes unused for that many runs, so the number stays a small fraction of the search.
+pub fn lookahead(index: u64) -> u64 {
+    if index < FIRST_ORDINARY_RUNS { index } else { (1 + index / 12).min(255) }
+}
+
+/// One run of a guided search.
+pub struct Case {
+    /// Its seed and faults.
+    pub plan: Plan,
+    index: u64,
+    /// The time up to which it repeats another run. `None` for an ordinary seed.
+    cut: Option<VirtualTime>,
+}
+
+impl Case {
+    /// Returns whether the plan is not the one that its seed generates.
+    pub fn is_branch(&self) -> bool {
+        self.cut.is_some()
+    }
+}
+
+/// What a run has shown.
+struct Observation {
+    /// `None` if it has failed, because its branches would mostly find the same failure.
+    trunk: Option<Trunk>,
+    cut: Option<VirtualTime>,
+    sightings: Vec<Sighting>,
+}
+
+/// A run from which others can branch.
+struct Parent {
+    trunk: Trunk,
+    /// The time and index of each of its features.
+    features: Vec<(VirtualTime, usize)>,
+}
+
+/// A point at which a run first showed a feature.
+#[derive(Clone)]
+struct Example {
+    parent: Arc<Parent>,
+    time: VirtualTime,
+    host: NodeId,
+    /// The number of times that it has been chosen.
+    branches: u32,
+}
+
+struct Feature {
+    weight: f64,
+    family: usize,
+    /// The number of runs that have reached it, other than by repeating a prefix.
+    runs: u32,
+    /// The number of runs that have branched from it.
+    branches: u32,
+    /// In order of time.
+    examples: Vec<Example>,
+}
+
+#[derive(Default)]
+struct State {
+    features: Vec<Feature>,
+    feature_indexes: HashMap<u64, usize>,
+    family_sizes: Vec<u32>,
+    family_indexes: HashMap<u64, usize>,
+    /// The number of runs whose observations the features include, and the observations of later ones.
+    learned: u64,
+    observations: BTreeMap<u64, Option<Observation>>,
+    /// The number of runs that have been chosen, and the starting points of the branches that have not run yet.
+    chosen: u64,
+    choices: BTreeMap<u64, Example>,
+}
+
+/// The state of a guided search, which its threads share.
+pub struct Guide {
+    brancher: Brancher,
+    first_seed: u64,
+    state: Mutex<State>,
+}
+
+impl Guide {
+    /// Starts a search whose runs are numbered from `first_seed`. Returns `None` if the file has no random faults.
+    pub fn new(file: &ClusterFile, first_seed: u64) -> Option<Self> {
+        Some(Self { brancher: Brancher::new(file)?, first_seed, state: Mutex::default() })
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the run with the number `seed`. The runs before its [`lookahead`] must have been [recorded](Self::record).
+    pub fn case(&self, seed: u64) -> Case {
+        let index = seed - self.first_seed;
+        if is_ordinary(index) {
+            return Case { plan: self.brancher.ordinary(seed), index, cut: None };
+        }
+        let mut random = Random::new(seed, FAULT_STREAM);
+        let (plan, cut) = if let Some(Example { parent, time, host, .. }) = self.choice(index) {
+            let focus = (host.index() < self.brancher.servers().len()).then_some(host);
+            (self.brancher.branch(&parent.trunk, time, focus, &mut random), time)
+        } else {
+            let trunk = self.brancher.trunk(&self.brancher.ordinary(seed), None);
+            (self.brancher.branch(&trunk, VirtualTime::ZERO, None, &mut random), VirtualTime::ZERO)
+        };
+        Case { plan, index, cut: Some(cut) }
+    }
+
+    /// Returns the point from which a run branches, or `None` if that is the start of a new seed.
+    fn choice(&self, index: u64) -> Option<Example> {
+        let state = &mut *self.lock();
+        while state.chosen <= index {
+            let next = state.chosen;
+            while state.learned < next - lookahead(next) {
+                let observation =
+                    state.observations.remove(&state.learned).expect("the run has been recorded");
+                state.learn(observation, self.brancher.duration());
+            }
+            let mut random = Random::new(self.first_seed + next, CHOICE_STREAM);
+            if !is_ordinary(next) && random.below(8) != 0 {
+                let choice = state.choose(self.brancher.duration(), self.brancher.timeout(), &mut random);
+                state.choices.extend(choice.map(|example| (next, example)));
+            }
+            state.chosen += 1;
+        }
+        state.choices.remove(&index)
+    }
+
+    /// Records a run's outcome, if it has one. `assertions` has the time, host and name of each assertion that it has reached.
+    pub fn record(
+        &self,
+        case: &Case,
+        outcome: Option<&Outcome>,
+        assertions: &[(VirtualTime, NodeId, String)],
+        has_failed: bool,
+    ) {
+        let observation = outcome.map(|outcome| Observation {
+            trunk: (!has_failed).then(|| self.brancher.trunk(&case.plan, Some(outcome))),
+            cut: case.cut,
+            sightings: features::find(outcome, assertions, self.brancher.servers()),
+        });
+        self.lock().observations.insert(case.index, observation);
+    }
+}
+
+fn is_ordinary(index: u64) -> bool {
+    index < FIRST_ORDINARY_RUNS || index.is_multiple_of(ORDINARY_PERIOD)
+}
+
+impl State {
+    /// Returns the index of a feature, or `None` if it is new and its family is full.
+    fn index(&mut self, sighting: &Sighting) -> Option<usize> {
+        if let Some(&index) = self.feature_indexes.get(&sighting.id) {
+            return Some(index);
+        }
+        let family = *self.family_indexes.entry(sighting.family).or_insert_with(|| {
+            self.family_sizes.push(0);
+            self.family_sizes.len() - 1
+        });
+        if self.family_sizes[family] == MAX_FAMILY {
+            return None;
+        }
+        self.family_sizes[family] += 1;
+        self.feature_indexes.insert(sighting.id, self.features.len());
+        self.features.push(Feature {
+            weight: sighting.weight,
+            family,
+            runs: 0,
+            branches: 0,
+            examples: Vec::new(),
+        });
+        Some(self.features.len() - 1)
+    }
+
+    fn learn(&mut self, observation: Option<Observation>, duration: VirtualDuration) {
+        self.learned += 1;
+        let Some(Observation { trunk, cut, sightings }) = observation else { return };
+        let seen: Vec<(usize, &Sighting)> =
+            sightings.iter().filter_map(|sighting| Some((self.index(sighting)?, sighting))).collect();
+        let features = seen.iter().map(|(index, sighting)| (sighting.time, *index)).collect();
+        let parent = trunk.map(|trunk| Arc::new(Parent { trunk, features }));
+        for (index, &Sighting { time, host, .. }) in
+            seen.into_iter().filter(|(_, seen)| Some(seen.time) > cut)
+        {
+            let Feature { runs, examples, .. } = &mut self.features[index];
+            *runs += 1;
+            if let Some(parent) = parent.clone().filter(|_| time.0 < duration.0) {
+                if let Some(worn) = examples.iter().position(|other| other.branches >= WORN_OUT) {
+                    examples.remove(worn);
+                }
+                let position = examples.partition_point(|other| other.time <= time);
+                examples.insert(position, Example { parent, time, host, branches: 0 });
+                examples.truncate(MAX_EXAMPLES);
+            }
+        }
+    }
+
+    /// Returns the odds of branching from a feature. They fall with the square of its frequency and of its branches, so a
+    /// discovery gets most of the next runs, and nothing is ever ruled out.
+    fn odds(&self, feature: &Feature, duration: VirtualDuration) -> f64 {
+        let Some(first) = feature.examples.first() else { return 0.0 };
+        let percent_left = u32::try_from(100 * (duration.0 - first.time.0) / duration.0).unwrap_or(0);
+        let score = feature.weight * f64::from(10 + percent_left)
+            / (f64::from(feature.runs) + 1.0)
+            / (f64::from(feature.branches) + 4.0);
+        score * score / f64::from(self.family_sizes[feature.family].max(SMALL_FAMILY))
+    }
+
+    fn choose(
+        &mut self,
+        duration: VirtualDuration,
+        timeout: VirtualDuration,
+        random: &mut Random,
+    ) -> Option<Example> {
+        let odds: Vec<f64> = self.features.iter().map(|feature| self.odds(feature, duration)).collect();
+        let fraction = f64::from(u32::try_from(random.below(1 << 30)).ok()?) / f64::from(1 << 30);
+        let mut rest = fraction * odds.iter().sum::<f64>();
+        let chosen = odds.iter().position(|odds| {
+            rest -= odds;
+            rest < 0.0
+        })?;
+        let example = self.features[chosen].examples.iter_mut().min_by_key(|example| example.branches)?;
+        example.branches += 1;
+        let example = example.clone();
+        // Features that appear together, such as the lines of one burst, describe one state.
+        for &(time, index) in &example.parent.features {
+            self.features[index].branches += u32::from(time.0.abs_diff(example.time.0) <= timeout.0 / 50);
+        }
+        Some(example)
+    }
+}
