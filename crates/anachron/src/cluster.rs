@@ -25,6 +25,7 @@ mod guided;
 mod history;
 mod html;
 mod identity;
+mod known;
 mod output;
 mod python;
 mod run;

@@ -10,6 +10,7 @@
 //! | Random faults | `generator.rs`, then `aim.rs` |
 //! | `faults`, `[actions]` and `schedule` | `fault_settings.rs`, `schedule.rs` |
 //! | `[servers]` and `[clients]` | `servers.rs`, `workload.rs` |
+//! | `[known]` | `known.rs` |
 //! | `root`, and the starting date and timeouts | `root.rs`, `times.rs` |
 //! | The faults of one run | `plan.rs` |
 //! | Error messages | `errors.rs` |
@@ -21,6 +22,7 @@ mod fault_settings;
 mod file;
 mod generator;
 mod hosts;
+mod known;
 mod plan;
 mod root;
 mod schedule;
@@ -31,6 +33,7 @@ mod write;
 
 pub(crate) use branch::{Brancher, Trunk};
 pub use file::ClusterFile;
+pub use known::KnownFailure;
 pub use plan::Plan;
 pub use times::Times;
 pub use workload::{ClientModel, Expectation, Initial, Workload};

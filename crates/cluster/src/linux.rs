@@ -21,7 +21,7 @@ use anachron_cell::diagnostics::find_reports;
 use anachron_cell::{Host, Packet};
 use anachron_sim::{Ending, Environment, Stage, simulate_in_stages};
 use anachron_trace::{Event, EventKind, Observer, TraceLevel};
-use anachron_vocabulary::{NodeId, VirtualTime};
+use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
 use crate::{
     ACTION_PREFIX, EPOCH, HostSpec, Inspector, Options, Outcome, PacketRecord, Root, SDK_PREFIX, START_LIMIT,
@@ -59,6 +59,18 @@ struct Cluster {
     inspector: Option<Inspector>,
     /// The wall-clock time at the start of the run.
     epoch: u64,
+    settle: Option<VirtualDuration>,
+}
+
+impl Cluster {
+    /// Starts the workload and the faults, unless they have started.
+    fn start_workload(&self, now: VirtualTime) {
+        let start = &mut self.progress.borrow_mut().start;
+        if start.is_none() && self.settle.is_some() {
+            self.hosts.iter().for_each(Host::sync_disk);
+        }
+        start.get_or_insert(now);
+    }
 }
 
 #[derive(Default)]
@@ -121,6 +133,7 @@ pub(crate) fn simulate(
         faults: RefCell::new(HostFaults::new(environment, &options.effects)),
         inspector: options.inspector,
         epoch,
+        settle: options.settle,
         progress: RefCell::new(Progress { starts: vec![0; specs.len()], ..Progress::default() }),
     });
     if options.traces_calls {

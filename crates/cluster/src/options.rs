@@ -60,6 +60,8 @@ pub struct Options {
     pub start_limit: Option<VirtualDuration>,
     /// The wall-clock time at the start, in place of [`EPOCH`](crate::EPOCH).
     pub epoch: Option<u64>,
+    /// If set, the client starts this much later, and the servers' disks are synced when the faults start.
+    pub settle: Option<VirtualDuration>,
     /// Whether to fill [`Outcome::capture`](crate::Outcome::capture).
     pub captures_packets: bool,
     /// Whether to fill [`Outcome::calls`](crate::Outcome::calls).

@@ -22,6 +22,8 @@ const FAULT: &str = "fault:";
 const OPERATION: &str = "operation:";
 const ASSERTION: &str = "assertion:";
 const REACHED: &str = "reached:";
+const KNOWN: &str = "known:";
+const KNOWN_RUNS: &str = "runs-with-known-failures";
 const UNSYNCED: &str = "unsynced-crashes";
 const MALFORMED: &str = "malformed-records";
 
@@ -36,6 +38,7 @@ const MAX_LISTED_SEEDS: usize = 30;
 /// The faults, operations and assertions that one run, or all runs of a sweep, have exercised.
 #[derive(Clone, Debug, Default)]
 pub struct Coverage {
+    runs: u64,
     counts: BTreeMap<String, u64>,
     /// In a sweep, the first seed that has added to some of the counts.
     first_seeds: BTreeMap<String, u64>,
@@ -88,8 +91,10 @@ impl ClusterRun {
             add(ASSERTION, name, 1);
             add(REACHED, name, is_reached.into());
         }
+        self.known.found.iter().for_each(|(name, _)| add(KNOWN, name, 1));
+        add(KNOWN_RUNS, "", (!self.known.found.is_empty()).into());
         add(MALFORMED, "", self.assertions.malformed_count());
-        Coverage { counts, first_seeds: BTreeMap::new() }
+        Coverage { runs: 1, counts, first_seeds: BTreeMap::new() }
     }
 }
 
@@ -97,13 +102,19 @@ impl Coverage {
     /// Returns the sum over the runs of a sweep of a cluster, including those that it has loaded from its file.
     pub fn of_sweep(results: &Results) -> Self {
         Self {
+            runs: results.runs(),
             counts: results.rows().flat_map(|row| row.counts().clone()).collect(),
             first_seeds: results.rows().flat_map(|row| row.first_seeds().clone()).collect(),
         }
     }
 
     pub(super) fn add_to(self, entry: &mut Entry) {
-        entry.milestones = self.counts.keys().filter(|name| name.starts_with(REACHED)).cloned().collect();
+        entry.milestones = self
+            .counts
+            .keys()
+            .filter(|name| name.starts_with(REACHED) || name.starts_with(KNOWN))
+            .cloned()
+            .collect();
         entry.counts = self.counts.into_iter().map(|(name, count)| (intern(name), count)).collect();
     }
 
@@ -112,13 +123,30 @@ impl Coverage {
         self.first_seeds.iter().filter_map(|(name, &seed)| Some((name.strip_prefix(prefix)?, seed))).collect()
     }
 
-    /// Renders the number of runs and the first seed of each assertion that a sweep has reached, starting with the rarest. `files`
-    /// has the cluster files of the seeds that need one. Empty if there are no such assertions.
+    /// Renders the number of runs and the first seed of each assertion that a sweep has reached, and of each known failure. `files`
+    /// has the cluster files of the seeds that need one. Empty if there are neither.
     pub fn seeds_text(&self, files: &BTreeMap<u64, PathBuf>, style: Style) -> String {
-        let runs = |name: &str| self.count(&format!("{REACHED}{name}"));
-        let mut seeds: Vec<(&str, u64)> = self.seeds(REACHED).into_iter().collect();
+        let text = self.list_seeds("Reached:\n", REACHED, files, style)
+            + &self.list_seeds("Known failures:\n", KNOWN, files, style);
+        if self.count(KNOWN_RUNS) == self.runs && self.runs > 0 {
+            text + &paragraph("", "Every run had a known failure, which may hide others.", style)
+        } else {
+            text
+        }
+    }
+
+    /// Lists the seeds of the names that have a prefix, starting with the rarest.
+    fn list_seeds(
+        &self,
+        heading: &str,
+        prefix: &str,
+        files: &BTreeMap<u64, PathBuf>,
+        style: Style,
+    ) -> String {
+        let runs = |name: &str| self.count(&format!("{prefix}{name}"));
+        let mut seeds: Vec<(&str, u64)> = self.seeds(prefix).into_iter().collect();
         anachron_sorted::by_key(&mut seeds, |(name, _)| runs(name));
-        let mut text = String::from(if seeds.is_empty() { "" } else { "Reached:\n" });
+        let mut text = String::from(if seeds.is_empty() { "" } else { heading });
         for &(name, seed) in seeds.iter().take(MAX_LISTED_SEEDS) {
             let line = format!("{name} ({}, starting with seed {seed})", count(runs(name), "run"));
             text += &paragraph("  ", &sanitize(&line, style), style);
@@ -187,6 +215,7 @@ impl Coverage {
             "operations": self.group(OPERATION),
             "assertions_reached": self.group(REACHED),
             "assertions_never_reached": self.unreached(),
+            "known_failures": self.group(KNOWN),
             "malformed_assertion_records": self.count(MALFORMED),
         })
     }

@@ -29,7 +29,7 @@ pub(super) struct SanitizerReport {
 }
 
 impl SanitizerReport {
-    /// Returns the first data race and the first report of any other sanitizer, in order of time.
+    /// Returns all reports.
     pub(super) fn find(outcome: &Outcome) -> Vec<Self> {
         let mut logs: BTreeMap<_, (Vec<VirtualTime>, Vec<&str>)> = BTreeMap::new();
         for (time, node, line) in log_lines(outcome).filter(|(.., line)| !is_sdk_record(line)) {
@@ -41,10 +41,18 @@ impl SanitizerReport {
             let reports = find_reports(&lines).into_iter().filter(|report| report.kind.is_bug());
             found.extend(reports.map(|report| Self { node, time: times[report.start], report }));
         }
-        anachron_sorted::by_key(&mut found, |found| (found.rule(), found.time));
-        found.dedup_by_key(|found| found.rule());
-        anachron_sorted::by_key(&mut found, |found| found.time);
         found
+    }
+
+    /// Keeps the first data race and the first report of any other sanitizer, in order of time.
+    pub(super) fn keep_first(found: &mut Vec<Self>) {
+        anachron_sorted::by_key(found, |found| (found.rule(), found.time));
+        found.dedup_by_key(|found| found.rule());
+        anachron_sorted::by_key(found, |found| found.time);
+    }
+
+    pub(super) fn lines(&self) -> Vec<&str> {
+        self.report.lines.iter().map(String::as_str).collect()
     }
 
     /// Returns the property that the report refutes. It has the same name in `anachron test`.

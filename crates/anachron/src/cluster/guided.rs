@@ -69,8 +69,8 @@ impl Cluster {
 }
 
 impl GuidedRuns {
-    /// Writes a cluster file for the first run with each cause of failure, and for the first to reach each assertion unless its
-    /// seed replays it. Creates `directory` if there are any. Returns their paths by seed.
+    /// Writes a cluster file for the first run with each cause of failure, and for the first with each assertion or known
+    /// failure unless its seed replays it. Creates `directory` if there are any. Returns their paths by seed.
     ///
     /// # Errors
     /// Fails if a file cannot be written.

@@ -134,7 +134,7 @@ impl ClusterRun {
         reports.chain(assertions).chain(self.ending_headline()).reduce(|text, next| format!("{text}; {next}"))
     }
 
-    fn ending_headline(&self) -> Option<String> {
+    pub(super) fn ending_headline(&self) -> Option<String> {
         Some(match self.finding.as_ref()? {
             Finding::NoRecovery => "the cluster did not recover after all faults had healed".to_owned(),
             Finding::Broken(breakage) => breakage.problem.clone(),
@@ -188,8 +188,9 @@ impl ClusterRun {
             let excerpt = log_excerpt(&self.outcome, client, self.host(client));
             return format!("? INCONCLUSIVE: {NO_WRITES}\n\n{excerpt}\n");
         }
-        if self.needs_no_history() {
-            let is_pass = self.status() == Status::Pass;
+        let has_known_failure = !self.known.found.is_empty();
+        if self.needs_no_history() || has_known_failure && self.verdict() == Verdict::Empty {
+            let is_pass = self.status() == Status::Pass && !has_known_failure;
             return if is_pass {
                 format!("{} PASSED: no assertion failed\n\n", style.verdict(true))
             } else {
@@ -263,9 +264,12 @@ impl ClusterRun {
                 "hint: look for state that a program keeps outside `$DATA`, which a `root` makes private";
             format!("{} NOT DETERMINISTIC: {text}\n{hint}\n\n", style.verdict(false))
         });
-        let (mut out, faults) =
-            (nondeterminism.unwrap_or_default() + &parts.concat(), self.injected_faults());
-        if self.status() != Status::Pass {
+        let known = self.known.found.iter().map(|(name, headline)| {
+            paragraph("! ", &printable(&format!("KNOWN FAILURE `{name}`: {headline}")), style) + "\n"
+        });
+        let mut out: String = nondeterminism.into_iter().chain(known).chain(parts).collect();
+        let faults = self.injected_faults();
+        if self.status() != Status::Pass || !self.known.found.is_empty() {
             let sections = [faults_text(&faults, style), self.losses_text(style)];
             for section in sections.iter().filter(|section| !section.is_empty()) {
                 let gap = if out.ends_with("\n\n") { "" } else { "\n" };
@@ -334,6 +338,7 @@ impl ClusterRun {
             "expect": self.cluster.file.workload.expectation.as_ref().map(|expectation| &expectation.name),
             "evidence": self.report.guarantee_evidence(),
             "failed_assertions": self.assertions.failed.iter().map(|failed| &failed.name).collect::<Vec<_>>(),
+            "known_failures": self.known.found.iter().map(|(name, _)| name).collect::<Vec<_>>(),
             "coverage": self.coverage().to_json(),
             "cause": self.assess().cause().map(anachron_experiment::assess::Finding::label),
             "outside_writes": self.outcome.outside_writes.iter().map(|path| path.to_string_lossy()).collect::<Vec<_>>(),

@@ -16,9 +16,10 @@ use anachron_trace::{EventKind, Fingerprint, FingerprintHasher};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Environment;
 
-use super::assertions::Assertions;
+use super::assertions::{Assertions, FailedAssertion};
 use super::diagnostics::{SanitizerReport, log_excerpt};
 use super::identity::Repetition;
+use super::known::KnownFailures;
 use super::output::{merged_log, shared_files_warning, unsupported_notes};
 use super::{Cluster, Error, RunOptions, history};
 use crate::check::{Report, Verdict};
@@ -73,6 +74,8 @@ pub struct ClusterRun {
     pub(super) assertions: Assertions,
     pub(super) sanitizer_reports: Vec<SanitizerReport>,
     pub(super) finding: Option<Finding>,
+    /// The failures that were removed from the three fields above, or that the history shows, because they are known.
+    pub(super) known: KnownFailures,
     /// The time after `start` at which the caller asked for the run to be stopped, if any.
     pub(super) until: Option<VirtualDuration>,
     /// `None` unless the seed has been [repeated](Self::repeat).
@@ -124,7 +127,7 @@ impl ClusterRun {
             ..scenario.environment(&scenario.variants[0])
         };
         (extras.effects, extras.epoch) = (plan.effects(), Some(times.epoch));
-        extras.start_limit = Some(times.start_limit);
+        (extras.start_limit, extras.settle) = (Some(times.start_limit), times.settle);
         (extras.captures_packets, extras.traces_calls) = (options.captures_packets, options.traces_calls);
         extras.traces_files = options.traces_files;
         let hosts = cluster.hosts(&scenario, seed);
@@ -159,7 +162,7 @@ impl ClusterRun {
             checked = check("");
         }
         let report = checked.map_err(Error::Invalid)?.named(cluster.name());
-        Ok(Self {
+        let mut run = Self {
             cluster: cluster.clone(),
             plan,
             scenario,
@@ -170,9 +173,13 @@ impl ClusterRun {
             assertions,
             sanitizer_reports,
             finding,
+            known: KnownFailures::default(),
             until,
             repetition: None,
-        })
+        };
+        run.set_known_failures_aside();
+        SanitizerReport::keep_first(&mut run.sanitizer_reports);
+        Ok(run)
     }
 
     /// Returns the seed.
@@ -229,22 +236,31 @@ impl ClusterRun {
     /// Returns the findings of every check.
     pub(super) fn assess(&self) -> Assessment {
         let of_history = match self.verdict() {
-            Verdict::Violation => {
-                let (rule, anomaly) = (
-                    self.report.guarantee().map_or("Consistency", |(title, _)| title),
-                    self.report.anomaly(),
-                );
-                let finding = assess::Finding::new(Kind::Consistency, rule, "the history is not consistent");
-                Some(assess::Finding { anomaly, ..finding })
-            }
-            Verdict::Empty if self.needs_no_history() => None,
+            Verdict::Violation => self.violation().filter(|_| !self.known.has_violation),
             Verdict::Undecided => Some(assess::Finding::undecided("Consistency")),
+            // A known failure may end the run before its first write.
+            _ if !self.known.found.is_empty() => None,
+            Verdict::Empty if self.needs_no_history() => None,
             Verdict::Empty => Some(assess::Finding::empty()),
             Verdict::Pass => {
                 (self.run_failures().is_empty() && self.all_writes_failed()).then(assess::Finding::empty)
             }
         };
         self.run_failures().iter().map(assess::Finding::from).chain(of_history).collect()
+    }
+
+    /// Returns the history's violation, even if it is a known failure.
+    pub(super) fn violation(&self) -> Option<assess::Finding> {
+        let rule = self.report.guarantee().map_or("Consistency", |(title, _)| title);
+        let finding = assess::Finding::new(Kind::Consistency, rule, "the history is not consistent");
+        (self.verdict() == Verdict::Violation)
+            .then(|| assess::Finding { anomaly: self.report.anomaly(), ..finding })
+    }
+
+    pub(super) fn assertion_finding(&self, failed: &FailedAssertion) -> assess::Finding {
+        let finding = assess::Finding::new(Kind::Invariant, "assertion", self.assertion_headline(failed));
+        let at = VirtualTime(failed.time.0.saturating_sub(self.start.0));
+        assess::Finding { detail: failed.name.clone(), at, ..finding }
     }
 
     /// Returns whether the history has the expected guarantee.
@@ -263,11 +279,11 @@ impl ClusterRun {
 
     /// Returns the failures that the history does not show.
     fn run_failures(&self) -> Vec<RunFailure> {
-        let assertions = self.assertions.failed.iter().map(|failed| {
-            let finding = assess::Finding::new(Kind::Invariant, "assertion", self.assertion_headline(failed));
-            let at = VirtualTime(failed.time.0.saturating_sub(self.start.0));
-            RunFailure::Other(assess::Finding { detail: failed.name.clone(), at, ..finding }.into())
-        });
+        let assertions = self
+            .assertions
+            .failed
+            .iter()
+            .map(|failed| RunFailure::Other(self.assertion_finding(failed).into()));
         let reports = self.sanitizer_reports.iter().map(|report| {
             RunFailure::Broken(InvariantViolation {
                 invariant: report.rule(),
@@ -281,7 +297,7 @@ impl ClusterRun {
         nondeterminism.into_iter().chain(reports).chain(assertions).chain(self.run_failure()).collect()
     }
 
-    fn run_failure(&self) -> Option<RunFailure> {
+    pub(super) fn run_failure(&self) -> Option<RunFailure> {
         Some(match self.finding.as_ref()? {
             Finding::NoRecovery => RunFailure::Stuck,
             Finding::Exit(exit) => RunFailure::Broken(InvariantViolation {
@@ -320,7 +336,13 @@ impl ClusterRun {
     /// Returns the run's entry in a sweep. Only a sweep that is saved needs the hashes of every run's files.
     fn sweep_entry(&self, seed: u64, is_saved: bool) -> Entry {
         let mut entry = Entry::new(seed, self.fingerprint(), &self.assess());
-        entry.outcome.core = self.report.counterexample().map_or(0, |operations| operations.len());
+        entry.outcome.core = self
+            .report
+            .counterexample()
+            .filter(|_| !self.known.has_violation)
+            .map_or(0, |operations| operations.len());
+        entry.excused =
+            self.known.found.iter().map(|(name, _)| format!("the known failure `{name}`")).collect();
         entry.outcome.progressed = entry.outcome.progressed.or(self.finding.is_none().then_some(true));
         entry.outcome.troubles = self.run_failures();
         entry.outcome.troubles.dedup_by_key(|failure| failure.name());

@@ -284,6 +284,14 @@ impl Host {
             .try_for_each(|(directory, permissions)| directory.set_permissions(permissions))
     }
 
+    /// Makes every change to the disk durable. No program may be in the middle of a step.
+    pub fn sync_disk(&self) {
+        let disk = &mut self.lock().disk;
+        disk.confirm();
+        let sync = disk.start_sync(disk::SyncScope::Everything);
+        disk.finish_sync(&sync);
+    }
+
     /// Returns the changes that power losses have undone since the last call.
     pub fn take_lost_changes(&self) -> Vec<LostChange> {
         let host = &mut *self.lock();

@@ -11,6 +11,7 @@ mod faults;
 mod findings;
 mod guided;
 mod isolation;
+mod known;
 mod network;
 mod options;
 mod preemption;

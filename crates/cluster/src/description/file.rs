@@ -11,6 +11,7 @@ use toml::{Spanned, Table};
 
 use super::errors::{Diagnostics, choose};
 use super::fault_settings::{FaultSettings, RawAction, resolve_actions, resolve_fault_names};
+use super::known::{self, KnownFailure, RawKnown};
 use super::plan::Plan;
 use super::root::RootSource;
 use super::servers::{self, CLIENT_HOST, RawServer, Server};
@@ -19,8 +20,8 @@ use super::workload::{RawClients, Workload};
 use super::{generator, schedule};
 
 /// The top-level fields whose value is a duration.
-const DURATION_FIELDS: [&str; 6] =
-    ["duration", "timeout", "latency", "clock_skew", "boot_timeout", "recovery_timeout"];
+const DURATION_FIELDS: [&str; 7] =
+    ["duration", "timeout", "latency", "clock_skew", "boot_timeout", "recovery_timeout", "settle"];
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -31,6 +32,7 @@ struct RawFile {
     start_date: Option<Spanned<toml::Value>>,
     boot_timeout: Option<Spanned<String>>,
     recovery_timeout: Option<Spanned<String>>,
+    settle: Option<Spanned<String>>,
     duration: Option<Spanned<String>>,
     timeout: Option<Spanned<String>>,
     latency: Option<Spanned<String>>,
@@ -42,6 +44,8 @@ struct RawFile {
     schedule: Vec<Spanned<Table>>,
     #[serde(default)]
     actions: BTreeMap<Spanned<String>, RawAction>,
+    #[serde(default)]
+    known: BTreeMap<String, RawKnown>,
     journal: Option<Spanned<String>>,
     preempt: Option<Spanned<String>>,
     #[serde(default)]
@@ -69,6 +73,8 @@ pub struct ClusterFile {
     pub seed: Option<u64>,
     /// The starting date and the time limits.
     pub times: Times,
+    /// The failures that do not fail a run.
+    pub known: Vec<KnownFailure>,
     pub(super) faults: FaultSettings,
     pub(super) has_writeback_journal: bool,
     /// Whether the servers' threads are preempted in even seeds, and in odd ones.
@@ -231,7 +237,9 @@ impl ClusterFile {
         };
         Self {
             seed: raw.seed,
-            times: Times::new(timeouts, errors.convert(raw.start_date.as_ref(), parse_date), is_python),
+            times: Times::new(timeouts, errors.convert(raw.start_date.as_ref(), parse_date), is_python)
+                .with_settling(errors.duration(raw.settle.as_ref(), VirtualDuration::ZERO)),
+            known: known::resolve(&raw.known, errors),
             client_root,
             faults,
             has_writeback_journal: errors.convert(raw.journal.as_ref(), journal).unwrap_or(false),

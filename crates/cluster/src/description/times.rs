@@ -9,7 +9,7 @@ const PYTHON_TIMEOUT: VirtualDuration = VirtualDuration::secs(60);
 /// The default time for any other client to exit after the faults have healed.
 const FINISH_LIMIT: VirtualDuration = VirtualDuration::secs(180);
 
-/// The values of `boot_timeout`, `recovery_timeout` and `start_date`, or their defaults.
+/// The values of `boot_timeout`, `recovery_timeout`, `settle` and `start_date`, or their defaults.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Times {
@@ -23,6 +23,8 @@ pub struct Times {
     pub finish_limit: VirtualDuration,
     /// The wall-clock time at the start of a run, in nanoseconds since the Unix epoch.
     pub epoch: u64,
+    /// The time for which the servers run before the client starts, if their first boot is to settle.
+    pub settle: Option<VirtualDuration>,
 }
 
 impl Times {
@@ -45,7 +47,12 @@ impl Times {
             start_limit,
             finish_limit,
             epoch: epoch.unwrap_or(crate::EPOCH),
+            settle: None,
         }
+    }
+
+    pub(super) fn with_settling(self, settle: Option<VirtualDuration>) -> Self {
+        Self { settle, start_limit: self.start_limit + settle.unwrap_or_default(), ..self }
     }
 }
 

@@ -216,7 +216,8 @@ impl Machine {
         }
         if self.program.is_none() {
             let delay = cx.random().between(VirtualDuration::ZERO, MAX_START_DELAY);
-            cx.set_timer(Timer::Start, delay);
+            let settle = self.cluster.settle.filter(|_| Self::is_client(cx));
+            cx.set_timer(Timer::Start, delay + settle.unwrap_or_default());
         }
         self.operate(cx);
     }
@@ -316,10 +317,9 @@ impl Machine {
         set_deadline(Timer::Program, supervisor.wakes_at(now), cx);
         let mut log = reports::without_banner(supervisor.take_stdout());
         if Self::is_client(cx) {
-            let progress = &mut *self.cluster.progress.borrow_mut();
             for line in log.extract_if(.., |line| !line.starts_with(REPORT_PREFIX)) {
-                progress.start.get_or_insert(cx.now());
-                progress.history.extend([&*line, "\n"]);
+                self.cluster.start_workload(cx.now());
+                self.cluster.progress.borrow_mut().history.extend([&*line, "\n"]);
                 cx.append(reports::without_addresses(&line));
             }
         }

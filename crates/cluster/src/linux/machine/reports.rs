@@ -73,7 +73,7 @@ impl Machine {
         self.record_error(self.host.take_sdk_output().map(|output| lines = output));
         for line in lines {
             if Self::is_client(cx) && line.starts_with(r#"{"antithesis_setup""#) {
-                self.cluster.progress.borrow_mut().start.get_or_insert(cx.now());
+                self.cluster.start_workload(cx.now());
             }
             cx.note(|| format!("{SDK_PREFIX}{line}"));
         }
