@@ -60,6 +60,7 @@ struct Cluster {
     /// The wall-clock time at the start of the run.
     epoch: u64,
     settle: Option<VirtualDuration>,
+    is_test: bool,
 }
 
 impl Cluster {
@@ -134,6 +135,7 @@ pub(crate) fn simulate(
         inspector: options.inspector,
         epoch,
         settle: options.settle,
+        is_test: options.is_test,
         progress: RefCell::new(Progress { starts: vec![0; specs.len()], ..Progress::default() }),
     });
     if options.traces_calls {

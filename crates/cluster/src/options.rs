@@ -50,9 +50,10 @@ pub enum ServerState {
 /// Receives a host and the real IDs of its main processes.
 pub type Inspector = Box<dyn Fn(NodeId, &[u32])>;
 
-/// The options of [`simulate_with`](crate::simulate_with). Only the first three affect the run.
+/// The options of [`simulate_with`](crate::simulate_with). Those for tracing and inspecting do not affect the run.
 #[derive(Default)]
 #[non_exhaustive]
+#[allow(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub struct Options {
     /// The effect, if any, of each fault of the environment, by index.
     pub effects: Vec<Option<Effect>>,
@@ -62,6 +63,8 @@ pub struct Options {
     pub epoch: Option<u64>,
     /// If set, the client starts this much later, and the servers' disks are synced when the faults start.
     pub settle: Option<VirtualDuration>,
+    /// Whether the faults start together with the client, whose standard output is then a log and not a history.
+    pub is_test: bool,
     /// Whether to fill [`Outcome::capture`](crate::Outcome::capture).
     pub captures_packets: bool,
     /// Whether to fill [`Outcome::calls`](crate::Outcome::calls).

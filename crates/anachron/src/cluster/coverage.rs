@@ -24,6 +24,7 @@ const ASSERTION: &str = "assertion:";
 const REACHED: &str = "reached:";
 const KNOWN: &str = "known:";
 const KNOWN_RUNS: &str = "runs-with-known-failures";
+const MISSED: &str = "missed-faults";
 const UNSYNCED: &str = "unsynced-crashes";
 const MALFORMED: &str = "malformed-records";
 
@@ -93,6 +94,7 @@ impl ClusterRun {
         }
         self.known.found.iter().for_each(|(name, _)| add(KNOWN, name, 1));
         add(KNOWN_RUNS, "", (!self.known.found.is_empty()).into());
+        add(MISSED, "", self.missed_faults());
         add(MALFORMED, "", self.assertions.malformed_count());
         Coverage { runs: 1, counts, first_seeds: BTreeMap::new() }
     }
@@ -182,6 +184,12 @@ impl Coverage {
             if items.is_empty() { "none".to_owned() } else { items.join(", ") }
         };
         let mut lines = vec![format!("Faults: {}", list(FAULT))];
+        if let missed @ 1.. = self.count(MISSED) {
+            lines.push(format!(
+                "Faults that never started, because the test had ended: {}",
+                thousands(missed)
+            ));
+        }
         if let losses @ 1.. = self.count(&format!("{FAULT}{POWER_LOSS}")) {
             lines.push(format!(
                 "Power losses that undid unsynced data: {} of {}",
@@ -216,6 +224,7 @@ impl Coverage {
             "assertions_reached": self.group(REACHED),
             "assertions_never_reached": self.unreached(),
             "known_failures": self.group(KNOWN),
+            "faults_after_test": self.count(MISSED),
             "malformed_assertion_records": self.count(MALFORMED),
         })
     }

@@ -72,6 +72,17 @@ impl SanitizerReport {
     }
 }
 
+/// Returns the name of the first test that `go test`, pytest or `unittest` has reported as failed on a host.
+pub(super) fn failed_test(outcome: &Outcome, host: NodeId) -> Option<String> {
+    let name = |line: &str| {
+        let prefixes = ["--- FAIL: ", "FAILED ", "FAIL: "];
+        let rest = prefixes.iter().find_map(|prefix| line.trim_start().strip_prefix(prefix))?;
+        // The summary of `unittest` is `FAILED (errors=1)`.
+        rest.split_whitespace().next().filter(|name| !name.starts_with('(')).map(printable)
+    };
+    log_lines(outcome).filter(|(_, node, _)| *node == host).find_map(|(.., line)| name(line))
+}
+
 /// Escapes the control characters in a log line, except that tabs, which indent stack traces, become spaces.
 pub(super) fn printable(line: &str) -> String {
     sanitize(&line.replace('\t', "  "), Style::default())

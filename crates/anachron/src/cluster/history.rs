@@ -1,5 +1,7 @@
 //! Parses and checks the history that the client has printed.
 
+use std::ops::Range;
+
 use anachron_cluster::UPTIME;
 use anachron_cluster::description::{ClientModel, ClusterFile, Initial};
 use anachron_history::format::Note;
@@ -9,6 +11,9 @@ use anachron_vocabulary::VirtualTime;
 use serde::Deserialize;
 
 use crate::check::{Checker, Detail, Error, Input, Limits, ReadOptions, Report, Setting, Syntax};
+
+/// The error that a timestamp may have from its conversion to a floating-point number, in nanoseconds.
+const ROUNDING_ERROR: i128 = 1_000;
 
 /// Spells a setting as a field of the cluster file, or as the option that applies it to the run or to its saved history.
 const SYNTAX: Syntax = Syntax::new(|setting, value| {
@@ -45,11 +50,11 @@ struct Header {
     negative_balances: bool,
 }
 
-/// Checks the history of a client that printed its first line at `start`.
+/// Checks the history of a client whose `workload` lasted from its first line to the end of the run.
 pub(super) fn check(
     file: &ClusterFile,
     text: &str,
-    start: VirtualTime,
+    workload: Range<VirtualTime>,
     limits: Limits,
 ) -> Result<Report, String> {
     let invalid = |error| match error {
@@ -69,7 +74,7 @@ pub(super) fn check(
         Input::parse(text.as_bytes(), &options)
     };
     let mut input = input.map_err(invalid)?;
-    align_timestamps(&mut input, file.times.epoch, start);
+    align_timestamps(&mut input.0.history, file.times.epoch, workload);
     let declared = header.model.as_deref().and_then(ClientModel::from_name);
     if declared.is_some() {
         input.0.notes.retain(|note| !matches!(note, Note::NotRead(_) | Note::Understood(_)));
@@ -117,16 +122,37 @@ pub(super) fn complete_lines(text: &str) -> &str {
     &text[..text.rfind('\n').map_or(0, |end| end + 1)]
 }
 
-/// Shifts the history's timestamps so that they are relative to `start`, as the times of the faults are. Does nothing unless
-/// they are nanosecond readings of the client's wall clock or monotonic clock.
-fn align_timestamps(Input(parsed): &mut Input, epoch: u64, start: VirtualTime) {
-    let first = parsed.history.records.iter().map(|record| record.call.0).min().unwrap_or(0);
-    let Some(base) = [epoch, UPTIME].into_iter().find(|base| first >= base.cast_signed()) else { return };
-    if parsed.history.time_unit == TimeUnit::Nanoseconds {
-        let origin = (base + start.0).cast_signed().min(first);
-        for record in &mut parsed.history.records {
-            (record.call, record.end) =
-                (Timestamp(record.call.0 - origin), record.end.map(|end| Timestamp(end.0 - origin)));
-        }
+/// Converts the history's timestamps to nanoseconds since the start of the `workload`, as the times of the faults are.
+///
+/// Their unit and clock are those with which they lie within the run and cover most of it. The history is left as it is if there
+/// are none, as with logical times. The order of timestamps that are at least a nanosecond apart does not change.
+fn align_timestamps(history: &mut History, epoch: u64, workload: Range<VirtualTime>) {
+    let times = || history.records.iter().flat_map(|record| [Some(record.call), record.end]).flatten();
+    let (Some(first), Some(last)) = (times().min(), times().max()) else { return };
+    let (scale, [start, end]) =
+        (i128::from(history.time_scale()), [workload.start, workload.end].map(|time| i128::from(time.0)));
+    let units: &[i128] = match history.time_unit {
+        TimeUnit::EventIndex => &[],
+        TimeUnit::Nanoseconds => &[1],
+        TimeUnit::Unstated => &[1_000_000_000, 1_000_000, 1_000, 1],
+    };
+    let nanoseconds = |time: Timestamp, unit: i128| i128::from(time.0) * unit / scale;
+    let origin = |unit: i128| {
+        let (first, last, tick) =
+            (nanoseconds(first, unit), nanoseconds(last, unit), unit / scale + ROUNDING_ERROR);
+        let has_fit = |boot: &i128| boot - tick <= first && last <= boot + end + tick;
+        let of_clock = [epoch, UPTIME].map(i128::from).into_iter().find(has_fit).map(|boot| boot + start);
+        // Small numbers fit a run in any small unit, so they must also fill it. Whole seconds are more likely to be a counter.
+        let is_elapsed_time = first >= 0
+            && (units.len() == 1
+                || unit / scale < 1_000_000_000 && last <= end + tick && 4 * last >= end - start);
+        of_clock.or(is_elapsed_time.then_some(0)).map(|origin| (unit, origin.min(first)))
+    };
+    let Some((unit, origin)) = units.iter().find_map(|&unit| origin(unit)) else { return };
+    let convert = |time| Timestamp(i64::try_from(nanoseconds(time, unit) - origin).unwrap_or(i64::MAX));
+    for record in &mut history.records {
+        (record.call, record.end) = (convert(record.call), record.end.map(convert));
     }
+    // The names also hold the number of decimals that the timestamps had.
+    (history.time_unit, history.clients) = (TimeUnit::Nanoseconds, history.clients.iter().collect());
 }

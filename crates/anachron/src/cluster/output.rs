@@ -16,7 +16,9 @@ use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::json;
 
 use super::assertions::FailedAssertion;
-use super::diagnostics::{EXCERPT_COLUMNS, EXCERPT_LINES, SanitizerReport, log_excerpt, printable};
+use super::diagnostics::{
+    EXCERPT_COLUMNS, EXCERPT_LINES, SanitizerReport, failed_test, log_excerpt, printable,
+};
 use super::run::{Finding, StartedFault, log_lines};
 use super::{ClusterRun, history};
 use crate::check::{Model, Verdict};
@@ -138,6 +140,16 @@ impl ClusterRun {
         Some(match self.finding.as_ref()? {
             Finding::NoRecovery => "the cluster did not recover after all faults had healed".to_owned(),
             Finding::Broken(breakage) => breakage.problem.clone(),
+            Finding::TestFailed(exit) => {
+                let name =
+                    failed_test(&self.outcome, exit.node).map(|name| format!(", after `{name}` failed"));
+                format!(
+                    "the test {} at {}{}",
+                    exit.description,
+                    self.format_time(exit.time),
+                    name.unwrap_or_default()
+                )
+            }
             Finding::Exit(exit) => {
                 let context = if exit.command == Command::Restart { ", after a restart" } else { "" };
                 format!(
@@ -160,7 +172,7 @@ impl ClusterRun {
                 .collect();
         }
         let nodes = match &self.finding {
-            Some(Finding::Exit(exit)) => vec![exit.node],
+            Some(Finding::Exit(exit) | Finding::TestFailed(exit)) => vec![exit.node],
             Some(Finding::NoRecovery) => self.scenario.node_ids().collect(),
             Some(Finding::Broken(breakage)) => return format!("{}\n", breakage.details.trim_end()),
             None => self.assertions.failed.first().map(|failed| failed.node).into_iter().collect(),
@@ -192,7 +204,9 @@ impl ClusterRun {
         if self.needs_no_history() || has_known_failure && self.verdict() == Verdict::Empty {
             let is_pass = self.status() == Status::Pass && !has_known_failure;
             return if is_pass {
-                format!("{} PASSED: no assertion failed\n\n", style.verdict(true))
+                let has_succeeded = self.cluster.file.workload.is_test && self.outcome.finish.is_some();
+                let reason = if has_succeeded { "the test succeeded" } else { "no assertion failed" };
+                format!("{} PASSED: {reason}\n\n", style.verdict(true))
             } else {
                 String::new()
             };
@@ -299,6 +313,14 @@ impl ClusterRun {
         remarks.extend(unsupported_notes(&self.outcome));
         remarks.extend(self.assertions.warning(&self.scenario));
         remarks.extend(self.ineffective_faults());
+        if let missed @ 1.. = self.missed_faults() {
+            remarks.push(format!(
+                "warning: the test ended at {}, before {missed} of its {} had started\n\
+                 hint: set `duration` to about the length of the test, or run the test in a loop",
+                self.format_time(self.end()),
+                count(self.scenario.faults.len() as u64, "fault")
+            ));
+        }
         remarks.extend(shared_files_warning(&self.outcome));
         if self.finding == Some(Finding::NoRecovery) {
             let timeout = self.cluster.file.times.recovery_timeout;

@@ -17,7 +17,7 @@ use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Environment;
 
 use super::assertions::{Assertions, FailedAssertion};
-use super::diagnostics::{SanitizerReport, log_excerpt};
+use super::diagnostics::{SanitizerReport, failed_test, log_excerpt};
 use super::identity::Repetition;
 use super::known::KnownFailures;
 use super::output::{merged_log, shared_files_warning, unsupported_notes};
@@ -30,11 +30,16 @@ use crate::sweeps::{Entry, Repeat};
 /// The exit code with which the client reports that the cluster is unavailable (`EX_TEMPFAIL`).
 const UNAVAILABLE: i32 = 75;
 
+/// The exit codes with which a shell reports that it cannot run a command.
+const NOT_EXECUTABLE: [i32; 2] = [126, 127];
+
 /// A failure that the history does not show.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Finding {
     /// A server has exited or one of its processes has crashed, although no disk fault had affected it.
     Exit(Termination),
+    /// The client is a test, and has exited with an error.
+    TestFailed(Termination),
     /// The client reported that the cluster was unavailable, or did not exit in time.
     NoRecovery,
     /// The test broke after the client had printed some operations.
@@ -129,7 +134,7 @@ impl ClusterRun {
         (extras.effects, extras.epoch) = (plan.effects(), Some(times.epoch));
         (extras.start_limit, extras.settle) = (Some(times.start_limit), times.settle);
         (extras.captures_packets, extras.traces_calls) = (options.captures_packets, options.traces_calls);
-        extras.traces_files = options.traces_files;
+        (extras.traces_files, extras.is_test) = (options.traces_files, cluster.file.workload.is_test);
         let hosts = cluster.hosts(&scenario, seed);
         let mut outcome = simulate(&hosts, &environment, extras, options.data.as_deref(), interrupted)?;
         let scenario = plan.resolve(&outcome).labelled_scenario();
@@ -138,14 +143,20 @@ impl ClusterRun {
                 label.clone_from(&scenario.faults[*fault].label);
             }
         }
-        let (start, mut finding) = classify(&scenario, &outcome, times, until.is_some())
+        let (start, mut finding) = classify_test(&scenario, &outcome)
+            .filter(|_| cluster.file.workload.is_test)
+            .map_or_else(|| classify(&scenario, &outcome, times, until.is_some()), Ok)
             .unwrap_or_else(|breakage| (outcome.start.unwrap_or_default(), Some(Finding::Broken(breakage))));
         let (assertions, sanitizer_reports) = (Assertions::find(&outcome), SanitizerReport::find(&outcome));
         finding = finding.or_else(|| assertions.breakage(&scenario).map(Finding::Broken));
         let has_failed_assertion = !assertions.failed.is_empty() || !sanitizer_reports.is_empty();
         // A program may stop at a failed assertion or a sanitizer's check, which does not make the test a broken one.
         finding.take_if(|finding| has_failed_assertion && matches!(finding, Finding::Broken(_)));
-        let check = |text| history::check(&cluster.file, text, start, cluster.limits);
+        let end = outcome
+            .finish
+            .or(outcome.termination.as_ref().map(|exit| exit.time))
+            .unwrap_or(start + until.unwrap_or(limit));
+        let check = |text| history::check(&cluster.file, text, start..end, cluster.limits);
         let mut checked = check(&outcome.history);
         if checked.is_err() && (finding.is_some() || has_failed_assertion) {
             checked = check(history::complete_lines(&outcome.history));
@@ -310,6 +321,12 @@ impl ClusterRun {
                 text: self.finding_headline()?,
                 times: 1,
             }),
+            Finding::TestFailed(exit) => {
+                let finding = assess::Finding::new(Kind::Invariant, "Test Success", self.ending_headline()?);
+                let detail = failed_test(&self.outcome, exit.node).unwrap_or_default();
+                let at = VirtualTime::ZERO + self.end().since(self.start);
+                RunFailure::Other(assess::Finding { detail, at, ..finding }.into())
+            }
             Finding::Broken(breakage) => RunFailure::Other(broken_test(&breakage.problem).into()),
         })
     }
@@ -376,6 +393,14 @@ impl ClusterRun {
             }
         }
         faults
+    }
+
+    /// Returns the number of faults that were due only after a test had succeeded.
+    pub(super) fn missed_faults(&self) -> u64 {
+        let finish = self.outcome.finish.filter(|_| self.cluster.file.workload.is_test);
+        let faults = self.scenario.faults.iter();
+        faults.filter(|fault| finish.is_some_and(|finish| self.start.0 + fault.at.0 > finish.0)).count()
+            as u64
     }
 
     /// Returns the time at which the run ended.
@@ -466,6 +491,16 @@ fn prepare_directory(path: &Path) -> Result<PathBuf, Error> {
     Ok(path.canonicalize()?)
 }
 
+/// Like [`classify`], if a client that is a test has ended with a verdict.
+fn classify_test(scenario: &Scenario, outcome: &Outcome) -> Option<(VirtualTime, Option<Finding>)> {
+    let start = outcome.start?;
+    let Some(exit) = &outcome.termination else { return outcome.finish.map(|_| (start, None)) };
+    let has_failed = exit.node.index() + 1 == scenario.cluster.nodes.len()
+        && !exit.exceeded_limit
+        && exit.code.is_none_or(|code| code != UNAVAILABLE && !NOT_EXECUTABLE.contains(&code));
+    has_failed.then(|| (start, Some(Finding::TestFailed(exit.clone()))))
+}
+
 /// Returns the start of the workload and the run's finding, or an error if the test itself is broken.
 fn classify(
     scenario: &Scenario,
@@ -510,11 +545,15 @@ fn classify(
             ),
         ),
         (_, Some(exit)) if exit.node == client => {
-            let hint = "hint: if the client has found a bug, it should log `anachron: assertion failed: NAME: DETAILS`";
+            let hint = "hint: if the client has found a bug, it should log `anachron: assertion failed: NAME: DETAILS`, or be set as `test` instead of `run`";
             error(
                 format!("the client {}", exit.description),
                 &[client],
-                if outcome.start.is_some() { hint } else { "" },
+                if outcome.start.is_some() && !exit.code.is_some_and(|code| NOT_EXECUTABLE.contains(&code)) {
+                    hint
+                } else {
+                    ""
+                },
             )
         }
         (_, Some(exit)) if exit.command == Command::Setup => {

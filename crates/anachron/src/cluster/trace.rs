@@ -58,7 +58,8 @@ impl ClusterRun {
             }
         }
         let names = &self.scenario.cluster.nodes;
-        let servers = Servers::new(&self.outcome.traffic, self.start, names.len());
+        let servers =
+            Servers::new(&self.outcome.traffic, self.start, names.len(), operations::resolution(history));
         let annotations = operations::annotations(&self.outcome.history, history);
         for ((id, record), annotation) in history.iter().zip(annotations) {
             if let Some(error) = &annotation.error {

@@ -5,6 +5,7 @@
 
 mod assertions;
 mod boot;
+mod clients;
 mod debugging;
 mod disk;
 mod faults;

@@ -23,6 +23,9 @@ use super::{generator, schedule};
 const DURATION_FIELDS: [&str; 7] =
     ["duration", "timeout", "latency", "clock_skew", "boot_timeout", "recovery_timeout", "settle"];
 
+/// The default of `settle` for a `test`, which expects the servers to be ready.
+const TEST_SETTLE: VirtualDuration = VirtualDuration::secs(10);
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawFile {
@@ -238,7 +241,11 @@ impl ClusterFile {
         Self {
             seed: raw.seed,
             times: Times::new(timeouts, errors.convert(raw.start_date.as_ref(), parse_date), is_python)
-                .with_settling(errors.duration(raw.settle.as_ref(), VirtualDuration::ZERO)),
+                .with_settling(
+                    errors
+                        .duration(raw.settle.as_ref(), VirtualDuration::ZERO)
+                        .or(clients.test.as_ref().map(|_| TEST_SETTLE)),
+                ),
             known: known::resolve(&raw.known, errors),
             client_root,
             faults,
@@ -290,12 +297,18 @@ fn resolve_client(
     directory: &Path,
     errors: &mut Diagnostics<'_>,
 ) -> Option<ClientProgram> {
-    match (&table.get_ref().python, &table.get_ref().run) {
-        (Some(class), None) => errors.convert(Some(class), |class| resolve_class(class, directory)),
-        (None, Some(command)) => Some(ClientProgram::Shell(command.clone())),
+    let RawClients { python, run, test, .. } = table.get_ref();
+    match (python, run, test.as_ref().map(Spanned::get_ref)) {
+        (Some(class), None, None) => errors.convert(Some(class), |class| resolve_class(class, directory)),
+        (None, Some(command), None) | (None, None, Some(command)) => {
+            Some(ClientProgram::Shell(command.clone()))
+        }
         _ => {
             let hint = "hint: for example, `python = \"client.py:Store\"`";
-            errors.add(table.span(), format!("the clients need exactly one of `python` and `run`\n{hint}"));
+            errors.add(
+                table.span(),
+                format!("the clients need exactly one of `python`, `run` and `test`\n{hint}"),
+            );
             None
         }
     }

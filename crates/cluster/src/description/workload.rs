@@ -19,6 +19,7 @@ const PRELOADED_KEYS: u32 = 3;
 pub(super) struct RawClients {
     pub(super) python: Option<Spanned<String>>,
     pub(super) run: Option<String>,
+    pub(super) test: Option<Spanned<String>>,
     pub(super) root: Option<Spanned<PathBuf>>,
     pub(super) count: Option<Spanned<u16>>,
     pub(super) rate: Option<Spanned<f64>>,
@@ -138,6 +139,8 @@ pub struct Workload {
     keys: Option<u32>,
     /// Whether the client's standard output is a history.
     pub has_history: bool,
+    /// Whether the client is an ordinary test, whose exit code is its verdict.
+    pub is_test: bool,
 }
 
 impl Workload {
@@ -165,19 +168,29 @@ impl Workload {
         {
             errors.add(span, "`history = false` cannot be used with `python`, `model`, `initial` or `expect`\nhint: remove it");
         }
+        let needs_history = model.is_some()
+            || clients.expect.is_some()
+            || clients.initial.is_some()
+            || clients.history.is_some();
+        if let Some(test) = clients.test.as_ref().filter(|_| needs_history) {
+            errors.add(test.span(), "a `test` prints no history, so `model`, `initial`, `expect` and `history` do not apply\nhint: remove them, or use `run`");
+        }
         let initial = errors.convert(clients.initial.as_ref(), resolve_initial);
         Self {
             model,
             expectation: expectation.flatten(),
             initial,
             keys,
-            has_history: without_history.is_none(),
+            has_history: without_history.is_none() && clients.test.is_none(),
+            is_test: clients.test.is_some(),
         }
     }
 
     pub(super) fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), String> {
         if !self.has_history {
-            return Err("a guarantee cannot be checked, because the file sets `history = false`".to_owned());
+            return Err(
+                "a guarantee cannot be checked, because the file sets `test` or `history = false`".to_owned()
+            );
         }
         self.expectation = Expectation::new(&guarantee.to_string(), self.model)?;
         Ok(())

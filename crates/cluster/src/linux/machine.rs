@@ -316,7 +316,9 @@ impl Machine {
         let (status, command) = (supervisor.run(now), *command);
         set_deadline(Timer::Program, supervisor.wakes_at(now), cx);
         let mut log = reports::without_banner(supervisor.take_stdout());
-        if Self::is_client(cx) {
+        if Self::is_client(cx) && self.cluster.is_test {
+            self.cluster.start_workload(cx.now());
+        } else if Self::is_client(cx) {
             for line in log.extract_if(.., |line| !line.starts_with(REPORT_PREFIX)) {
                 self.cluster.start_workload(cx.now());
                 self.cluster.progress.borrow_mut().history.extend([&*line, "\n"]);

@@ -54,12 +54,24 @@ pub(super) fn annotations(text: &str, history: &History) -> Vec<Annotation> {
     annotations
 }
 
+/// Returns the time by which an event may follow its timestamp, because the client has rounded that down to milliseconds or
+/// microseconds.
+pub(super) fn resolution(history: &History) -> u64 {
+    let times = || history.records.iter().flat_map(|record| [Some(record.call), record.end]).flatten();
+    let is_step = |step: &u64| {
+        times().zip(times().skip(1)).all(|(left, right)| left.0.abs_diff(right.0).is_multiple_of(*step))
+    };
+    [1_000_000, 1_000].into_iter().find(is_step).unwrap_or(0)
+}
+
 /// The packets between the client's host and the servers. Times are relative to the start of the history.
 pub(super) struct Servers<'a> {
     /// The packets that open a connection or carry data to a server.
     requests: Vec<(u64, &'a PacketRecord)>,
     /// The delivered packets that carry data to the client.
     responses: Vec<(u64, &'a PacketRecord)>,
+    /// The [`resolution`] of the history.
+    resolution: u64,
 }
 
 /// An operation's request to a server, and the response.
@@ -71,7 +83,12 @@ pub(super) struct Exchange {
 
 impl<'a> Servers<'a> {
     /// Indexes the traffic of `hosts` hosts, of which the last runs the client.
-    pub(super) fn new(traffic: &'a [PacketRecord], start: VirtualTime, hosts: usize) -> Self {
+    pub(super) fn new(
+        traffic: &'a [PacketRecord],
+        start: VirtualTime,
+        hosts: usize,
+        resolution: u64,
+    ) -> Self {
         let (mut requests, mut responses, mut connections) = (Vec::new(), Vec::new(), BTreeSet::new());
         for packet in traffic {
             let [is_request, is_response] = packet.hosts.map(|host| host.index() + 1 == hosts);
@@ -83,16 +100,19 @@ impl<'a> Servers<'a> {
                 responses.push((time, packet));
             }
         }
-        Self { requests, responses }
+        Self { requests, responses, resolution }
     }
 
     /// Returns the exchange with the server at index `named` or else with the receiver of the packet that the client sent
     /// closest to the call. Returns `None` if there is no such packet, or if packets to several servers are equally close.
     pub(super) fn exchange(&self, record: &Record, named: Option<usize>) -> Option<Exchange> {
         let call = u64::try_from(record.call.0).ok()?;
-        let end = record.end.map_or(u64::MAX, |end| end.0.unsigned_abs());
-        let near =
-            between(&self.requests, call.saturating_sub(MAX_SEND_DELAY), end.min(call + MAX_SEND_DELAY));
+        let end = record.end.map_or(u64::MAX, |end| end.0.unsigned_abs() + self.resolution);
+        let near = between(
+            &self.requests,
+            call.saturating_sub(MAX_SEND_DELAY),
+            end.min(call + MAX_SEND_DELAY.max(self.resolution)),
+        );
         let near =
             || near.iter().filter(|(_, packet)| named.is_none_or(|named| packet.hosts[1].index() == named));
         let distance = near().map(|(time, _)| time.abs_diff(call)).min();
@@ -107,7 +127,10 @@ impl<'a> Servers<'a> {
             packet.hosts[0] == server && request.is_none_or(|request| packet.ports[1] == request.ports[0])
         };
         let responses = if record.returned().is_some() { between(&self.responses, call, end) } else { &[] };
-        let responded = responses.iter().rfind(|(_, packet)| is_reply(packet)).map(|(time, _)| *time);
+        let responded = responses
+            .iter()
+            .rfind(|(_, packet)| is_reply(packet))
+            .map(|(time, _)| (end - self.resolution).min(*time));
         // A result without a reply on this connection came from another server.
         if named.is_none() && responded.is_none() && matches!(record.outcome, Outcome::Ok(_)) {
             return None;
