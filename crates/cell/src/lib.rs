@@ -116,6 +116,18 @@ pub enum KillReason {
     Stuck,
 }
 
+/// A way to corrupt a file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Damage {
+    /// One bit changes.
+    BitFlip,
+    /// The file loses its end.
+    Truncation,
+    /// One page reverts to earlier contents, as after writes that the disk has acknowledged and lost.
+    StaleBlock,
+}
+
 /// The system calls at which a crash of a host can be aimed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]

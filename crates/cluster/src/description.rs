@@ -7,7 +7,7 @@
 //! | The commands and environment of each host, and files for shrunk runs | `hosts.rs`, `write.rs` |
 //! | Plans that continue an earlier run | `branch.rs` |
 //! | The file's top-level fields | `file.rs` |
-//! | Random faults | `generator.rs`, then `aim.rs` |
+//! | Random faults | `generator.rs`, then `corruption.rs` and `aim.rs` |
 //! | `faults`, `[actions]` and `schedule` | `fault_settings.rs`, `schedule.rs` |
 //! | `[servers]` and `[clients]` | `servers.rs`, `workload.rs` |
 //! | `[known]` | `known.rs` |
@@ -17,6 +17,7 @@
 
 mod aim;
 mod branch;
+mod corruption;
 mod errors;
 mod fault_settings;
 mod file;
@@ -34,6 +35,6 @@ mod write;
 pub(crate) use branch::{Brancher, Trunk};
 pub use file::ClusterFile;
 pub use known::KnownFailure;
-pub use plan::Plan;
+pub use plan::{Plan, damage_name};
 pub use times::Times;
 pub use workload::{ClientModel, Expectation, Initial, Workload};

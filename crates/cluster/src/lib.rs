@@ -34,7 +34,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
-pub use anachron_cell::{CrashPoint, LostChange, check_support, diagnostics};
+pub use anachron_cell::{CrashPoint, Damage, LostChange, check_support, diagnostics};
 use anachron_sim::{Environment, Fault};
 use anachron_trace::{Event, Fingerprint};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
@@ -179,6 +179,8 @@ pub struct Outcome {
     pub faults: Vec<Fault>,
     /// For each power loss, its time, its host and the changes that it undid.
     pub power_losses: Vec<(VirtualTime, NodeId, Vec<LostChange>)>,
+    /// For each corruption, its time, its host and a description of the damage, unless there was no data to damage.
+    pub damages: Vec<(VirtualTime, NodeId, Option<String>)>,
     /// The name of each action whose command has exited, and whether it succeeded.
     pub actions: Vec<(String, bool)>,
     /// The packets between hosts, in the order in which they were sent.

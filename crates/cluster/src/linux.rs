@@ -66,11 +66,17 @@ struct Cluster {
 impl Cluster {
     /// Starts the workload and the faults, unless they have started.
     fn start_workload(&self, now: VirtualTime) {
-        let start = &mut self.progress.borrow_mut().start;
-        if start.is_none() && self.settle.is_some() {
+        let progress = &mut *self.progress.borrow_mut();
+        if progress.start.is_some() {
+            return;
+        }
+        progress.start = Some(now);
+        if self.settle.is_some() {
             self.hosts.iter().for_each(Host::sync_disk);
         }
-        start.get_or_insert(now);
+        let result =
+            self.faults.borrow().stale_hosts().try_for_each(|node| self.hosts[node.index()].remember_disk());
+        progress.error = progress.error.take().or(result.err());
     }
 }
 
@@ -178,6 +184,7 @@ pub(crate) fn simulate(
     let (faults, power_losses) = cluster.faults.borrow_mut().finish(&mut recorder.events);
     let mut outcome = Outcome {
         fingerprint: run.fingerprint,
+        damages: cluster.faults.borrow_mut().take_damages(),
         history,
         events: recorder.events,
         faults,
@@ -328,6 +335,7 @@ impl Observer for Recorder<'_> {
         let (time, step) = (event.time, event.step);
         self.now = (time, step);
         self.collect_last_words();
+        self.cluster.faults.borrow_mut().now = time;
         let is_real = self.cluster.faults.borrow_mut().observe(&mut event.what);
         match event.what {
             _ if !is_real => {}

@@ -2,7 +2,7 @@
 
 use anachron_vocabulary::{NodeId, VirtualDuration};
 
-use crate::CrashPoint;
+use crate::{CrashPoint, Damage};
 
 /// What a host does in place of a scheduled fault, which then supplies only its times and its targets.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -31,6 +31,15 @@ pub enum Effect {
         command: String,
         /// What happens to the host's server.
         server: ServerState,
+    },
+    /// Damages a file after a kill of one server, which may then exit at any time.
+    Corrupt {
+        /// The type of damage.
+        damage: Damage,
+        /// A part of the file's path. If it is empty, any file may be chosen.
+        file: String,
+        /// The seed that chooses the file and the place.
+        choice: u64,
     },
 }
 

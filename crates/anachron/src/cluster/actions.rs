@@ -37,6 +37,12 @@ impl ClusterRun {
                     .to_owned(),
             );
         }
+        let damages = &self.outcome.damages;
+        if !damages.is_empty() && damages.iter().all(|(.., description)| description.is_none()) {
+            warnings.push(
+                "warning: the corruption found no data to damage\nhint: keep the servers' files in `$DATA`, and check any `file` in the schedule".to_owned(),
+            );
+        }
         warnings
     }
 }

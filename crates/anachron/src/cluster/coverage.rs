@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anachron_cluster::Effect;
+use anachron_cluster::description::damage_name;
 use anachron_history::format::raw::RawOperation;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
@@ -50,6 +51,7 @@ fn fault_name<'a>(fault: &Fault, effect: Option<&'a Effect>) -> Option<&'a str> 
     match (fault, effect) {
         (_, Some(Effect::Stall(_))) => Some("stall"),
         (_, Some(Effect::ShortSends)) => Some("short-sends"),
+        (_, Some(Effect::Corrupt { damage, .. })) => Some(damage_name(*damage)),
         (_, Some(Effect::Stop)) => Some("stop"),
         (_, Some(Effect::Action { name, .. })) => Some(name),
         (Fault::Crash { tail: UnsyncedTail::Keep, wipe: false, .. }, _) => Some("kill"),

@@ -260,6 +260,18 @@ impl ClusterRun {
         out
     }
 
+    /// Lists what corruption has done to files. Empty if nothing.
+    fn damages_text(&self, style: Style) -> String {
+        let lines = self.outcome.damages.iter().filter_map(|(time, host, description)| {
+            let text = printable(&format!("on {}, {}", self.host(*host), description.as_ref()?));
+            Some(paragraph(&format!("  {:>8}  ", self.format_time(*time)), &text, style))
+        });
+        lines
+            .reduce(|text, line| text + &line)
+            .map(|lines| format!("Damaged files:\n{lines}"))
+            .unwrap_or_default()
+    }
+
     /// Renders the verdict, any failure outside the history, and a summary of the run. Also lists what a passing run has covered,
     /// or the faults and the lost data of any other.
     pub fn text(&self, style: Style) -> String {
@@ -284,7 +296,7 @@ impl ClusterRun {
         let mut out: String = nondeterminism.into_iter().chain(known).chain(parts).collect();
         let faults = self.injected_faults();
         if self.status() != Status::Pass || !self.known.found.is_empty() {
-            let sections = [faults_text(&faults, style), self.losses_text(style)];
+            let sections = [faults_text(&faults, style), self.losses_text(style), self.damages_text(style)];
             for section in sections.iter().filter(|section| !section.is_empty()) {
                 let gap = if out.ends_with("\n\n") { "" } else { "\n" };
                 let _ = writeln!(out, "{gap}{section}");

@@ -11,7 +11,7 @@
 //! | Files | `file_calls.rs`, `transfer_calls.rs`, `entry_calls.rs`, `aio.rs`, `locks.rs` |
 //! | Durability and power loss | `sync_calls.rs`, then `disk.rs`, `unsynced.rs` and `directory_log.rs` |
 //! | Private roots | `root.rs` |
-//! | Copies of a disk | `image.rs` |
+//! | Copies of a disk, and file corruption | `image.rs`, `corruption.rs` |
 //! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs`, `listing.rs` |
 //! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
 //! | SDK output and crashed child processes | `reports.rs` |
@@ -27,6 +27,7 @@ mod breakpoint;
 mod call_trace;
 mod channel;
 mod control_messages;
+mod corruption;
 mod directory_log;
 mod disk;
 mod dispatch;
@@ -131,6 +132,8 @@ pub(crate) struct HostState {
     hosts: Vec<(String, Ipv4Addr)>,
     network: Network,
     disk: Disk,
+    /// The contents to which a stale block reverts.
+    old_pages: corruption::Pages,
     root: Option<Root>,
     /// The real directory of the files that stand in for `/dev/shm` and for sockets outside the disk.
     private_files: PathBuf,
@@ -178,6 +181,7 @@ impl Host {
                 system_directories: scratch.canonicalize()?.join("system"),
                 unix_names: UnixNames::default(),
                 anonymous_inodes: BTreeMap::new(),
+                old_pages: BTreeMap::new(),
                 listing_salt: None,
                 has_symlinks: false,
                 reports: reports::Reports::default(),

@@ -6,6 +6,7 @@
 mod assertions;
 mod boot;
 mod clients;
+mod corruption;
 mod debugging;
 mod disk;
 mod faults;

@@ -3,8 +3,6 @@
 //! A seed's own faults repeat a few patterns. The new faults instead take the file's types in turn, because the event that a rare
 //! state needs next may be of any type.
 
-use std::collections::BTreeSet;
-
 use anachron_node::Random;
 use anachron_scenario::ScheduledFault;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
@@ -15,7 +13,7 @@ use super::aim::pick;
 use super::fault_settings::{FaultSettings, FaultType};
 use super::generator::{self, MAX_FAULTS_PER_MINUTE, sample_faults};
 use super::plan::{Plan, PlannedFault};
-use crate::{Effect, Outcome, ServerState};
+use crate::{Effect, Outcome};
 
 /// The mean time from the start of one new fault to that of the next, in percent of the timeout. Each branch has one of these.
 const PACES: [u64; 4] = [10, 20, 40, 80];
@@ -131,11 +129,11 @@ impl Brancher {
             }
             let source = remaining.swap_remove(pick(&Vec::from_iter(0..remaining.len()), random));
             let mut last_end = at;
-            for mut fault in draw(source, focus.filter(|_| random.below(2) == 0), random) {
+            for mut fault in draw(source, trunk.seed, focus.filter(|_| random.below(2) == 0), random) {
                 let ScheduledFault { at: old, until, .. } = fault.scheduled;
                 (fault.scheduled.at, fault.scheduled.until) =
                     (at, until.map(|until| end.min(at + until.since(old))));
-                if self.allows(&faults, &fault) {
+                if fault.fits(&faults, self.settings.max_down) {
                     last_end = last_end.max(fault.scheduled.until.unwrap_or(at));
                     faults.push(fault);
                 }
@@ -156,39 +154,11 @@ impl Brancher {
         anachron_sorted::by_key(&mut plan.faults, |fault| fault.scheduled.at);
         plan
     }
-
-    /// Returns whether `new` neither ends a server that has been ended already, nor exceeds `max_down`.
-    fn allows(&self, faults: &[PlannedFault], new: &PlannedFault) -> bool {
-        let overlaps = |other: &&PlannedFault| {
-            Some(other.scheduled.at) < new.scheduled.until && Some(new.scheduled.at) < other.scheduled.until
-        };
-        let (own, others) = (outages(new), Vec::from_iter(faults.iter().filter(overlaps).flat_map(outages)));
-        let down: BTreeSet<NodeId> = own.iter().chain(&others).map(|(node, _)| *node).collect();
-        own.is_empty()
-            || !own.iter().any(|outage| outage.1 && others.contains(outage))
-                && self.settings.max_down.is_none_or(|limit| down.len() <= limit.into())
-    }
-}
-
-/// Returns the servers that a fault may take down, and for each whether it ends the server's processes.
-fn outages(PlannedFault { scheduled, effect }: &PlannedFault) -> Vec<(NodeId, bool)> {
-    let outage = |part: &Fault| match (part, effect) {
-        (&Fault::Crash { node, .. }, _)
-        | (
-            &Fault::Pause { node },
-            Some(Effect::Stop | Effect::Action { server: ServerState::Stopped, .. }),
-        ) => Some((node, true)),
-        (&(Fault::Pause { node } | Fault::FailingWrite { node } | Fault::DiskFull { node }), None) => {
-            Some((node, false))
-        }
-        _ => None,
-    };
-    scheduled.fault.parts().iter().filter_map(outage).collect()
 }
 
 /// Returns one fault of a random schedule, together with those that start at the same time. If possible, it affects `focus`.
-fn draw(source: &FaultSettings, focus: Option<NodeId>, random: &mut Random) -> Vec<PlannedFault> {
-    let mut faults = sample_faults(source, random);
+fn draw(source: &FaultSettings, seed: u64, focus: Option<NodeId>, random: &mut Random) -> Vec<PlannedFault> {
+    let mut faults = sample_faults(source, seed, random);
     let starts = |focus: Option<NodeId>| -> Vec<VirtualTime> {
         let affects =
             |fault: &&PlannedFault| focus.is_none_or(|node| fault.scheduled.fault.nodes().contains(&node));
@@ -211,6 +181,7 @@ fn log_uniform(limit: u64, octaves: u64, random: &mut Random) -> VirtualDuration
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
     use std::path::Path;
 
     use super::*;

@@ -9,7 +9,7 @@ use toml::Spanned;
 
 use super::errors::{Diagnostics, choose};
 use super::plan::PlannedFault;
-use crate::{Effect, ServerState};
+use crate::{Damage, Effect, ServerState};
 
 /// Everything but the seed that determines a run's network, clocks and faults.
 #[derive(Clone, Debug)]
@@ -54,6 +54,7 @@ pub(super) enum FaultType {
     /// A graceful stop of the server.
     Stop,
     Stall,
+    Corruption(Damage),
     /// Not a fault of its own: it makes some of the others target the leader.
     Leader,
     /// A fault that is used exactly as the swarm generator produces it.
@@ -62,8 +63,9 @@ pub(super) enum FaultType {
 
 impl FaultType {
     /// The fault names that a cluster file accepts, and the types that each one enables.
-    pub(super) const ALL: [(&'static str, &'static [Self]); 19] = {
-        use FaultType::{DiskFull, Kill, Leader, Other, PowerLoss, Stall, Stop};
+    pub(super) const ALL: [(&'static str, &'static [Self]); 23] = {
+        use Damage::{BitFlip, StaleBlock, Truncation};
+        use FaultType::{Corruption, DiskFull, Kill, Leader, Other, PowerLoss, Stall, Stop};
         [
             ("partition", &[Other(Kind::Partition), Other(Kind::Isolate), Other(Kind::Cut)]),
             ("isolate", &[Other(Kind::Isolate)]),
@@ -83,6 +85,10 @@ impl FaultType {
             ("slow-disk", &[Other(Kind::SlowDisk)]),
             ("disk-full", &[DiskFull]),
             ("failing-write", &[Other(Kind::FailingWrite)]),
+            ("corruption", &[Corruption(BitFlip), Corruption(Truncation), Corruption(StaleBlock)]),
+            ("bit-flip", &[Corruption(BitFlip)]),
+            ("truncation", &[Corruption(Truncation)]),
+            ("stale-block", &[Corruption(StaleBlock)]),
             ("leader", &[Leader]),
         ]
     };
@@ -90,7 +96,7 @@ impl FaultType {
     pub(super) fn kinds(&self) -> &[Kind] {
         match self {
             Self::Kill | Self::PowerLoss | Self::Stop => &[Kind::Crash, Kind::Restart, Kind::CrashAll],
-            Self::Stall | Self::Leader => &[],
+            Self::Stall | Self::Corruption(_) | Self::Leader => &[],
             Self::DiskFull => &[Kind::FailingWrite],
             Self::Other(kind) => std::slice::from_ref(kind),
         }
@@ -116,7 +122,10 @@ pub(super) fn resolve_actions(
     ];
     let mut actions = BTreeMap::new();
     for (name, RawAction { run, server }) in raw {
-        if FaultType::ALL.iter().any(|(other, _)| other == name.get_ref()) {
+        // An action may replace a type of corruption, as in files from before those existed.
+        let mut reserved =
+            FaultType::ALL.iter().filter(|(_, types)| !matches!(types[0], FaultType::Corruption(_)));
+        if reserved.any(|(other, _)| other == name.get_ref()) {
             errors.add(name.span(), format!("`{name}` is the name of a fault type\nhint: rename the action"));
         }
         let server = errors

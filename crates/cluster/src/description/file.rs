@@ -108,7 +108,7 @@ impl ClusterFile {
                 if let Some(fault) =
                     raw.faults.first().filter(|_| errors.is_empty() && !generator::can_generate(&file.faults))
                 {
-                    let hint = "hint: `isolate` needs several servers, and crashes and pauses need `max_down` to be at least 1";
+                    let hint = "hint: `isolate` needs several servers, corruption needs three, and crashes and pauses need `max_down` to be at least 1";
                     errors
                         .add(fault.span(), format!("none of these faults can occur in this cluster\n{hint}"));
                 }

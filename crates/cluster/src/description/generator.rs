@@ -7,6 +7,7 @@ use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
 use anachron_world::{Distribution, Fault, UnsyncedTail};
 
 use super::aim::{self, for_each_alternative};
+use super::corruption;
 use super::fault_settings::{FaultSettings, FaultType};
 use super::plan::{Plan, PlannedFault, first_alternative};
 use super::schedule::parse_scenario;
@@ -53,7 +54,7 @@ pub(super) fn plan(settings: &FaultSettings, seed: u64) -> Plan {
             (resolved.at < end).then_some(PlannedFault { scheduled: resolved, effect: effect.clone() }),
         );
     }
-    let mut sampled = sample_faults(settings, &mut random);
+    let mut sampled = sample_faults(settings, seed, &mut random);
     // Linux may always stall a thread or shorten a send. A file with only a schedule asks for exactly those faults.
     if !settings.servers.is_empty() && (!settings.has_schedule || settings.has_random_faults()) {
         sampled.extend(
@@ -73,17 +74,18 @@ pub(super) fn plan(settings: &FaultSettings, seed: u64) -> Plan {
 
 /// Returns whether any of the fault types in the file's `faults` can be generated for this cluster.
 pub(super) fn can_generate(settings: &FaultSettings) -> bool {
-    !sample_faults(settings, &mut Random::new(0, STREAM)).is_empty()
+    !sample_faults(settings, 0, &mut Random::new(0, STREAM)).is_empty()
 }
 
 /// Samples random schedules and returns the first that has a fault. The result is empty if the file lists no fault types,
 /// or if all [`MAX_ATTEMPTS`] schedules are empty.
-pub(super) fn sample_faults(settings: &FaultSettings, random: &mut Random) -> Vec<PlannedFault> {
+pub(super) fn sample_faults(settings: &FaultSettings, seed: u64, random: &mut Random) -> Vec<PlannedFault> {
     let attempts = if settings.has_random_faults() { MAX_ATTEMPTS } else { 0 };
     let sample = |_| {
         let mut faults = random_faults(settings, random);
         aim::aim_crashes(&mut faults, settings, random);
         aim::add_actions(&mut faults, settings, random);
+        corruption::add(&mut faults, settings, seed, random);
         faults.extend(settings.types.contains(&FaultType::Stall).then(|| aim::stall(settings, random)));
         faults
     };

@@ -1,10 +1,12 @@
 //! The fault plan of one run: a scenario, and the effects that replace some of its faults.
 
+use std::collections::BTreeSet;
+
 use anachron_scenario::{Scenario, ScheduledFault};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::{Fault, UnsyncedTail};
 
-use crate::{CrashPoint, Effect, Outcome};
+use crate::{CrashPoint, Damage, Effect, Outcome, ServerState};
 
 /// The names of the points at which a crash can be aimed, and their descriptions in labels.
 pub(super) const CRASH_POINTS: [(&str, CrashPoint, &str); 6] = [
@@ -16,12 +18,21 @@ pub(super) const CRASH_POINTS: [(&str, CrashPoint, &str); 6] = [
     ("unsynced-send", CrashPoint::UnsyncedSend, "after a send with unsynced data"),
 ];
 
+/// The names of the types of file corruption.
+pub(super) const DAMAGES: [(&str, Damage); 3] =
+    [("bit-flip", Damage::BitFlip), ("truncation", Damage::Truncation), ("stale-block", Damage::StaleBlock)];
+
+/// Returns the name by which a cluster file asks for a type of corruption.
+pub fn damage_name(damage: Damage) -> &'static str {
+    DAMAGES.iter().find(|(_, other)| *other == damage).unwrap_or(&DAMAGES[0]).0
+}
+
 /// Returns a fault or, if it targets the leader, its first alternative.
 pub(super) fn first_alternative(fault: &Fault) -> &Fault {
     if let Fault::AtLeader(by_leader) = fault { &by_leader[0] } else { fault }
 }
 
-/// A fault of a cluster. If it has an effect other than an aimed crash, `scheduled` is a pause that supplies only the times and
+/// A fault of a cluster. If it has an effect other than an aimed crash or corruption, `scheduled` is a pause that supplies only the times and
 /// the targets.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct PlannedFault {
@@ -39,6 +50,35 @@ impl PlannedFault {
             scheduled: ScheduledFault { at, until: Some(until), fault, label: String::new() },
             effect: Some(effect),
         }
+    }
+
+    /// Returns whether adding this fault to others neither ends a server that has been ended already, nor exceeds `max_down`.
+    pub(super) fn fits(&self, faults: &[Self], max_down: Option<u16>) -> bool {
+        let overlaps = |other: &&Self| {
+            Some(other.scheduled.at) < self.scheduled.until && Some(self.scheduled.at) < other.scheduled.until
+        };
+        let (own, others) =
+            (self.outages(), Vec::from_iter(faults.iter().filter(overlaps).flat_map(Self::outages)));
+        let down: BTreeSet<NodeId> = own.iter().chain(&others).map(|(node, _)| *node).collect();
+        own.is_empty()
+            || !own.iter().any(|outage| outage.1 && others.contains(outage))
+                && max_down.is_none_or(|limit| down.len() <= limit.into())
+    }
+
+    /// Returns the servers that the fault may take down, and for each whether it ends the server's processes.
+    fn outages(&self) -> Vec<(NodeId, bool)> {
+        let outage = |part: &Fault| match (part, &self.effect) {
+            (&Fault::Crash { node, .. }, _)
+            | (
+                &Fault::Pause { node },
+                Some(Effect::Stop | Effect::Action { server: ServerState::Stopped, .. }),
+            ) => Some((node, true)),
+            (&(Fault::Pause { node } | Fault::FailingWrite { node } | Fault::DiskFull { node }), None) => {
+                Some((node, false))
+            }
+            _ => None,
+        };
+        self.scheduled.fault.parts().iter().filter_map(outage).collect()
     }
 
     /// Returns the label. For a crash, it distinguishes a kill, a power loss and a lost disk.
@@ -67,6 +107,9 @@ impl PlannedFault {
             }
             (Some(Effect::Stall(limit)), _) => format!("threads of {} stall for up to {limit}", names()),
             (Some(Effect::ShortSends), _) => format!("short sends on {}", names()),
+            (Some(Effect::Corrupt { damage, .. }), Some(kill)) => {
+                format!("{kill}, with a {} in a file", damage_name(*damage).replace('-', " "))
+            }
             (Some(Effect::Stop), _) => format!("{} stopped", names()),
             (Some(Effect::Action { name, .. }), _) => format!("{name} on {}", names()),
             (_, crashes) => crashes.unwrap_or_else(|| label.clone()),

@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 use toml::{Spanned, Table};
 
 use super::errors::{Diagnostics, choose};
-use super::plan::{CRASH_POINTS, Plan, PlannedFault, first_alternative};
+use super::plan::{CRASH_POINTS, DAMAGES, Plan, PlannedFault, damage_name, first_alternative};
 use super::servers::CLIENT_HOST;
 use crate::Effect;
 
@@ -98,6 +98,18 @@ fn take_effect(entry: &mut Table, actions: &BTreeMap<String, Effect>) -> Result<
         (targets, Effect::ShortSends)
     } else if let Some(targets) = entry.remove("stop") {
         (targets, Effect::Stop)
+    } else if let Some(target) = entry.remove("corrupt") {
+        let damage =
+            take_text(entry, "damage")?.map_or(Ok(DAMAGES[0].1), |name| choose("damage", &name, DAMAGES))?;
+        let choice =
+            entry.remove("choice").map_or(Some(0), |choice| u64::try_from(choice.as_integer()?).ok());
+        let choice = choice.ok_or("`choice` must be an integer that is not negative")?;
+        let effect = Effect::Corrupt { damage, file: take_text(entry, "file")?.unwrap_or_default(), choice };
+        let kill = Table::from_iter([("nodes".to_owned(), target), ("unsynced".to_owned(), "keep".into())]);
+        return match entry.insert("crash".to_owned(), kill.into()) {
+            Some(_) => Err("an entry can have only one fault".to_owned()),
+            None => Ok(Some(effect)),
+        };
     } else if let Some(name) = take_text(entry, "on")? {
         let point = choose("crash point", &name, CRASH_POINTS.map(|(name, point, _)| (name, point)))?;
         let nth = entry
@@ -124,6 +136,16 @@ fn add_effect(entry: &mut Table, effect: &Effect) {
             set("on", name.into());
             set("nth", nth.into());
             entry.extend(downtime.map(|downtime| ("down".to_owned(), format_duration(downtime).into())));
+            return;
+        }
+        Effect::Corrupt { damage, file, choice } => {
+            set("damage", damage_name(*damage).into());
+            set("choice", choice.cast_signed().into());
+            entry.extend((!file.is_empty()).then(|| ("file".to_owned(), file.clone().into())));
+            let kill = entry.remove("crash");
+            for (old, new) in [("restart", "until"), ("nodes", "corrupt")] {
+                entry.extend(kill.as_ref().and_then(|kill| Some((new.to_owned(), kill.get(old)?.clone()))));
+            }
             return;
         }
         Effect::Stall(limit) => {
@@ -189,6 +211,9 @@ fn validate(fault: &Fault, effect: Option<&Effect>, client: NodeId) -> Result<()
         Fault::AtLeader(_) => validate(first_alternative(fault), effect, client),
         _ if matches!(effect, Some(Effect::AimedCrash { .. })) && !matches!(fault, Fault::Crash { .. }) => {
             Err("`on` applies only to a `crash` of one host".to_owned())
+        }
+        _ if matches!(effect, Some(Effect::Corrupt { .. })) && !matches!(fault, Fault::Crash { wipe: false, .. }) => {
+            Err("`corrupt` applies to one host\nhint: add an entry for each".to_owned())
         }
         Fault::Together(parts) => parts.iter().try_for_each(|part| validate(part, None, client)),
         Fault::CrashWriting { .. } | Fault::CrashSyncing { .. } => Err(

@@ -7,6 +7,7 @@
 //! simulator would drop that host's packets, so it is not given these crashes.
 
 mod actions;
+mod corruption;
 
 use std::collections::VecDeque;
 use std::io;
@@ -100,6 +101,8 @@ struct HostState {
     actions: VecDeque<usize>,
     has_started_action: bool,
     has_left: bool,
+    /// The index and start of each corruption that has not been applied yet.
+    corruptions: Vec<(usize, VirtualTime)>,
 }
 
 /// The fault schedule of a run, which of its faults are active, and their pending effects on each host.
@@ -113,6 +116,9 @@ pub(super) struct HostFaults {
     /// The events that the simulator does not know of, and that have not been recorded yet.
     events: Vec<EventKind>,
     power_losses: LostChanges,
+    damages: Vec<(VirtualTime, NodeId, Option<String>)>,
+    /// The time of the latest event.
+    pub(super) now: VirtualTime,
 }
 
 impl HostFaults {
@@ -130,6 +136,8 @@ impl HostFaults {
             in_maintenance: None,
             events: Vec::new(),
             power_losses: Vec::new(),
+            damages: Vec::new(),
+            now: VirtualTime::ZERO,
         }
     }
 
@@ -176,6 +184,9 @@ impl HostFaults {
                         }
                     }
                     _ => {
+                        if let (Some(Effect::Corrupt { .. }), [node]) = (&entry.effect, &nodes[..]) {
+                            self.hosts[node.index()].corruptions.push((*index, self.now));
+                        }
                         let killed = entry.fault.parts().iter().filter_map(killed_node);
                         killed.for_each(|node| self.hosts[node.index()].kills += 1);
                         self.activate(*index);
@@ -281,9 +292,11 @@ impl HostFaults {
         self.hosts[node.index()].restarts + 1
     }
 
-    /// Returns the parts of the active faults that have no [`Effect`] other than a delay.
+    /// Returns the parts of the active faults that have no [`Effect`] other than a delay or damage.
     fn active(&self) -> impl Iterator<Item = &Fault> {
-        let is_plain = |entry: &&Entry| matches!(entry.effect, None | Some(Effect::AimedCrash { .. }));
+        let is_plain = |entry: &&Entry| {
+            matches!(entry.effect, None | Some(Effect::AimedCrash { .. } | Effect::Corrupt { .. }))
+        };
         let entries = self.schedule.iter().filter(|entry| entry.phase == Phase::Active);
         entries.filter(is_plain).flat_map(|entry| entry.fault.parts())
     }
@@ -414,6 +427,8 @@ mod tests {
             in_maintenance: None,
             events: Vec::new(),
             power_losses: Vec::new(),
+            damages: Vec::new(),
+            now: VirtualTime::ZERO,
         };
         // The simulator numbers only the boots that follow a power loss.
         faults.observe(&mut EventKind::Booted { node, boot: 2 });

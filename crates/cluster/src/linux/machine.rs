@@ -214,6 +214,12 @@ impl Machine {
             self.end_action(cx);
             self.host.advance(self.clocks(cx));
         }
+        if self.has_power {
+            let result = self.cluster.faults.borrow_mut().corrupt_files(self.node, &self.host);
+            self.record_error(
+                result.map(|damages| damages.iter().for_each(|damage| cx.note(|| format!("[{damage}]")))),
+            );
+        }
         if self.program.is_none() {
             let delay = cx.random().between(VirtualDuration::ZERO, MAX_START_DELAY);
             let settle = self.cluster.settle.filter(|_| Self::is_client(cx));
@@ -377,6 +383,10 @@ impl Machine {
             // Stopping is the safe response to a disk error (Rebello et al. 2020).
             cx.note(|| format!("[the server {}, and will be started again]", exit.description));
             cx.set_timer(Timer::Start, RESTART_DELAY);
+        } else if !exit.exceeded_limit && self.cluster.faults.borrow().is_damaged(self.node) {
+            cx.note(|| {
+                format!("[the server {}, which is allowed because its files are damaged]", exit.description)
+            });
         } else {
             // A node has only its local clock, so the `Recorder` sets `exit.time` when it observes this
             // violation.

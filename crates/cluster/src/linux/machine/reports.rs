@@ -86,6 +86,7 @@ impl Machine {
                     .is_some_and(|time| self.clocks(cx).monotonic < time + DISK_ERROR_GRACE.0)
                 || !matches!(command, Command::FirstStart | Command::Restart)
                 || self.cluster.faults.borrow().has_left(self.node)
+                || self.cluster.faults.borrow().is_damaged(self.node)
                 || Self::is_client(cx);
             cx.note(|| format!("[the host {description}]"));
             if !is_allowed {

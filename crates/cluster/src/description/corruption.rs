@@ -1,0 +1,109 @@
+//! Adds file corruption to a random schedule. It affects only a minority of the servers, which a replicated system should survive.
+
+use anachron_node::Random;
+use anachron_scenario::ScheduledFault;
+use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
+use anachron_world::{Fault, UnsyncedTail};
+
+use super::aim::pick;
+use super::fault_settings::{FaultSettings, FaultType};
+use super::plan::PlannedFault;
+use crate::Effect;
+
+/// The ID of the random stream that chooses the servers.
+const STREAM: u64 = 0x636f_7272_7570_7400;
+
+/// The times for which a damaged server may stay down.
+const DOWNTIMES: [VirtualDuration; 3] =
+    [VirtualDuration::millis(10), VirtualDuration::millis(200), VirtualDuration::secs(2)];
+
+/// Returns the servers that random faults may damage. They depend only on the seed, so all branches of a run agree.
+fn victims(settings: &FaultSettings, seed: u64) -> Vec<NodeId> {
+    let is_corruption = |fault: &&PlannedFault| matches!(fault.effect, Some(Effect::Corrupt { .. }));
+    let scheduled: Vec<NodeId> = settings
+        .schedule
+        .iter()
+        .filter(is_corruption)
+        .flat_map(|fault| fault.scheduled.fault.nodes())
+        .collect();
+    if !scheduled.is_empty() {
+        return scheduled;
+    }
+    let all: Vec<NodeId> = (0..settings.servers.len()).map(NodeId::from_index).collect();
+    let group = |node: &NodeId| {
+        settings.servers[node.index()].trim_end_matches(|letter: char| letter.is_ascii_digit())
+    };
+    let mut groups: Vec<&[NodeId]> = all.chunk_by(|left, right| group(left) == group(right)).collect();
+    // Replicas that have different commands each have a table of their own.
+    if groups.len() == all.len() {
+        groups = vec![&all];
+    }
+    let (mut random, mut victims) = (Random::new(seed, STREAM), Vec::new());
+    for group in groups {
+        let mut rest = group.to_vec();
+        for _ in 0..group.len().saturating_sub(1) / 2 {
+            victims.push(pick(&rest, &mut random));
+            rest.retain(|node| !victims.contains(node));
+        }
+    }
+    victims
+}
+
+pub(super) fn add(faults: &mut Vec<PlannedFault>, settings: &FaultSettings, seed: u64, random: &mut Random) {
+    let damage = |fault_type: &FaultType| {
+        if let FaultType::Corruption(damage) = fault_type { Some(*damage) } else { None }
+    };
+    let damages: Vec<_> = settings.types.iter().filter_map(damage).collect();
+    let victims = if damages.is_empty() { Vec::new() } else { victims(settings, seed) };
+    if victims.is_empty() {
+        return;
+    }
+    let end = settings.duration.0;
+    for _ in 0..random.below(4) {
+        // At the start, there is little data to lose.
+        let at = VirtualTime(end / 5 + random.below(end - end / 5));
+        let until = Some(VirtualTime(end).min(at + pick(&DOWNTIMES, random)));
+        let fault = Fault::Crash { node: pick(&victims, random), tail: UnsyncedTail::Keep, wipe: false };
+        let effect = Effect::Corrupt {
+            damage: pick(&damages, random),
+            file: String::new(),
+            choice: random.below(1_000_000),
+        };
+        let fault = PlannedFault {
+            scheduled: ScheduledFault { at, until, fault, label: String::new() },
+            effect: Some(effect),
+        };
+        if fault.fits(faults, settings.max_down) {
+            faults.push(fault);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+    use std::path::Path;
+
+    use super::super::ClusterFile;
+
+    #[test]
+    fn only_a_minority_of_each_group_is_damaged() {
+        let parse = |servers: &str| {
+            ClusterFile::parse(
+                &format!("faults = ['corruption']\nschedule = []\nclients.run = ''\n{servers}"),
+                Path::new("/"),
+            )
+        };
+        let file =
+            parse("servers.db = { count = 5, run = '' }\nservers.proxy = { count = 2, run = '' }").unwrap();
+        let mut all = BTreeSet::new();
+        for seed in (0..160).step_by(4) {
+            let damaged: BTreeSet<_> =
+                file.plan(seed).faults.iter().flat_map(|fault| fault.scheduled.fault.nodes()).collect();
+            assert!((1..=2).contains(&damaged.len()), "{seed}");
+            all.extend(damaged.iter().map(|node| node.index()));
+        }
+        assert_eq!(Vec::from_iter(all), [0, 1, 2, 3, 4]);
+        assert!(parse("servers.db = { count = 2, run = '' }").is_err());
+    }
+}
