@@ -5,20 +5,25 @@
 //! | Topic | Location |
 //! |---|---|
 //! | The commands and environment of each host, and files for shrunk runs | `hosts.rs`, `write.rs` |
+//! | Plans that continue an earlier run | `branch.rs` |
 //! | The file's top-level fields | `file.rs` |
-//! | Random faults | `generator.rs`, then `aim.rs` |
+//! | Random faults | `generator.rs`, then `corruption.rs` and `aim.rs` |
 //! | `faults`, `[actions]` and `schedule` | `fault_settings.rs`, `schedule.rs` |
 //! | `[servers]` and `[clients]` | `servers.rs`, `workload.rs` |
+//! | `[known]` | `known.rs` |
 //! | `root`, and the starting date and timeouts | `root.rs`, `times.rs` |
 //! | The faults of one run | `plan.rs` |
 //! | Error messages | `errors.rs` |
 
 mod aim;
+mod branch;
+mod corruption;
 mod errors;
 mod fault_settings;
 mod file;
 mod generator;
 mod hosts;
+mod known;
 mod plan;
 mod root;
 mod schedule;
@@ -27,7 +32,9 @@ mod times;
 mod workload;
 mod write;
 
+pub(crate) use branch::{Brancher, Trunk};
 pub use file::ClusterFile;
-pub use plan::Plan;
+pub use known::KnownFailure;
+pub use plan::{Plan, damage_name};
 pub use times::Times;
 pub use workload::{ClientModel, Expectation, Initial, Workload};

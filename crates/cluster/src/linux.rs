@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,7 +21,7 @@ use anachron_cell::diagnostics::find_reports;
 use anachron_cell::{Host, Packet};
 use anachron_sim::{Ending, Environment, Stage, simulate_in_stages};
 use anachron_trace::{Event, EventKind, Observer, TraceLevel};
-use anachron_vocabulary::{NodeId, VirtualTime};
+use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
 use crate::{
     ACTION_PREFIX, EPOCH, HostSpec, Inspector, Options, Outcome, PacketRecord, Root, SDK_PREFIX, START_LIMIT,
@@ -59,6 +59,25 @@ struct Cluster {
     inspector: Option<Inspector>,
     /// The wall-clock time at the start of the run.
     epoch: u64,
+    settle: Option<VirtualDuration>,
+    is_test: bool,
+}
+
+impl Cluster {
+    /// Starts the workload and the faults, unless they have started.
+    fn start_workload(&self, now: VirtualTime) {
+        let progress = &mut *self.progress.borrow_mut();
+        if progress.start.is_some() {
+            return;
+        }
+        progress.start = Some(now);
+        if self.settle.is_some() {
+            self.hosts.iter().for_each(Host::sync_disk);
+        }
+        let result =
+            self.faults.borrow().stale_hosts().try_for_each(|node| self.hosts[node.index()].remember_disk());
+        progress.error = progress.error.take().or(result.err());
+    }
 }
 
 #[derive(Default)]
@@ -77,6 +96,7 @@ struct Progress {
     new_packets: Vec<Packet>,
     /// The system calls that have been traced since then.
     new_calls: Vec<String>,
+    new_accesses: Vec<(&'static str, PathBuf)>,
     /// The unfinished log lines of the machines that have been dropped since the last event.
     last_words: Vec<EventKind>,
 }
@@ -120,10 +140,15 @@ pub(crate) fn simulate(
         faults: RefCell::new(HostFaults::new(environment, &options.effects)),
         inspector: options.inspector,
         epoch,
+        settle: options.settle,
+        is_test: options.is_test,
         progress: RefCell::new(Progress { starts: vec![0; specs.len()], ..Progress::default() }),
     });
     if options.traces_calls {
         cluster.hosts.iter().for_each(Host::trace_calls);
+    }
+    if options.traces_files {
+        cluster.hosts.iter().rev().skip(1).for_each(Host::trace_files);
     }
     if let Some((node, call)) = options.breakpoint {
         cluster.hosts[node.index()].set_breakpoint(call);
@@ -133,6 +158,7 @@ pub(crate) fn simulate(
         cluster: &cluster,
         events: Vec::new(),
         calls: Vec::new(),
+        file_accesses: Vec::new(),
         capture,
         now: (VirtualTime::ZERO, 0),
         report_end: 0,
@@ -158,6 +184,7 @@ pub(crate) fn simulate(
     let (faults, power_losses) = cluster.faults.borrow_mut().finish(&mut recorder.events);
     let mut outcome = Outcome {
         fingerprint: run.fingerprint,
+        damages: cluster.faults.borrow_mut().take_damages(),
         history,
         events: recorder.events,
         faults,
@@ -166,6 +193,7 @@ pub(crate) fn simulate(
         traffic,
         capture: recorder.capture.map(Capture::into_bytes).unwrap_or_default(),
         calls: recorder.calls,
+        file_accesses: recorder.file_accesses,
         start,
         finish,
         termination,
@@ -259,6 +287,7 @@ struct Recorder<'a> {
     cluster: &'a Cluster,
     events: Vec<Event>,
     calls: Vec<(VirtualTime, NodeId, String)>,
+    file_accesses: Vec<(VirtualTime, NodeId, &'static str, PathBuf)>,
     capture: Option<Capture>,
     /// The time and the step of the latest event.
     now: (VirtualTime, u64),
@@ -292,6 +321,8 @@ impl Recorder<'_> {
             }
         }
         self.calls.extend(progress.new_calls.drain(..).map(|call| (time, node, call)));
+        self.file_accesses
+            .extend(progress.new_accesses.drain(..).map(|(verb, path)| (time, node, verb, path)));
     }
 }
 
@@ -304,6 +335,7 @@ impl Observer for Recorder<'_> {
         let (time, step) = (event.time, event.step);
         self.now = (time, step);
         self.collect_last_words();
+        self.cluster.faults.borrow_mut().now = time;
         let is_real = self.cluster.faults.borrow_mut().observe(&mut event.what);
         match event.what {
             _ if !is_real => {}

@@ -2,7 +2,7 @@
 
 use anachron_vocabulary::{NodeId, VirtualDuration};
 
-use crate::CrashPoint;
+use crate::{CrashPoint, Damage};
 
 /// What a host does in place of a scheduled fault, which then supplies only its times and its targets.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -32,6 +32,15 @@ pub enum Effect {
         /// What happens to the host's server.
         server: ServerState,
     },
+    /// Damages a file after a kill of one server, which may then exit at any time.
+    Corrupt {
+        /// The type of damage.
+        damage: Damage,
+        /// A part of the file's path. If it is empty, any file may be chosen.
+        file: String,
+        /// The seed that chooses the file and the place.
+        choice: u64,
+    },
 }
 
 /// The state of a server while an action runs on its host.
@@ -50,9 +59,10 @@ pub enum ServerState {
 /// Receives a host and the real IDs of its main processes.
 pub type Inspector = Box<dyn Fn(NodeId, &[u32])>;
 
-/// The options of [`simulate_with`](crate::simulate_with). Only the first three affect the run.
+/// The options of [`simulate_with`](crate::simulate_with). Those for tracing and inspecting do not affect the run.
 #[derive(Default)]
 #[non_exhaustive]
+#[allow(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub struct Options {
     /// The effect, if any, of each fault of the environment, by index.
     pub effects: Vec<Option<Effect>>,
@@ -60,10 +70,16 @@ pub struct Options {
     pub start_limit: Option<VirtualDuration>,
     /// The wall-clock time at the start, in place of [`EPOCH`](crate::EPOCH).
     pub epoch: Option<u64>,
+    /// If set, the client starts this much later, and the servers' disks are synced when the faults start.
+    pub settle: Option<VirtualDuration>,
+    /// Whether the faults start together with the client, whose standard output is then a log and not a history.
+    pub is_test: bool,
     /// Whether to fill [`Outcome::capture`](crate::Outcome::capture).
     pub captures_packets: bool,
     /// Whether to fill [`Outcome::calls`](crate::Outcome::calls).
     pub traces_calls: bool,
+    /// Whether to fill [`Outcome::file_accesses`](crate::Outcome::file_accesses).
+    pub traces_files: bool,
     /// Called at the end of the run for each host whose program is running, before that is killed.
     pub inspector: Option<Inspector>,
     /// Ends the run before a host makes the system call with this number. The inspector gets that process first.

@@ -1,10 +1,12 @@
 //! Counts what one run or a sweep has exercised, which is what gives a pass its meaning.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use anachron_cluster::Effect;
+use anachron_cluster::description::damage_name;
 use anachron_history::format::raw::RawOperation;
-use anachron_report::number::thousands;
+use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, jsonl};
 use anachron_trace::EventKind;
@@ -13,13 +15,17 @@ use anachron_world::{Fault, UnsyncedTail};
 use serde_json::{Value as Json, json};
 
 use super::{ClusterRun, history};
-use crate::sweeps::{Results, intern};
+use crate::output::display_path;
+use crate::sweeps::{Entry, Results, intern};
 
 // The prefixes of the counts' names, which are stored in sweep files.
 const FAULT: &str = "fault:";
 const OPERATION: &str = "operation:";
 const ASSERTION: &str = "assertion:";
 const REACHED: &str = "reached:";
+const KNOWN: &str = "known:";
+const KNOWN_RUNS: &str = "runs-with-known-failures";
+const MISSED: &str = "missed-faults";
 const UNSYNCED: &str = "unsynced-crashes";
 const MALFORMED: &str = "malformed-records";
 
@@ -28,15 +34,24 @@ const POWER_LOSS: &str = "power-loss";
 /// The maximum number of assertions that the text names.
 const MAX_LISTED_ASSERTIONS: usize = 10;
 
+/// The maximum number of assertions for which the text names a seed.
+const MAX_LISTED_SEEDS: usize = 30;
+
 /// The faults, operations and assertions that one run, or all runs of a sweep, have exercised.
 #[derive(Clone, Debug, Default)]
-pub struct Coverage(BTreeMap<String, u64>);
+pub struct Coverage {
+    runs: u64,
+    counts: BTreeMap<String, u64>,
+    /// In a sweep, the first seed that has added to some of the counts.
+    first_seeds: BTreeMap<String, u64>,
+}
 
 /// Returns the name by which a cluster file asks for a fault.
 fn fault_name<'a>(fault: &Fault, effect: Option<&'a Effect>) -> Option<&'a str> {
     match (fault, effect) {
         (_, Some(Effect::Stall(_))) => Some("stall"),
         (_, Some(Effect::ShortSends)) => Some("short-sends"),
+        (_, Some(Effect::Corrupt { damage, .. })) => Some(damage_name(*damage)),
         (_, Some(Effect::Stop)) => Some("stop"),
         (_, Some(Effect::Action { name, .. })) => Some(name),
         (Fault::Crash { tail: UnsyncedTail::Keep, wipe: false, .. }, _) => Some("kill"),
@@ -79,27 +94,80 @@ impl ClusterRun {
             add(ASSERTION, name, 1);
             add(REACHED, name, is_reached.into());
         }
+        self.known.found.iter().for_each(|(name, _)| add(KNOWN, name, 1));
+        add(KNOWN_RUNS, "", (!self.known.found.is_empty()).into());
+        add(MISSED, "", self.missed_faults());
         add(MALFORMED, "", self.assertions.malformed_count());
-        Coverage(counts)
+        Coverage { runs: 1, counts, first_seeds: BTreeMap::new() }
     }
 }
 
 impl Coverage {
     /// Returns the sum over the runs of a sweep of a cluster, including those that it has loaded from its file.
     pub fn of_sweep(results: &Results) -> Self {
-        Self(results.rows().flat_map(|row| row.counts().clone()).collect())
+        Self {
+            runs: results.runs(),
+            counts: results.rows().flat_map(|row| row.counts().clone()).collect(),
+            first_seeds: results.rows().flat_map(|row| row.first_seeds().clone()).collect(),
+        }
     }
 
-    pub(super) fn into_counts(self) -> Vec<(&'static str, u64)> {
-        self.0.into_iter().map(|(name, count)| (intern(name), count)).collect()
+    pub(super) fn add_to(self, entry: &mut Entry) {
+        entry.milestones = self
+            .counts
+            .keys()
+            .filter(|name| name.starts_with(REACHED) || name.starts_with(KNOWN))
+            .cloned()
+            .collect();
+        entry.counts = self.counts.into_iter().map(|(name, count)| (intern(name), count)).collect();
+    }
+
+    /// Returns the first seed of each name that has a prefix.
+    fn seeds(&self, prefix: &str) -> BTreeMap<&str, u64> {
+        self.first_seeds.iter().filter_map(|(name, &seed)| Some((name.strip_prefix(prefix)?, seed))).collect()
+    }
+
+    /// Renders the number of runs and the first seed of each assertion that a sweep has reached, and of each known failure. `files`
+    /// has the cluster files of the seeds that need one. Empty if there are neither.
+    pub fn seeds_text(&self, files: &BTreeMap<u64, PathBuf>, style: Style) -> String {
+        let text = self.list_seeds("Reached:\n", REACHED, files, style)
+            + &self.list_seeds("Known failures:\n", KNOWN, files, style);
+        if self.count(KNOWN_RUNS) == self.runs && self.runs > 0 {
+            text + &paragraph("", "Every run had a known failure, which may hide others.", style)
+        } else {
+            text
+        }
+    }
+
+    /// Lists the seeds of the names that have a prefix, starting with the rarest.
+    fn list_seeds(
+        &self,
+        heading: &str,
+        prefix: &str,
+        files: &BTreeMap<u64, PathBuf>,
+        style: Style,
+    ) -> String {
+        let runs = |name: &str| self.count(&format!("{prefix}{name}"));
+        let mut seeds: Vec<(&str, u64)> = self.seeds(prefix).into_iter().collect();
+        anachron_sorted::by_key(&mut seeds, |(name, _)| runs(name));
+        let mut text = String::from(if seeds.is_empty() { "" } else { heading });
+        for &(name, seed) in seeds.iter().take(MAX_LISTED_SEEDS) {
+            let line = format!("{name} ({}, starting with seed {seed})", count(runs(name), "run"));
+            text += &paragraph("  ", &sanitize(&line, style), style);
+            text.extend(files.get(&seed).map(|path| format!("    {}\n", display_path(path))));
+        }
+        if let omitted @ 1.. = seeds.len().saturating_sub(MAX_LISTED_SEEDS) {
+            text += &paragraph("  ", &format!("and {omitted} more (see `--output jsonl`)"), style);
+        }
+        text
     }
 
     fn group(&self, prefix: &str) -> BTreeMap<&str, u64> {
-        self.0.iter().filter_map(|(name, &count)| Some((name.strip_prefix(prefix)?, count))).collect()
+        self.counts.iter().filter_map(|(name, &count)| Some((name.strip_prefix(prefix)?, count))).collect()
     }
 
     fn count(&self, name: &str) -> u64 {
-        self.0.get(name).copied().unwrap_or(0)
+        self.counts.get(name).copied().unwrap_or(0)
     }
 
     fn unreached(&self) -> Vec<&str> {
@@ -118,6 +186,12 @@ impl Coverage {
             if items.is_empty() { "none".to_owned() } else { items.join(", ") }
         };
         let mut lines = vec![format!("Faults: {}", list(FAULT))];
+        if let missed @ 1.. = self.count(MISSED) {
+            lines.push(format!(
+                "Faults that never started, because the test had ended: {}",
+                thousands(missed)
+            ));
+        }
         if let losses @ 1.. = self.count(&format!("{FAULT}{POWER_LOSS}")) {
             lines.push(format!(
                 "Power losses that undid unsynced data: {} of {}",
@@ -151,12 +225,16 @@ impl Coverage {
             "operations": self.group(OPERATION),
             "assertions_reached": self.group(REACHED),
             "assertions_never_reached": self.unreached(),
+            "known_failures": self.group(KNOWN),
+            "faults_after_test": self.count(MISSED),
             "malformed_assertion_records": self.count(MALFORMED),
         })
     }
 
     /// Returns a JSON Lines record of kind `coverage`.
     pub fn json_line(&self) -> String {
-        jsonl::line("coverage", self.to_json())
+        let mut fields = self.to_json();
+        fields["assertion_seeds"] = json!(self.seeds(REACHED));
+        jsonl::line("coverage", fields)
     }
 }

@@ -16,7 +16,9 @@ use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::json;
 
 use super::assertions::FailedAssertion;
-use super::diagnostics::{EXCERPT_COLUMNS, EXCERPT_LINES, SanitizerReport, log_excerpt, printable};
+use super::diagnostics::{
+    EXCERPT_COLUMNS, EXCERPT_LINES, SanitizerReport, failed_test, log_excerpt, printable,
+};
 use super::run::{Finding, StartedFault, log_lines};
 use super::{ClusterRun, history};
 use crate::check::{Model, Verdict};
@@ -134,10 +136,20 @@ impl ClusterRun {
         reports.chain(assertions).chain(self.ending_headline()).reduce(|text, next| format!("{text}; {next}"))
     }
 
-    fn ending_headline(&self) -> Option<String> {
+    pub(super) fn ending_headline(&self) -> Option<String> {
         Some(match self.finding.as_ref()? {
             Finding::NoRecovery => "the cluster did not recover after all faults had healed".to_owned(),
             Finding::Broken(breakage) => breakage.problem.clone(),
+            Finding::TestFailed(exit) => {
+                let name =
+                    failed_test(&self.outcome, exit.node).map(|name| format!(", after `{name}` failed"));
+                format!(
+                    "the test {} at {}{}",
+                    exit.description,
+                    self.format_time(exit.time),
+                    name.unwrap_or_default()
+                )
+            }
             Finding::Exit(exit) => {
                 let context = if exit.command == Command::Restart { ", after a restart" } else { "" };
                 format!(
@@ -160,7 +172,7 @@ impl ClusterRun {
                 .collect();
         }
         let nodes = match &self.finding {
-            Some(Finding::Exit(exit)) => vec![exit.node],
+            Some(Finding::Exit(exit) | Finding::TestFailed(exit)) => vec![exit.node],
             Some(Finding::NoRecovery) => self.scenario.node_ids().collect(),
             Some(Finding::Broken(breakage)) => return format!("{}\n", breakage.details.trim_end()),
             None => self.assertions.failed.first().map(|failed| failed.node).into_iter().collect(),
@@ -188,10 +200,13 @@ impl ClusterRun {
             let excerpt = log_excerpt(&self.outcome, client, self.host(client));
             return format!("? INCONCLUSIVE: {NO_WRITES}\n\n{excerpt}\n");
         }
-        if self.needs_no_history() {
-            let is_pass = self.status() == Status::Pass;
+        let has_known_failure = !self.known.found.is_empty();
+        if self.needs_no_history() || has_known_failure && self.verdict() == Verdict::Empty {
+            let is_pass = self.status() == Status::Pass && !has_known_failure;
             return if is_pass {
-                format!("{} PASSED: no assertion failed\n\n", style.verdict(true))
+                let has_succeeded = self.cluster.file.workload.is_test && self.outcome.finish.is_some();
+                let reason = if has_succeeded { "the test succeeded" } else { "no assertion failed" };
+                format!("{} PASSED: {reason}\n\n", style.verdict(true))
             } else {
                 String::new()
             };
@@ -245,6 +260,18 @@ impl ClusterRun {
         out
     }
 
+    /// Lists what corruption has done to files. Empty if nothing.
+    fn damages_text(&self, style: Style) -> String {
+        let lines = self.outcome.damages.iter().filter_map(|(time, host, description)| {
+            let text = printable(&format!("on {}, {}", self.host(*host), description.as_ref()?));
+            Some(paragraph(&format!("  {:>8}  ", self.format_time(*time)), &text, style))
+        });
+        lines
+            .reduce(|text, line| text + &line)
+            .map(|lines| format!("Damaged files:\n{lines}"))
+            .unwrap_or_default()
+    }
+
     /// Renders the verdict, any failure outside the history, and a summary of the run. Also lists what a passing run has covered,
     /// or the faults and the lost data of any other.
     pub fn text(&self, style: Style) -> String {
@@ -263,10 +290,13 @@ impl ClusterRun {
                 "hint: look for state that a program keeps outside `$DATA`, which a `root` makes private";
             format!("{} NOT DETERMINISTIC: {text}\n{hint}\n\n", style.verdict(false))
         });
-        let (mut out, faults) =
-            (nondeterminism.unwrap_or_default() + &parts.concat(), self.injected_faults());
-        if self.status() != Status::Pass {
-            let sections = [faults_text(&faults, style), self.losses_text(style)];
+        let known = self.known.found.iter().map(|(name, headline)| {
+            paragraph("! ", &printable(&format!("KNOWN FAILURE `{name}`: {headline}")), style) + "\n"
+        });
+        let mut out: String = nondeterminism.into_iter().chain(known).chain(parts).collect();
+        let faults = self.injected_faults();
+        if self.status() != Status::Pass || !self.known.found.is_empty() {
+            let sections = [faults_text(&faults, style), self.losses_text(style), self.damages_text(style)];
             for section in sections.iter().filter(|section| !section.is_empty()) {
                 let gap = if out.ends_with("\n\n") { "" } else { "\n" };
                 let _ = writeln!(out, "{gap}{section}");
@@ -295,6 +325,14 @@ impl ClusterRun {
         remarks.extend(unsupported_notes(&self.outcome));
         remarks.extend(self.assertions.warning(&self.scenario));
         remarks.extend(self.ineffective_faults());
+        if let missed @ 1.. = self.missed_faults() {
+            remarks.push(format!(
+                "warning: the test ended at {}, before {missed} of its {} had started\n\
+                 hint: set `duration` to about the length of the test, or run the test in a loop",
+                self.format_time(self.end()),
+                count(self.scenario.faults.len() as u64, "fault")
+            ));
+        }
         remarks.extend(shared_files_warning(&self.outcome));
         if self.finding == Some(Finding::NoRecovery) {
             let timeout = self.cluster.file.times.recovery_timeout;
@@ -334,6 +372,7 @@ impl ClusterRun {
             "expect": self.cluster.file.workload.expectation.as_ref().map(|expectation| &expectation.name),
             "evidence": self.report.guarantee_evidence(),
             "failed_assertions": self.assertions.failed.iter().map(|failed| &failed.name).collect::<Vec<_>>(),
+            "known_failures": self.known.found.iter().map(|(name, _)| name).collect::<Vec<_>>(),
             "coverage": self.coverage().to_json(),
             "cause": self.assess().cause().map(anachron_experiment::assess::Finding::label),
             "outside_writes": self.outcome.outside_writes.iter().map(|path| path.to_string_lossy()).collect::<Vec<_>>(),

@@ -16,24 +16,30 @@ use anachron_trace::{EventKind, Fingerprint, FingerprintHasher};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Environment;
 
-use super::assertions::Assertions;
-use super::diagnostics::{SanitizerReport, log_excerpt};
+use super::assertions::{Assertions, FailedAssertion};
+use super::diagnostics::{SanitizerReport, failed_test, log_excerpt};
 use super::identity::Repetition;
+use super::known::KnownFailures;
 use super::output::{merged_log, shared_files_warning, unsupported_notes};
 use super::{Cluster, Error, RunOptions, history};
 use crate::check::{Report, Verdict};
 use crate::output::display_path;
 use crate::runs::Status;
-use crate::sweeps::Entry;
+use crate::sweeps::{Entry, Repeat};
 
 /// The exit code with which the client reports that the cluster is unavailable (`EX_TEMPFAIL`).
 const UNAVAILABLE: i32 = 75;
+
+/// The exit codes with which a shell reports that it cannot run a command.
+const NOT_EXECUTABLE: [i32; 2] = [126, 127];
 
 /// A failure that the history does not show.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Finding {
     /// A server has exited or one of its processes has crashed, although no disk fault had affected it.
     Exit(Termination),
+    /// The client is a test, and has exited with an error.
+    TestFailed(Termination),
     /// The client reported that the cluster was unavailable, or did not exit in time.
     NoRecovery,
     /// The test broke after the client had printed some operations.
@@ -73,6 +79,8 @@ pub struct ClusterRun {
     pub(super) assertions: Assertions,
     pub(super) sanitizer_reports: Vec<SanitizerReport>,
     pub(super) finding: Option<Finding>,
+    /// The failures that were removed from the three fields above, or that the history shows, because they are known.
+    pub(super) known: KnownFailures,
     /// The time after `start` at which the caller asked for the run to be stopped, if any.
     pub(super) until: Option<VirtualDuration>,
     /// `None` unless the seed has been [repeated](Self::repeat).
@@ -124,8 +132,9 @@ impl ClusterRun {
             ..scenario.environment(&scenario.variants[0])
         };
         (extras.effects, extras.epoch) = (plan.effects(), Some(times.epoch));
-        extras.start_limit = Some(times.start_limit);
+        (extras.start_limit, extras.settle) = (Some(times.start_limit), times.settle);
         (extras.captures_packets, extras.traces_calls) = (options.captures_packets, options.traces_calls);
+        (extras.traces_files, extras.is_test) = (options.traces_files, cluster.file.workload.is_test);
         let hosts = cluster.hosts(&scenario, seed);
         let mut outcome = simulate(&hosts, &environment, extras, options.data.as_deref(), interrupted)?;
         let scenario = plan.resolve(&outcome).labelled_scenario();
@@ -134,14 +143,20 @@ impl ClusterRun {
                 label.clone_from(&scenario.faults[*fault].label);
             }
         }
-        let (start, mut finding) = classify(&scenario, &outcome, times, until.is_some())
+        let (start, mut finding) = classify_test(&scenario, &outcome)
+            .filter(|_| cluster.file.workload.is_test)
+            .map_or_else(|| classify(&scenario, &outcome, times, until.is_some()), Ok)
             .unwrap_or_else(|breakage| (outcome.start.unwrap_or_default(), Some(Finding::Broken(breakage))));
         let (assertions, sanitizer_reports) = (Assertions::find(&outcome), SanitizerReport::find(&outcome));
         finding = finding.or_else(|| assertions.breakage(&scenario).map(Finding::Broken));
         let has_failed_assertion = !assertions.failed.is_empty() || !sanitizer_reports.is_empty();
         // A program may stop at a failed assertion or a sanitizer's check, which does not make the test a broken one.
         finding.take_if(|finding| has_failed_assertion && matches!(finding, Finding::Broken(_)));
-        let check = |text| history::check(&cluster.file, text, start, cluster.limits);
+        let end = outcome
+            .finish
+            .or(outcome.termination.as_ref().map(|exit| exit.time))
+            .unwrap_or(start + until.unwrap_or(limit));
+        let check = |text| history::check(&cluster.file, text, start..end, cluster.limits);
         let mut checked = check(&outcome.history);
         if checked.is_err() && (finding.is_some() || has_failed_assertion) {
             checked = check(history::complete_lines(&outcome.history));
@@ -158,7 +173,7 @@ impl ClusterRun {
             checked = check("");
         }
         let report = checked.map_err(Error::Invalid)?.named(cluster.name());
-        Ok(Self {
+        let mut run = Self {
             cluster: cluster.clone(),
             plan,
             scenario,
@@ -169,9 +184,13 @@ impl ClusterRun {
             assertions,
             sanitizer_reports,
             finding,
+            known: KnownFailures::default(),
             until,
             repetition: None,
-        })
+        };
+        run.set_known_failures_aside();
+        SanitizerReport::keep_first(&mut run.sanitizer_reports);
+        Ok(run)
     }
 
     /// Returns the seed.
@@ -228,22 +247,31 @@ impl ClusterRun {
     /// Returns the findings of every check.
     pub(super) fn assess(&self) -> Assessment {
         let of_history = match self.verdict() {
-            Verdict::Violation => {
-                let (rule, anomaly) = (
-                    self.report.guarantee().map_or("Consistency", |(title, _)| title),
-                    self.report.anomaly(),
-                );
-                let finding = assess::Finding::new(Kind::Consistency, rule, "the history is not consistent");
-                Some(assess::Finding { anomaly, ..finding })
-            }
-            Verdict::Empty if self.needs_no_history() => None,
+            Verdict::Violation => self.violation().filter(|_| !self.known.has_violation),
             Verdict::Undecided => Some(assess::Finding::undecided("Consistency")),
+            // A known failure may end the run before its first write.
+            _ if !self.known.found.is_empty() => None,
+            Verdict::Empty if self.needs_no_history() => None,
             Verdict::Empty => Some(assess::Finding::empty()),
             Verdict::Pass => {
                 (self.run_failures().is_empty() && self.all_writes_failed()).then(assess::Finding::empty)
             }
         };
         self.run_failures().iter().map(assess::Finding::from).chain(of_history).collect()
+    }
+
+    /// Returns the history's violation, even if it is a known failure.
+    pub(super) fn violation(&self) -> Option<assess::Finding> {
+        let rule = self.report.guarantee().map_or("Consistency", |(title, _)| title);
+        let finding = assess::Finding::new(Kind::Consistency, rule, "the history is not consistent");
+        (self.verdict() == Verdict::Violation)
+            .then(|| assess::Finding { anomaly: self.report.anomaly(), ..finding })
+    }
+
+    pub(super) fn assertion_finding(&self, failed: &FailedAssertion) -> assess::Finding {
+        let finding = assess::Finding::new(Kind::Invariant, "assertion", self.assertion_headline(failed));
+        let at = VirtualTime(failed.time.0.saturating_sub(self.start.0));
+        assess::Finding { detail: failed.name.clone(), at, ..finding }
     }
 
     /// Returns whether the history has the expected guarantee.
@@ -262,11 +290,11 @@ impl ClusterRun {
 
     /// Returns the failures that the history does not show.
     fn run_failures(&self) -> Vec<RunFailure> {
-        let assertions = self.assertions.failed.iter().map(|failed| {
-            let finding = assess::Finding::new(Kind::Invariant, "assertion", self.assertion_headline(failed));
-            let at = VirtualTime(failed.time.0.saturating_sub(self.start.0));
-            RunFailure::Other(assess::Finding { detail: failed.name.clone(), at, ..finding }.into())
-        });
+        let assertions = self
+            .assertions
+            .failed
+            .iter()
+            .map(|failed| RunFailure::Other(self.assertion_finding(failed).into()));
         let reports = self.sanitizer_reports.iter().map(|report| {
             RunFailure::Broken(InvariantViolation {
                 invariant: report.rule(),
@@ -280,7 +308,7 @@ impl ClusterRun {
         nondeterminism.into_iter().chain(reports).chain(assertions).chain(self.run_failure()).collect()
     }
 
-    fn run_failure(&self) -> Option<RunFailure> {
+    pub(super) fn run_failure(&self) -> Option<RunFailure> {
         Some(match self.finding.as_ref()? {
             Finding::NoRecovery => RunFailure::Stuck,
             Finding::Exit(exit) => RunFailure::Broken(InvariantViolation {
@@ -293,6 +321,12 @@ impl ClusterRun {
                 text: self.finding_headline()?,
                 times: 1,
             }),
+            Finding::TestFailed(exit) => {
+                let finding = assess::Finding::new(Kind::Invariant, "Test Success", self.ending_headline()?);
+                let detail = failed_test(&self.outcome, exit.node).unwrap_or_default();
+                let at = VirtualTime::ZERO + self.end().since(self.start);
+                RunFailure::Other(assess::Finding { detail, at, ..finding }.into())
+            }
             Finding::Broken(breakage) => RunFailure::Other(broken_test(&breakage.problem).into()),
         })
     }
@@ -317,13 +351,19 @@ impl ClusterRun {
     }
 
     /// Returns the run's entry in a sweep. Only a sweep that is saved needs the hashes of every run's files.
-    pub(super) fn sweep_entry(&self, is_saved: bool) -> Entry {
-        let mut entry = Entry::new(self.seed, self.fingerprint(), &self.assess());
-        entry.outcome.core = self.report.counterexample().map_or(0, |operations| operations.len());
+    fn sweep_entry(&self, seed: u64, is_saved: bool) -> Entry {
+        let mut entry = Entry::new(seed, self.fingerprint(), &self.assess());
+        entry.outcome.core = self
+            .report
+            .counterexample()
+            .filter(|_| !self.known.has_violation)
+            .map_or(0, |operations| operations.len());
+        entry.excused =
+            self.known.found.iter().map(|(name, _)| format!("the known failure `{name}`")).collect();
         entry.outcome.progressed = entry.outcome.progressed.or(self.finding.is_none().then_some(true));
         entry.outcome.troubles = self.run_failures();
         entry.outcome.troubles.dedup_by_key(|failure| failure.name());
-        entry.counts = self.coverage().into_counts();
+        self.coverage().add_to(&mut entry);
         // The faults of one seed may block every write, which is counted but does not end the search.
         entry.cause.take_if(|_| self.status() == Status::Empty);
         entry.identity =
@@ -355,6 +395,14 @@ impl ClusterRun {
         faults
     }
 
+    /// Returns the number of faults that were due only after a test had succeeded.
+    pub(super) fn missed_faults(&self) -> u64 {
+        let finish = self.outcome.finish.filter(|_| self.cluster.file.workload.is_test);
+        let faults = self.scenario.faults.iter();
+        faults.filter(|fault| finish.is_some_and(|finish| self.start.0 + fault.at.0 > finish.0)).count()
+            as u64
+    }
+
     /// Returns the time at which the run ended.
     pub(super) fn end(&self) -> VirtualTime {
         let times = self.cluster.file.times;
@@ -375,8 +423,29 @@ pub(super) fn log_lines(outcome: &Outcome) -> impl Iterator<Item = (VirtualTime,
     })
 }
 
+/// Returns the entry in a sweep for the result of `seed`, after repeating its run if that is due. Returns `None` if interrupted.
+pub(super) fn sweep_entry(
+    seed: u64,
+    result: Result<ClusterRun, Error>,
+    repeat: Repeat,
+    is_saved: bool,
+    interrupted: &AtomicBool,
+) -> Option<Entry> {
+    let result = result.and_then(|mut run| {
+        let has_failed = !matches!(run.status(), Status::Pass | Status::Empty);
+        if has_failed && repeat.after_failure || !has_failed && repeat.after_pass {
+            run.repeat(None, interrupted)?;
+        }
+        Ok(run.sweep_entry(seed, is_saved))
+    });
+    match result {
+        Err(Error::Interrupted) => None,
+        result => Some(result.unwrap_or_else(|error| failed_entry(seed, &error))),
+    }
+}
+
 /// Returns the entry in a sweep for a seed that could not be run.
-pub(super) fn failed_entry(seed: u64, error: &Error) -> Entry {
+fn failed_entry(seed: u64, error: &Error) -> Entry {
     let finding = broken_test(error.to_string().lines().next().unwrap_or_default());
     let assessment = Assessment::from_iter([finding, assess::Finding::empty()]);
     Entry::new(seed, FingerprintHasher::default().fingerprint(), &assessment)
@@ -420,6 +489,16 @@ fn prepare_directory(path: &Path) -> Result<PathBuf, Error> {
         )));
     }
     Ok(path.canonicalize()?)
+}
+
+/// Like [`classify`], if a client that is a test has ended with a verdict.
+fn classify_test(scenario: &Scenario, outcome: &Outcome) -> Option<(VirtualTime, Option<Finding>)> {
+    let start = outcome.start?;
+    let Some(exit) = &outcome.termination else { return outcome.finish.map(|_| (start, None)) };
+    let has_failed = exit.node.index() + 1 == scenario.cluster.nodes.len()
+        && !exit.exceeded_limit
+        && exit.code.is_none_or(|code| code != UNAVAILABLE && !NOT_EXECUTABLE.contains(&code));
+    has_failed.then(|| (start, Some(Finding::TestFailed(exit.clone()))))
 }
 
 /// Returns the start of the workload and the run's finding, or an error if the test itself is broken.
@@ -466,11 +545,15 @@ fn classify(
             ),
         ),
         (_, Some(exit)) if exit.node == client => {
-            let hint = "hint: if the client has found a bug, it should log `anachron: assertion failed: NAME: DETAILS`";
+            let hint = "hint: if the client has found a bug, it should log `anachron: assertion failed: NAME: DETAILS`, or be set as `test` instead of `run`";
             error(
                 format!("the client {}", exit.description),
                 &[client],
-                if outcome.start.is_some() { hint } else { "" },
+                if outcome.start.is_some() && !exit.code.is_some_and(|code| NOT_EXECUTABLE.contains(&code)) {
+                    hint
+                } else {
+                    ""
+                },
             )
         }
         (_, Some(exit)) if exit.command == Command::Setup => {

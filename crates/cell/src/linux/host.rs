@@ -11,13 +11,13 @@
 //! | Files | `file_calls.rs`, `transfer_calls.rs`, `entry_calls.rs`, `aio.rs`, `locks.rs` |
 //! | Durability and power loss | `sync_calls.rs`, then `disk.rs`, `unsynced.rs` and `directory_log.rs` |
 //! | Private roots | `root.rs` |
-//! | Copies of a disk | `image.rs` |
+//! | Copies of a disk, and file corruption | `image.rs`, `corruption.rs` |
 //! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs`, `listing.rs` |
 //! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
 //! | SDK output and crashed child processes | `reports.rs` |
 //! | LeakSanitizer's use of `ptrace` | `leak_check.rs` |
 //! | Aimed crashes, stalls and short sends | `process_faults.rs` |
-//! | System call traces and packet captures | `call_trace.rs`, `wire.rs` |
+//! | Traces of system calls and files, and packet captures | `call_trace.rs`, `file_accesses.rs`, `wire.rs` |
 //! | Stopping a process for a debugger | `breakpoint.rs` |
 //! | Host names, `/proc`, limits and the user | `system.rs`, `identity.rs` |
 
@@ -27,10 +27,12 @@ mod breakpoint;
 mod call_trace;
 mod channel;
 mod control_messages;
+mod corruption;
 mod directory_log;
 mod disk;
 mod dispatch;
 mod entry_calls;
+mod file_accesses;
 mod file_calls;
 mod identity;
 mod image;
@@ -130,6 +132,8 @@ pub(crate) struct HostState {
     hosts: Vec<(String, Ipv4Addr)>,
     network: Network,
     disk: Disk,
+    /// The contents to which a stale block reverts.
+    old_pages: corruption::Pages,
     root: Option<Root>,
     /// The real directory of the files that stand in for `/dev/shm` and for sockets outside the disk.
     private_files: PathBuf,
@@ -177,6 +181,7 @@ impl Host {
                 system_directories: scratch.canonicalize()?.join("system"),
                 unix_names: UnixNames::default(),
                 anonymous_inodes: BTreeMap::new(),
+                old_pages: BTreeMap::new(),
                 listing_salt: None,
                 has_symlinks: false,
                 reports: reports::Reports::default(),
@@ -281,6 +286,14 @@ impl Host {
             .into_iter()
             .flatten()
             .try_for_each(|(directory, permissions)| directory.set_permissions(permissions))
+    }
+
+    /// Makes every change to the disk durable. No program may be in the middle of a step.
+    pub fn sync_disk(&self) {
+        let disk = &mut self.lock().disk;
+        disk.confirm();
+        let sync = disk.start_sync(disk::SyncScope::Everything);
+        disk.finish_sync(&sync);
     }
 
     /// Returns the changes that power losses have undone since the last call.

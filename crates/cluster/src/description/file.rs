@@ -11,6 +11,7 @@ use toml::{Spanned, Table};
 
 use super::errors::{Diagnostics, choose};
 use super::fault_settings::{FaultSettings, RawAction, resolve_actions, resolve_fault_names};
+use super::known::{self, KnownFailure, RawKnown};
 use super::plan::Plan;
 use super::root::RootSource;
 use super::servers::{self, CLIENT_HOST, RawServer, Server};
@@ -19,8 +20,11 @@ use super::workload::{RawClients, Workload};
 use super::{generator, schedule};
 
 /// The top-level fields whose value is a duration.
-const DURATION_FIELDS: [&str; 6] =
-    ["duration", "timeout", "latency", "clock_skew", "boot_timeout", "recovery_timeout"];
+const DURATION_FIELDS: [&str; 7] =
+    ["duration", "timeout", "latency", "clock_skew", "boot_timeout", "recovery_timeout", "settle"];
+
+/// The default of `settle` for a `test`, which expects the servers to be ready.
+const TEST_SETTLE: VirtualDuration = VirtualDuration::secs(10);
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -31,6 +35,7 @@ struct RawFile {
     start_date: Option<Spanned<toml::Value>>,
     boot_timeout: Option<Spanned<String>>,
     recovery_timeout: Option<Spanned<String>>,
+    settle: Option<Spanned<String>>,
     duration: Option<Spanned<String>>,
     timeout: Option<Spanned<String>>,
     latency: Option<Spanned<String>>,
@@ -42,6 +47,8 @@ struct RawFile {
     schedule: Vec<Spanned<Table>>,
     #[serde(default)]
     actions: BTreeMap<Spanned<String>, RawAction>,
+    #[serde(default)]
+    known: BTreeMap<String, RawKnown>,
     journal: Option<Spanned<String>>,
     preempt: Option<Spanned<String>>,
     #[serde(default)]
@@ -69,6 +76,8 @@ pub struct ClusterFile {
     pub seed: Option<u64>,
     /// The starting date and the time limits.
     pub times: Times,
+    /// The failures that do not fail a run.
+    pub known: Vec<KnownFailure>,
     pub(super) faults: FaultSettings,
     pub(super) has_writeback_journal: bool,
     /// Whether the servers' threads are preempted in even seeds, and in odd ones.
@@ -99,7 +108,7 @@ impl ClusterFile {
                 if let Some(fault) =
                     raw.faults.first().filter(|_| errors.is_empty() && !generator::can_generate(&file.faults))
                 {
-                    let hint = "hint: `isolate` needs several servers, and crashes and pauses need `max_down` to be at least 1";
+                    let hint = "hint: `isolate` needs several servers, corruption needs three, and crashes and pauses need `max_down` to be at least 1";
                     errors
                         .add(fault.span(), format!("none of these faults can occur in this cluster\n{hint}"));
                 }
@@ -231,7 +240,13 @@ impl ClusterFile {
         };
         Self {
             seed: raw.seed,
-            times: Times::new(timeouts, errors.convert(raw.start_date.as_ref(), parse_date), is_python),
+            times: Times::new(timeouts, errors.convert(raw.start_date.as_ref(), parse_date), is_python)
+                .with_settling(
+                    errors
+                        .duration(raw.settle.as_ref(), VirtualDuration::ZERO)
+                        .or(clients.test.as_ref().map(|_| TEST_SETTLE)),
+                ),
+            known: known::resolve(&raw.known, errors),
             client_root,
             faults,
             has_writeback_journal: errors.convert(raw.journal.as_ref(), journal).unwrap_or(false),
@@ -282,12 +297,18 @@ fn resolve_client(
     directory: &Path,
     errors: &mut Diagnostics<'_>,
 ) -> Option<ClientProgram> {
-    match (&table.get_ref().python, &table.get_ref().run) {
-        (Some(class), None) => errors.convert(Some(class), |class| resolve_class(class, directory)),
-        (None, Some(command)) => Some(ClientProgram::Shell(command.clone())),
+    let RawClients { python, run, test, .. } = table.get_ref();
+    match (python, run, test.as_ref().map(Spanned::get_ref)) {
+        (Some(class), None, None) => errors.convert(Some(class), |class| resolve_class(class, directory)),
+        (None, Some(command), None) | (None, None, Some(command)) => {
+            Some(ClientProgram::Shell(command.clone()))
+        }
         _ => {
             let hint = "hint: for example, `python = \"client.py:Store\"`";
-            errors.add(table.span(), format!("the clients need exactly one of `python` and `run`\n{hint}"));
+            errors.add(
+                table.span(),
+                format!("the clients need exactly one of `python`, `run` and `test`\n{hint}"),
+            );
             None
         }
     }

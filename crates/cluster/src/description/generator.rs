@@ -7,6 +7,7 @@ use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
 use anachron_world::{Distribution, Fault, UnsyncedTail};
 
 use super::aim::{self, for_each_alternative};
+use super::corruption;
 use super::fault_settings::{FaultSettings, FaultType};
 use super::plan::{Plan, PlannedFault, first_alternative};
 use super::schedule::parse_scenario;
@@ -23,7 +24,7 @@ const MAX_PATTERNS: usize = 4;
 const MAX_CRASHES_PER_MINUTE: u64 = 32;
 
 /// The limit on faults of all types among the servers. With more, few operations would succeed.
-const MAX_FAULTS_PER_MINUTE: u64 = 64;
+pub(super) const MAX_FAULTS_PER_MINUTE: u64 = 64;
 /// The limit on faults on the links between the clients and the servers, for the same reason.
 const MAX_CLIENT_FAULTS_PER_MINUTE: u64 = 16;
 
@@ -53,7 +54,7 @@ pub(super) fn plan(settings: &FaultSettings, seed: u64) -> Plan {
             (resolved.at < end).then_some(PlannedFault { scheduled: resolved, effect: effect.clone() }),
         );
     }
-    let mut sampled = sample_faults(settings, &mut random);
+    let mut sampled = sample_faults(settings, seed, &mut random);
     // Linux may always stall a thread or shorten a send. A file with only a schedule asks for exactly those faults.
     if !settings.servers.is_empty() && (!settings.has_schedule || settings.has_random_faults()) {
         sampled.extend(
@@ -73,17 +74,18 @@ pub(super) fn plan(settings: &FaultSettings, seed: u64) -> Plan {
 
 /// Returns whether any of the fault types in the file's `faults` can be generated for this cluster.
 pub(super) fn can_generate(settings: &FaultSettings) -> bool {
-    !sample_faults(settings, &mut Random::new(0, STREAM)).is_empty()
+    !sample_faults(settings, 0, &mut Random::new(0, STREAM)).is_empty()
 }
 
 /// Samples random schedules and returns the first that has a fault. The result is empty if the file lists no fault types,
 /// or if all [`MAX_ATTEMPTS`] schedules are empty.
-fn sample_faults(settings: &FaultSettings, random: &mut Random) -> Vec<PlannedFault> {
+pub(super) fn sample_faults(settings: &FaultSettings, seed: u64, random: &mut Random) -> Vec<PlannedFault> {
     let attempts = if settings.has_random_faults() { MAX_ATTEMPTS } else { 0 };
     let sample = |_| {
         let mut faults = random_faults(settings, random);
         aim::aim_crashes(&mut faults, settings, random);
         aim::add_actions(&mut faults, settings, random);
+        corruption::add(&mut faults, settings, seed, random);
         faults.extend(settings.types.contains(&FaultType::Stall).then(|| aim::stall(settings, random)));
         faults
     };
@@ -197,6 +199,11 @@ fn limit_rate(
     faults.retain(|scheduled| !is_counted(&scheduled.fault) || starts.contains(&scheduled.at));
 }
 
+/// Returns the time to which the durations of random faults are proportional.
+pub(super) fn time_scale(settings: &FaultSettings) -> VirtualDuration {
+    settings.timeout.min(VirtualDuration(settings.duration.0 / 5)).max(VirtualDuration::millis(1))
+}
+
 /// Generates faults among the first `nodes` hosts.
 fn generate(
     settings: &FaultSettings,
@@ -207,8 +214,7 @@ fn generate(
 ) -> Vec<ScheduledFault> {
     let mut scenario = Scenario::new(Model::Register, nodes, "cluster");
     let mut swarm = Swarm::new(&scenario, VirtualTime::ZERO..VirtualTime(settings.duration.0));
-    swarm.timeout =
-        settings.timeout.min(VirtualDuration(settings.duration.0 / 5)).max(VirtualDuration::millis(1));
+    swarm.timeout = time_scale(settings);
     (swarm.kinds, swarm.max_patterns, swarm.max_drift_ppm) = (kinds, MAX_PATTERNS, 100_000);
     swarm.max_down = settings.max_down.unwrap_or(swarm.max_down);
     swarm.has_leader = has_leader;

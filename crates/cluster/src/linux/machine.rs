@@ -28,13 +28,10 @@ use anachron_trace::EventKind;
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, VirtualTime};
 
 use super::{Cluster, FIRST_ADDRESS, TICK, address};
-use crate::{Command, HostSpec, PacketRecord, Termination, UPTIME};
+use crate::{Command, HostSpec, LEADER_PREFIX, PacketRecord, Termination, UPTIME};
 
 /// The start of the lines that a program addresses to Anachron, which are never part of the history.
 const REPORT_PREFIX: &str = "anachron: ";
-
-/// The start of the line with which the client names the leader in its log.
-const LEADER_PREFIX: &str = "anachron: leader ";
 
 /// The longest time between a boot and the start of the program. The delay is random, because servers that
 /// start together would split the vote.
@@ -217,9 +214,16 @@ impl Machine {
             self.end_action(cx);
             self.host.advance(self.clocks(cx));
         }
+        if self.has_power {
+            let result = self.cluster.faults.borrow_mut().corrupt_files(self.node, &self.host);
+            self.record_error(
+                result.map(|damages| damages.iter().for_each(|damage| cx.note(|| format!("[{damage}]")))),
+            );
+        }
         if self.program.is_none() {
             let delay = cx.random().between(VirtualDuration::ZERO, MAX_START_DELAY);
-            cx.set_timer(Timer::Start, delay);
+            let settle = self.cluster.settle.filter(|_| Self::is_client(cx));
+            cx.set_timer(Timer::Start, delay + settle.unwrap_or_default());
         }
         self.operate(cx);
     }
@@ -318,11 +322,12 @@ impl Machine {
         let (status, command) = (supervisor.run(now), *command);
         set_deadline(Timer::Program, supervisor.wakes_at(now), cx);
         let mut log = reports::without_banner(supervisor.take_stdout());
-        if Self::is_client(cx) {
-            let progress = &mut *self.cluster.progress.borrow_mut();
+        if Self::is_client(cx) && self.cluster.is_test {
+            self.cluster.start_workload(cx.now());
+        } else if Self::is_client(cx) {
             for line in log.extract_if(.., |line| !line.starts_with(REPORT_PREFIX)) {
-                progress.start.get_or_insert(cx.now());
-                progress.history.extend([&*line, "\n"]);
+                self.cluster.start_workload(cx.now());
+                self.cluster.progress.borrow_mut().history.extend([&*line, "\n"]);
                 cx.append(reports::without_addresses(&line));
             }
         }
@@ -378,6 +383,10 @@ impl Machine {
             // Stopping is the safe response to a disk error (Rebello et al. 2020).
             cx.note(|| format!("[the server {}, and will be started again]", exit.description));
             cx.set_timer(Timer::Start, RESTART_DELAY);
+        } else if !exit.exceeded_limit && self.cluster.faults.borrow().is_damaged(self.node) {
+            cx.note(|| {
+                format!("[the server {}, which is allowed because its files are damaged]", exit.description)
+            });
         } else {
             // A node has only its local clock, so the `Recorder` sets `exit.time` when it observes this
             // violation.
@@ -411,7 +420,11 @@ impl Machine {
             self.send_packets(cx);
         }
         let (calls, mut progress) = (self.host.take_traced_calls(), self.cluster.progress.borrow_mut());
-        if !calls.is_empty() || !progress.new_packets.is_empty() || self.cluster.faults.borrow().has_events()
+        progress.new_accesses.extend(self.host.take_file_accesses());
+        if !calls.is_empty()
+            || !progress.new_accesses.is_empty()
+            || !progress.new_packets.is_empty()
+            || self.cluster.faults.borrow().has_events()
         {
             progress.new_calls.extend(calls);
             cx.note(|| TICK.to_owned());

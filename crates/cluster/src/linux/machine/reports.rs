@@ -73,7 +73,7 @@ impl Machine {
         self.record_error(self.host.take_sdk_output().map(|output| lines = output));
         for line in lines {
             if Self::is_client(cx) && line.starts_with(r#"{"antithesis_setup""#) {
-                self.cluster.progress.borrow_mut().start.get_or_insert(cx.now());
+                self.cluster.start_workload(cx.now());
             }
             cx.note(|| format!("{SDK_PREFIX}{line}"));
         }
@@ -86,6 +86,7 @@ impl Machine {
                     .is_some_and(|time| self.clocks(cx).monotonic < time + DISK_ERROR_GRACE.0)
                 || !matches!(command, Command::FirstStart | Command::Restart)
                 || self.cluster.faults.borrow().has_left(self.node)
+                || self.cluster.faults.borrow().is_damaged(self.node)
                 || Self::is_client(cx);
             cx.note(|| format!("[the host {description}]"));
             if !is_allowed {
