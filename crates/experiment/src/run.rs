@@ -96,6 +96,9 @@ pub(crate) fn check_options(scenario: &Scenario) -> CheckOptions {
     CheckOptions { own_initial: scenario.own_initial.clone(), ..options }
 }
 
+/// The invariant that every reply has the type that the model requires.
+pub(crate) const REPLY_INVARIANT: &str = "Well-Typed Replies";
+
 /// Makes the outcome of each operation unknown whose reply has the wrong type for the model, so that the rest can be
 /// checked. Returns the violation with which such a run fails.
 fn discard_invalid_replies(history: &mut History, options: &CheckOptions) -> Option<InvariantViolation> {
@@ -120,7 +123,7 @@ fn discard_invalid_replies(history: &mut History, options: &CheckOptions) -> Opt
         );
         let at = VirtualTime(u64::try_from(record.end.unwrap_or(record.call).0).unwrap_or(0));
         violation
-            .get_or_insert(InvariantViolation { invariant: "Well-Typed Replies", at, text, times: 0 })
+            .get_or_insert(InvariantViolation { invariant: REPLY_INVARIANT, at, text, times: 0 })
             .times += 1;
         record.outcome = Outcome::Unknown;
     }

@@ -104,11 +104,7 @@ impl Process {
 
     /// Returns the limitations that the supervisor has noted since the last call.
     pub(crate) fn take_limitations(&mut self) -> Vec<String> {
-        if let Self::Supervised(process) = self {
-            process.supervisor.take_limitations()
-        } else {
-            Vec::new()
-        }
+        if let Self::Supervised(process) = self { process.supervisor.take_limitations() } else { Vec::new() }
     }
 
     /// Returns the policy violations that the supervisor has recorded.

@@ -57,10 +57,13 @@ const COMMANDS: [(&str, Arguments); 11] = [
     (
         "check",
         &[
-            (Input, "FILE"),
-            (Output, "--certificate --report"),
+            (Input, "FILE --mapping"),
+            (Output, "--certificate --report --junit"),
             (Value, "--model --initial --lag --expect --levels --small --explain --verify"),
-            (Value, "--input-format --keys --names --failed-cas --negative-balances"),
+            (
+                Value,
+                "--input-format --keys --names --strict --print-mapping --failed-cas --negative-balances",
+            ),
         ],
     ),
     (

@@ -21,7 +21,7 @@ use record::{Kind, Parsed, Record};
 
 const FAILURE_PREFIX: &str = "anachron: assertion failed: ";
 
-/// The first failure of an assertion.
+/// A failure of an assertion.
 #[derive(Clone, Debug)]
 pub(super) struct FailedAssertion {
     /// Identifies the assertion across runs.
@@ -79,7 +79,7 @@ impl Assertions {
         let line = line.strip_prefix(ACTION_PREFIX).unwrap_or(line);
         if let Some(report) = find_failure(line) {
             let (name, details) = report.split_once(": ").unwrap_or((report, ""));
-            return self.fail(FailedAssertion {
+            return self.failed.push(FailedAssertion {
                 name: name.to_owned(),
                 details: details.to_owned(),
                 node,
@@ -125,14 +125,14 @@ impl Assertions {
             Kind::Reachability => !must_hit,
         };
         if hit && has_failed {
-            self.fail(FailedAssertion { name, details, node, time });
+            self.failed.push(FailedAssertion { name, details, node, time });
         }
     }
 
-    fn fail(&mut self, failure: FailedAssertion) {
-        if self.failed.iter().all(|failed| failed.name != failure.name) {
-            self.failed.push(failure);
-        }
+    /// Keeps only the first failure of each assertion.
+    pub(super) fn keep_first(&mut self) {
+        let mut names = std::collections::BTreeSet::new();
+        self.failed.retain(|failed| names.insert(failed.name.clone()));
     }
 
     /// Returns the error for a record that may hide a failure, if there is one.

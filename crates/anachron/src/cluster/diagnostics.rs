@@ -72,15 +72,15 @@ impl SanitizerReport {
     }
 }
 
-/// Returns the name of the first test that `go test`, pytest or `unittest` has reported as failed on a host.
-pub(super) fn failed_test(outcome: &Outcome, host: NodeId) -> Option<String> {
+/// Returns the names of the tests that `go test`, pytest or `unittest` has reported as failed on a host.
+pub(super) fn failed_tests(outcome: &Outcome, host: NodeId) -> Vec<String> {
     let name = |line: &str| {
         let prefixes = ["--- FAIL: ", "FAILED ", "FAIL: "];
         let rest = prefixes.iter().find_map(|prefix| line.trim_start().strip_prefix(prefix))?;
         // The summary of `unittest` is `FAILED (errors=1)`.
         rest.split_whitespace().next().filter(|name| !name.starts_with('(')).map(printable)
     };
-    log_lines(outcome).filter(|(_, node, _)| *node == host).find_map(|(.., line)| name(line))
+    log_lines(outcome).filter(|(_, node, _)| *node == host).filter_map(|(.., line)| name(line)).collect()
 }
 
 /// Escapes the control characters in a log line, except that tabs, which indent stack traces, become spaces.

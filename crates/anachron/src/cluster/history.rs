@@ -136,6 +136,9 @@ fn align_timestamps(history: &mut History, epoch: u64, workload: Range<VirtualTi
         TimeUnit::Nanoseconds => &[1],
         TimeUnit::Unstated => &[1_000_000_000, 1_000_000, 1_000, 1],
     };
+    // A logical clock ticks once for each call and return.
+    let is_counter = scale == 1
+        && usize::try_from(last.0.abs_diff(first.0)).is_ok_and(|ticks| ticks <= 2 * history.records.len());
     let nanoseconds = |time: Timestamp, unit: i128| i128::from(time.0) * unit / scale;
     let origin = |unit: i128| {
         let (first, last, tick) =
@@ -145,7 +148,10 @@ fn align_timestamps(history: &mut History, epoch: u64, workload: Range<VirtualTi
         // Small numbers fit a run in any small unit, so they must also fill it. Whole seconds are more likely to be a counter.
         let is_elapsed_time = first >= 0
             && (units.len() == 1
-                || unit / scale < 1_000_000_000 && last <= end + tick && 4 * last >= end - start);
+                || !is_counter
+                    && unit / scale < 1_000_000_000
+                    && last <= end + tick
+                    && 4 * last >= end - start);
         of_clock.or(is_elapsed_time.then_some(0)).map(|origin| (unit, origin.min(first)))
     };
     let Some((unit, origin)) = units.iter().find_map(|&unit| origin(unit)) else { return };

@@ -16,9 +16,7 @@ use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::json;
 
 use super::assertions::FailedAssertion;
-use super::diagnostics::{
-    EXCERPT_COLUMNS, EXCERPT_LINES, SanitizerReport, failed_test, log_excerpt, printable,
-};
+use super::diagnostics::{EXCERPT_COLUMNS, EXCERPT_LINES, SanitizerReport, log_excerpt, printable};
 use super::run::{Finding, StartedFault, log_lines};
 use super::{ClusterRun, history};
 use crate::check::{Model, Verdict};
@@ -141,8 +139,7 @@ impl ClusterRun {
             Finding::NoRecovery => "the cluster did not recover after all faults had healed".to_owned(),
             Finding::Broken(breakage) => breakage.problem.clone(),
             Finding::TestFailed(exit) => {
-                let name =
-                    failed_test(&self.outcome, exit.node).map(|name| format!(", after `{name}` failed"));
+                let name = self.failed_test(exit.node).map(|name| format!(", after `{name}` failed"));
                 format!(
                     "the test {} at {}{}",
                     exit.description,

@@ -17,7 +17,7 @@ use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Environment;
 
 use super::assertions::{Assertions, FailedAssertion};
-use super::diagnostics::{SanitizerReport, failed_test, log_excerpt};
+use super::diagnostics::{SanitizerReport, log_excerpt};
 use super::identity::Repetition;
 use super::known::KnownFailures;
 use super::output::{merged_log, shared_files_warning, unsupported_notes};
@@ -151,7 +151,7 @@ impl ClusterRun {
         finding = finding.or_else(|| assertions.breakage(&scenario).map(Finding::Broken));
         let has_failed_assertion = !assertions.failed.is_empty() || !sanitizer_reports.is_empty();
         // A program may stop at a failed assertion or a sanitizer's check, which does not make the test a broken one.
-        finding.take_if(|finding| has_failed_assertion && matches!(finding, Finding::Broken(_)));
+        let stop = finding.take_if(|finding| has_failed_assertion && matches!(finding, Finding::Broken(_)));
         let end = outcome
             .finish
             .or(outcome.termination.as_ref().map(|exit| exit.time))
@@ -161,6 +161,7 @@ impl ClusterRun {
         if checked.is_err() && (finding.is_some() || has_failed_assertion) {
             checked = check(history::complete_lines(&outcome.history));
         }
+        let unreadable = checked.as_ref().err().cloned();
         if checked.is_err() && has_failed_assertion {
             checked = check("");
         }
@@ -188,9 +189,15 @@ impl ClusterRun {
             until,
             repetition: None,
         };
-        run.set_known_failures_aside();
+        run.set_known_failures_aside(stop, end);
+        run.assertions.keep_first();
         SanitizerReport::keep_first(&mut run.sanitizer_reports);
-        Ok(run)
+        // A known failure does not excuse a history that cannot be checked.
+        let is_excused = !run.assertions.failed.is_empty() || !run.sanitizer_reports.is_empty();
+        match unreadable.filter(|_| has_failed_assertion && !is_excused) {
+            Some(error) => Err(Error::Invalid(error)),
+            None => run.boot_error().filter(|_| !options.keeps_failed_boot).map_or(Ok(run), Err),
+        }
     }
 
     /// Returns the seed.
@@ -250,7 +257,7 @@ impl ClusterRun {
             Verdict::Violation => self.violation().filter(|_| !self.known.has_violation),
             Verdict::Undecided => Some(assess::Finding::undecided("Consistency")),
             // A known failure may end the run before its first write.
-            _ if !self.known.found.is_empty() => None,
+            _ if self.known.has_ended_run => None,
             Verdict::Empty if self.needs_no_history() => None,
             Verdict::Empty => Some(assess::Finding::empty()),
             Verdict::Pass => {
@@ -323,7 +330,7 @@ impl ClusterRun {
             }),
             Finding::TestFailed(exit) => {
                 let finding = assess::Finding::new(Kind::Invariant, "Test Success", self.ending_headline()?);
-                let detail = failed_test(&self.outcome, exit.node).unwrap_or_default();
+                let detail = self.failed_test(exit.node).unwrap_or_default();
                 let at = VirtualTime::ZERO + self.end().since(self.start);
                 RunFailure::Other(assess::Finding { detail, at, ..finding }.into())
             }

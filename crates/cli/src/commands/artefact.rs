@@ -69,7 +69,13 @@ pub(super) fn executable() -> Result<Executable, CliError> {
     Ok(Executable::new(path, |words| parse(Cli::command(), words)))
 }
 
-fn parse(mut cli: clap::Command, words: &[String]) -> Result<ParsedCommand, String> {
+fn parse(cli: clap::Command, words: &[String]) -> Result<ParsedCommand, String> {
+    // The usual parser of `--mapping` reads the file, whose path has not been approved yet.
+    let keep_path = |argument: Arg| match argument.get_long() {
+        Some("mapping") => argument.value_parser(clap::builder::ValueParser::path_buf()),
+        _ => argument,
+    };
+    let mut cli = cli.mut_subcommands(|command| command.mut_args(keep_path));
     let matches = cli.try_get_matches_from_mut(words).map_err(|error| describe(&error))?;
     let (subcommand, matches) = matches.subcommand().ok_or("missing command")?;
     let arguments = cli.find_subcommand(subcommand).expect("the parser matched this command").get_arguments();
@@ -158,6 +164,7 @@ mod tests {
             "run a.json --trace ../x=y",
             "check a.jsonl b/../../c.jsonl",
             "check a.jsonl --certificate /tmp/a=b",
+            "check a.jsonl --mapping ../a.mapping",
             "mutants --cases ..",
             r"explore a.json --out ..\x.json",
             "sweep a.json -o ../a.jsonl",
@@ -170,6 +177,7 @@ mod tests {
             "sweep ./a.json --plot out/a.svg --title /a/.. --width=90",
             "run a.json -v --full",
             "run a.json --whole",
+            "check a.jsonl --mapping missing.mapping --strict",
             "sweep a.json --seed 1 -o a.jsonl",
         ] {
             validate(Cli::command(), line).expect(line);

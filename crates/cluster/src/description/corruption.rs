@@ -29,24 +29,29 @@ fn victims(settings: &FaultSettings, seed: u64) -> Vec<NodeId> {
     if !scheduled.is_empty() {
         return scheduled;
     }
-    let all: Vec<NodeId> = (0..settings.servers.len()).map(NodeId::from_index).collect();
-    let group = |node: &NodeId| {
-        settings.servers[node.index()].trim_end_matches(|letter: char| letter.is_ascii_digit())
+    // Replicas that have different commands each have a table of their own. Any three of those hosts may be the replicas.
+    let count = settings.servers.len();
+    let groups: Vec<(usize, usize)> = if settings.group_sizes.len() == count {
+        vec![(count, usize::from(count >= 3))]
+    } else {
+        settings.group_sizes.iter().map(|&size| (size, (size - 1) / 2)).collect()
     };
-    let mut groups: Vec<&[NodeId]> = all.chunk_by(|left, right| group(left) == group(right)).collect();
-    // Replicas that have different commands each have a table of their own.
-    if groups.len() == all.len() {
-        groups = vec![&all];
-    }
     let (mut random, mut victims) = (Random::new(seed, STREAM), Vec::new());
-    for group in groups {
-        let mut rest = group.to_vec();
-        for _ in 0..group.len().saturating_sub(1) / 2 {
+    let mut nodes = (0..count).map(NodeId::from_index);
+    for (size, minority) in groups {
+        let mut rest: Vec<NodeId> = nodes.by_ref().take(size).collect();
+        for _ in 0..minority {
             victims.push(pick(&rest, &mut random));
             rest.retain(|node| !victims.contains(node));
         }
     }
     victims
+}
+
+/// Returns whether the file asks for random corruption, but has no server that may be damaged.
+pub(super) fn is_impossible(settings: &FaultSettings) -> bool {
+    settings.types.iter().any(|fault_type| matches!(fault_type, FaultType::Corruption(_)))
+        && victims(settings, 0).is_empty()
 }
 
 pub(super) fn add(faults: &mut Vec<PlannedFault>, settings: &FaultSettings, seed: u64, random: &mut Random) {
@@ -105,5 +110,13 @@ mod tests {
         }
         assert_eq!(Vec::from_iter(all), [0, 1, 2, 3, 4]);
         assert!(parse("servers.db = { count = 2, run = '' }").is_err());
+
+        let shards =
+            parse("servers.s1 = { count = 3, run = '' }\nservers.s2 = { count = 3, run = '' }").unwrap();
+        for seed in 0..40 {
+            let groups: Vec<_> =
+                super::victims(&shards.faults, seed).iter().map(|node| node.index() / 3).collect();
+            assert_eq!(groups, [0, 1]);
+        }
     }
 }

@@ -16,6 +16,8 @@ use crate::{Damage, Effect, ServerState};
 pub(super) struct FaultSettings {
     /// The names of the servers.
     pub(super) servers: Vec<String>,
+    /// The number of consecutive servers that each table defines.
+    pub(super) group_sizes: Vec<usize>,
     pub(super) duration: VirtualDuration,
     /// The servers' failure-detection timeout. It only scales the durations of random faults.
     pub(super) timeout: VirtualDuration,

@@ -9,6 +9,7 @@ use anachron_vocabulary::{NodeId, VirtualDuration};
 use serde::Deserialize;
 use toml::{Spanned, Table};
 
+use super::corruption;
 use super::errors::{Diagnostics, choose};
 use super::fault_settings::{FaultSettings, RawAction, resolve_actions, resolve_fault_names};
 use super::known::{self, KnownFailure, RawKnown};
@@ -111,6 +112,15 @@ impl ClusterFile {
                     let hint = "hint: `isolate` needs several servers, corruption needs three, and crashes and pauses need `max_down` to be at least 1";
                     errors
                         .add(fault.span(), format!("none of these faults can occur in this cluster\n{hint}"));
+                }
+                if let Some(fault) = raw
+                    .faults
+                    .first()
+                    .filter(|_| errors.is_empty() && corruption::is_impossible(&file.faults))
+                {
+                    let hint = "hint: it damages a minority of a group, so `count` must be at least 3; otherwise, put it in `schedule`";
+                    errors
+                        .add(fault.span(), format!("random corruption cannot occur in this cluster\n{hint}"));
                 }
                 if errors.is_empty() {
                     return Ok(file);
@@ -275,6 +285,7 @@ fn resolve_faults(
 ) -> FaultSettings {
     let millisecond = VirtualDuration::millis(1);
     let duration = errors.duration(raw.duration.as_ref(), millisecond).unwrap_or(VirtualDuration::secs(20));
+    let group_sizes = servers.chunk_by(|_, next| next.number > 1).map(<[_]>::len).collect();
     let servers: Vec<String> = servers.iter().map(|server| server.name.clone()).collect();
     let defined_actions = resolve_actions(&raw.actions, errors);
     let (types, actions) = resolve_fault_names(&raw.faults, &defined_actions, errors);
@@ -289,6 +300,7 @@ fn resolve_faults(
         schedule: schedule::parse(&raw.schedule, &servers, &defined_actions, duration, errors),
         has_schedule,
         servers,
+        group_sizes,
     }
 }
 

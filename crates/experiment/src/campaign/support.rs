@@ -15,6 +15,7 @@ use super::CampaignScenario;
 use super::generator::without_bugs;
 use super::workload::Operations::{self, ListTransactions, Of, Strings};
 use crate::check::Limits;
+use crate::run::REPLY_INVARIANT;
 use crate::strategy::Mode;
 use crate::swarm::{Rng, Stream};
 use crate::{Experiment, ExperimentError};
@@ -129,8 +130,10 @@ fn discover(template: &Scenario, prepare: Prepare<'_>) -> Option<Discovered> {
                 || operations.model() == template.model;
         let is_linearizable = || {
             let limits = Limits { threads: NonZeroUsize::MIN, ..Limits::default() };
-            let verdict = catch_panic(|| experiment.run(0, limits, &AtomicBool::new(false)).verdict_kind());
-            matches!(verdict, Ok(VerdictKind::Linearizable))
+            catch_panic(|| experiment.run(0, limits, &AtomicBool::new(false))).is_ok_and(|result| {
+                result.verdict_kind() == VerdictKind::Linearizable
+                    && result.invariant_violations().all(|violation| violation.invariant != REPLY_INVARIANT)
+            })
         };
         let result = run_trial(&experiment);
         let is_supported = match result {

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{IDLE, client, cluster, run, servers, summary};
+use super::{IDLE, client, cluster, run, run_file, servers, summary};
 
 const POWER_LOSS: &str = "duration = '2s'\nschedule = [{ at = '500ms', restart = '600ms', crash = 'a' }]";
 
@@ -55,4 +55,33 @@ fn the_first_boot_settles_before_the_faults() {
     let Some(output) = run(&dir, "--data disks") else { return };
     output.assert_code(0);
     assert_eq!(dir.read("disks/a/id"), "7\n");
+}
+
+#[test]
+fn a_known_assertion_excuses_only_itself() {
+    let client = r#"[clients]
+run = '''echo '{"client":0,"f":"write","arg":1,"call":0,"return":1}'
+echo 'anachron: assertion failed: invariant: empty ID' >&2; eval "$THEN"'''"#;
+    let dir = cluster(&["duration = '1s'\nenv.THEN = ''\nknown.id.failure = 'empty ID'", client]);
+    let Some(output) = run(&dir, "") else { return };
+    output.assert_code(0).assert_stdout_has("KNOWN FAILURE `id`");
+    for (then, code) in [
+        ("exit 1", 0),
+        ("sleep 5; exit 1", 6),
+        ("echo garbage", 2),
+        ("echo anachron: assertion failed: invariant: lost write >&2", 6),
+    ] {
+        let text = dir.read("test.toml");
+        dir.write("other.toml", text.replace("THEN = ''", &format!("THEN = '{then}'")));
+        run_file(&dir, "other.toml", "").unwrap().assert_code(code);
+    }
+}
+
+#[test]
+fn a_known_test_hides_no_other() {
+    let test = "[clients]\ntest = 'echo FAILED test_a; echo FAILED $OTHER; exit 1'";
+    let dir = cluster(&["env.OTHER = 'test_a'\nknown.a.failure = 'test_a'", test]);
+    let Some(output) = run(&dir, "") else { return };
+    output.assert_code(0);
+    run(&dir, "--env OTHER=test_b").unwrap().assert_code(6).assert_stdout_has("after `test_b` failed");
 }
