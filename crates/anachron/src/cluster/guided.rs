@@ -50,7 +50,7 @@ impl Cluster {
                 ClusterRun::new(&cluster, case.plan.clone(), case.plan.seed(), &run_options, interrupted);
             match &result {
                 Ok(run) => {
-                    guide.record(&case, Some(&run.outcome), &run.assertions.hits, run.assess().has_failed())
+                    guide.record(&case, Some(&run.outcome), &run.assertions.hits, run.assess().has_failed());
                 }
                 Err(_) => guide.record(&case, None, &[], true),
             }
@@ -76,7 +76,7 @@ impl GuidedRuns {
     /// Fails if a file cannot be written.
     pub fn save(&self, results: &Results, directory: &Path) -> Result<BTreeMap<u64, PathBuf>, Error> {
         let failures: BTreeSet<u64> =
-            results.rows().flat_map(|row| row.causes()).map(|(.., seed)| seed).collect();
+            results.rows().flat_map(crate::sweeps::Row::causes).map(|(.., seed)| seed).collect();
         let others: BTreeSet<u64> =
             results.rows().flat_map(|row| row.first_seeds().values().copied()).collect();
         let first = self.first.lock().unwrap_or_else(PoisonError::into_inner);

@@ -67,7 +67,7 @@ fn small_history(rng: &mut TestRng) -> History {
         match &mut history.records[rng.index(8)].outcome {
             Outcome::Ok(Reply::Value(Value::Integer(length))) => *length += rng.below_i64(7) - 3,
             Outcome::Ok(Reply::Value(value)) => {
-                *value = format!("{}b", rng.choose(&["", "a", "ab", "c"])).as_str().into()
+                *value = format!("{}b", rng.choose(&["", "a", "ab", "c"])).as_str().into();
             }
             Outcome::Ok(Reply::Answer(answer)) => *answer = !*answer,
             _ => {}

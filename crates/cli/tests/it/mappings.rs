@@ -68,3 +68,30 @@ fn an_invalid_mapping_is_an_error_and_no_output_replaces_one() {
     dir.anachron("check h.jsonl --mapping h.mapping --junit h.mapping").run().assert_code(2);
     assert_eq!(dir.read("h.mapping"), MAPPING);
 }
+
+#[test]
+fn zero_values_and_harmless_words_do_not_change_a_verdict() {
+    let put = r#""f":"put","value":"a","output":"""#;
+    let get = r#""f":"get","value":"","output":"a""#;
+    for (records, code) in [
+        // The last read repeats the expected value, but returns nothing.
+        ([put, get, r#""f":"get","value":"a","output":"""#], 1),
+        ([put, get, get], 0),
+        // The key is 0.
+        ([r#""f":"put","args":[0,5]"#, r#""f":"put","args":[0,6]"#, r#""f":"get","args":[0],"result":6"#], 2),
+        (
+            [
+                r#""f":"write","arg":1,"node_status":"ok""#,
+                r#""f":"write","arg":2,"node_status":"slow""#,
+                r#""f":"read","ret":2,"node_status":"slow""#,
+            ],
+            0,
+        ),
+    ] {
+        let line =
+            |(time, fields)| format!("{{\"client\":0,{fields},\"call\":{time}0,\"return\":{time}5}}\n");
+        let dir = TestDir::new();
+        dir.write("h.jsonl", (1..).zip(records).map(line).collect::<String>());
+        dir.anachron("check h.jsonl").run().assert_code(code);
+    }
+}

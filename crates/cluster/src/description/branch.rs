@@ -127,7 +127,7 @@ impl Brancher {
             } else if remaining.is_empty() {
                 remaining.clone_from(&sources);
             }
-            let source = remaining.swap_remove(pick(&Vec::from_iter(0..remaining.len()), random));
+            let source = remaining.swap_remove(pick(&(0..remaining.len()).collect::<Vec<_>>(), random));
             let mut last_end = at;
             for mut fault in draw(source, trunk.seed, focus.filter(|_| random.below(2) == 0), random) {
                 let ScheduledFault { at: old, until, .. } = fault.scheduled;

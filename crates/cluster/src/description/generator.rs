@@ -278,12 +278,16 @@ mod tests {
 
     #[test]
     fn every_generated_schedule_can_be_written_to_a_file() {
-        let types = FaultType::ALL.iter().map(|(name, _)| *name).filter(|name| *name != "leader");
-        let names: Vec<String> =
-            types.chain(["compact", "replace"]).map(|name| format!("'{name}'")).collect();
         for (servers, seed) in
             [1, 2, 3].into_iter().flat_map(|servers| (0..25).map(move |seed| (servers, seed)))
         {
+            let is_possible = |types: &[FaultType]| match types[0] {
+                FaultType::Corruption(_) => servers == 3,
+                _ => !matches!(types[0], FaultType::Leader),
+            };
+            let types = FaultType::ALL.iter().filter(|(_, types)| is_possible(types)).map(|(name, _)| *name);
+            let names: Vec<String> =
+                types.chain(["compact", "replace"]).map(|name| format!("'{name}'")).collect();
             let mut file = file(&names.join(", "), servers);
             let original = file.plan(seed);
             file.table.remove("faults");

@@ -57,8 +57,8 @@ impl PlannedFault {
         let overlaps = |other: &&Self| {
             Some(other.scheduled.at) < self.scheduled.until && Some(self.scheduled.at) < other.scheduled.until
         };
-        let (own, others) =
-            (self.outages(), Vec::from_iter(faults.iter().filter(overlaps).flat_map(Self::outages)));
+        let own = self.outages();
+        let others: Vec<_> = faults.iter().filter(overlaps).flat_map(Self::outages).collect();
         let down: BTreeSet<NodeId> = own.iter().chain(&others).map(|(node, _)| *node).collect();
         own.is_empty()
             || !own.iter().any(|outage| outage.1 && others.contains(outage))

@@ -200,6 +200,8 @@ pub(super) struct Dialect {
     pub(super) stores_empty_maps: bool,
     /// Whether an update has had a list or a map as its argument, which may include its key.
     pub(super) has_compound_arguments: bool,
+    /// The name of a field that has held a result beside a zero-filled argument. It then holds the results, even empty ones.
+    output_name: Option<u32>,
     /// Whether `arg` has held the argument of an operation that takes none.
     has_lost_argument: bool,
     /// Whether a field such as `swapped` has held the boolean result of an operation.

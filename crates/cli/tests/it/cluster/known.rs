@@ -67,7 +67,7 @@ echo 'anachron: assertion failed: invariant: empty ID' >&2; eval "$THEN"'''"#;
     output.assert_code(0).assert_stdout_has("KNOWN FAILURE `id`");
     for (then, code) in [
         ("exit 1", 0),
-        ("sleep 5; exit 1", 6),
+        ("sleep 5; exit 1", 2),
         ("echo garbage", 2),
         ("echo anachron: assertion failed: invariant: lost write >&2", 6),
     ] {

@@ -132,6 +132,8 @@ struct Profile {
     total: Total,
     /// The fingerprints of the first distinct words, and what each resembles. `None` is a word for success.
     words: BTreeMap<u64, Option<Resemblance>>,
+    /// Those of the words that an operation which returned a value has had, and which therefore are no failures.
+    words_beside_values: BTreeSet<u64>,
     /// The number of successful operations on which it is a word.
     word_count: usize,
     /// Whether an operation that returned a value has had a word for failure, which therefore is not its outcome.
@@ -274,7 +276,14 @@ impl Survey {
                     && count < self.successes
                     && self.written.iter().all(|value| !profile.words.contains_key(value))
             }
-            Resemblance::Word => profile.has_success_word() && profile.suggestion == Suggestion::Status,
+            Resemblance::Word => {
+                let is_open = |(word, kind): (&u64, &Option<Resemblance>)| {
+                    *kind == Some(Resemblance::Word) && !profile.words_beside_values.contains(word)
+                };
+                profile.has_success_word()
+                    && profile.suggestion == Suggestion::Status
+                    && profile.words.iter().any(is_open)
+            }
             _ if profile.is_typical => self.outweighs_name(profile, kind),
             _ if is_never_set && (profile.is_zero_on_observer || profile.is_zero_on_write) => false,
             Resemblance::Data | Resemblance::Error => true,
@@ -437,8 +446,10 @@ impl Profile {
         // The word may only explain a negative result that is already checked.
         let is_explained =
             *outcome == Outcome::Ok(Reply::Answer(false)) || !occurrence.succeeded() && means_not_found(text);
-        self.has_failure_beside_value |= kind == Some(Resemblance::Failure)
-            && matches!(outcome, Outcome::Ok(Reply::Value(result)) if !is_zero_value(result));
+        if matches!(outcome, Outcome::Ok(Reply::Value(result)) if !is_zero_value(result)) && kind.is_some() {
+            self.has_failure_beside_value |= kind == Some(Resemblance::Failure);
+            self.words_beside_values.insert(hash(text));
+        }
         kind.filter(|_| !is_explained)
     }
 

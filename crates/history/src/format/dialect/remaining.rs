@@ -162,7 +162,11 @@ impl Dialect {
         };
         let key = other(Field::Key).map(|key| key_name(&key));
         let path = name.map_or("arg", |name| self.names.name(name));
-        if parts.iter().all(|part| is_zero_value(part) || Some(key_name(part)) == key)
+        // `[0]` beside updates such as `[0,5]` is the key 0.
+        let is_zero_key = key.is_none()
+            && self.has_compound_arguments
+            && matches!(&value, Value::List(parts) if parts.len() == 1);
+        if !is_zero_key && parts.iter().all(|part| is_zero_value(part) || Some(key_name(part)) == key)
             || other(Field::Ret).as_ref() == Some(&value)
             || self.naming.ignores(path)
         {

@@ -273,6 +273,13 @@ impl<'a> Line<'a, '_> {
         let Some(index) = candidates.min_by_key(priority) else {
             return false;
         };
+        if field == Field::Ret
+            && self.dialect.output_name.is_none()
+            && self.rank(&self.extras[index], Field::Arg).is_none()
+            && self.extras.iter().any(|extra| !extra.is_used && self.is_unset_argument(extra))
+        {
+            self.dialect.output_name = Some(self.extras[index].name);
+        }
         let extra = &mut self.extras[index];
         extra.is_used = true;
         self.fields.set(field, Some(extra.at));
@@ -303,8 +310,12 @@ impl<'a> Line<'a, '_> {
                 })
         };
         self.rank(extra, Field::Arg).is_some()
-            && self.extras.iter().any(is_result)
-            && value(extra).is_some_and(|value| is_zero_value(&value))
+            && (self
+                .extras
+                .iter()
+                .any(|other| !other.is_used && Some(other.name) == self.dialect.output_name)
+                || self.extras.iter().any(is_result)
+                    && value(extra).is_some_and(|value| is_zero_value(&value)))
     }
 
     fn has_valid_type(&self, field: Field, extra: &ExtraField) -> bool {
