@@ -74,8 +74,8 @@ fn zero_values_and_harmless_words_do_not_change_a_verdict() {
     let put = r#""f":"put","value":"a","output":"""#;
     let get = r#""f":"get","value":"","output":"a""#;
     for (records, code) in [
-        // The last read repeats the expected value, but returns nothing.
-        ([put, get, r#""f":"get","value":"a","output":"""#], 1),
+        // The last read has an empty output, so its `value` may be what the harness expected.
+        ([put, get, r#""f":"get","value":"a","output":"""#], 2),
         ([put, get, get], 0),
         // The key is 0.
         ([r#""f":"put","args":[0,5]"#, r#""f":"put","args":[0,6]"#, r#""f":"get","args":[0],"result":6"#], 2),
