@@ -222,7 +222,8 @@ fn a_directory_with_mounts_below_it_is_private_too() {
     {
         return report_skip("namespaces require root");
     }
-    let inside = "mount -t tmpfs none mounted; echo below > mounted/file
+    // A mount below `/tmp` would make every other test's directory a layer of the root.
+    let inside = "mount --bind . /mnt; cd /mnt; mount -t tmpfs none mounted; echo below > mounted/file
         $0 cluster test.toml --history history; cat mounted/file written moved >&2";
     let stderr = shell(&dir, &format!("unshare -Urm sh -ec '{inside}' '{}'", env!("CARGO_BIN_EXE_anachron")));
     assert!(stderr.ends_with("below\noriginal\noriginal\n"), "{stderr}");

@@ -95,7 +95,7 @@ impl Layout {
         let real = self.source_of(&path);
         let Ok(metadata) = fs::symlink_metadata(&real) else { return Ok(()) };
         if metadata.is_symlink() {
-            self.entries.push((path, Kind::Symlink(fs::read_link(real)?)));
+            self.entries.extend(fs::read_link(real).ok().map(|target| (path, Kind::Symlink(target))));
         } else if metadata.is_file() {
             self.entries.push((path, Kind::File));
         } else if metadata.is_dir() {

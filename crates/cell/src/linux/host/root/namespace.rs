@@ -100,9 +100,11 @@ impl Step {
             Self::Bind { source, target } => {
                 mount(Some(source), target, NONE, MsFlags::MS_BIND | MsFlags::MS_REC, NONE)
             }
-            Self::Overlay { target, options, is_optional, .. } => {
+            Self::Overlay { source, target, options, is_optional } => {
+                // A directory of the machine, such as one in `/tmp`, may have been removed since it was listed.
+                let is_gone = || open(source, OFlag::O_PATH).is_err_and(|error| error == Errno::ENOENT);
                 mount(Some("overlay"), target, Some("overlay"), MsFlags::MS_NODEV, Some(&options[..]))
-                    .or_else(|error| if *is_optional { Ok(()) } else { Err(error) })
+                    .or_else(|error| if *is_optional || is_gone() { Ok(()) } else { Err(error) })
             }
             Self::Pivot([root, old, moved]) => {
                 pivot_root(root, old).and_then(|()| umount2(moved, MntFlags::MNT_DETACH))
