@@ -1,6 +1,6 @@
 """Scenarios for Raft, which change the leader at every stage of its work.
 
-A model of the nodes' terms and logs tells who can win an election, and which requests could expose a mistake.
+A model of the nodes' terms and logs determines who can win an election, and which requests could expose a mistake.
 """
 
 import itertools
@@ -60,7 +60,7 @@ class Terms(Schedule):
     def campaign(self, voters: str) -> None:
         """Makes the first of these nodes ask the others for their votes."""
         candidate, term = voters[0], max(self.terms[voter] for voter in voters)
-        # A first attempt only tells the candidate the current term.
+        # A first attempt only updates the candidate's term.
         is_stale = candidate in self.leaders or self.terms[candidate] < term
         for is_informed in [False, True] if is_stale else [True]:
             self.stand(candidate)

@@ -366,7 +366,7 @@ pub fn can_check_history(history: &History, limit: Option<usize>) -> bool {
         && limit.is_none_or(|limit| working + stored_bytes(history) <= limit.max(SMALL_HISTORY_BYTES))
 }
 
-/// Like [`can_check_history`], but also tells whether a stream might fit.
+/// Like [`can_check_history`], but also returns whether a stream might fit.
 #[doc(hidden)]
 pub fn estimate_check_fit(history: &History, limit: Option<usize>) -> Fit {
     match RawModel::of(history) {

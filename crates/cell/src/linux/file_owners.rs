@@ -1,6 +1,6 @@
 //! The owners of open files, which get `SIGIO` when input arrives. See `F_SETOWN` in `fcntl(2)`.
 //!
-//! The kernel is not told about them. It knows only real IDs, and its signal would interrupt whichever call was pending.
+//! They are not passed to the kernel. It knows only real IDs, and its signal would interrupt whichever call was pending.
 
 use std::fs::File;
 

@@ -60,7 +60,7 @@ pub(crate) struct Trace {
 
 fn state(thread: &StoppedThread) -> (u64, [u64; 27]) {
     let mut words = thread.register_words();
-    // `orig_rax` and this flag tell how the thread was interrupted.
+    // `orig_rax` and this flag record how the thread was interrupted.
     (words[ORIG_RAX], words[FLAGS]) = (0, words[FLAGS] & !RESUME_FLAG);
     (thread.registers.rip, words)
 }

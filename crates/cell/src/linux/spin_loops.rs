@@ -4,7 +4,7 @@
 //! changes its memory, it blocks in [`SYS_SPIN`](super::table::SYS_SPIN), like a thread that waits for a futex. Every iteration is
 //! the same, so the real time at which the loop is found does not affect the run, unless the program uses a count of them.
 //!
-//! Other loops, such as those that back off, cannot be told from a computation. After much more CPU time, they are *presumed* to
+//! Other loops, such as those that back off, are indistinguishable from a computation. After much more CPU time, they are *presumed* to
 //! spin, and suspended for a while. That is not reproducible, but the alternative is to kill a correct program.
 
 use libc::user_regs_struct;
@@ -40,7 +40,7 @@ const RESPITE_NS: u64 = 100 * MS;
 const PRESUMED_RESPITE_NS: u64 = 5_000 * MS;
 /// The virtual time between two iterations of a counting loop, whose count another thread may watch.
 const COUNT_INTERVAL_NS: u64 = 10 * MS;
-/// The longest suspension of a presumed spin, and the length of any other at which the user is told.
+/// The longest suspension of a presumed spin, and the length of any other at which it is reported.
 const LONG_SPIN_NS: u64 = 1_000 * MS;
 
 /// A loop that a thread has been taken out of.

@@ -5,7 +5,7 @@
 //!                               then the 2 before it, then the 4 before those, ...
 //! ```
 //!
-//! A machine without hints cannot tell which pending operations matter. Depth-first search evaluates all of them in every
+//! A machine without hints cannot predict which pending operations matter. Depth-first search evaluates all of them in every
 //! configuration, and tries all their sequences at every dead end. But an operation that times out usually takes effect
 //! soon or never. Here the pending operations of a configuration are therefore divided into *stages* of doubling size,
 //! latest first, and each stage has a higher *cost* than the last. Work is ordered by the number of required operations

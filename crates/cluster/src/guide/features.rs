@@ -1,4 +1,4 @@
-//! Reduces a run to the features by which a guided search tells it from others.
+//! Reduces a run to the features by which a guided search distinguishes it from others.
 //!
 //! A *signal* is an event on a host, without the details that vary between runs. A *feature* is a signal, two consecutive signals
 //! of one host, or a signal that a host has repeated a number of times. The hosts of a group have the same signals.
@@ -22,7 +22,7 @@ const SEQUENCE_WEIGHT: f64 = 0.05;
 /// The number of words at the start of a line that determine its shape.
 const MAX_WORDS: usize = 24;
 
-/// The length above which packets are told apart only by their order of magnitude.
+/// The length above which packets are distinguished only by their order of magnitude.
 const MAX_EXACT_LENGTH: usize = 128;
 
 /// An occurrence of a signal or a feature.

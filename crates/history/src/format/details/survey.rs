@@ -35,7 +35,7 @@ const MAX_SAMPLES: usize = 32;
 /// On this many updates, a field's values show a pattern that a few wrong results cannot explain.
 const MANY_UPDATES: usize = 8;
 
-/// The number of values after which a field that is named like metadata, and has behaved like it, is no longer examined.
+/// The number of values that are examined in a field whose name and values both indicate metadata.
 pub(in crate::format) const TRIAL_LENGTH: usize = MAX_SAMPLES * MANY_UPDATES;
 
 /// Returns whether `part` is at least three quarters of `whole`.

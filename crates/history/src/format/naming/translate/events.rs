@@ -1,4 +1,4 @@
-//! Tells the calls from the returns, pairs them, and finds out which kind of operation a record belongs to.
+//! Classifies records as calls or returns, pairs them, and determines their kind of operation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
