@@ -64,6 +64,20 @@ def repeated_values() -> Schedule:
     return s.finish()
 
 
+def abandoned_write() -> Schedule:
+    """One client has two unfinished writes, with different coordinators."""
+    setup = "A write reaches only n1, and its client gives up. The same client then writes at n2, and reads at every node."
+    s = Trials(3, "A client gives up on a write", setup)
+    s.call("a", 1)
+    s.connect(s.all, QUERY)
+    s.connect("bc", s.timeout)
+    s.request("b", "bc", 2)
+    s.now += RECOVERY
+    for node, group in [("a", "ab"), ("b", "bc"), ("a", "ac"), ("c", "bc")]:
+        s.request(node, group)
+    return s.finish()
+
+
 def partial_writes(size: int) -> Schedule:
     """A request finds a value on a minority, and cannot spread it. It must not respond."""
     s = Trials(
@@ -295,6 +309,7 @@ def scenarios() -> dict[str, Schedule]:
         "own-copy": own_copy(),
         "clocks": clocks(),
         "repeated-values": repeated_values(),
+        "abandoned-write": abandoned_write(),
         "minority-of-three": partial_writes(3),
         "minority-of-five": partial_writes(5),
         "long-outage": long_outage(),

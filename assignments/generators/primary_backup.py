@@ -8,6 +8,8 @@ HEARTBEAT_INTERVAL = 100
 # A message takes 0.2 ms, or this much longer. A node may take another 0.25 ms to read it.
 SLOW = 49.3
 FAST_OR_SLOW = {"mixture": [{"weight": 1, "latency": "0ms"}, {"weight": 1, "latency": f"{SLOW}ms"}]}
+# The failure timeouts, besides the handout's 500 ms, at which a crash is aimed. The last also has reads throughout the failover.
+LONG_TIMEOUTS = [600, 800, 1000, 1500]
 # The time after a crash from which requests must succeed.
 RECOVERY = 2001
 
@@ -100,6 +102,11 @@ def aimed(size: int, plan: str, title: str, writes: int = 0) -> Schedule:
     for index, (gap, nodes, deaf) in enumerate(steps):
         if gap == "*":
             s.recover(writes)
+        elif int(gap) * HEARTBEAT_INTERVAL == LONG_TIMEOUTS[-1]:
+            # Whatever the timeout, a read arrives during the state transfer, which the reported states then show.
+            s.links("slow-link", nodes, deaf, LONG_TIMEOUTS[-1] - 200, 100, extra=f"{SLOW}ms")
+            for delay in range(100, LONG_TIMEOUTS[-1] - 100, 40):
+                s.call(nodes, delay=delay, key=s.revealed[0])
         beat = s.now // HEARTBEAT_INTERVAL + 2 if gap == "*" else beat + int(gap)
         s.now = beat * HEARTBEAT_INTERVAL + s.starts[nodes[0]]
         # A failure detector that does not wait for its node's heartbeat fires up to 9 ms before it.
@@ -190,6 +197,14 @@ def scenarios() -> dict[str, Schedule]:
         "earliest-read": aimed(
             3, "1 a c, 3 b c", "A new primary with a timeout of 300 ms crashes as it takes over"
         ),
+        **{
+            f"read-after-{timeout}": aimed(
+                3,
+                f"1 a c, {timeout // HEARTBEAT_INTERVAL} b c",
+                f"A new primary with a timeout of {timeout} ms crashes as it takes over",
+            )
+            for timeout in LONG_TIMEOUTS
+        },
         "partial-takeover": aimed(4, "1 a cd, 5 b c, * c d", "A state transfer misses the next primary", 4),
         "skipped-backup": aimed(4, "1 a d, 5 bc d", "A state transfer misses the last backup"),
         "three-takeovers": aimed(4, "1 a b, 4 b d, 5 c d", "Each primary crashes as it takes over"),

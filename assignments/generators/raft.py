@@ -308,7 +308,7 @@ def recoveries(size: int) -> Schedule:
     setup = "In each trial, leaders change while messages are lost or held. Then a bare majority has delays of 29.5 ms for 6 s."
     s = Terms(size, "A bare majority recovers on a slow network", setup, restarts=0.05)
     for _ in range(3):
-        # Longer trials could fail a correct leader that needs a round trip for each entry that a follower lacks.
+        # Longer trials could fail a leader that follows Figure 2, and so needs a round trip for each entry that a follower lacks.
         s.trial(terms=2)
         s.recover(s.group("", s.majority), "26500us")
     return s

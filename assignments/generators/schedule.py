@@ -188,8 +188,13 @@ class Schedule:
             draft.trial()
             candidates[seed] = {*draft.situations, *itertools.pairwise(draft.situations)}
         seen = Counter[object]()
+
+        def novelty(seed: float) -> int:
+            # A situation counts a quarter as much with each trial that has it, and not at all after four.
+            return sum(64 // 4 ** seen[item] for item in candidates[seed])
+
         for _ in range(count):
-            seed = max(candidates, key=lambda seed: sum(64 >> 2 * seen[item] for item in candidates[seed]))
+            seed = max(candidates, key=novelty)
             seen.update(candidates.pop(seed))
             self.random.seed(seed)
             self.trial()

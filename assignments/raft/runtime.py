@@ -103,7 +103,7 @@ class Node:
 
     def send(self, dest: str, body: Body) -> None:
         """Sends a message, whose `body` must have a `type`. A node may send messages to itself."""
-        self._write(self.id, dest, body)
+        self.__write(self.id, dest, body)
 
     def reply(self, request: Message, body: Body) -> None:
         """Responds to a client's request."""
@@ -111,7 +111,7 @@ class Node:
 
     def forward(self, request: Message, dest: str) -> None:
         """Passes a client's request to another node, which receives it as if the client had sent it."""
-        self._write(request.src, dest, request.body)
+        self.__write(request.src, dest, request.body)
 
     def after(self, seconds: float, callback: Callable[[], object]) -> Timer:
         """Runs `callback` once, after a delay."""
@@ -174,7 +174,7 @@ class Node:
     def __step(self, lines: list[bytes]) -> None:
         for line in lines:
             envelope = json.loads(line)
-            self._handle(Message(envelope["src"], envelope["body"]))
+            self.__handle(Message(envelope["src"], envelope["body"]))
         while self._timers and self._timers[0][0] <= time.monotonic():
             _, _, timer = heapq.heappop(self._timers)
             if not timer.is_cancelled:
@@ -188,7 +188,7 @@ class Node:
             self.__last_report = report
             log("@state", report)
 
-    def _handle(self, message: Message) -> None:
+    def __handle(self, message: Message) -> None:
         if message.body["type"] != "init":
             getattr(self, "on_" + message.body["type"])(message)
             return
@@ -198,7 +198,7 @@ class Node:
         self.reply(message, {"type": "init_ok"})
         self.start()
 
-    def _write(self, src: str, dest: str, body: Body) -> None:
+    def __write(self, src: str, dest: str, body: Body) -> None:
         line = json.dumps({"src": src, "dest": dest, "body": body}) + "\n"
         if self.__outbox is None:
             sys.stdout.write(line)
@@ -211,7 +211,7 @@ class Node:
 
 # The rest of this file connects a node to Anachron. You do not need to read it.
 
-_encode_report = json.JSONEncoder(default=lambda value: {"python": repr(value)}).encode
+_encode_report = json.JSONEncoder(skipkeys=True, default=lambda value: {"python": repr(value)}).encode
 
 
 class _Pipe:

@@ -86,7 +86,7 @@ fn read_changes<'a>(
                 match value {
                     Json::Null => Ok(None),
                     _ if !is_ordered(timestamp) => {
-                        Err("a timestamp must be a number, a string or a list of those")
+                        Err("a timestamp must be a number of up to 64 bits, a string or a list of those")
                     }
                     _ if !written[key].contains(&value) => {
                         Err("a register's `value` must be one that a client wrote")
@@ -109,9 +109,14 @@ fn read_changes<'a>(
 }
 
 fn is_ordered(timestamp: &Json) -> bool {
-    timestamp
-        .as_array()
-        .map_or(timestamp.is_number() || timestamp.is_string(), |parts| parts.iter().all(is_ordered))
+    match timestamp {
+        Json::Array(parts) => parts.iter().all(is_ordered),
+        // An integer of more than 64 bits has been rounded, so it may equal a different one.
+        Json::Number(number) if number.is_f64() => {
+            number.as_f64().is_some_and(|size| size.abs() < 2f64.powi(63))
+        }
+        _ => timestamp.is_number() || timestamp.is_string(),
+    }
 }
 
 /// Compares timestamps as Python does: lists element by element.

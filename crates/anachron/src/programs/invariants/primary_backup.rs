@@ -91,7 +91,7 @@ fn check_responses(observations: &Observations<'_>) -> Option<Breach> {
         details.extend(latest.iter().map(|(node, state)| {
             let (node, value) = (observations.name(*node), abbreviate(&state["store"][access.key]));
             let primary = state["primary"].as_str().unwrap_or("unknown");
-            format!("State:    {node} has {}={value}, and its primary is {primary}", access.key)
+            format!("State:    {node} has {value} for key {}, and its primary is {primary}", access.key)
         }));
         let (response, behind) = (observations.describe(access), observations.name(*behind));
         let summary = format!("{response}, but {behind} is up and does not have that write");

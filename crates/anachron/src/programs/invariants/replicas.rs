@@ -103,16 +103,16 @@ impl<'a> Observations<'a> {
         responses
     }
 
-    /// Describes a response, as in "client c1's write of x=5 is acknowledged".
+    /// Describes a response, as in "client c1's write of 5 to key x is acknowledged".
     pub(super) fn describe(&self, access: &Access<'_>) -> String {
         let history = self.run.history();
         let record = history.record(access.id);
         let (client, key) = (history.client_name(record.client), history.key_name(record.key));
         let value = abbreviate(&access.value);
         if access.is_write {
-            format!("client {client}'s write of {key}={value} is acknowledged")
+            format!("client {client}'s write of {value} to key {key} is acknowledged")
         } else {
-            format!("client {client}'s read returns {key}={value}")
+            format!("client {client}'s read of key {key} returns {value}")
         }
     }
 

@@ -106,7 +106,7 @@ impl<'s> Grader<'s> {
         interrupt: &'g AtomicBool,
     ) -> Grading<'g, 's> {
         let program = program.map_err(|error| start_failure(&error));
-        Grading { grader: self, program, interrupt, grades: Vec::new() }
+        Grading { grader: self, program, interrupt, grades: Vec::new(), unchecked_states: None }
     }
 
     /// Describes a run that did not pass, and saves it if a store is configured.
@@ -169,6 +169,8 @@ pub struct Grading<'g, 's> {
     program: Result<Program, String>,
     interrupt: &'g AtomicBool,
     grades: Vec<Grade<'s>>,
+    /// The first reason why a passing run's reported states could not be checked.
+    unchecked_states: Option<String>,
 }
 
 impl<'s> Grading<'_, 's> {
@@ -187,11 +189,13 @@ impl<'s> Grading<'_, 's> {
     pub fn run_next(&mut self) -> Result<&Grade<'s>, SuiteError> {
         let (suite, index) = (self.grader.suite, self.grades.len());
         let case = &suite.cases[index];
+        let has_warned = self.unchecked_states.is_some();
         let failure = match self.program.clone() {
             Ok(program) => self.run_case(case, program)?,
             Err(reason) => Some(self.failure(&reason)),
         };
-        self.grades.push(Grade { suite, case, failure });
+        let unchecked_states = self.unchecked_states.clone().filter(|_| !has_warned);
+        self.grades.push(Grade { suite, case, failure, unchecked_states });
         Ok(&self.grades[index])
     }
 
@@ -199,7 +203,12 @@ impl<'s> Grading<'_, 's> {
     pub fn grades(&self) -> Grades<'s> {
         let suite = self.grader.suite;
         let remaining = suite.cases[self.grades.len()..].iter();
-        let failed = remaining.map(|case| Grade { suite, case, failure: Some(self.failure(INTERRUPTED)) });
+        let failed = remaining.map(|case| Grade {
+            suite,
+            case,
+            failure: Some(self.failure(INTERRUPTED)),
+            unchecked_states: None,
+        });
         Grades { suite, grades: self.grades.iter().cloned().chain(failed).collect() }
     }
 
@@ -221,6 +230,7 @@ impl<'s> Grading<'_, 's> {
         });
         let result = run.and_then(|(run, _)| {
             if run.status() == Status::Pass {
+                self.unchecked_states = self.unchecked_states.take().or(run.unchecked_logs.clone());
                 return Ok(None);
             }
             // Skip the remaining cases, each of which would also hang until the supervisor kills the node.

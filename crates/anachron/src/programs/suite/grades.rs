@@ -58,6 +58,8 @@ pub struct Grade<'s> {
     pub(super) suite: &'s Suite,
     pub(super) case: &'s Case,
     pub(super) failure: Option<Failure>,
+    /// Why the reported states could not be checked, unless an earlier case has said so.
+    pub(super) unchecked_states: Option<String>,
 }
 
 impl Grade<'_> {
@@ -76,9 +78,10 @@ impl Grade<'_> {
         if self.passed() { self.case.points } else { 0 }
     }
 
-    /// Returns a warning if the failed run could not be saved.
+    /// Returns a warning if the failed run could not be saved, or if this is the first case that passes with states
+    /// that could not be checked.
     pub fn warning(&self) -> Option<&str> {
-        self.failure.as_ref()?.warning.as_deref()
+        self.failure.as_ref().map_or(&self.unchecked_states, |failure| &failure.warning).as_deref()
     }
 
     /// Renders the case's row in the table of results.

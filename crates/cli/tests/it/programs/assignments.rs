@@ -244,10 +244,11 @@ const FAST_READ: &str = r#""fast-reads" in SWITCHES and is_unanimous"#;
 const IS_NEWER: &str = r#"if register["timestamp"] >"#;
 
 /// Mistakes of design: an assignment, a passage of its solution, the replacement, and a case that it fails.
-const WRONG_DESIGNS: [(&str, &str, &str, &str); 17] = [
+const WRONG_DESIGNS: [(&str, &str, &str, &str); 18] = [
     ("abd", NEXT_COUNTER, "__import__('time').time()", "clocks"),
     ("abd", NEXT_COUNTER, "__import__('time').monotonic()", "clocks"),
     ("abd", NEXT_COUNTER, "(latest['timestamp'][0] + 1) % 100", "many-writes"),
+    ("abd", "self.id, next(self.ids)]", "request.src]", "abandoned-write"),
     ("abd", FAST_READ, "registers.count(latest) >= 2", "minority-of-five"),
     ("abd", FAST_READ, "len({register['value'] for register in registers}) == 1", "minority-of-three"),
     ("abd", FAST_READ, "self.registers.get(request.body['key']) == latest", "minority-of-three"),
@@ -297,6 +298,33 @@ fn wrong_designs_lose_points_without_reporting_their_state() {
             "{new}: {cases:#?}"
         );
     }
+}
+
+#[test]
+fn a_read_during_a_takeover_is_caught_with_any_failure_timeout() {
+    let early = ["dict.fromkeys(self.peers, -1)", "dict.fromkeys(self.peers, 0)"];
+    for (timeout, case, arguments) in [("1.0", 1000, "quiet"), ("0.75", 800, "quiet"), ("1.17", 1500, "")] {
+        let dir = TestDir::new();
+        let correct =
+            edited("primary-backup", &dir, "FAILURE_TIMEOUT = 0.5", &format!("FAILURE_TIMEOUT = {timeout}"));
+        let broken =
+            dir.write("early.py", dir.read("node.py").replace(early[0], early[1])).path().join("early.py");
+        for (program, passes) in [(broken, false), (correct, true)] {
+            let flags = format!("--case read-after-{case}");
+            let Some(cases) = grade("primary-backup", &flags, &program, arguments) else { return };
+            assert_eq!(cases[0]["passed"], passes, "{timeout}: {cases:#?}");
+        }
+    }
+}
+
+#[test]
+fn timestamps_that_cannot_be_compared_cause_one_warning_and_no_failure() {
+    let dir = TestDir::new();
+    let packed = format!("({NEXT_COUNTER}) + (1 << 70)");
+    let program = edited("abd", &dir, NEXT_COUNTER, &packed);
+    let command = "grade assignments/abd/suite.json --case own-copy,concurrent-writes";
+    let Some(output) = run(command, &program, "") else { return };
+    assert_eq!(output.assert_code(0).stderr.matches("were not checked").count(), 1);
 }
 
 #[test]
