@@ -31,7 +31,7 @@ pub(super) use role::{
 };
 pub(super) use screen::apply_status;
 use survey::Unfamiliar;
-pub(super) use survey::{MAX_NAMES, Survey, TRIAL_LENGTH};
+pub(super) use survey::{MAX_NAMES, MAX_WRITTEN, Survey};
 
 /// A field that holds a condition or a result.
 #[derive(Clone, Debug)]

@@ -168,7 +168,7 @@ impl Extras {
             () if Self::interprets(name, naming) => usize::MAX,
             () if index >= details::MAX_NAMES || naming.ignores(name) || is_operation_field(name) => 0,
             () if details::is_unfamiliar(name, Side::Line) => usize::MAX,
-            () => details::TRIAL_LENGTH,
+            () => details::MAX_WRITTEN,
         }
     }
 

@@ -172,10 +172,10 @@ fn revision(object: &mut Object<'_>, name: &str) -> ParseResult<Option<i64>> {
 
 /// Decodes the revision of a change, under any of its names.
 fn position(object: &mut Object<'_>) -> ParseResult<Option<i64>> {
-    ["revision", "rev", "mod_revision", "offset", "lsn"]
-        .into_iter()
-        .find_map(|name| revision(object, name).transpose())
-        .transpose()
+    let names = ["revision", "rev", "mod_revision", "offset", "lsn"];
+    let position = names.into_iter().find_map(|name| revision(object, name).transpose());
+    object.lacks_revision = position.is_none();
+    position.transpose()
 }
 
 fn skip_remarks(fields: &mut Object<'_>, is_ok: bool) {

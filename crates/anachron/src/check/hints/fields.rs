@@ -31,7 +31,8 @@ impl Hints<'_> {
             let mut other = parse_with(&source.bytes, &options).ok()?;
             let options = checker.prepare_keys(&mut other).ok()?;
             let is_plausible = match kind {
-                AlternativeKind::Key => has_shared_keys(&other.history),
+                AlternativeKind::Key => has_objects(&other.history),
+                AlternativeKind::UnlikelyKey => has_objects(&other.history) && has_shared_key(&other.history),
                 AlternativeKind::Outcome => keeps_observations(self.history, &other.history),
                 AlternativeKind::Absence => true,
             };
@@ -41,7 +42,9 @@ impl Hints<'_> {
             .into_iter()
             .find(|other| passes(other).is_some())?;
         let premise = match kind {
-            AlternativeKind::Key => format!("the ignored field `{field}` names the object"),
+            AlternativeKind::Key | AlternativeKind::UnlikelyKey => {
+                format!("the ignored field `{field}` names the object")
+            }
             AlternativeKind::Outcome => format!("the ignored field `{field}` reports errors"),
             AlternativeKind::Absence => format!("a zero value in `{field}` means that the key is absent"),
         };
@@ -71,18 +74,20 @@ fn reads_unwritten_zero(history: &History) -> bool {
         && !records().any(|record| written_values(&record.operation).iter().any(is_zero))
 }
 
-/// Returns whether the keys look like objects rather than clients or replicas: several are updated, an update is
-/// seen, and a key is shared between clients.
-fn has_shared_keys(history: &History) -> bool {
+/// Returns whether several keys are updated, and an update is seen.
+fn has_objects(history: &History) -> bool {
     let is_update = |record: &&Record| !record.operation.is_read();
     let updaters: BTreeSet<_> = history.records.iter().filter(is_update).map(|record| record.key).collect();
-    let uses: BTreeSet<_> = history.records.iter().map(|record| (record.client, record.key)).collect();
     let is_seen = |record: &Record| {
         updaters.contains(&record.key) && observed(record).is_some_and(|value| !is_zero(value))
     };
-    updaters.len() > 1
-        && history.records.iter().any(is_seen)
-        && (uses.len() > history.keys.len() || history.clients.len() == 1)
+    updaters.len() > 1 && history.records.iter().any(is_seen)
+}
+
+/// Returns whether the keys are more than other names for the clients.
+fn has_shared_key(history: &History) -> bool {
+    let uses: BTreeSet<_> = history.records.iter().map(|record| (record.client, record.key)).collect();
+    uses.len() > history.keys.len().min(history.clients.len())
 }
 
 /// Returns whether `other` drops no value that an operation observed. An operation that returned one did not fail.

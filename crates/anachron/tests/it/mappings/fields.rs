@@ -27,6 +27,7 @@ fn a_field_that_behaves_like_a_result_is_refused_with_advice_that_works() {
         (Verdict::Pass, "put 'arg':'a','rpc':''; get 'ret':null,'rpc':'Unavailable'"),
         (Verdict::Pass, "put 'arg':'a','request_state':'done'; get 'ret':null,'request_state':'timeout'"),
         (Verdict::Violation, "incr 'total':1; get 'ret':1,'total':0; incr 'total':2; incr 'total':2"),
+        (Verdict::Violation, "incr 'n':1; incr 'n':1; incr 'n':2; incr 'n':2; get 'ret':4,'n':0"),
         (Verdict::Violation, "put 'arg':'a','n':0; get 'ret':'a','n':0; delete 'n':1; delete 'n':1"),
         (Verdict::Pass, "put 'arg':1,'rows':0; delete 'rows':1; delete 'rows':0; get 'ret':null,'rows':0"),
         (Verdict::Violation, "incr 'expired':false; get 'ret':0,'expired':false; incr 'expired':true"),
@@ -106,6 +107,7 @@ fn metadata_is_named_under_the_headline_and_refused_in_strict_mode() {
         ("seq", &repeat(|n| format!("incr 'seq':{n}"))),
         ("sequence_number", &repeat(|n| format!("incr 'sequence_number':{}", n.div_ceil(2)))),
         ("zxid", &repeat(|n| format!("incr 'zxid':{}; get 'ret':{n},'zxid':0", 3 * n))),
+        ("fanout", "enqueue 'arg':7,'fanout':3; enqueue 'arg':8,'fanout':5; dequeue 'ret':7,'fanout':0"),
         ("inject", "put 'arg':1,'inject':''; get 'ret':1,'inject':'crash'"),
         ("health", "put 'arg':1,'health':'ok'; get 'ret':1,'health':'degraded'"),
         ("size meta", "put 'arg':1,'size':128,'meta':{'a':1,'b':2}; get 'ret':1"),
@@ -169,6 +171,30 @@ fn a_hint_has_been_tried() {
         assert_eq!(report.hints().first().map(|hint| advice(hint)), Some(expected), "{report}");
         assert_eq!(verdict(expected, &shared(operations)), Verdict::Pass);
     }
+}
+
+#[test]
+fn a_key_that_only_one_client_uses_is_suggested_unless_it_is_named_like_metadata() {
+    for (field, expected) in [("path", Some("key=path")), ("partition", None)] {
+        let line = |(index, operation): (usize, &str)| {
+            let (client, times) = (index % 2, format!(r#""call":{},"return":{}"#, 2 * index, 2 * index + 1));
+            format!("{{\"client\":{client},\"{field}\":\"p{client}\",{operation}:{client},{times}}}\n")
+        };
+        let [write, read] = [r#""f":"write","arg""#, r#""f":"read","ret""#];
+        let text: String = [write, write, read, read].into_iter().enumerate().map(line).collect();
+        let report = Checker::new().check_str(&text.replace(":0,\"call", ":2,\"call")).unwrap();
+        assert_eq!(report.verdict(), Verdict::Violation);
+        assert_eq!(report.hints().first().map(|hint| advice(hint)), expected, "{report}");
+    }
+}
+
+#[test]
+fn an_unknown_integer_in_a_watch_event_may_be_its_revision() {
+    let text = text(
+        "put 'arg':1,'revision':2; watch 'arg':{'from':2},'ret':[{'key':'k','value':1,'ModRevision':2}]",
+    );
+    let error = Checker::new().check_str(&text).unwrap_err().to_string();
+    assert_eq!(checker(advice(&error)).check_str(&text).unwrap().verdict(), Verdict::Pass, "{error}");
 }
 
 #[test]

@@ -170,16 +170,18 @@ pub(super) fn is_observer(operation: &Operation) -> bool {
     operation.is_read() || returns_element(operation)
 }
 
-/// Returns how to have the field checked. `is_usually_set` is whether most of its values are not zero values.
-pub(super) fn advice(kind: Resemblance, verb: Verb, path: &str, is_usually_set: bool) -> String {
+/// Returns how to have the field checked. `flags_beside_values` is whether it has been `false` and `true` next to a
+/// value that was observed.
+pub(super) fn advice(kind: Resemblance, verb: Verb, path: &str, flags_beside_values: [bool; 2]) -> String {
     let option = |meaning: &str, role: &str| format!("if it {meaning}, pass `--names {role}={path}`");
     let failure =
         format!("if it means that the operation may have failed, pass `--names 'unknown if {path}'`");
-    // Most operations complete, so a flag that is mostly false cannot say that they did.
-    let completion = if is_usually_set {
-        option("says whether the operation completed", "outcome")
-    } else {
-        failure.clone()
+    let success = option("says whether the operation completed", "outcome");
+    // An operation that observed a value has completed.
+    let completion = match flags_beside_values {
+        [_, true] => success,
+        [true, false] => failure.clone(),
+        [false, false] => format!("{success}; {failure}"),
     };
     match kind {
         Resemblance::Error => failure,

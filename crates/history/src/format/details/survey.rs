@@ -13,6 +13,7 @@
 //! option but never a verdict. Memory is bounded, so that streams follow the same rule as files.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Div, Sub};
 
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
@@ -20,7 +21,6 @@ use super::resemblance::{Occurrence, Resemblance, Suggestion, advice, is_observe
 use super::role::is_failure_word;
 use super::{Details, is_zero_value, word};
 use crate::format::aliases::{means_not_found, parse_outcome_word};
-
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::ignored::{Ledger, Usage};
 use crate::format::json_fields::ReportedOutcome;
@@ -28,19 +28,17 @@ use crate::format::verb::Verb;
 
 /// The number of field names that are classified. A history has more only if it uses data as names.
 pub(in crate::format) const MAX_NAMES: usize = 1_024;
-/// The number of calls and completions whose written values are remembered.
-const MAX_WRITTEN: usize = 4_096;
+/// The number of calls and completions whose written values are remembered, and after which a field that is named like
+/// metadata need not be examined any longer.
+pub(in crate::format) const MAX_WRITTEN: usize = 4_096;
 /// The number of each field's distinct values that are remembered.
 const MAX_SAMPLES: usize = 32;
 /// On this many updates, a field's values show a pattern that a few wrong results cannot explain.
 const MANY_UPDATES: usize = 8;
 
-/// The number of values that are examined in a field whose name and values both indicate metadata.
-pub(in crate::format) const TRIAL_LENGTH: usize = MAX_SAMPLES * MANY_UPDATES;
-
 /// Returns whether `part` is at least three quarters of `whole`.
-fn is_most(part: usize, whole: usize) -> bool {
-    part >= whole - whole / 4
+fn is_most<T: Copy + Ord + From<u8> + Sub<Output = T> + Div<Output = T>>(part: T, whole: T) -> bool {
+    part >= whole - whole / T::from(4)
 }
 
 /// A scalar field whose name does not make it a condition or a result.
@@ -102,7 +100,8 @@ impl Total {
         self.compared += usize::from(*sum != 0);
         let is_first = *sum == 0;
         *sum = sum.saturating_add(amount);
-        let is_near = value.abs_diff(*sum) <= (sum.unsigned_abs() / 4).max(slack);
+        let (size, error) = (sum.unsigned_abs(), value.abs_diff(*sum));
+        let is_near = error <= slack || is_most(size.saturating_sub(error), size);
         self.near += usize::from(is_near && !is_first);
         self.has_repeat |= !self.recent.insert((key, value)) && is_near;
     }
@@ -118,15 +117,13 @@ impl Total {
 struct Profile {
     suggestion: Suggestion,
     is_typical: bool,
-    occurrences: usize,
     /// The verbs on which the field has had a value other than a zero value.
     verbs: Verbs,
     is_on_observer: bool,
     /// Whether it has had a zero value on a read, and on a plain write.
     is_zero_on_observer: bool,
     is_zero_on_write: bool,
-    /// The number of its zero values.
-    zeros: usize,
+    has_zero: bool,
     /// The largest magnitude of an integer on a plain write.
     largest_on_write: u64,
     total: Total,
@@ -226,7 +223,6 @@ impl Survey {
                     let suggestion = Suggestion::from_path(path);
                     Profile { suggestion, is_typical, ..Profile::default() }
                 });
-                profile.occurrences += 1;
                 profile.add(&Occurrence { key, verb, operation, arguments, outcome, value, at });
             }
         }
@@ -252,7 +248,7 @@ impl Survey {
                     .found(format!("{value} in the field {} of `{verb}`", quoted(path)))
                     .note(format!(
                         "{}; if it depends on neither the stored data nor the outcome, pass `--names ignore={path}`",
-                        advice(kind, *verb, path, profile.flags_beside_values[1] || !profile.flags_beside_values[0] && 2 * profile.zeros < profile.occurrences)
+                        advice(kind, *verb, path, profile.flags_beside_values)
                     )));
             }
         }
@@ -304,7 +300,7 @@ impl Survey {
             // A plain write affects exactly one row, so a number that varies on writes counts something else.
             Resemblance::Affected if profile.largest_on_write > u64::from(!profile.is_zero_on_write) => false,
             Resemblance::Affected
-                if profile.largest_on_write == 1 && profile.zeros == 0 && profile.updates >= MANY_UPDATES =>
+                if profile.largest_on_write == 1 && !profile.has_zero && profile.updates >= MANY_UPDATES =>
             {
                 false
             }
@@ -335,19 +331,18 @@ impl Survey {
     /// Returns whether a field may be a counter's value, a length, a position or a fencing token.
     fn confirms_count(&self, profile: &Profile) -> bool {
         // A line number or a log index does not repeat.
+        let repeats_from_start =
+            profile.repeats > 0 && profile.values.first().is_some_and(|&least| least <= 1);
         if profile.suggestion == Suggestion::Index {
-            return profile.repeats > 0 && profile.values.first().is_some_and(|&least| least <= 1);
+            return repeats_from_start;
         }
         if profile.suggestion == Suggestion::Number {
             return profile.total.is_followed() && profile.total.has_repeat;
         }
         // Zero-filled metadata, such as a log index or a tally of retries, is common. A count is rarely 0, and varies.
         if profile.is_zero_on_observer {
-            let (verb, ..) = profile.matches[&Resemblance::Count].first;
-            let is_constant = profile.values.len() == 1 && profile.largest > 1;
-            if verb.sign().is_some() {
-                return profile.total.is_followed();
-            } else if is_constant || !is_most(profile.set_updates, profile.total.compared) {
+            let is_count = repeats_from_start && profile.values.len() > 1 || profile.total.is_followed();
+            if !is_count || !is_most(profile.set_updates, profile.total.compared + profile.total.sums.len()) {
                 return false;
             }
         }
@@ -387,7 +382,7 @@ impl Profile {
             return;
         }
         if is_zero_value(value) {
-            self.zeros += 1;
+            self.has_zero = true;
             self.is_zero_on_observer |= is_observer(operation);
             self.is_zero_on_write |= verb == Verb::Write;
         } else {

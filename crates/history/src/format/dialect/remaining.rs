@@ -4,7 +4,7 @@ use anachron_vocabulary::{Operation, Outcome, Value};
 
 use super::Dialect;
 use crate::format::aliases::ranks;
-use crate::format::details::{Detail, ROLES, Role, Side, TRIAL_LENGTH, is_container, is_zero_value};
+use crate::format::details::{Detail, MAX_WRITTEN, ROLES, Role, Side, is_container, is_zero_value};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::ignored::Usage;
 use crate::format::json::Json;
@@ -64,7 +64,7 @@ impl Dialect {
                 }
                 None if !info.is_relevant && !is_container(text.as_bytes().get(field.at).copied()) => {
                     info.surveyed += 1;
-                    if info.is_typical && info.surveyed % TRIAL_LENGTH == 0 && self.survey.is_settled(path) {
+                    if info.is_typical && info.surveyed % MAX_WRITTEN == 0 && self.survey.is_settled(path) {
                         info.is_surveyed = false;
                     }
                     self.details.add_unfamiliar(path, value, field.name_at, info.is_typical && !info.is_time);

@@ -133,6 +133,8 @@ pub struct Alternative {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AlternativeKind {
     Key,
+    /// Like `Key`, but the name is typical of metadata, so the field may identify a client's replica instead.
+    UnlikelyKey,
     /// Some values make the outcome unknown.
     Outcome,
     /// A zero value in the result of a read means that the key is absent.
@@ -171,7 +173,14 @@ pub fn alternatives(bytes: &[u8], options: &ReadOptions, parsed: &Parsed) -> Vec
             } else {
                 format!("key={path}")
             };
-            add(rule, AlternativeKind::Key);
+            add(
+                rule,
+                if is_typical_of_metadata(field) {
+                    AlternativeKind::UnlikelyKey
+                } else {
+                    AlternativeKind::Key
+                },
+            );
         }
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         let _ = for_each_word(json, &options.names, field, |word| {
@@ -183,16 +192,17 @@ pub fn alternatives(bytes: &[u8], options: &ReadOptions, parsed: &Parsed) -> Vec
         {
             continue;
         }
-        let is_rare = |count: usize| 2 * count <= parsed.history.records.len();
+        let unset = parsed.history.records.len().saturating_sub(counts.values().sum());
+        let usual = counts.iter().rev().max_by_key(|(_, count)| **count).filter(|(_, count)| **count > unset);
+        let usual = usual.map_or("", |(word, _)| word);
         let is_success = |word: &str| {
             matches!(word, "" | "0" | "null" | "200")
                 || parse_outcome_word(word) == Some(ReportedOutcome::Ok)
-                || matches!(word, "true" | "false") && !is_rare(counts[word])
+                || matches!(word, "true" | "false") && word == usual
         };
-        // An error code is rare, and the field is otherwise unset. A word such as `timeout` needs no such evidence.
+        // A field of error codes is usually unset. A word such as `timeout` needs no such evidence.
         let codes = counts.iter().filter(|(word, _)| !is_success(word));
-        let has_codes =
-            !is_typical_of_metadata(field) && is_rare(codes.clone().map(|(_, count)| count).sum());
+        let has_codes = !is_typical_of_metadata(field) && is_success(usual);
         // Any other word, as in `"cache":"miss"`, may well describe the cause of a real violation.
         let has_ok = counts.keys().any(|word| parse_outcome_word(word) == Some(ReportedOutcome::Ok));
         let is_code = |word: &str| has_ok || matches!(word, "true" | "false") || word.parse::<i64>().is_ok();

@@ -12,6 +12,7 @@ use crate::format::aliases::{
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::json::Json;
 use crate::format::json_fields::{Field, ReportedOutcome, for_each_member};
+use crate::format::verb::{ArgumentShape, Verb};
 
 /// Returns whether a field with this name describes how an operation was run or logged, rather than what it did.
 pub fn is_metadata(name: &str) -> bool {
@@ -39,18 +40,24 @@ pub fn declaration_hint(
     let is_strong = |field: Field| ranks[field as usize].is_some_and(|rank| !rank.is_weak);
     let hint = ranks[Field::Outcome as usize]
         .map(|_| parse_outcome_hint(name, Json::new(&to_json(value), 0), parse_outcome_word));
+    // A name such as `val` fits both an argument and a result.
+    let needs_argument =
+        Verb::from_alias(operation.f).is_some_and(|verb| verb.argument_shape() != ArgumentShape::Ignored);
+    let may_be_argument = is_strong(Field::Arg) && *operation.arg == Value::Null && value != operation.ret;
     Some(match hint {
         Some(OutcomeHint::Outcome(outcome)) if outcome != ReportedOutcome::Ok => (
             "outcome",
             if names_failure(name) { format!("'unknown if {name}'") } else { format!("outcome={name}") },
         ),
         _ if is_strong(Field::Key) && *operation.key == Value::Null => ("key", format!("key={name}")),
-        _ if is_strong(Field::Ret) && *operation.ret == Value::Null && value != operation.arg => {
+        _ if is_strong(Field::Ret)
+            && *operation.ret == Value::Null
+            && value != operation.arg
+            && !(may_be_argument && needs_argument) =>
+        {
             ("result", format!("{}.ret={name}", operation.f))
         }
-        _ if is_strong(Field::Arg) && *operation.arg == Value::Null && value != operation.ret => {
-            ("argument", format!("{}.arg={name}", operation.f))
-        }
+        _ if may_be_argument => ("argument", format!("{}.arg={name}", operation.f)),
         _ => return None,
     })
 }
@@ -62,6 +69,8 @@ pub(in crate::format) struct Object<'a> {
     members: Vec<(Cow<'a, str>, Json<'a>)>,
     /// The fields that the user ignores, or `None` if the object has already been validated.
     names: Option<&'a Naming>,
+    /// Whether the object lacks a revision, which an unknown integer field may therefore hold.
+    pub(in crate::format) lacks_revision: bool,
 }
 
 impl<'a> Object<'a> {
@@ -71,7 +80,7 @@ impl<'a> Object<'a> {
         names: Option<&'a Naming>,
         decode: impl FnOnce(&mut Self) -> ParseResult<T>,
     ) -> ParseResult<T> {
-        let mut object = Self { at: json.at, members: Vec::new(), names };
+        let mut object = Self { at: json.at, members: Vec::new(), names, lacks_revision: false };
         if !json.token("null") {
             object.members = members(json)?;
         }
@@ -79,12 +88,19 @@ impl<'a> Object<'a> {
         object.members.retain(|(name, value)| value.peek() != Some(b'n') || null_means_absent(name));
         match object.members.iter().find(|(name, _)| names.is_some_and(|names| !names.ignores(name))) {
             None => Ok(decoded),
-            Some((name, value)) => Err(RawError::expected(value.at, "only fields that the model checks")
-                .found(format!("the field {}", quoted(name)))
-                .note(format!(
-                    "if this field is neither a condition nor a result, pass {}",
-                    quoted(&format!("--names ignore={name}"))
-                ))),
+            Some((name, value)) => {
+                let option = |role: &str| quoted(&format!("--names {role}={name}"));
+                let ignore =
+                    format!("if this field is neither a condition nor a result, pass {}", option("ignore"));
+                let may_be_revision = object.lacks_revision && matches!(value.peek(), Some(b'0'..=b'9'));
+                Err(RawError::expected(value.at, "only fields that the model checks")
+                    .found(format!("the field {}", quoted(name)))
+                    .note(if may_be_revision {
+                        format!("if it is the revision, pass {}; {ignore}", option("revision"))
+                    } else {
+                        ignore
+                    }))
+            }
         }
     }
 
