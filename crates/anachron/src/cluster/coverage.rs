@@ -27,6 +27,8 @@ const KNOWN: &str = "known:";
 const KNOWN_RUNS: &str = "runs-with-known-failures";
 const MISSED: &str = "missed-faults";
 const UNSYNCED: &str = "unsynced-crashes";
+const CORRUPTIONS: &str = "corruptions";
+const DAMAGES: &str = "damaged-files";
 const MALFORMED: &str = "malformed-records";
 
 const POWER_LOSS: &str = "power-loss";
@@ -80,6 +82,10 @@ impl ClusterRun {
                 EventKind::Crashed { lost_records: 1.., .. } => add(UNSYNCED, "", 1),
                 _ => {}
             }
+        }
+        for (.., description) in &self.outcome.damages {
+            add(CORRUPTIONS, "", 1);
+            add(DAMAGES, "", description.is_some().into());
         }
         let records = self.report.history().records.iter();
         for record in records.filter(|record| matches!(record.outcome, Outcome::Ok(_))) {
@@ -198,6 +204,10 @@ impl Coverage {
                 thousands(self.count(UNSYNCED)),
                 thousands(losses)
             ));
+        }
+        if let corruptions @ 1.. = self.count(CORRUPTIONS) {
+            let (damages, corruptions) = (thousands(self.count(DAMAGES)), thousands(corruptions));
+            lines.push(format!("Corruptions that damaged a file: {damages} of {corruptions}"));
         }
         lines.push(format!("Successful operations: {}", list(OPERATION)));
         if let total @ 1.. = self.group(ASSERTION).len() {

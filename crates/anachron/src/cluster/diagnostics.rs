@@ -75,10 +75,19 @@ impl SanitizerReport {
 /// Returns the names of the tests that `go test`, pytest or `unittest` has reported as failed on a host.
 pub(super) fn failed_tests(outcome: &Outcome, host: NodeId) -> Vec<String> {
     let name = |line: &str| {
-        let prefixes = ["--- FAIL: ", "FAILED ", "FAIL: "];
-        let rest = prefixes.iter().find_map(|prefix| line.trim_start().strip_prefix(prefix))?;
-        // The summary of `unittest` is `FAILED (errors=1)`.
-        rest.split_whitespace().next().filter(|name| !name.starts_with('(')).map(printable)
+        let words: Vec<&str> = line.split_whitespace().take(3).collect();
+        let name = match words[..] {
+            ["---", "FAIL:", name] => name,
+            // The summary of `unittest` is `FAILED (errors=1)`.
+            ["FAILED" | "FAIL:", name, ..] if !name.starts_with('(') => name,
+            // An exception other than a failed assertion, as opposed to a line that the test has logged.
+            ["ERROR:", name, class] if class.starts_with('(') => name,
+            ["ERROR", path, ..] if path.split("::").next()?.rsplit('.').next() == Some("py") => path,
+            _ => return None,
+        };
+        // pytest gives the path from `$DATA`, which depends on the location of the test.
+        let start = name.find(".py").and_then(|end| name[..end].rfind('/')).map_or(0, |slash| slash + 1);
+        Some(printable(&name[start..]))
     };
     log_lines(outcome).filter(|(_, node, _)| *node == host).filter_map(|(.., line)| name(line)).collect()
 }

@@ -50,7 +50,9 @@ impl Cluster {
                 ClusterRun::new(&cluster, case.plan.clone(), case.plan.seed(), &run_options, interrupted);
             match &result {
                 Ok(run) => {
-                    guide.record(&case, Some(&run.outcome), &run.assertions.hits, run.assess().has_failed());
+                    // A branch of a run that a known failure has ended would often end in the same way.
+                    let has_failed = run.assess().has_failed() || run.known.has_ended_run;
+                    guide.record(&case, Some(&run.outcome), &run.assertions.hits, has_failed);
                 }
                 Err(_) => guide.record(&case, None, &[], true),
             }

@@ -23,9 +23,6 @@ use crate::check::{Model, Verdict};
 use crate::output::display_path;
 use crate::runs::Status;
 
-/// The explanation for a run in which no write was acknowledged.
-const NO_WRITES: &str = "no write succeeded, so the reads prove nothing";
-
 /// The maximum number of faults listed in the text output.
 const MAX_LISTED_FAULTS: usize = 12;
 
@@ -139,7 +136,7 @@ impl ClusterRun {
             Finding::NoRecovery => "the cluster did not recover after all faults had healed".to_owned(),
             Finding::Broken(breakage) => breakage.problem.clone(),
             Finding::TestFailed(exit) => {
-                let name = self.failed_test(exit.node).map(|name| format!(", after `{name}` failed"));
+                let name = self.failed_test(exit).map(|name| format!(", after `{name}` failed"));
                 format!(
                     "the test {} at {}{}",
                     exit.description,
@@ -186,16 +183,23 @@ impl ClusterRun {
         self.started_faults().into_iter().map(to_row).collect()
     }
 
-    fn is_pass_without_writes(&self) -> bool {
-        self.status() == Status::Empty && self.verdict() == Verdict::Pass
+    /// Returns why a run that found no problem does not count as a pass, unless its history is simply empty.
+    fn inconclusive_reason(&self) -> Option<&'static str> {
+        match self.status() {
+            Status::Empty if self.has_missed_every_fault() => Some("the test ended before the first fault"),
+            Status::Empty if self.verdict() == Verdict::Pass => {
+                Some("no write succeeded, so the reads prove nothing")
+            }
+            _ => None,
+        }
     }
 
     /// Renders the checker's result. For a pass, omits the linearization, which is too long to be useful.
     fn verdict_text(&self, style: Style) -> String {
-        if self.is_pass_without_writes() {
+        if let Some(reason) = self.inconclusive_reason() {
             let client = NodeId::from_index(self.scenario.cluster.nodes.len() - 1);
             let excerpt = log_excerpt(&self.outcome, client, self.host(client));
-            return format!("? INCONCLUSIVE: {NO_WRITES}\n\n{excerpt}\n");
+            return format!("? INCONCLUSIVE: {reason}\n\n{excerpt}\n");
         }
         let has_known_failure = !self.known.found.is_empty();
         if self.needs_no_history() || has_known_failure && self.verdict() == Verdict::Empty {
@@ -330,12 +334,25 @@ impl ClusterRun {
                 count(self.scenario.faults.len() as u64, "fault")
             ));
         }
+        if matches!(self.finding, Some(Finding::TestFailed(_))) && !self.has_started_fault() {
+            remarks.push(
+                "note: the test failed before any fault\n\
+                 hint: check that it passes outside Anachron, and raise `settle` if the servers were not ready"
+                    .to_owned(),
+            );
+        }
         remarks.extend(shared_files_warning(&self.outcome));
         if self.finding == Some(Finding::NoRecovery) {
             let timeout = self.cluster.file.times.recovery_timeout;
             remarks.push(format!(
                 "note: if a correct cluster needs more than {timeout} to recover, raise `recovery_timeout`"
             ));
+            if self.outcome.damages.iter().any(|(.., description)| description.is_some()) {
+                remarks.push(
+                    "note: a damaged server may stay down, so the clients must fail over to the others"
+                        .to_owned(),
+                );
+            }
         }
         remarks
     }
@@ -428,9 +445,9 @@ impl ClusterRun {
                 }
             });
         let property_verdict = property_verdict.or_else(|| {
-            self.is_pass_without_writes().then(|| PropertyVerdict {
+            self.inconclusive_reason().map(|reason| PropertyVerdict {
                 is_right: None,
-                headline: format!("Inconclusive: {NO_WRITES}"),
+                headline: format!("Inconclusive: {reason}"),
                 sentences: Vec::new(),
                 operations: Vec::new(),
             })

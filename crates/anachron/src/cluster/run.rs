@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anachron_cluster::description::{Plan, Times};
-use anachron_cluster::{Command, HostSpec, Options, Outcome, Termination, simulate_with};
+use anachron_cluster::{Command, Effect, HostSpec, Options, Outcome, Termination, simulate_with};
 use anachron_experiment::assess::{self, Assessment, Kind};
 use anachron_experiment::run_failure::RunFailure;
 use anachron_experiment::watch::InvariantViolation;
@@ -217,7 +217,8 @@ impl ClusterRun {
 
     /// Returns the overall result. Unless the history has a violation, a failed assertion, a server that exits, a cluster that does not recover or [replay](Self::repeat), or
     /// a [`test_error`](Self::test_error) gives [`Status::Failure`].
-    /// An otherwise passing run that attempted writes but had none acknowledged is [`Status::Empty`].
+    /// An otherwise passing run that attempted writes but had none acknowledged is [`Status::Empty`], as is a test that ends
+    /// before its first fault.
     pub fn status(&self) -> Status {
         Status::new(self.assess().severity())
     }
@@ -258,6 +259,9 @@ impl ClusterRun {
             Verdict::Undecided => Some(assess::Finding::undecided("Consistency")),
             // A known failure may end the run before its first write.
             _ if self.known.has_ended_run => None,
+            _ if self.has_missed_every_fault() && self.run_failures().is_empty() => {
+                Some(assess::Finding::empty())
+            }
             Verdict::Empty if self.needs_no_history() => None,
             Verdict::Empty => Some(assess::Finding::empty()),
             Verdict::Pass => {
@@ -330,7 +334,7 @@ impl ClusterRun {
             }),
             Finding::TestFailed(exit) => {
                 let finding = assess::Finding::new(Kind::Invariant, "Test Success", self.ending_headline()?);
-                let detail = self.failed_test(exit.node).unwrap_or_default();
+                let detail = self.failed_test(exit).unwrap_or_default();
                 let at = VirtualTime::ZERO + self.end().since(self.start);
                 RunFailure::Other(assess::Finding { detail, at, ..finding }.into())
             }
@@ -408,6 +412,21 @@ impl ClusterRun {
         let faults = self.scenario.faults.iter();
         faults.filter(|fault| finish.is_some_and(|finish| self.start.0 + fault.at.0 > finish.0)).count()
             as u64
+    }
+
+    /// Returns whether a test has succeeded before the first of its faults.
+    pub(super) fn has_missed_every_fault(&self) -> bool {
+        self.missed_faults() > 0 && !self.has_started_fault()
+    }
+
+    /// Returns whether a fault has started, other than the stalls and short sends that accompany most runs.
+    pub(super) fn has_started_fault(&self) -> bool {
+        let effects = self.plan.effects();
+        let is_background =
+            |index: usize| matches!(effects[index], Some(Effect::Stall(_) | Effect::ShortSends));
+        self.started_faults()
+            .iter()
+            .any(|fault| fault.at > VirtualDuration::ZERO || !is_background(fault.index))
     }
 
     /// Returns the time at which the run ended.
@@ -498,13 +517,18 @@ fn prepare_directory(path: &Path) -> Result<PathBuf, Error> {
     Ok(path.canonicalize()?)
 }
 
+pub(super) fn could_not_execute(exit: &Termination) -> bool {
+    exit.code.is_some_and(|code| NOT_EXECUTABLE.contains(&code))
+}
+
 /// Like [`classify`], if a client that is a test has ended with a verdict.
 fn classify_test(scenario: &Scenario, outcome: &Outcome) -> Option<(VirtualTime, Option<Finding>)> {
     let start = outcome.start?;
     let Some(exit) = &outcome.termination else { return outcome.finish.map(|_| (start, None)) };
     let has_failed = exit.node.index() + 1 == scenario.cluster.nodes.len()
         && !exit.exceeded_limit
-        && exit.code.is_none_or(|code| code != UNAVAILABLE && !NOT_EXECUTABLE.contains(&code));
+        && exit.code != Some(UNAVAILABLE)
+        && !could_not_execute(exit);
     has_failed.then(|| (start, Some(Finding::TestFailed(exit.clone()))))
 }
 
@@ -556,11 +580,7 @@ fn classify(
             error(
                 format!("the client {}", exit.description),
                 &[client],
-                if outcome.start.is_some() && !exit.code.is_some_and(|code| NOT_EXECUTABLE.contains(&code)) {
-                    hint
-                } else {
-                    ""
-                },
+                if outcome.start.is_some() && !could_not_execute(exit) { hint } else { "" },
             )
         }
         (_, Some(exit)) if exit.command == Command::Setup => {

@@ -7,8 +7,8 @@ use anachron_world::{Fault, UnsyncedTail};
 
 use super::aim::pick;
 use super::fault_settings::{FaultSettings, FaultType};
-use super::plan::PlannedFault;
-use crate::Effect;
+use super::plan::{PlannedFault, first_alternative};
+use crate::{Effect, ServerState};
 
 /// The ID of the random stream that chooses the servers.
 const STREAM: u64 = 0x636f_7272_7570_7400;
@@ -17,17 +17,26 @@ const STREAM: u64 = 0x636f_7272_7570_7400;
 const DOWNTIMES: [VirtualDuration; 3] =
     [VirtualDuration::millis(10), VirtualDuration::millis(200), VirtualDuration::secs(2)];
 
+/// Returns whether a fault damages or wipes a server's disk, or removes the server.
+fn loses_data(fault: &PlannedFault) -> bool {
+    let is_wipe = |part: &Fault| matches!(part, Fault::Crash { wipe: true, .. });
+    matches!(fault.effect, Some(Effect::Corrupt { .. } | Effect::Action { server: ServerState::Removed, .. }))
+        || first_alternative(&fault.scheduled.fault).parts().iter().any(is_wipe)
+}
+
 /// Returns the servers that random faults may damage. They depend only on the seed, so all branches of a run agree.
 fn victims(settings: &FaultSettings, seed: u64) -> Vec<NodeId> {
-    let is_corruption = |fault: &&PlannedFault| matches!(fault.effect, Some(Effect::Corrupt { .. }));
-    let scheduled: Vec<NodeId> = settings
+    let losses: Vec<&Fault> = settings
         .schedule
         .iter()
-        .filter(is_corruption)
-        .flat_map(|fault| fault.scheduled.fault.nodes())
+        .filter(|fault| loses_data(fault))
+        .map(|fault| &fault.scheduled.fault)
         .collect();
-    if !scheduled.is_empty() {
-        return scheduled;
+    // Any server may be the leader, so no choice is sure to leave a majority intact.
+    if losses.iter().any(|fault| matches!(fault, Fault::AtLeader(_))) {
+        return Vec::new();
+    } else if !losses.is_empty() {
+        return losses.into_iter().flat_map(Fault::nodes).collect();
     }
     // Replicas that have different commands each have a table of their own. Any three of those hosts may be the replicas.
     let count = settings.servers.len();
@@ -90,6 +99,24 @@ mod tests {
     use std::path::Path;
 
     use super::super::ClusterFile;
+
+    #[test]
+    fn scheduled_losses_count_against_the_minority() {
+        let parse = |fault: &str| {
+            let text = format!(
+                "faults = ['corruption']\nschedule = [{{ at = '1s', {fault} }}]\nclients.run = ''\n\
+                 actions.remove = {{ run = '', server = 'removed' }}\nservers.db = {{ count = 3, run = '' }}"
+            );
+            ClusterFile::parse(&text, Path::new("/"))
+        };
+        assert!(parse("corrupt = 'leader'").is_err());
+        for fault in ["corrupt = 'db2'", "action = 'remove', host = 'db2'"] {
+            let file = parse(fault).unwrap();
+            let faults = (0..80).step_by(4).flat_map(|seed| file.plan(seed).faults);
+            let damaged: BTreeSet<_> = faults.flat_map(|fault| fault.scheduled.fault.nodes()).collect();
+            assert_eq!(damaged.iter().map(|node| node.index()).collect::<Vec<_>>(), [1], "{fault}");
+        }
+    }
 
     #[test]
     fn only_a_minority_of_each_group_is_damaged() {

@@ -118,7 +118,7 @@ impl ClusterFile {
                     .first()
                     .filter(|_| errors.is_empty() && corruption::is_impossible(&file.faults))
                 {
-                    let hint = "hint: it damages a minority of a group, so `count` must be at least 3; otherwise, put it in `schedule`";
+                    let hint = "hint: it damages a minority of a group, so `count` must be at least 3, and the schedule must not damage the `leader`; otherwise, put it in `schedule`";
                     errors
                         .add(fault.span(), format!("random corruption cannot occur in this cluster\n{hint}"));
                 }

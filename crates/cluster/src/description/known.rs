@@ -19,7 +19,7 @@ pub(super) struct RawKnown {
 pub struct KnownFailure {
     /// The name of its table.
     pub name: String,
-    /// A part of its description, in lowercase.
+    /// Some words of its description, in lowercase.
     failure: String,
     /// A part of a line that accompanies it.
     log: Option<String>,
@@ -28,9 +28,16 @@ pub struct KnownFailure {
 impl KnownFailure {
     /// Returns whether this is the failure that has one of these `descriptions`, and for which these `lines` were logged.
     pub fn matches(&self, descriptions: &[&str], lines: &[&str]) -> bool {
-        descriptions.iter().any(|text| text.to_lowercase().contains(&self.failure))
+        descriptions.iter().any(|text| contains_words(&text.to_lowercase(), &self.failure))
             && self.log.as_ref().is_none_or(|part| lines.iter().any(|line| line.contains(part)))
     }
+}
+
+/// Returns whether `part` occurs in `text` without splitting a word, so that `code 1` does not match `code 139`.
+fn contains_words(text: &str, part: &str) -> bool {
+    let is_word = |c: char| c.is_alphanumeric() || c == '_';
+    let splits_word = |at: usize| text[..at].ends_with(is_word) && text[at..].starts_with(is_word);
+    text.match_indices(part).any(|(at, _)| !splits_word(at) && !splits_word(at + part.len()))
 }
 
 pub(super) fn resolve(

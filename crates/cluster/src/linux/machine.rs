@@ -383,7 +383,7 @@ impl Machine {
             // Stopping is the safe response to a disk error (Rebello et al. 2020).
             cx.note(|| format!("[the server {}, and will be started again]", exit.description));
             cx.set_timer(Timer::Start, RESTART_DELAY);
-        } else if !exit.exceeded_limit && self.cluster.faults.borrow().is_damaged(self.node) {
+        } else if self.cluster.faults.borrow().is_damaged(self.node) {
             cx.note(|| {
                 format!("[the server {}, which is allowed because its files are damaged]", exit.description)
             });

@@ -83,5 +83,34 @@ fn a_known_test_hides_no_other() {
     let dir = cluster(&["env.OTHER = 'test_a'\nknown.a.failure = 'test_a'", test]);
     let Some(output) = run(&dir, "") else { return };
     output.assert_code(0);
-    run(&dir, "--env OTHER=test_b").unwrap().assert_code(6).assert_stdout_has("after `test_b` failed");
+    run(&dir, "--env OTHER=test_a2").unwrap().assert_code(6).assert_stdout_has("after `test_a2` failed");
+    for (then, code) in [
+        ("echo ERROR: connection refused; exit 1", 0),
+        ("echo \"ERROR: test_b (Tests)\"; exit 1", 6),
+        ("echo ERROR test_b.py::test_b; exit 1", 6),
+        ("echo panic: test timed out; exit 2", 6),
+    ] {
+        dir.write("other.toml", dir.read("test.toml").replace("exit 1", then));
+        run_file(&dir, "other.toml", "").unwrap().assert_code(code);
+    }
+}
+
+#[test]
+fn a_known_assertion_of_a_server_does_not_excuse_a_broken_client() {
+    let server = servers("a", "", &format!("echo anachron: assertion failed: slow\n{IDLE}"));
+    let client = "[clients]\nrun = 'echo; sleep 0.5; exit 1'\nhistory = false";
+    let Some(output) = run(&cluster(&["known.slow.failure = 'slow'", &server, client]), "") else { return };
+    output.assert_code(2);
+}
+
+#[test]
+fn a_known_exit_needs_its_own_code_and_its_own_log() {
+    let head = "duration = '2s'\nschedule = [{ at = '500ms', until = '1s', stop = 'a' }]\nenv = { ERROR = 'empty ID', CODE = 1 }";
+    let known = "[known.empty-id]\nfailure = 'exited with code 1'\nlog = 'empty ID'";
+    let server = format!("[ -e id ] && {{ echo $ERROR; exit $CODE; }}; : > id; echo empty ID\n{IDLE}");
+    let dir = cluster(&[head, known, &servers("a", "", &server), &client("")]);
+    for (flags, code) in [("", 0), ("--env CODE=139", 6), ("--env ERROR=other", 6)] {
+        let Some(output) = run(&dir, flags) else { return };
+        output.assert_code(code);
+    }
 }
