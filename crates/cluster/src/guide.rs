@@ -31,8 +31,9 @@ const FIRST_ORDINARY_RUNS: u64 = 8;
 /// One run in this many is an ordinary seed. The number is odd because the lowest bits of a seed select faults.
 const ORDINARY_PERIOD: u64 = 7;
 
-/// The number of runs that are kept for each feature. They are those that reached it earliest, and so have the most time left.
-const MAX_EXAMPLES: usize = 3;
+/// The ends of the periods, in percent of a run, for each of which a feature keeps one example. An early example has the most time
+/// left, but the servers may have no data yet. An example from after the last period is used only if there is no other.
+const PERIODS: [u64; 3] = [15, 35, 60];
 
 /// The number of branches after which a new example replaces one. A feature does not show the whole state, so an example may be a
 /// dead end.
@@ -190,6 +191,10 @@ fn is_ordinary(index: u64) -> bool {
     index < FIRST_ORDINARY_RUNS || index.is_multiple_of(ORDINARY_PERIOD)
 }
 
+fn period(time: VirtualTime, duration: VirtualDuration) -> usize {
+    PERIODS.partition_point(|percent| percent * (duration.0 / 100) <= time.0)
+}
+
 impl State {
     /// Returns the index of a feature, or `None` if it is new and its family is full.
     fn index(&mut self, sighting: &Sighting) -> Option<usize> {
@@ -228,12 +233,14 @@ impl State {
             let Feature { runs, examples, .. } = &mut self.features[index];
             *runs += 1;
             if let Some(parent) = parent.clone().filter(|_| time.0 < duration.0) {
-                if let Some(worn) = examples.iter().position(|other| other.branches >= WORN_OUT) {
-                    examples.remove(worn);
+                let example = Example { parent, time, host, branches: 0 };
+                match examples
+                    .binary_search_by_key(&period(time, duration), |other| period(other.time, duration))
+                {
+                    Ok(slot) if examples[slot].branches >= WORN_OUT => examples[slot] = example,
+                    Ok(_) => {}
+                    Err(slot) => examples.insert(slot, example),
                 }
-                let position = examples.partition_point(|other| other.time <= time);
-                examples.insert(position, Example { parent, time, host, branches: 0 });
-                examples.truncate(MAX_EXAMPLES);
             }
         }
     }
@@ -262,7 +269,9 @@ impl State {
             rest -= odds;
             rest < 0.0
         })?;
-        let example = self.features[chosen].examples.iter_mut().min_by_key(|example| example.branches)?;
+        let examples = &mut self.features[chosen].examples;
+        let count = examples.partition_point(|example| period(example.time, duration) < PERIODS.len()).max(1);
+        let example = examples.get_mut(usize::try_from(random.below(count as u64)).ok()?)?;
         example.branches += 1;
         let example = example.clone();
         // Features that appear together, such as the lines of one burst, describe one state.
