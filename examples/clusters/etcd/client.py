@@ -2,6 +2,7 @@
 
 import json
 import os
+import random
 from base64 import b64decode, b64encode
 from http.client import HTTPConnection, HTTPException
 from typing import Any
@@ -31,3 +32,12 @@ class Store:
 
     def close(self) -> None:
         self.http.close()
+
+
+class AnyServer(Store):
+    """Sends each request to a random member, because a member with damaged files may stay down."""
+
+    def post(self, endpoint: str, key: str, **fields: object) -> Any:
+        self.close()
+        super().__init__(random.randrange(3))
+        return super().post(endpoint, key, **fields)

@@ -2,6 +2,7 @@
 
 import logging
 import os
+import random
 
 from nats.aio.client import Client
 from nats.js.errors import KeyNotFoundError, KeyWrongLastSequenceError
@@ -10,12 +11,16 @@ logging.disable()  # nats-py logs a traceback for every failed connection.
 
 
 class Store:
+    attempts = 60
+
     def __init__(self, index: int) -> None:
         self.index, self.node, self.nats = index, f"nats{index % 3 + 1}", Client()
         self.close = self.nats.close
 
     async def connect(self) -> None:
-        await self.nats.connect(self.node, allow_reconnect=False, connect_timeout=1)
+        await self.nats.connect(
+            self.node, allow_reconnect=False, connect_timeout=1, max_reconnect_attempts=self.attempts
+        )
         js = self.nats.jetstream(timeout=1)
         self.bucket = await (js.key_value("b") if self.index else js.create_key_value(bucket="b", replicas=3))
 
@@ -39,3 +44,13 @@ class Store:
                 return matches and bool(await self.bucket.update(key, b"%d" % new, last=self.revision))
             except KeyWrongLastSequenceError:
                 return False
+
+
+class AnyServer(Store):
+    """Connects to a random server, because a server with damaged files may stay down."""
+
+    attempts = 1
+
+    def __init__(self, index: int) -> None:
+        super().__init__(index)
+        self.node = f"nats{random.randint(1, 3)}"

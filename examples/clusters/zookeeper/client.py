@@ -1,6 +1,7 @@
 """A client of one ZooKeeper server, with one znode per key."""
 
 import os
+import random
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
@@ -31,3 +32,27 @@ class Store:
     def close(self) -> None:
         self.zk.stop()
         self.zk.close()
+
+
+class AnyServer:
+    """Sends each request to a random server, because a server with damaged files may stay down."""
+
+    def __init__(self, index: int) -> None:
+        self.stores: dict[int, Store] = {}
+
+    def choose(self) -> Store:
+        index = random.randrange(3)
+        if index not in self.stores:
+            self.stores[index] = Store(index)
+        self.node = self.stores[index].node
+        return self.stores[index]
+
+    def read(self, key: str) -> object:
+        return self.choose().read(key)
+
+    def write(self, key: str, value: int) -> None:
+        self.choose().write(key, value)
+
+    def close(self) -> None:
+        for store in self.stores.values():
+            store.close()
