@@ -53,6 +53,9 @@ static inline void start(void) {
     if (bind(listener, (struct sockaddr *)&any, sizeof any) || getrandom(&boot, 6, 0) != 6) exit(1);
 }
 
+/* Returns whether $BUG selects this one of a server's bugs. */
+static inline int is_bug(const char *name) { return has_bug && !strcmp(getenv("BUG"), name); }
+
 static inline int is_readable(int fd, long deadline) {
     return poll(&(struct pollfd){ fd, POLLIN, 0 }, 1, deadline == FOREVER ? -1 : max(deadline - now(), 0)) > 0;
 }
