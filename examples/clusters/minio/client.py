@@ -1,5 +1,6 @@
 """A client of one MinIO server, with one object per key."""
 
+import os
 from io import BytesIO
 
 from minio import Minio
@@ -12,7 +13,7 @@ class Store:
 
     def __init__(self, index: int) -> None:
         self.node = f"minio{index % 4 + 1}"
-        self.http = PoolManager(timeout=1, retries=False)
+        self.http = PoolManager(timeout=float(os.environ["TIMEOUT"]), retries=False)
         self.s3 = Minio(
             f"{self.node}:9000",
             access_key="minioadmin",
