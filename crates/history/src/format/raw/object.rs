@@ -20,7 +20,7 @@ pub fn is_metadata(name: &str) -> bool {
                          host hostname endpoint replica member memberid region zone thread threadid pid worker \
                          attempt attempts retries time timestamp ts comment note phase test run seed model term trace span";
     let name = normalize_name(name);
-    NAMES.split(' ').any(|known| known == name)
+    NAMES.as_bytes().split(|&byte| byte == b' ').any(|known| known == name.as_bytes())
         || ["latency", "duration", "elapsed"].iter().any(|prefix| name.starts_with(prefix))
 }
 

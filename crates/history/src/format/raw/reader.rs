@@ -4,7 +4,7 @@
 //! operation, as in the native format and Porcupine's, or an event of the native format, Jepsen or Porcupine.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_vocabulary::{ClientId, Key, OperationId, Outcome, Value};
 
@@ -138,7 +138,7 @@ fn parse_json(
 
 /// Returns the fields that the `watch` model skips, in operations and in the events that they return.
 fn skipped_metadata(operations: &[Line<'_>]) -> Ledger {
-    let mut ledger = Ledger::default();
+    let mut names = BTreeSet::new();
     for operation in operations {
         let events = if let (Value::List(events), true) = (&operation.ret, operation.f.starts_with("watch")) {
             &**events
@@ -146,15 +146,14 @@ fn skipped_metadata(operations: &[Line<'_>]) -> Ledger {
             &[]
         };
         let nested: Vec<_> = events.iter().filter_map(crate::format::members).flatten().collect();
-        for name in operation
-            .fields
-            .keys()
-            .chain(nested.iter().map(|(name, _)| name))
-            .filter(|name| is_metadata(name))
-        {
-            ledger.record(name, Usage::Unread);
+        for name in operation.fields.keys().chain(nested.iter().map(|(name, _)| name)) {
+            if !names.contains(name) {
+                names.insert(name.clone());
+            }
         }
     }
+    let mut ledger = Ledger::default();
+    names.iter().filter(|name| is_metadata(name)).for_each(|name| ledger.record(name, Usage::Unread));
     ledger
 }
 
