@@ -28,7 +28,8 @@ const STACK_BYTES: usize = 2 << 20;
 pub fn should_share_arena(threads: usize) -> bool {
     // Allow two arenas per thread: the limit also covers the rest of the process, and a thread may create a
     // new arena.
-    process_limit(&read, "Max address space").is_some_and(|limit| limit / (2 * ARENA_BYTES) < threads)
+    let limit = read(LIMITS_FILE).and_then(|limits| process_limit(&limits, "Max address space"));
+    limit.is_some_and(|limit| limit / (2 * ARENA_BYTES) < threads)
 }
 
 /// Returns the available memory in bytes.
@@ -100,9 +101,10 @@ fn parse_kb_field(text: &str, name: &str) -> Option<usize> {
     rest.split_whitespace().next()?.parse::<usize>().ok()?.checked_mul(1024)
 }
 
-/// Returns a soft limit set with `ulimit`, in bytes.
-fn process_limit(read_file: ReadFile<'_>, name: &str) -> Option<usize> {
-    let limits = read_file("/proc/self/limits")?;
+const LIMITS_FILE: &str = "/proc/self/limits";
+
+/// Returns a soft limit set with `ulimit`, in bytes, from the text of [`LIMITS_FILE`].
+fn process_limit(limits: &str, name: &str) -> Option<usize> {
     let rest = limits.lines().find_map(|line| line.strip_prefix(name))?;
     // `unlimited` fails to parse, which yields `None`.
     rest.split_whitespace().next()?.parse().ok()
@@ -110,17 +112,21 @@ fn process_limit(read_file: ReadFile<'_>, name: &str) -> Option<usize> {
 
 /// Returns the memory left under the limits on address space and data size.
 fn process_remaining(read_file: ReadFile<'_>) -> Option<usize> {
+    let limits = read_file(LIMITS_FILE)?;
+    let [address_space, data] =
+        ["Max address space", "Max data size"].map(|name| process_limit(&limits, name));
+    address_space.or(data)?;
     let status = read_file("/proc/self/status").unwrap_or_default();
     let environment = read_file("/proc/self/environ").unwrap_or_default();
     let has_single_arena =
         environment.split('\0').any(|entry| entry.strip_prefix(ARENA_MAX_VAR) == Some("=1"));
     // Leave room for two more threads.
     let reserved = 2 * if has_single_arena { STACK_BYTES } else { ARENA_BYTES };
-    [("Max address space", "VmSize:", reserved), ("Max data size", "VmData:", 0)]
+    [(address_space, "VmSize:", reserved), (data, "VmData:", 0)]
         .into_iter()
-        .filter_map(|(name, usage_field, reserved)| {
+        .filter_map(|(limit, usage_field, reserved)| {
             let used = parse_kb_field(&status, usage_field).unwrap_or(0);
-            Some(process_limit(read_file, name)?.saturating_sub(used).saturating_sub(reserved))
+            Some(limit?.saturating_sub(used).saturating_sub(reserved))
         })
         .min()
 }
@@ -147,7 +153,7 @@ fn cgroup_remaining(read_file: ReadFile<'_>) -> Option<usize> {
             let dir = dir.trim_end_matches('/');
             let bytes = |name: &str| read_file(&format!("{dir}/{name}"))?.trim().parse::<usize>().ok();
             // Without a limit, v2 reports `max`, which fails to parse, and v1 reports a huge number.
-            let Some(limit) = bytes(limit_file) else { continue };
+            let Some(limit) = bytes(limit_file).filter(|&limit| (limit as u64) < 1 << 62) else { continue };
             let stat = read_file(&format!("{dir}/memory.stat")).unwrap_or_default();
             // In v1, the usage includes child cgroups. Prefer `total_inactive_file`, which includes them too.
             let reclaimable = ["total_inactive_file ", "inactive_file "]
