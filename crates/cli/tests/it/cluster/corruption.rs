@@ -49,7 +49,9 @@ fn only_a_damaged_server_may_refuse_to_start() {
         let dir = cluster(&[&head, &servers("a", "", &server), &client("")]);
         let Some(output) = run(&dir, "") else { return };
         assert_eq!(output.assert_code(code).stderr.contains("no data to damage"), file == "missing");
+        // A sweep reports its coverage only if it passes.
+        dir.write("idle.toml", dir.read("test.toml").replace("exit 1", "true"));
         let damages = format!("Corruptions that damaged a file: {} of 2", if file == "data" { 2 } else { 0 });
-        run(&dir, "--seed-count 2 --keep-going").unwrap().assert_stdout_has(&damages);
+        run_file(&dir, "idle.toml", "--seed-count 2").unwrap().assert_stdout_has(&damages);
     }
 }
