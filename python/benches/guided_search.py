@@ -5,7 +5,9 @@
 
 The first command gives the median cost of finding each deep bug. Each search has its own range of seeds, and ends at its first
 failure or at a limit. One that reaches the limit counts with what it has used, and a median that depends on it is marked as a
-lower bound. The second command gives the runs to the first failure of each classic bug, and fails if guided search misses one.
+lower bound. For such a median of random search, the estimated ratio uses ln 2 × CPU time / failures instead.
+
+The second command gives the runs to the first failure of each classic bug, and fails if guided search misses one.
 
 Both commands check that each failing run passes without the bug, and that each correct server passes a search of both kinds. They
 need `cc` and a static C library.
@@ -132,10 +134,12 @@ def search_ranges(args: argparse.Namespace, file: Path, is_guided: bool) -> list
     return searches
 
 
-def median_cost(searches: list[Search], unit: str) -> tuple[float, bool]:
-    """Returns the median of the field `unit`, and whether it is only a lower bound."""
-    cost = median(getattr(search, unit) for search in searches)
-    return cost, cost < median(getattr(search, unit) if search.has_found else math.inf for search in searches)
+def median_bounds(searches: list[Search], unit: str) -> tuple[float, float]:
+    """Returns the least and the greatest value that the median of the field `unit` could have without a limit."""
+    return (
+        median(getattr(search, unit) for search in searches),
+        median(getattr(search, unit) if search.has_found else math.inf for search in searches),
+    )
 
 
 def estimate_median_seconds(searches: list[Search]) -> float:
@@ -148,8 +152,8 @@ def describe(searches: list[Search]) -> str:
     """Returns the table cells for the searches of one kind."""
     cells = [f"{sum(search.has_found for search in searches)} of {len(searches) - searches.count(SKIPPED)}"]
     for unit, digits in [("runs", 0), ("seconds", 1)]:
-        cost, is_bound = median_cost(searches, unit)
-        cells.append(f"{'≥ ' * is_bound}{cost:.{digits}f}")
+        low, high = (f"{bound:.{digits}f}" for bound in median_bounds(searches, unit))
+        cells.append(low if low == high else f"≥ {low}" if high == "inf" else f"{low} to {high}")
     return " | ".join(cells)
 
 
@@ -163,11 +167,12 @@ def measure_deep_bugs(args: argparse.Namespace, directory: Path) -> None:
         file = Path(shutil.copy(SOURCES / f"{name}.toml", directory))
         check_twin(args.program, file)
         guided = search_ranges(args, file, is_guided=True)
-        guided_seconds, is_bound = median_cost(guided, "seconds")
-        if is_bound:
+        _, guided_seconds = median_bounds(guided, "seconds")
+        if guided_seconds == math.inf:
             raise SystemExit(f"guided search has no median for `{name}` ({describe(guided)}); raise --limit")
         random = search_ranges(args, file, is_guided=False)
-        random_seconds, is_bound = median_cost(random, "seconds")
+        random_seconds, at_most = median_bounds(random, "seconds")
+        is_bound = at_most == math.inf
         ratios.append(guided_seconds / random_seconds)
         estimates.append(guided_seconds / (estimate_median_seconds(random) if is_bound else random_seconds))
         has_bound |= is_bound
