@@ -69,7 +69,7 @@ fn abd_response_needs_a_majority() {
     assert_abd(
         &[1, 2],
         &script(260),
-        "write of x=2 is acknowledged, but no majority stores that write or a later one, which violates",
+        "write of 2 to key x is acknowledged, but no majority stores that write or a later one, which violates",
     );
     // An earlier write of the same value does not stand in for the latest.
     let repeated =
