@@ -58,7 +58,7 @@ pub struct Grade<'s> {
     pub(super) suite: &'s Suite,
     pub(super) case: &'s Case,
     pub(super) failure: Option<Failure>,
-    /// Why the reported states could not be checked, unless an earlier case has said so.
+    /// The reason that the reported states could not be checked. Only the first such case has one.
     pub(super) unchecked_states: Option<String>,
 }
 
