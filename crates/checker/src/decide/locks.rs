@@ -110,7 +110,7 @@ pub(crate) fn decide(history: &History, operations: &[TimedOperation]) -> Option
     if returns.len() < entries.len() && (grants_with_token > 0 || has_release_token) {
         return None;
     }
-    anachron_sorted::by_cached_key(&mut entries, |entry| entry.call);
+    entries.sort_unstable_by_key(|entry| entry.call);
     Some(GreedyPass::new(entries, returns).run())
 }
 

@@ -19,7 +19,8 @@
 
 use anachron_vocabulary::OperationId;
 
-use crate::machine::Machine;
+use super::finger::Finger;
+use crate::machine::{ILLEGAL, Machine};
 use crate::memory::bytes;
 use crate::table::to_u32;
 
@@ -43,6 +44,23 @@ pub(crate) struct Required {
     pub(crate) enabled_at: u32,
     /// The operation's bit in the bitset of linearized operations.
     pub(crate) slot: u32,
+    /// The machine's hints for the class, or [`ILLEGAL`]. The search needs them too often to make a dynamic call each time.
+    required_state: u32,
+    resulting_state: u32,
+}
+
+impl Required {
+    /// Returns the only state in which the operation is legal.
+    #[inline]
+    pub(crate) fn required_state(&self) -> Option<u32> {
+        (self.required_state != ILLEGAL).then_some(self.required_state)
+    }
+
+    /// Returns the state that the operation always results in.
+    #[inline]
+    pub(crate) fn resulting_state(&self) -> Option<u32> {
+        (self.resulting_state != ILLEGAL).then_some(self.resulting_state)
+    }
 }
 
 /// The pending operations of one class. They are interchangeable, so they are used in the order in which they
@@ -52,13 +70,14 @@ pub(crate) struct Pending {
     pub(crate) class: u32,
     /// The `enabled_at` and ID of each operation, sorted.
     pub(crate) operations: Vec<(u32, OperationId)>,
+    finger: Finger,
 }
 
 impl Pending {
     /// Returns how many of the operations are enabled at `m`.
     #[inline]
     pub(crate) fn enabled_count(&self, m: u32) -> u32 {
-        to_u32(self.operations.partition_point(|&(enabled_at, _)| enabled_at <= m))
+        to_u32(self.finger.partition_point(&self.operations, |&(enabled_at, _)| enabled_at <= m))
     }
 }
 
@@ -69,9 +88,17 @@ pub(crate) struct Producers {
     pub(crate) enabled_at: Vec<u32>,
     /// The indices of the pending classes that produce the state.
     pub(crate) pending: Vec<u32>,
+    finger: Finger,
 }
 
 impl Producers {
+    /// Returns the least `enabled_at` of the required producers that are not yet enabled at `m`.
+    #[inline]
+    pub(crate) fn next_enabled_at(&self, m: u32) -> Option<u32> {
+        let next = self.finger.partition_point(&self.enabled_at, |&enabled_at| enabled_at <= m);
+        self.enabled_at.get(next).copied()
+    }
+
     /// Returns whether some required producer is not yet enabled at `m`.
     #[inline]
     pub(crate) fn any_enabled_after(&self, m: u32) -> bool {
@@ -85,12 +112,13 @@ pub(crate) struct Consumers {
     /// One entry per consumer, sorted by `enabled_at`. Each holds the consumer's `enabled_at`, and the
     /// smallest operation index among this consumer and all that follow it.
     entries: Vec<(u32, u32)>,
+    finger: Finger,
 }
 
 impl Consumers {
     /// Returns the index of the earliest-returning consumer that is not yet enabled at `m`.
     pub(crate) fn first_after(&self, m: u32) -> Option<u32> {
-        let next = self.entries.partition_point(|&(enabled_at, _)| enabled_at <= m);
+        let next = self.finger.partition_point(&self.entries, |&(enabled_at, _)| enabled_at <= m);
         self.entries.get(next).map(|&(_, index)| index)
     }
 }
@@ -140,7 +168,8 @@ impl Instance {
             operations.iter().filter(|operation| operation.returned.is_some()).collect();
         successful.sort_unstable_by_key(|operation| (operation.returned, operation.id));
         let returns: Vec<i64> = successful.iter().filter_map(|operation| operation.returned).collect();
-        let enabled_at = |call: i64| to_u32(returns.partition_point(|&returned| returned < call));
+        let finger = Finger::default();
+        let enabled_at = |call: i64| to_u32(finger.partition_point(&returns, |&returned| returned < call));
         let mut required: Vec<Required> = successful
             .iter()
             .map(|operation| Required {
@@ -148,6 +177,8 @@ impl Instance {
                 class: operation.class,
                 enabled_at: enabled_at(operation.call),
                 slot: 0,
+                required_state: machine.required_state(operation.class).unwrap_or(ILLEGAL),
+                resulting_state: machine.resulting_state(operation.class).unwrap_or(ILLEGAL),
             })
             .collect();
         let by_enabled_at = sort_by_enabled_at(&required);
@@ -158,11 +189,12 @@ impl Instance {
             .filter(|&index| machine.is_lookahead_read(required[index as usize].class))
             .collect();
         let write_indices = (0..to_u32(required.len()))
-            .filter(|&index| machine.resulting_state(required[index as usize].class).is_some())
+            .filter(|&index| required[index as usize].resulting_state().is_some())
             .collect();
-        let consumers = group_consumers(machine, &required, &by_enabled_at);
-        let is_exact = |class: u32| !machine.is_observer(class) || machine.required_state(class).is_some();
-        let observers_are_exact = required.iter().all(|operation| is_exact(operation.class));
+        let consumers = group_consumers(&required, &by_enabled_at);
+        let observers_are_exact = required
+            .iter()
+            .all(|operation| operation.required_state().is_some() || !machine.is_observer(operation.class));
         Self {
             required,
             by_enabled_at,
@@ -238,26 +270,22 @@ fn sort_by_enabled_at(required: &[Required]) -> Vec<u32> {
 }
 
 /// Groups the required operations by the state that they require.
-fn group_consumers(
-    machine: &dyn Machine,
-    required: &[Required],
-    by_enabled_at: &[u32],
-) -> Vec<(u32, Consumers)> {
+fn group_consumers(required: &[Required], by_enabled_at: &[u32]) -> Vec<(u32, Consumers)> {
     let mut needed: Vec<(u32, u32, u32)> = Vec::new();
     for &index in by_enabled_at {
-        let Required { class, enabled_at, .. } = required[index as usize];
-        if let Some(state) = machine.required_state(class) {
-            needed.push((state, enabled_at, index));
+        let operation = &required[index as usize];
+        if let Some(state) = operation.required_state() {
+            needed.push((state, operation.enabled_at, index));
         }
     }
-    anachron_sorted::by_cached_key(&mut needed, |&(state, ..)| state);
+    needed.sort_by_key(|&(state, ..)| state);
     let consumers = |group: &[(u32, u32, u32)]| {
         let mut entries: Vec<(u32, u32)> =
             group.iter().map(|&(_, enabled_at, index)| (enabled_at, index)).collect();
         for position in (1..entries.len()).rev() {
             entries[position - 1].1 = entries[position - 1].1.min(entries[position].1);
         }
-        (group[0].0, Consumers { entries })
+        (group[0].0, Consumers { entries, finger: Finger::default() })
     };
     needed.chunk_by(|a, b| a.0 == b.0).map(consumers).collect()
 }
@@ -304,6 +332,7 @@ fn group_pending(
         .map(|group| Pending {
             class: group[0].0,
             operations: group.iter().map(|&(_, enabled_at, id)| (enabled_at, id)).collect(),
+            finger: Finger::default(),
         })
         .collect();
     anachron_sorted::by_cached_key(&mut pending, |pending| pending.operations[0]);
@@ -320,18 +349,18 @@ fn group_producers(
     let mut produced: Vec<(u32, u32)> = Vec::new();
     let mut writes = Writes::default();
     for &index in by_enabled_at {
-        let Required { class, enabled_at, .. } = required[index as usize];
-        if let Some(state) = machine.resulting_state(class) {
+        let operation @ Required { class, enabled_at, .. } = required[index as usize];
+        if let Some(state) = operation.resulting_state() {
             produced.push((state, enabled_at));
             writes.required.push((enabled_at, class));
         }
     }
-    anachron_sorted::by_cached_key(&mut produced, |&(state, _)| state);
+    produced.sort_by_key(|&(state, _)| state);
     let mut by_state: Vec<(u32, Producers)> = produced
         .chunk_by(|a, b| a.0 == b.0)
         .map(|group| {
             let enabled_at = group.iter().map(|&(_, enabled_at)| enabled_at).collect();
-            (group[0].0, Producers { enabled_at, pending: Vec::new() })
+            (group[0].0, Producers { enabled_at, ..Producers::default() })
         })
         .collect();
     for (index, group) in pending.iter().enumerate() {
@@ -340,7 +369,7 @@ fn group_producers(
         match by_state.binary_search_by_key(&state, |(state, _)| *state) {
             Ok(position) => by_state[position].1.pending.push(to_u32(index)),
             Err(position) => {
-                let producers = Producers { enabled_at: Vec::new(), pending: vec![to_u32(index)] };
+                let producers = Producers { pending: vec![to_u32(index)], ..Producers::default() };
                 by_state.insert(position, (state, producers));
             }
         }

@@ -51,14 +51,13 @@ impl Rules<'_> {
         if !self.reductions.preserve_needed_state || !self.machine.has_fixed_results() {
             return None;
         }
-        let restores_state = |&index: &u32| self.machine.resulting_state(self.class(index)) == Some(at.state);
+        let restores_state = |&index: &u32| self.required(index).resulting_state() == Some(at.state);
         if enabled.iter().any(restores_state) {
             return None;
         }
         let consumers = self.instance.consumers_of(at.state)?;
-        let needs_state = |&index: &u32| {
-            Some(index) != mutator && self.machine.required_state(self.class(index)) == Some(at.state)
-        };
+        let needs_state =
+            |&index: &u32| Some(index) != mutator && self.required(index).required_state() == Some(at.state);
         let first =
             enabled.iter().copied().find(needs_state).into_iter().chain(consumers.first_after(at.m)).min()?;
         // It is enough to check the consumer that returns first, because any producer that can precede it can
@@ -79,14 +78,14 @@ impl Rules<'_> {
             && self.known_until == u32::MAX
             && self.instance.observers_are_exact
             && !self.has_pending_cas(at.state)
-            && !enabled.iter().any(|&index| self.machine.required_state(self.class(index)) == Some(at.state));
+            && !enabled.iter().any(|&index| self.required(index).required_state() == Some(at.state));
         if !applies {
             return None;
         }
         for &index in enabled {
             let class = self.class(index);
-            if self.machine.is_blind_write(class)
-                && let Some(value) = self.machine.resulting_state(class)
+            if let Some(value) = self.required(index).resulting_state()
+                && self.machine.is_blind_write(class)
                 && self.is_cluster_enabled(at, enabled, value)
                 && self.may_follow(at, class, value)
             {
@@ -95,7 +94,7 @@ impl Rules<'_> {
         }
         let instance = self.instance;
         for &index in enabled {
-            let Some(value) = self.machine.required_state(self.class(index)) else { continue };
+            let Some(value) = self.required(index).required_state() else { continue };
             let Some(producers) = instance.producers_of(value) else { continue };
             for &pending_index in &producers.pending {
                 let class = instance.pending[pending_index as usize].class;
@@ -121,21 +120,21 @@ impl Rules<'_> {
                 return false;
             }
             let mut cas_operations = enabled.iter().copied().filter(|&index| {
-                let class = self.class(index);
-                self.machine.required_state(class) == Some(value) && !self.machine.is_observer(class)
+                self.required(index).required_state() == Some(value)
+                    && !self.machine.is_observer(self.class(index))
             });
             let Some(cas) = cas_operations.next() else { return true };
             if cas_operations.next().is_some() || !self.has_single_producer(at, enabled, value) {
                 return false;
             }
-            let Some(next) = self.machine.resulting_state(self.class(cas)) else { return false };
+            let Some(next) = self.required(cas).resulting_state() else { return false };
             value = next;
         }
     }
 
     /// Returns whether exactly one remaining operation produces `value`, and that operation is enabled.
     fn has_single_producer(&self, at: Position, enabled: &[u32], value: u32) -> bool {
-        let produces = |&&index: &&u32| self.machine.resulting_state(self.class(index)) == Some(value);
+        let produces = |&&index: &&u32| self.required(index).resulting_state() == Some(value);
         enabled.iter().filter(produces).count() == 1
             && self
                 .instance

@@ -8,7 +8,7 @@
 
 use super::{Domain, Node, Successors};
 use crate::machine::{Class, RegisterMachine};
-use crate::search::instance::{Instance, Producers};
+use crate::search::instance::Instance;
 
 pub(super) struct Register<'a> {
     pub(super) machine: &'a RegisterMachine,
@@ -41,9 +41,9 @@ impl Register<'_> {
         let Some(first) = node.open.iter().copied().find(needs).into_iter().chain(later).min() else {
             return false;
         };
-        instance.producers_of(value).is_none_or(|Producers { enabled_at, pending }| {
-            enabled_at.get(enabled_at.partition_point(|&at| at <= level)).is_none_or(|&at| at > first)
-                && pending.iter().all(|&class| node.unused(instance, class as usize, first) == 0)
+        instance.producers_of(value).is_none_or(|producers| {
+            producers.next_enabled_at(level).is_none_or(|at| at > first)
+                && producers.pending.iter().all(|&class| node.unused(instance, class as usize, first) == 0)
         })
     }
 
