@@ -18,6 +18,7 @@
 mod aim;
 mod branch;
 mod corruption;
+mod episode;
 mod errors;
 mod fault_settings;
 mod file;
@@ -33,6 +34,7 @@ mod workload;
 mod write;
 
 pub(crate) use branch::{Brancher, Trunk};
+pub(crate) use episode::Episode;
 pub use file::ClusterFile;
 pub use known::KnownFailure;
 pub use plan::{Plan, damage_name};

@@ -4,6 +4,7 @@
 //! run ─▶ features, each with the time at which it first appeared   (`guide/features.rs`)
 //!     ─▶ a rare feature from which few runs have branched          (this file)
 //!     ─▶ that run's seed and faults up to then, and new faults     (`description/branch.rs`)
+//!        that often repeat the causes of other features           (`description/episode.rs`)
 //! ```
 //!
 //! Runs are deterministic, so a branch reaches the same state again without a snapshot. Each run is chosen from the results of a
@@ -18,7 +19,7 @@ use anachron_node::Random;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
 use crate::Outcome;
-use crate::description::{Brancher, ClusterFile, Plan, Trunk};
+use crate::description::{Brancher, ClusterFile, Episode, Plan, Trunk};
 use features::Sighting;
 
 /// The IDs of the random streams with which a run's starting point and its new faults are chosen.
@@ -29,7 +30,10 @@ const FAULT_STREAM: u64 = CHOICE_STREAM + 1;
 const FIRST_ORDINARY_RUNS: u64 = 8;
 
 /// One run in this many is an ordinary seed. The number is odd because the lowest bits of a seed select faults.
-const ORDINARY_PERIOD: u64 = 7;
+const ORDINARY_PERIOD: u64 = 15;
+
+/// The number of features whose causes a branch may repeat.
+const EPISODES: usize = 24;
 
 /// The ends of the periods, in percent of a run, for each of which a feature keeps one example. An early example has the most time
 /// left, but the servers may have no data yet. An example from after the last period is used only if there is no other.
@@ -91,6 +95,12 @@ struct Example {
     branches: u32,
 }
 
+/// The point from which a run branches, and the causes of other features.
+struct Choice {
+    example: Example,
+    episodes: Vec<Episode>,
+}
+
 struct Feature {
     weight: f64,
     family: usize,
@@ -113,7 +123,7 @@ struct State {
     observations: BTreeMap<u64, Option<Observation>>,
     /// The number of runs that have been chosen, and the starting points of the branches that have not run yet.
     chosen: u64,
-    choices: BTreeMap<u64, Example>,
+    choices: BTreeMap<u64, Choice>,
 }
 
 /// The state of a guided search, which its threads share.
@@ -136,22 +146,18 @@ impl Guide {
     /// Returns the run with the number `seed`. The runs before its [`lookahead`] must have been [recorded](Self::record).
     pub fn case(&self, seed: u64) -> Case {
         let index = seed - self.first_seed;
-        if is_ordinary(index) {
+        let choice = if is_ordinary(index) { None } else { self.choice(index) };
+        let Some(Choice { example: Example { parent, time, host, .. }, episodes }) = choice else {
             return Case { plan: self.brancher.ordinary(seed), index, cut: None };
-        }
-        let mut random = Random::new(seed, FAULT_STREAM);
-        let (plan, cut) = if let Some(Example { parent, time, host, .. }) = self.choice(index) {
-            let focus = (host.index() < self.brancher.servers().len()).then_some(host);
-            (self.brancher.branch(&parent.trunk, time, focus, &mut random), time)
-        } else {
-            let trunk = self.brancher.trunk(&self.brancher.ordinary(seed), None);
-            (self.brancher.branch(&trunk, VirtualTime::ZERO, None, &mut random), VirtualTime::ZERO)
         };
-        Case { plan, index, cut: Some(cut) }
+        let focus = (host.index() < self.brancher.servers().len()).then_some(host);
+        let mut random = Random::new(seed, FAULT_STREAM);
+        let plan = self.brancher.branch(&parent.trunk, time, focus, &episodes, &mut random);
+        Case { plan, index, cut: Some(time) }
     }
 
-    /// Returns the point from which a run branches, or `None` if that is the start of a new seed.
-    fn choice(&self, index: u64) -> Option<Example> {
+    /// Returns the choice for a run, or `None` if no feature has an example.
+    fn choice(&self, index: u64) -> Option<Choice> {
         let state = &mut *self.lock();
         while state.chosen <= index {
             let next = state.chosen;
@@ -161,9 +167,11 @@ impl Guide {
                 state.learn(observation, self.brancher.duration());
             }
             let mut random = Random::new(self.first_seed + next, CHOICE_STREAM);
-            if !is_ordinary(next) && random.below(8) != 0 {
-                let choice = state.choose(self.brancher.duration(), self.brancher.timeout(), &mut random);
-                state.choices.extend(choice.map(|example| (next, example)));
+            if !is_ordinary(next)
+                && let Some(example) = state.choose(&self.brancher, &mut random)
+            {
+                let episodes = state.episodes(&self.brancher, &mut random);
+                state.choices.insert(next, Choice { example, episodes });
             }
             state.chosen += 1;
         }
@@ -193,6 +201,24 @@ fn is_ordinary(index: u64) -> bool {
 
 fn period(time: VirtualTime, duration: VirtualDuration) -> usize {
     PERIODS.partition_point(|percent| percent * (duration.0 / 100) <= time.0)
+}
+
+/// Returns an index with a probability that is proportional to its odds, or `None` if all are zero.
+fn pick_index(odds: &[f64], random: &mut Random) -> Option<usize> {
+    let fraction = f64::from(u32::try_from(random.below(1 << 30)).ok()?) / f64::from(1 << 30);
+    let mut rest = fraction * odds.iter().sum::<f64>();
+    odds.iter().position(|odds| {
+        rest -= odds;
+        rest < 0.0
+    })
+}
+
+impl Feature {
+    /// Returns the index of a random example. The feature must have one.
+    fn pick_example(&self, duration: VirtualDuration, random: &mut Random) -> usize {
+        let count = self.examples.partition_point(|example| period(example.time, duration) < PERIODS.len());
+        usize::try_from(random.below(count.max(1) as u64)).expect("the index is in range")
+    }
 }
 
 impl State {
@@ -245,39 +271,46 @@ impl State {
         }
     }
 
+    /// Returns the odds of repeating the causes of a feature, which fall with its frequency.
+    fn rarity(&self, feature: &Feature) -> f64 {
+        if feature.examples.is_empty() {
+            return 0.0;
+        }
+        let family_size = f64::from(self.family_sizes[feature.family].max(SMALL_FAMILY));
+        feature.weight * feature.weight / family_size / (f64::from(feature.runs) + 1.0)
+    }
+
     /// Returns the odds of branching from a feature. They fall with the square of its frequency and of its branches, so a
     /// discovery gets most of the next runs, and nothing is ever ruled out.
     fn odds(&self, feature: &Feature, duration: VirtualDuration) -> f64 {
         let Some(first) = feature.examples.first() else { return 0.0 };
         let percent_left = u32::try_from(100 * (duration.0 - first.time.0) / duration.0).unwrap_or(0);
-        let score = feature.weight * f64::from(10 + percent_left)
-            / (f64::from(feature.runs) + 1.0)
-            / (f64::from(feature.branches) + 4.0);
-        score * score / f64::from(self.family_sizes[feature.family].max(SMALL_FAMILY))
+        let promise = f64::from(10 + percent_left) / (f64::from(feature.branches) + 4.0);
+        self.rarity(feature) / (f64::from(feature.runs) + 1.0) * promise * promise
     }
 
-    fn choose(
-        &mut self,
-        duration: VirtualDuration,
-        timeout: VirtualDuration,
-        random: &mut Random,
-    ) -> Option<Example> {
+    fn choose(&mut self, brancher: &Brancher, random: &mut Random) -> Option<Example> {
+        let duration = brancher.duration();
         let odds: Vec<f64> = self.features.iter().map(|feature| self.odds(feature, duration)).collect();
-        let fraction = f64::from(u32::try_from(random.below(1 << 30)).ok()?) / f64::from(1 << 30);
-        let mut rest = fraction * odds.iter().sum::<f64>();
-        let chosen = odds.iter().position(|odds| {
-            rest -= odds;
-            rest < 0.0
-        })?;
-        let examples = &mut self.features[chosen].examples;
-        let count = examples.partition_point(|example| period(example.time, duration) < PERIODS.len()).max(1);
-        let example = examples.get_mut(usize::try_from(random.below(count as u64)).ok()?)?;
-        example.branches += 1;
-        let example = example.clone();
+        let feature = &mut self.features[pick_index(&odds, random)?];
+        let slot = feature.pick_example(duration, random);
+        feature.examples[slot].branches += 1;
+        let example = feature.examples[slot].clone();
         // Features that appear together, such as the lines of one burst, describe one state.
+        let tolerance = brancher.timeout().0 / 50;
         for &(time, index) in &example.parent.features {
-            self.features[index].branches += u32::from(time.0.abs_diff(example.time.0) <= timeout.0 / 50);
+            self.features[index].branches += u32::from(time.0.abs_diff(example.time.0) <= tolerance);
         }
         Some(example)
+    }
+
+    fn episodes(&self, brancher: &Brancher, random: &mut Random) -> Vec<Episode> {
+        let odds: Vec<f64> = self.features.iter().map(|feature| self.rarity(feature)).collect();
+        let episode = |_| {
+            let feature = &self.features[pick_index(&odds, random)?];
+            let example = &feature.examples[feature.pick_example(brancher.duration(), random)];
+            brancher.episode(&example.parent.trunk, example.time)
+        };
+        (0..EPISODES).filter_map(episode).collect()
     }
 }

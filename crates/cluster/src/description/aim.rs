@@ -58,12 +58,17 @@ pub(super) fn short_sends(settings: &FaultSettings) -> PlannedFault {
     )
 }
 
+/// Returns how often one random action may run.
+pub(super) fn action_limit(settings: &FaultSettings) -> u64 {
+    (MAX_ACTIONS_PER_MINUTE * settings.duration.0).div_ceil(VirtualDuration::secs(60).0)
+}
+
 /// Adds some of the random actions that leave the server running. Half of them start with another fault, so that an aimed crash
 /// can interrupt the work that they cause.
 pub(super) fn add_actions(faults: &mut Vec<PlannedFault>, settings: &FaultSettings, random: &mut Random) {
     let starts: Vec<(VirtualTime, Vec<NodeId>)> =
         faults.iter().map(|fault| (fault.scheduled.at, fault.scheduled.fault.nodes())).collect();
-    let limit = (MAX_ACTIONS_PER_MINUTE * settings.duration.0).div_ceil(VirtualDuration::secs(60).0);
+    let limit = action_limit(settings);
     for action in settings.random_actions(ServerState::Running) {
         let count = if random.below(3) == 0 { 0 } else { 1 + random.below(limit) };
         for _ in 0..count {

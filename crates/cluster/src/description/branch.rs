@@ -1,25 +1,29 @@
 //! Builds a plan that repeats an earlier run up to some time, and continues with new faults.
 //!
-//! A seed's own faults repeat a few patterns. The new faults instead take the file's types in turn, because the event that a rare
-//! state needs next may be of any type.
+//! A seed's own faults repeat a few patterns, but the event that a rare state needs next may be of any type. A branch therefore
+//! mixes [episodes](Episode) that have had a visible effect in other runs with single faults of the file's types in turn.
 
 use anachron_node::Random;
-use anachron_scenario::ScheduledFault;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Fault;
 
 use super::ClusterFile;
-use super::aim::pick;
+use super::aim::{action_limit, pick};
+use super::episode::Episode;
 use super::fault_settings::{FaultSettings, FaultType};
-use super::generator::{self, MAX_FAULTS_PER_MINUTE, sample_faults};
+use super::generator::{self, MAX_CRASHES_PER_MINUTE, MAX_FAULTS_PER_MINUTE, sample_faults};
 use super::plan::{Plan, PlannedFault};
 use crate::{Effect, Outcome};
 
-/// The mean time from the start of one new fault to that of the next, in percent of the timeout. Each branch has one of these.
-const PACES: [u64; 4] = [10, 20, 40, 80];
+/// The mean number of episodes and single faults in the rest of a run, or in [`MAX_SPREAD`] timeouts if that is shorter. Each branch
+/// has one of these.
+const STEPS: [u64; 3] = [8, 16, 32];
+const MAX_SPREAD: u64 = 16;
 
-/// The least number of new faults that a branch may have, however short the run is.
-const MIN_FAULT_LIMIT: u64 = 12;
+/// The least number of new faults after which a branch stops adding more. A long run has a higher limit.
+const MIN_FAULT_LIMIT: u64 = 40;
+/// The same for crashes, including those before the cut.
+const MIN_CRASH_LIMIT: u64 = 12;
 
 /// The part of a run that a branch can repeat.
 pub(crate) struct Trunk {
@@ -43,10 +47,9 @@ impl Brancher {
         let settings = file.faults.clone();
         let scheduled =
             FaultSettings { types: Vec::new(), actions: Vec::new(), has_schedule: true, ..settings.clone() };
-        // Most deep bugs involve a recovery, so crashes are drawn twice as often.
-        let crashes = [FaultType::Kill, FaultType::PowerLoss].into_iter();
-        let types =
-            settings.types.iter().copied().chain(crashes.filter(|crash| settings.types.contains(crash)));
+        // A power loss is the last event of most deep bugs, so it is drawn twice as often.
+        let power_loss = settings.types.iter().filter(|&&fault_type| fault_type == FaultType::PowerLoss);
+        let types = settings.types.iter().chain(power_loss).copied();
         let of_type = |fault_type| FaultSettings { types: vec![fault_type], ..scheduled.clone() };
         let of_action =
             |action: &Effect| FaultSettings { actions: vec![action.clone()], ..scheduled.clone() };
@@ -88,56 +91,56 @@ impl Brancher {
         Trunk { seed, faults: random.filter(has_targets).collect() }
     }
 
-    /// Returns a plan that is the same as the trunk's up to and including the time `cut`. Its later random faults are new, and
-    /// favour the server `focus`. None of them targets the leader, so the plan can be written to a file.
+    /// Returns the faults that have led up to an event in the trunk's run.
+    pub(crate) fn episode(&self, trunk: &Trunk, event: VirtualTime) -> Option<Episode> {
+        Episode::before(&trunk.faults, event, self.timeout())
+    }
+
+    /// Returns a plan that is the same as the trunk's up to and including the time `cut`. Its later random faults repeat
+    /// `episodes`, or are new and favour the server `focus`. None of them targets the leader, so the plan can be written to a file.
     pub(crate) fn branch(
         &self,
         trunk: &Trunk,
         cut: VirtualTime,
         focus: Option<NodeId>,
+        episodes: &[Episode],
         random: &mut Random,
     ) -> Plan {
         let (timeout, end) = (self.timeout().0, VirtualTime(self.duration().0));
         let mut faults: Vec<PlannedFault> =
             trunk.faults.iter().filter(|fault| fault.scheduled.at <= cut).cloned().collect();
-        for PlannedFault { scheduled, effect } in &mut faults {
-            if scheduled.until > Some(cut)
-                && matches!(effect, None | Some(Effect::Stop))
+        for fault in &mut faults {
+            if fault.scheduled.until > Some(cut)
+                && matches!(fault.effect, None | Some(Effect::Stop))
                 && random.below(3) == 0
             {
-                scheduled.until = Some(end.min(cut + log_uniform(3 * timeout, 8, random)));
+                fault.scheduled.until = Some(end.min(cut + log_uniform(3 * timeout, 8, random)));
             }
+            // An action may keep its server down for a while, which counts towards `max_down`.
+            fault.set_action_length(self.timeout());
         }
         // The state may last for one system call or for the rest of the run.
         let delay = if random.below(4) == 0 { VirtualDuration(1) } else { log_uniform(timeout, 11, random) };
-        let (mut at, pace) = (cut + delay, timeout / 100 * pick(&PACES, random));
-        // Some bugs need one type of fault several times.
-        let mut sources: Vec<&FaultSettings> = self.sources.iter().collect();
-        if random.below(4) == 0 {
-            sources = (0..3).map(|_| pick(&sources, random)).collect();
-        }
-        let limit =
-            (MAX_FAULTS_PER_MINUTE * end.since(cut).0 / VirtualDuration::secs(60).0).max(MIN_FAULT_LIMIT);
-        // The damage may already be done, and show only if later faults do not cover it up.
-        let limit = pick(&[1, 3, 6, limit, limit, limit], random);
-        let mut remaining = Vec::new();
+        let (mut at, left) = (cut + delay, end.since(cut).0);
+        let pace = left.clamp(2 * timeout, MAX_SPREAD * timeout) / pick(&STEPS, random);
+        let limit = (MAX_FAULTS_PER_MINUTE * left / VirtualDuration::secs(60).0).max(MIN_FAULT_LIMIT);
+        let (kept, mut sources) = (faults.len(), Vec::new());
         for _ in 0..limit {
-            if at >= end {
+            if at >= end || (faults.len() - kept) as u64 >= limit {
                 break;
-            } else if remaining.is_empty() {
-                remaining.clone_from(&sources);
             }
-            let source = remaining.swap_remove(pick(&(0..remaining.len()).collect::<Vec<_>>(), random));
-            let mut last_end = at;
-            for mut fault in draw(source, trunk.seed, focus.filter(|_| random.below(2) == 0), random) {
-                let ScheduledFault { at: old, until, .. } = fault.scheduled;
-                (fault.scheduled.at, fault.scheduled.until) =
-                    (at, until.map(|until| end.min(at + until.since(old))));
-                if fault.fits(&faults, self.settings.max_down) {
-                    last_end = last_end.max(fault.scheduled.until.unwrap_or(at));
-                    faults.push(fault);
+            let drawn;
+            let episode = if !episodes.is_empty() && random.below(5) < 2 {
+                pick(&Vec::from_iter(episodes), random)
+            } else {
+                if sources.is_empty() {
+                    sources.extend(&self.sources);
                 }
-            }
+                let source = sources.swap_remove(pick(&Vec::from_iter(0..sources.len()), random));
+                drawn = draw(source, trunk.seed, focus.filter(|_| random.below(2) == 0), random);
+                &drawn
+            };
+            let last_end = self.insert(episode, at, &mut faults);
             // A server is often at its most fragile just after a fault has ended.
             at = if random.below(10) < 3 {
                 last_end.min(at + VirtualDuration(2 * timeout)) + log_uniform(timeout / 4, 5, random)
@@ -146,18 +149,51 @@ impl Brancher {
             };
         }
         let mut plan = generator::plan(&self.scheduled, trunk.seed);
-        for PlannedFault { scheduled, .. } in &mut faults {
-            scheduled.label =
-                scheduled.fault.label(&|endpoint| plan.scenario.endpoint_name(endpoint).to_owned());
+        for fault in &mut faults {
+            fault.set_action_length(PlannedFault::ACTION_LENGTH);
+            fault.scheduled.label =
+                fault.scheduled.fault.label(&|endpoint| plan.scenario.endpoint_name(endpoint).to_owned());
         }
         plan.faults.extend(faults);
         anachron_sorted::by_key(&mut plan.faults, |fault| fault.scheduled.at);
         plan
     }
+
+    /// Adds those of an episode's faults that fit, starting at `start`. Returns the time at which the last one ends.
+    fn insert(&self, episode: &Episode, start: VirtualTime, faults: &mut Vec<PlannedFault>) -> VirtualTime {
+        let (end, mut last_end) = (VirtualTime(self.duration().0), start);
+        for mut fault in episode.faults.iter().cloned() {
+            fault.move_to(start + VirtualDuration(fault.scheduled.at.0));
+            fault.set_action_length(self.timeout());
+            fault.scheduled.until = fault.scheduled.until.map(|until| until.min(end));
+            if fault.scheduled.at < end
+                && !self.is_excess(&fault, faults)
+                && fault.fits(faults, self.settings.max_down)
+            {
+                last_end = last_end.max(fault.scheduled.until.unwrap_or(fault.scheduled.at));
+                faults.push(fault);
+            }
+        }
+        last_end
+    }
+
+    /// Returns whether a run has enough faults like this one. Restarts take most of the CPU time, and actions wait for each other,
+    /// so a long queue of them would delay the recovery.
+    fn is_excess(&self, fault: &PlannedFault, faults: &[PlannedFault]) -> bool {
+        let is_crash = |fault: &PlannedFault| matches!(fault.scheduled.fault, Fault::Crash { .. });
+        if matches!(fault.effect, Some(Effect::Action { .. })) {
+            let same = faults.iter().filter(|other| other.effect == fault.effect);
+            same.count() as u64 >= action_limit(&self.settings)
+        } else {
+            let limit = (MAX_CRASHES_PER_MINUTE * self.duration().0 / VirtualDuration::secs(60).0)
+                .max(MIN_CRASH_LIMIT);
+            is_crash(fault) && faults.iter().filter(|other| is_crash(other)).count() as u64 >= limit
+        }
+    }
 }
 
 /// Returns one fault of a random schedule, together with those that start at the same time. If possible, it affects `focus`.
-fn draw(source: &FaultSettings, seed: u64, focus: Option<NodeId>, random: &mut Random) -> Vec<PlannedFault> {
+fn draw(source: &FaultSettings, seed: u64, focus: Option<NodeId>, random: &mut Random) -> Episode {
     let mut faults = sample_faults(source, seed, random);
     let starts = |focus: Option<NodeId>| -> Vec<VirtualTime> {
         let affects =
@@ -170,7 +206,19 @@ fn draw(source: &FaultSettings, seed: u64, focus: Option<NodeId>, random: &mut R
         .find(|starts| !starts.is_empty())
         .map(|starts| pick(&starts, random));
     faults.retain(|fault| Some(fault.scheduled.at) == at);
-    faults
+    // A server that is down reaches no new state, so most crashes are shortened. From time zero, an end is a length.
+    let halvings = random.below(4);
+    for fault in &mut faults {
+        fault.move_to(VirtualTime::ZERO);
+        match (&mut fault.effect, &fault.scheduled.fault, &mut fault.scheduled.until) {
+            (Some(Effect::AimedCrash { downtime: Some(VirtualDuration(downtime)), .. }), ..)
+            | (None, Fault::Crash { .. }, Some(VirtualTime(downtime))) => {
+                *downtime = downtime.div_ceil(1 << halvings);
+            }
+            _ => {}
+        }
+    }
+    Episode { faults }
 }
 
 /// Returns a positive duration of at most `limit` nanoseconds, which is equally likely to be in each of the top `octaves`.
@@ -198,7 +246,11 @@ mod tests {
         let branch = |seed| {
             let (plan, mut random) = (file.plan(seed), Random::new(seed, 0));
             let cut = VirtualTime(random.below(brancher.duration().0));
-            let branch = brancher.branch(&brancher.trunk(&plan, None), cut, Some(NodeId(1)), &mut random);
+            let other = brancher.trunk(&file.plan(seed + 1), None);
+            let events = (0..8).map(|_| VirtualTime(random.below(brancher.duration().0)));
+            let episodes: Vec<Episode> = events.filter_map(|event| brancher.episode(&other, event)).collect();
+            let trunk = brancher.trunk(&plan, None);
+            let branch = brancher.branch(&trunk, cut, Some(NodeId(1)), &episodes, &mut random);
             (plan, cut, branch)
         };
         (0..count).map(branch).collect()
@@ -227,6 +279,22 @@ mod tests {
             let text = file.with_plan(&branch, Path::new("/saved.toml")).unwrap();
             let saved = ClusterFile::parse(&text, Path::new("/")).unwrap();
             assert_eq!(saved.plan(saved.seed.unwrap()).faults, branch.faults);
+        }
+    }
+
+    #[test]
+    fn a_branch_limits_actions_and_leaves_time_for_them() {
+        let file = file("faults = ['replace']\nmax_down = 1");
+        for (_, cut, branch) in branches(&file, 20) {
+            let is_action = |fault: &&PlannedFault| matches!(fault.effect, Some(Effect::Action { .. }));
+            let starts: Vec<VirtualTime> =
+                branch.faults.iter().filter(is_action).map(|fault| fault.scheduled.at).collect();
+            if starts.last() > Some(&cut) {
+                assert!(starts.len() as u64 <= action_limit(&file.faults), "{starts:?}");
+            }
+            for pair in starts.windows(2).filter(|pair| pair[1] > cut) {
+                assert!(pair[1].since(pair[0]) >= generator::time_scale(&file.faults), "{starts:?}");
+            }
         }
     }
 

@@ -21,7 +21,7 @@ const STREAM: u64 = 0x636c_7573_7465_7200;
 const MAX_PATTERNS: usize = 4;
 
 /// The limit on kills and power losses per minute of a run, because starting a server takes most of the CPU time.
-const MAX_CRASHES_PER_MINUTE: u64 = 32;
+pub(super) const MAX_CRASHES_PER_MINUTE: u64 = 32;
 
 /// The limit on faults of all types among the servers. With more, few operations would succeed.
 pub(super) const MAX_FAULTS_PER_MINUTE: u64 = 64;

@@ -52,6 +52,20 @@ impl PlannedFault {
         }
     }
 
+    /// Changes the start, and keeps the length.
+    pub(super) fn move_to(&mut self, at: VirtualTime) {
+        let scheduled = &mut self.scheduled;
+        scheduled.until = scheduled.until.map(|until| at + until.since(scheduled.at));
+        scheduled.at = at;
+    }
+
+    /// Sets the length, if this is an action.
+    pub(super) fn set_action_length(&mut self, length: VirtualDuration) {
+        if matches!(self.effect, Some(Effect::Action { .. })) {
+            self.scheduled.until = Some(self.scheduled.at + length);
+        }
+    }
+
     /// Returns whether adding this fault to others neither ends a server that has been ended already, nor exceeds `max_down`.
     pub(super) fn fits(&self, faults: &[Self], max_down: Option<u16>) -> bool {
         let overlaps = |other: &&Self| {

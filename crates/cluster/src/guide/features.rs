@@ -1,23 +1,27 @@
 //! Reduces a run to the features by which a guided search distinguishes it from others.
 //!
-//! A *signal* is an event on a host, without the details that vary between runs. A *feature* is a signal, two consecutive signals
-//! of one host, or a signal that a host has repeated a number of times. The hosts of a group have the same signals.
+//! A *signal* is an event on a host, without the details that vary between runs. A *feature* is a signal, or two consecutive
+//! signals of one host. The hosts of a group have the same signals.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::path::Path;
 
 use anachron_trace::EventKind;
-use anachron_vocabulary::{NodeId, VirtualTime};
+use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
 use crate::{LEADER_PREFIX, Outcome, SDK_PREFIX, UNFINISHED_SDK_PREFIX};
 
 /// How strongly a rare feature suggests a rare state. Someone has chosen an assertion to mark one, whereas most rare packet
 /// lengths and orders of events are chance.
-const ASSERTION_WEIGHT: f64 = 2.0;
+const ASSERTION_WEIGHT: f64 = 5.0;
 const SERVER_WEIGHT: f64 = 1.0;
 const INDIRECT_WEIGHT: f64 = 0.25;
 const SEQUENCE_WEIGHT: f64 = 0.05;
+
+/// The time within which two signals count as steps of one task. Their order then shows a path through the code, and has this weight.
+const STEP_TIME: VirtualDuration = VirtualDuration::millis(5);
+const STEP_WEIGHT: f64 = 0.25;
 
 /// The number of words at the start of a line that determine its shape.
 const MAX_WORDS: usize = 24;
@@ -147,23 +151,21 @@ pub(super) fn find(
     assertions: &[(VirtualTime, NodeId, String)],
     servers: &[String],
 ) -> Vec<Sighting> {
-    let (mut previous, mut counts, mut seen) = (HashMap::new(), HashMap::new(), HashSet::new());
+    let (mut previous, mut seen) = (HashMap::new(), HashSet::new());
     let mut features = Vec::new();
     for signal in signals(outcome, assertions, servers) {
-        let derived = |kind: &str, detail: u64| Sighting {
-            id: hash((kind, signal.id, detail)),
-            family: hash((kind, signal.family)),
-            weight: SEQUENCE_WEIGHT,
-            ..signal
-        };
-        let count: &mut u64 = counts.entry((signal.host, signal.id)).or_default();
-        *count += 1;
-        let repetition = matches!(*count, 2..=4 | 8 | 16).then(|| derived("count", *count));
         // Packets and the client's errors would separate the steps that a server takes.
-        let before =
-            if signal.weight >= SERVER_WEIGHT { previous.insert(signal.host, signal.id) } else { None };
-        let found = [Some(signal), repetition, before.map(|before| derived("pair", before))];
-        features.extend(found.into_iter().flatten().filter(|feature| seen.insert(feature.id)));
+        let before = if signal.weight >= SERVER_WEIGHT { previous.insert(signal.host, signal) } else { None };
+        let pair = before.map(|before| {
+            let is_step = signal.time.since(before.time) <= STEP_TIME;
+            Sighting {
+                id: hash((is_step, signal.id, before.id)),
+                family: hash((is_step, signal.family)),
+                weight: if is_step { STEP_WEIGHT } else { SEQUENCE_WEIGHT },
+                ..signal
+            }
+        });
+        features.extend([signal].into_iter().chain(pair).filter(|feature| seen.insert(feature.id)));
     }
     features
 }
