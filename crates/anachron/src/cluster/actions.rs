@@ -9,6 +9,17 @@ use anachron_world::Fault;
 use super::ClusterRun;
 
 impl ClusterRun {
+    /// Returns whether the run has faults that target the leader, and none of them has found one.
+    pub(super) fn has_missed_leader(&self) -> bool {
+        let planned = self.plan.labelled_scenario().faults;
+        let faults = planned.iter().zip(&self.outcome.faults);
+        let mut at_leader =
+            faults.filter(|(planned, _)| matches!(planned.fault, Fault::AtLeader(_))).peekable();
+        self.until.is_none()
+            && at_leader.peek().is_some()
+            && at_leader.all(|(_, resolved)| resolved.parts().is_empty())
+    }
+
     /// Returns warnings about faults that may have tested nothing: actions that always failed, and faults that never found a leader.
     pub(super) fn ineffective_faults(&self) -> Vec<String> {
         let results = &self.outcome.actions;
@@ -23,14 +34,7 @@ impl ClusterRun {
             )
         };
         let mut warnings: Vec<String> = failed.into_iter().map(warn).collect();
-        let planned = self.plan.labelled_scenario().faults;
-        let faults = planned.iter().zip(&self.outcome.faults);
-        let mut at_leader =
-            faults.filter(|(planned, _)| matches!(planned.fault, Fault::AtLeader(_))).peekable();
-        if self.until.is_none()
-            && at_leader.peek().is_some()
-            && at_leader.all(|(_, resolved)| resolved.parts().is_empty())
-        {
+        if self.has_missed_leader() {
             warnings.push(
                 "warning: no leader was known when the faults that target it started, so they had no effect\n\
                  hint: add a `leader` method to the client class, or log `anachron: leader HOST` from the client"

@@ -26,6 +26,7 @@ const REACHED: &str = "reached:";
 const KNOWN: &str = "known:";
 const KNOWN_RUNS: &str = "runs-with-known-failures";
 const MISSED: &str = "missed-faults";
+const LEADERLESS: &str = "runs-without-leader";
 const UNSYNCED: &str = "unsynced-crashes";
 const CORRUPTIONS: &str = "corruptions";
 const DAMAGES: &str = "damaged-files";
@@ -103,6 +104,7 @@ impl ClusterRun {
         self.known.found.iter().for_each(|(name, _)| add(KNOWN, name, 1));
         add(KNOWN_RUNS, "", (!self.known.found.is_empty()).into());
         add(MISSED, "", self.missed_faults());
+        add(LEADERLESS, "", self.has_missed_leader().into());
         add(MALFORMED, "", self.assertions.malformed_count());
         Coverage { runs: 1, counts, first_seeds: BTreeMap::new() }
     }
@@ -196,6 +198,13 @@ impl Coverage {
             lines.push(format!(
                 "Faults that never started, because the test had ended: {}",
                 thousands(missed)
+            ));
+        }
+        if let runs @ 1.. = self.count(LEADERLESS) {
+            lines.push(format!(
+                "Runs in which no fault that targets the leader found one: {} of {}",
+                thousands(runs),
+                thousands(self.runs)
             ));
         }
         if let losses @ 1.. = self.count(&format!("{FAULT}{POWER_LOSS}")) {
