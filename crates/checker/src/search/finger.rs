@@ -35,7 +35,7 @@ mod tests {
     #[test]
     fn the_result_does_not_depend_on_the_previous_one() {
         for length in 0..40 {
-            let (items, finger) = (Vec::from_iter(0..length), Finger::default());
+            let (items, finger) = ((0..length).collect::<Vec<_>>(), Finger::default());
             for bound in (0..=length).flat_map(|from| (0..=length).flat_map(move |to| [from, to])) {
                 assert_eq!(finger.partition_point(&items, |&item| item < bound), bound);
             }

@@ -45,21 +45,21 @@ pub(crate) struct Required {
     /// The operation's bit in the bitset of linearized operations.
     pub(crate) slot: u32,
     /// The machine's hints for the class, or [`ILLEGAL`]. The search needs them too often to make a dynamic call each time.
-    required_state: u32,
-    resulting_state: u32,
+    precondition: u32,
+    result: u32,
 }
 
 impl Required {
     /// Returns the only state in which the operation is legal.
     #[inline]
     pub(crate) fn required_state(&self) -> Option<u32> {
-        (self.required_state != ILLEGAL).then_some(self.required_state)
+        (self.precondition != ILLEGAL).then_some(self.precondition)
     }
 
     /// Returns the state that the operation always results in.
     #[inline]
     pub(crate) fn resulting_state(&self) -> Option<u32> {
-        (self.resulting_state != ILLEGAL).then_some(self.resulting_state)
+        (self.result != ILLEGAL).then_some(self.result)
     }
 }
 
@@ -177,8 +177,8 @@ impl Instance {
                 class: operation.class,
                 enabled_at: enabled_at(operation.call),
                 slot: 0,
-                required_state: machine.required_state(operation.class).unwrap_or(ILLEGAL),
-                resulting_state: machine.resulting_state(operation.class).unwrap_or(ILLEGAL),
+                precondition: machine.required_state(operation.class).unwrap_or(ILLEGAL),
+                result: machine.resulting_state(operation.class).unwrap_or(ILLEGAL),
             })
             .collect();
         let by_enabled_at = sort_by_enabled_at(&required);

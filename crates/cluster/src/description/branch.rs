@@ -136,7 +136,7 @@ impl Brancher {
                 if sources.is_empty() {
                     sources.extend(&self.sources);
                 }
-                let source = sources.swap_remove(pick(&Vec::from_iter(0..sources.len()), random));
+                let source = sources.swap_remove(pick(&(0..sources.len()).collect::<Vec<_>>(), random));
                 drawn = draw(source, trunk.seed, focus.filter(|_| random.below(2) == 0), random);
                 &drawn
             };
