@@ -201,11 +201,7 @@ impl Coverage {
             ));
         }
         if let runs @ 1.. = self.count(LEADERLESS) {
-            lines.push(format!(
-                "Runs in which no fault that targets the leader found one: {} of {}",
-                thousands(runs),
-                thousands(self.runs)
-            ));
+            lines.push(format!("Runs whose faults found no leader to target: {}", thousands(runs)));
         }
         if let losses @ 1.. = self.count(&format!("{FAULT}{POWER_LOSS}")) {
             lines.push(format!(

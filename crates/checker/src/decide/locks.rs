@@ -110,6 +110,7 @@ pub(crate) fn decide(history: &History, operations: &[TimedOperation]) -> Option
     if returns.len() < entries.len() && (grants_with_token > 0 || has_release_token) {
         return None;
     }
+    // Other sorts make the `mutex` benchmarks 5 to 15% slower.
     entries.sort_unstable_by_key(|entry| entry.call);
     Some(GreedyPass::new(entries, returns).run())
 }

@@ -278,6 +278,7 @@ fn group_consumers(required: &[Required], by_enabled_at: &[u32]) -> Vec<(u32, Co
             needed.push((state, operation.enabled_at, index));
         }
     }
+    // Here and for the producers, the standard sort is faster in the `cas` benchmarks, which have few states.
     needed.sort_by_key(|&(state, ..)| state);
     let consumers = |group: &[(u32, u32, u32)]| {
         let mut entries: Vec<(u32, u32)> =

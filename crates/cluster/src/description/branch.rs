@@ -18,6 +18,7 @@ use crate::{Effect, Outcome};
 /// The mean number of episodes and single faults in the rest of a run, or in [`MAX_SPREAD`] timeouts if that is shorter. Each branch
 /// has one of these.
 const STEPS: [u64; 3] = [8, 16, 32];
+/// The greatest number of timeouts over which those steps are spread. The least is two.
 const MAX_SPREAD: u64 = 16;
 
 /// The least number of new faults after which a branch stops adding more. A long run has a higher limit.
@@ -206,7 +207,8 @@ fn draw(source: &FaultSettings, seed: u64, focus: Option<NodeId>, random: &mut R
         .find(|starts| !starts.is_empty())
         .map(|starts| pick(&starts, random));
     faults.retain(|fault| Some(fault.scheduled.at) == at);
-    // A server that is down reaches no new state, so most crashes are shortened. From time zero, an end is a length.
+    // A server that is down reaches no new state, so most crashes are shortened. A fault that starts at time zero has its
+    // downtime as its end.
     let halvings = random.below(4);
     for fault in &mut faults {
         fault.move_to(VirtualTime::ZERO);

@@ -193,5 +193,5 @@ fn a_fault_targets_the_leader_that_the_client_names() {
     let (log, stderr) = log_of(&[schedule, &hosts, &client("")]).unwrap();
     assert!(!log.contains("FAULT") && stderr.contains("no leader was known"), "{log}{stderr}");
     let sweep = run(&cluster(&[schedule, &hosts, &client("")]), "--seed-count 2").unwrap();
-    sweep.assert_stdout_has("targets the leader found one: 2 of 2");
+    sweep.assert_stdout_has("Runs whose faults found no leader to target: 2");
 }
