@@ -86,9 +86,8 @@ impl Brancher {
         let scheduled = generator::plan(&self.scheduled, seed).faults;
         let is_random = |(planned, _): &(&PlannedFault, PlannedFault)| !scheduled.contains(planned);
         let random = plan.faults.iter().zip(resolved.faults).filter(is_random).map(|(_, fault)| fault);
-        let has_targets = |fault: &PlannedFault| {
-            !fault.scheduled.fault.parts().is_empty() && !matches!(fault.scheduled.fault, Fault::AtLeader(_))
-        };
+        let has_targets =
+            |fault: &PlannedFault| !fault.is_empty() && !matches!(fault.scheduled.fault, Fault::AtLeader(_));
         Trunk { seed, faults: random.filter(has_targets).collect() }
     }
 

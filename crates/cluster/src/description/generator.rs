@@ -298,6 +298,23 @@ mod tests {
     }
 
     #[test]
+    fn a_fault_at_the_leader_can_be_written_for_any_leader() {
+        let (file, mut loops) = (file("'partition', 'flapping', 'slow-link', 'lossy', 'leader'", 3), 0);
+        for (seed, leader) in (0..60).zip((0..3).cycle()) {
+            let mut plan = file.plan(seed);
+            for PlannedFault { scheduled, .. } in &mut plan.faults {
+                if let Fault::AtLeader(by_leader) = &scheduled.fault {
+                    scheduled.fault = by_leader[leader].clone();
+                }
+            }
+            loops += plan.faults.iter().filter(|fault| fault.is_empty()).count();
+            let text = file.with_plan(&plan.without_empty_faults(), Path::new("/saved.toml")).unwrap();
+            ClusterFile::parse(&text, Path::new("/")).unwrap();
+        }
+        assert!(loops > 0);
+    }
+
+    #[test]
     fn aimed_crashes_respect_max_down() {
         let (mut file, mut aimed) = (file("'crash', 'pause', 'stop'", 3), 0);
         file.faults.max_down = Some(1);

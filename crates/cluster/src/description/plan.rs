@@ -52,6 +52,17 @@ impl PlannedFault {
         }
     }
 
+    /// Returns whether a fault at the leader has found no leader, or only the link from the leader to itself. A file cannot have it.
+    pub(super) fn is_empty(&self) -> bool {
+        self.scheduled.fault.parts().iter().all(|part| match part {
+            Fault::Cut { from, to }
+            | Fault::Flapping { from, to, .. }
+            | Fault::Slow { from, to, .. }
+            | Fault::Lossy { from, to, .. } => from.len() == 1 && from == to,
+            _ => false,
+        })
+    }
+
     /// Changes the start, and keeps the length.
     pub(super) fn move_to(&mut self, at: VirtualTime) {
         let scheduled = &mut self.scheduled;
@@ -179,10 +190,10 @@ impl Plan {
         }
     }
 
-    /// Returns this plan without the faults that have found no leader.
+    /// Returns this plan without the faults that have found no leader, or no link of the leader.
     #[must_use]
     pub fn without_empty_faults(mut self) -> Self {
-        self.faults.retain(|fault| !fault.scheduled.fault.parts().is_empty());
+        self.faults.retain(|fault| !fault.is_empty());
         self
     }
 
