@@ -276,7 +276,8 @@ def main() -> int:
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(max(0, end + 30 - time.monotonic()))
+        # A member that loses power while it receives a snapshot gets the next one only after a TCP keepalive of 30 s.
+        thread.join(max(0, end + 90 - time.monotonic()))
     for records in list(open_watches.values()):
         emit_watches(records)
     # Holding the lock keeps other threads from printing half a line during the exit.
