@@ -29,6 +29,8 @@ mod renamed;
 #[cfg(feature = "simulation")]
 pub mod reproduce;
 #[cfg(feature = "simulation")]
+mod rerun;
+#[cfg(feature = "simulation")]
 mod run;
 #[cfg(feature = "simulation")]
 pub mod run_failure;

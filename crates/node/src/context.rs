@@ -2,7 +2,7 @@
 
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
-use crate::{Answer, Position, Random, Refusal, Replica, RequestId};
+use crate::{Answer, Position, Random, Refusal, Replica, RequestId, StepFact};
 
 /// An action requested by a replica. The driver applies effects in order after the handler returns.
 pub enum Effect<R: Replica> {
@@ -96,6 +96,8 @@ pub struct Context<'a, R: Replica> {
     effects: &'a mut Vec<Effect<R>>,
     /// The arguments of each call to [`sometimes`](Self::sometimes), if the driver collects coverage.
     coverage: Option<&'a mut Vec<(&'static str, bool)>>,
+    /// The facts of this step, if an observer wants them.
+    facts: Option<&'a mut Vec<StepFact>>,
     ignored_command: Option<IgnoredCommand>,
 }
 
@@ -133,6 +135,7 @@ impl<'a, R: Replica> Context<'a, R> {
             random,
             effects,
             coverage: None,
+            facts: None,
             ignored_command: None,
         }
     }
@@ -141,6 +144,18 @@ impl<'a, R: Replica> Context<'a, R> {
     #[must_use]
     pub fn with_coverage(self, buffer: &'a mut Vec<(&'static str, bool)>) -> Self {
         Self { coverage: Some(buffer), ..self }
+    }
+
+    /// Collects the calls to [`fact`](Self::fact) in `buffer`, if there is one. Only drivers need to call this.
+    #[must_use]
+    pub fn with_facts(self, buffer: Option<&'a mut Vec<StepFact>>) -> Self {
+        Self { facts: buffer, ..self }
+    }
+
+    /// Returns what the context of a wrapped replica borrows from this one: the random stream and the buffer for facts.
+    #[doc(hidden)]
+    pub fn shared_parts(&mut self) -> (&mut Random, Option<&mut Vec<StepFact>>) {
+        (self.random, self.facts.as_deref_mut())
     }
 
     /// Returns this node's ID.
@@ -251,6 +266,15 @@ impl<'a, R: Replica> Context<'a, R> {
     pub fn note(&mut self, text: impl FnOnce() -> String) {
         if self.observed {
             self.emit(|| Effect::Note(text()));
+        }
+    }
+
+    /// States a fact that helps to explain a violation. This is optional, and does not affect the run or its fingerprint.
+    /// `fact` is called only if the nodes' state is being traced.
+    #[inline]
+    pub fn fact(&mut self, fact: impl FnOnce() -> StepFact) {
+        if let Some(facts) = &mut self.facts {
+            facts.push(fact());
         }
     }
 

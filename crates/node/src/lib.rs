@@ -37,6 +37,7 @@ mod renamed;
 mod replica;
 mod request;
 mod state;
+mod step_fact;
 mod summary;
 pub mod transaction;
 
@@ -51,4 +52,5 @@ pub use renamed::root::*;
 pub use replica::{Applied, Replica, View};
 pub use request::{Answer, Refusal, Request, RequestId};
 pub use state::{Change, State};
+pub use step_fact::StepFact;
 pub use summary::Summary;

@@ -180,7 +180,8 @@ impl<'a> ViewData<'a> {
     ) -> Self {
         let input = &view.telling;
         let timebase = Timebase::new(input, origin);
-        let (contradiction, mut content) = (input.contradiction(), input.content(Style::default()));
+        let (contradiction, mut content) =
+            (input.contradiction(), input.content_with(coverage.cause.as_ref(), Style::default()));
         let failure =
             coverage.failure.as_ref().map(|failure| FailureTrace::new(input, failure, Style::default()));
         if let Some(property) = &view.ruling {
@@ -340,13 +341,16 @@ impl<'a> ViewData<'a> {
             ("texts", trace.texts.into()),
             ("changes", trace.changes.into()),
             ("events", trace.events.into()),
-            ("cause", cause(input, &content).into()),
+            ("cause", cause(input, &content, coverage).into()),
             ("command", view.command.clone().into()),
             ("seed", view.run.map(|(seed, _)| seed.to_string()).into()),
             ("fingerprint", view.run.map(|(_, fingerprint)| fingerprint.to_string()).into()),
             ("omitted", omitted.into()),
             ("stage", walkthrough),
         ]);
+        if !trace.term_names.is_empty() {
+            data["terms"] = trace.term_names.into();
+        }
         add_log_and_isolation(&mut data, coverage, timebase);
         if let Some((failure, trace)) = coverage.failure.as_ref().zip(failure.as_ref()) {
             add_failure(&mut data, view, failure, trace, timebase);
@@ -407,11 +411,12 @@ fn unanswered_headline(view: &View<'_>) -> String {
 }
 
 /// Returns the lines of the report's Cause section, followed by any run failures if there is a violation.
-fn cause(input: &ReportInput<'_>, content: &ReportContent) -> Vec<Json> {
+fn cause(input: &ReportInput<'_>, content: &ReportContent, coverage: &Coverage) -> Vec<Json> {
     let mut lines: Vec<Json> =
         content.causes.iter().map(|line| json!({ "at": line.at.0, "text": line.text })).collect();
     if input.explanation.is_some() {
-        lines.extend(input.run_failures().iter().map(|failure| json!({ "at": null, "text": failure })));
+        let replays = coverage.cause.iter().flat_map(|cause| &cause.replays);
+        lines.extend(replays.chain(input.run_failures()).map(|text| json!({ "at": null, "text": text })));
     }
     lines
 }

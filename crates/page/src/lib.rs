@@ -127,6 +127,8 @@ pub struct Coverage {
     /// Each change to a field of the state that a node program reports: the time, the node, the field, and its new value
     /// unless it was removed. These replace the state in the trace.
     pub state_changes: Vec<(VirtualTime, NodeId, String, Option<String>)>,
+    /// The cause of the violation, if replays have tested it.
+    pub cause: Option<anachron_report::Cause>,
     /// What the hosts of a cluster did.
     pub hosts: Option<HostActivity>,
     /// The scenario's captions for this run.

@@ -112,7 +112,7 @@ pub(crate) fn play(prepared: &PreparedRun, limits: Limits) -> Result<Json, Strin
         ("captions", narration.captions(VirtualTime::ZERO).map(caption).collect()),
         ("timers", timers.collect()),
         ("queued", queued.collect()),
-        ("violation", violation::first_violation(&view, limits).into()),
+        ("violation", violation::first_violation(&run, experiment, &view, limits).into()),
     ]))
 }
 

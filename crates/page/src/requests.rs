@@ -219,6 +219,7 @@ fn run_view(params: &RunParams) -> Result<Json, String> {
     // The scenario's description of the result applies only to the unedited run.
     let mut view = View { summary: String::new(), ..run.view(&nodes, String::new()) };
     let mut coverage = run.coverage_without_captions();
+    coverage.cause = run.cause(&view.telling, experiment, true, Style::default());
     coverage.note = run.coverage_note(&account);
     // Edits often make a cluster unavailable on purpose, so only an invariant violation replaces the verdict.
     if coverage.failure.take_if(|failure| failure.time().is_none()).is_some() {

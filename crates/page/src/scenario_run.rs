@@ -11,13 +11,13 @@
 
 use anachron_checker::explain::Explanation;
 use anachron_checker::{CheckOptions, VerdictKind};
-use anachron_experiment::RunResult;
 use anachron_experiment::campaign::incomplete_after_healing;
 use anachron_experiment::run_failure::{RunFailure, Unanswered};
 use anachron_experiment::watch::invariant_title;
+use anachron_experiment::{Experiment, RunResult};
 use anachron_history::Record;
 use anachron_report::text::sanitize;
-use anachron_report::{Failure, NodeName, ReportInput, Style};
+use anachron_report::{Cause, Failure, NodeName, ReportInput, Style};
 use anachron_scenario::{ClockSettings, Cluster, ExpectedVerdict, Scenario, Variant};
 use anachron_trace::Event;
 use anachron_vocabulary::{Outcome, VirtualDuration};
@@ -139,6 +139,24 @@ impl<'a> ScenarioRun<'a> {
                 run.rest.as_ref().map(|state| state.contents.clone()).unwrap_or_default(),
             ),
         )
+    }
+
+    /// Derives the cause of the violation in `input`, which is this run or a prefix of it, and tests it if the run `can_replay`.
+    #[doc(hidden)]
+    pub fn cause(
+        &self,
+        input: &ReportInput<'_>,
+        experiment: &Experiment,
+        can_replay: bool,
+        style: Style,
+    ) -> Option<Cause> {
+        input.violation()?;
+        let mut environment = experiment.environment(self.trial.seed);
+        if let Some(faults) = &self.trial.run.settled_faults {
+            environment.faults.clone_from(faults);
+        }
+        let mut rerun = experiment.rerunner(self.trial);
+        Some(Cause::tested(input, &environment, &mut |removed| can_replay.then(|| rerun(removed))?, style))
     }
 
     /// Returns whether the run is small enough for the simulator that an editable report embeds.

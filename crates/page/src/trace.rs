@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_node::{Clock as LogicalClock, Command, Datum, Naming, Property, State, Version};
 use anachron_report::walkthrough::{Walkthrough, summary};
-use anachron_report::{Contradiction, FailureTrace, ReportInput, with_node_names};
+use anachron_report::{Contradiction, FailureTrace, ReportInput, Terms, with_node_names};
 use anachron_trace::{Endpoint, Event, EventKind, MessageId};
 use anachron_vocabulary::{
     ClientId, Key, NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime,
@@ -30,6 +30,8 @@ pub(crate) type MessageIndices = BTreeMap<MessageId, usize>;
 /// A trace in the report's data format.
 #[derive(Default)]
 pub(crate) struct TraceData {
+    /// The name of each term, such as `view 2`, if the protocol has its own word.
+    pub(crate) term_names: serde_json::Map<String, Json>,
     pub(crate) bars: Vec<Json>,
     pub(crate) faults: Vec<Json>,
     pub(crate) messages: Json,
@@ -119,6 +121,7 @@ struct Builder<'a> {
     /// The walkthrough, which identifies the replicas and the nodes that produced the contradicting results.
     walkthrough: &'a Walkthrough,
     names: Names<'a>,
+    terms: Terms,
     /// The object whose value the bars show.
     key: Key,
     /// The registers that the bars show instead, if the counterexample consists of transactions.
@@ -157,6 +160,7 @@ impl<'a> Builder<'a> {
             contradiction,
             walkthrough,
             names: Names { input },
+            terms: Terms::new(input.events),
             key: focus.map_or(Key(0), |id| history.record(id).key),
             registers: registers(input, contradiction),
             states: vec![State::default(); input.nodes.len()],
@@ -358,14 +362,20 @@ impl<'a> Builder<'a> {
                     return;
                 }
                 self.push_change(time, *node, "role", Some((*role).to_owned()));
-                self.push_change(time, *node, "term", Some(term.to_string()));
+                let (noun, number) = (self.terms.noun().to_owned(), self.terms.number(*term, &self.names));
+                let name = escape_name(&format!("{noun} {number}"));
+                self.push_change(time, *node, &noun, Some(escape_name(&number)));
+                if noun != "term" {
+                    self.data.term_names.insert(term.to_string(), name.clone().into());
+                }
                 self.push_change(time, *node, "commit index", Some(commit.to_string()));
                 self.push_event(
                     time,
                     Some(Endpoint::Node(*node)),
-                    format!("is {role}, term {term}, commit index {commit}"),
+                    format!("is {role}, {name}, commit index {commit}"),
                 );
             }
+            EventKind::Facts { changed, .. } if anachron_node::StepFact::from_changes(changed).is_some() => {}
             EventKind::Facts { node, changed } => {
                 let Some(state) = self.states.get_mut(node.index()) else { return };
                 state.apply(changed);

@@ -12,7 +12,7 @@ use crate::describe::{format_virtual_time, round_time};
 use crate::style::Style;
 use crate::text::{escape, format_value, truncate};
 use crate::timeline::TimelineInput;
-use crate::trace_index::{TraceIndex, clock_of};
+use crate::trace_index::TraceIndex;
 
 /// The width at which values are truncated.
 const MAX_VALUE_WIDTH: usize = 40;
@@ -70,11 +70,7 @@ fn describe_fact(
             }
         }
         OperationFact::Stamp => {
-            let clock = match &record.operation {
-                Operation::Write(written) => clock_of(input.events, record.key, written),
-                _ => None,
-            };
-            clock.map_or_else(|| "no timestamp".to_owned(), |clock| clock.format(&trace.names()))
+            trace.clock_of(id).map_or_else(|| "no timestamp".to_owned(), |clock| clock.format(&trace.names()))
         }
     }
 }

@@ -62,12 +62,12 @@ pub struct ReportContent {
 }
 
 impl ReportContent {
-    pub(crate) fn new(input: &ReportInput<'_>, style: Style) -> Self {
+    pub(crate) fn new(input: &ReportInput<'_>, causes: Vec<CauseLine>, style: Style) -> Self {
         let headline = headline(input, style);
         Self {
             moments: build_walkthrough(input, &headline, style),
             headline,
-            causes: input.cause(style),
+            causes,
             proof: input.sentences(),
             extent: input.extent(style),
         }

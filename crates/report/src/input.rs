@@ -20,7 +20,7 @@ use crate::cause::{Detail, cause_lines};
 use crate::describe::{format_relative_time, origin};
 use crate::number::{count, thousands};
 use crate::verdict::ObjectLinearization;
-use crate::{CauseLine, Contradiction, Marks, NodeName, ReportContent, Style, TimelineInput, Window};
+use crate::{Cause, CauseLine, Contradiction, Marks, NodeName, ReportContent, Style, TimelineInput, Window};
 
 /// The maximum length of a linearization whose operations are numbered.
 const MAX_NUMBERED: usize = 20;
@@ -114,7 +114,13 @@ impl<'a> ReportInput<'a> {
 
     /// Builds the content of the report.
     pub fn content(&self, style: Style) -> ReportContent {
-        ReportContent::new(self, style)
+        self.content_with(None, style)
+    }
+
+    /// Builds the content of the report, with a cause that replays have tested if there is one.
+    #[doc(hidden)]
+    pub fn content_with(&self, cause: Option<&Cause>, style: Style) -> ReportContent {
+        ReportContent::new(self, cause.map_or_else(|| self.cause(style), |cause| cause.lines.clone()), style)
     }
 
     /// Returns the operation that cannot be linearized.
@@ -139,7 +145,7 @@ impl<'a> ReportInput<'a> {
         cause_lines(&self.timeline_input(Window::Auto, style), self.judgement.kind(), Detail::Full)
     }
 
-    /// Returns the few most important events of [`cause`](Self::cause), without details that the timeline shows.
+    /// Like [`cause`](Self::cause), but lists only the few most important events of a run without a violation.
     pub fn brief_cause(&self, style: Style) -> Vec<CauseLine> {
         cause_lines(&self.timeline_input(Window::Auto, style), self.judgement.kind(), Detail::Brief)
     }

@@ -14,7 +14,7 @@ use anachron_history::{Format, History, TimeUnit, parse};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 use serde_json::{Map, Value as Json, json};
 
-use crate::cause::CauseLine;
+use crate::cause::{Cause, CauseLine};
 use crate::content::plain_text;
 use crate::number::wilson;
 use crate::walkthrough::{CandidateOrder, CandidateOrders, WalkthroughStep};
@@ -336,20 +336,30 @@ pub struct ExplanationRecord<'a> {
 
 /// Formats an `explanation` record.
 pub fn explanation(record: &ExplanationRecord<'_>) -> String {
+    explanation_with(record, None)
+}
+
+/// Formats an `explanation` record, with the cited faults and the replays of a tested cause.
+#[doc(hidden)]
+pub fn explanation_with(record: &ExplanationRecord<'_>, tested: Option<&Cause>) -> String {
+    let extra = tested.map_or(json!({}), |cause| json!({ "faults": cause.faults, "replays": cause.replays }));
     let ids = |ids: &[OperationId]| ids.iter().map(|id| id.0).collect::<Vec<_>>();
     let cause: Vec<Json> =
         record.cause.iter().map(|line| json!({ "at_ns": line.at.0, "text": line.text })).collect();
     line(
         "explanation",
-        json!({
-            "key": record.key,
-            "anomaly": record.anomaly,
-            "headline": record.headline,
-            "numbered": ids(record.numbered),
-            "core": ids(record.core),
-            "sentences": record.sentences,
-            "story": cause,
-        }),
+        merge_fields(
+            json!({
+                "key": record.key,
+                "anomaly": record.anomaly,
+                "headline": record.headline,
+                "numbered": ids(record.numbered),
+                "core": ids(record.core),
+                "sentences": record.sentences,
+                "story": cause,
+            }),
+            extra,
+        ),
     )
 }
 

@@ -77,6 +77,13 @@ pub struct LevelRow<'a> {
 
 /// Formats the levels in the given order.
 pub fn format_levels(rows: &[LevelRow<'_>], style: Style) -> String {
+    // Levels that are undefined for the same reason share a sentence.
+    let is_undefined = |row: &&LevelRow<'_>| row.standing == LevelStatus::NotDefined;
+    let undefined: Vec<_> = rows.iter().filter(is_undefined).collect();
+    let mut reasons = undefined.iter().map(|row| &row.said);
+    let shared = reasons.find(|&reason| undefined.iter().filter(|row| row.said == *reason).count() > 3);
+    let (omitted, rows): (Vec<_>, Vec<_>) =
+        rows.iter().partition(|row| is_undefined(row) && Some(&row.said) == shared);
     let title_width = rows.iter().map(|row| width(row.title)).max().unwrap_or(0);
     let symbol_width = if style.ascii { 2 } else { 1 };
     let mut out = String::new();
@@ -119,6 +126,14 @@ pub fn format_levels(rows: &[LevelRow<'_>], style: Style) -> String {
             let notice = format!("{} and {more} more (see `--output jsonl`)", style.glyphs().ellipsis);
             writeln!(out, "        {}", style.paint(Ink::Dim, &notice)).expect(INFALLIBLE_WRITE);
         }
+    }
+    if let Some(reason) = shared {
+        let lead = format!("  {} ", pad(LevelStatus::NotDefined.symbol(style), symbol_width));
+        out += &crate::text::paragraph(
+            &lead,
+            &format!("{} other levels: not defined; {reason}", omitted.len()),
+            style,
+        );
     }
     out
 }

@@ -4,7 +4,7 @@
 //!
 //! - The same data and [`Style`] produce the same bytes on every platform.
 //! - Untrusted text, such as keys, values and client names, is escaped; see [`text::escape`].
-//! - The cause of a violation is derived from the trace. Unlike the counterexample, it is not verified.
+//! - The cause of a violation is derived from the trace. The caller can supply replays that test it.
 //!
 //! This crate does not check histories, open files or print.
 
@@ -38,7 +38,7 @@ pub mod walkthrough;
 mod xml;
 
 pub use crate::describe::{format_time, with_node_names};
-pub use cause::{CauseLine, Involved, MAX_CAUSE_LINES, cause, involved};
+pub use cause::{Cause, CauseLine, Involved, MAX_CAUSE_LINES, cause, involved};
 pub use content::{ReportContent, Span, plain_text};
 pub use contradiction::{Contradiction, Tone};
 pub use failure::{Failure, FailureTrace};
@@ -46,3 +46,5 @@ pub use input::ReportInput;
 pub use renamed::root::*;
 pub use style::Style;
 pub use timeline::{Marks, NodeName, TimelineInput, Window, detailed_timeline, timeline};
+#[doc(hidden)]
+pub use trace_index::Terms;

@@ -71,6 +71,11 @@ impl<'a> Phrases<'a> {
         format_virtual_time(VirtualTime(round_time(time.0)), self.style)
     }
 
+    /// Names a term as the protocol does: `term 2`, `view 2`.
+    pub(crate) fn term(&self, term: u64) -> String {
+        self.text(&self.trace.terms.format(term, &self.trace.names()))
+    }
+
     pub(crate) fn datum(&self, datum: &Datum) -> String {
         self.text(&datum.format(&self.trace.names()))
     }
@@ -113,6 +118,12 @@ impl<'a> Phrases<'a> {
     pub(crate) fn client(&self, client: ClientId) -> String {
         let name = self.history.client_name(client);
         if name.chars().all(|c| c.is_ascii_digit()) { format!("client {name}") } else { self.shorten(name) }
+    }
+
+    /// Names the client of a session, whose ID differs from the client's own after a restart.
+    pub(crate) fn session(&self, session: ClientId) -> String {
+        let request = self.trace.requests.iter().find(|(request, _)| request.client == session);
+        self.endpoint(Endpoint::Client(request.map_or(session, |(_, &id)| self.history.record(id).client)))
     }
 
     pub(crate) fn value(&self, raw: &Value) -> String {

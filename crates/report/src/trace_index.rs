@@ -8,11 +8,14 @@
 
 mod causality;
 mod clocks;
+mod fate;
 mod log;
 mod messages;
 mod missing_write;
+mod observation;
 mod status;
 mod steps;
+mod terms;
 mod writes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,12 +26,16 @@ use anachron_trace::{Endpoint, Event, EventKind};
 use anachron_vocabulary::{Key, NodeId, OperationId, VirtualTime};
 
 pub(crate) use causality::grants_vote;
-pub(crate) use clocks::{clock_of, is_greater};
+pub(crate) use clocks::{Stamp, compare, is_tie, versions};
+pub(crate) use fate::Fate;
 pub(crate) use log::Log;
 pub(crate) use messages::{Delivery, Message, Messages, ServedBy};
 pub use missing_write::{MissingReason, ResultSource};
+pub(crate) use observation::Observation;
 pub(crate) use status::{Status, statuses, subject};
 pub(crate) use steps::{Change, Step};
+pub use terms::Terms;
+pub(crate) use terms::step_fact;
 
 use crate::NodeName;
 use crate::describe::Names;
@@ -100,6 +107,10 @@ pub(crate) struct TraceIndex<'a> {
     pub(crate) has_state: bool,
     /// Whether the nodes replicate a log. If not, the commit index that they publish only counts updates.
     pub(crate) has_log: bool,
+    /// Whether messages between nodes show the values or log entries that they carry.
+    pub(crate) has_payloads: bool,
+    pub(crate) terms: Terms,
+    stamps: Vec<Stamp<'a>>,
 }
 
 /// Converts a timestamp of a simulated history to virtual time.
@@ -132,6 +143,9 @@ impl<'a> TraceIndex<'a> {
             steps: Vec::new(),
             replicas: BTreeSet::new(),
             has_log: false,
+            has_payloads: false,
+            terms: Terms::new(events),
+            stamps: Vec::new(),
             has_state: events.iter().any(|event| matches!(event.what, EventKind::Facts { .. })),
         };
         for (position, event) in events.iter().enumerate() {
@@ -145,6 +159,8 @@ impl<'a> TraceIndex<'a> {
         trace.has_log = trace.steps.iter().any(|step| step.changes(is_entry));
         let with_data = trace.messages.all.iter().filter(|message| message.carries_data());
         trace.replicas = with_data.filter_map(Message::receiving_peer).collect();
+        trace.has_payloads = !trace.replicas.is_empty();
+        trace.stamps = trace.find_stamps();
         for (node, state) in trace.nodes.iter().enumerate() {
             if !state.values.is_empty() || trace.operations.iter().any(|&id| state.log.ever_contained(id)) {
                 trace.replicas.insert(NodeId::from_index(node));

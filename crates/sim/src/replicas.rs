@@ -386,7 +386,8 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
             random,
             effects: &mut self.effects,
         };
-        let cx = &mut Context::new(parts).with_coverage(&mut self.coverage);
+        let facts = (simulation.trace_level >= TraceLevel::State).then_some(&mut simulation.step_facts);
+        let cx = &mut Context::new(parts).with_coverage(&mut self.coverage).with_facts(facts);
         let state = &mut self.nodes[index];
         match (*input, &mut state.replica) {
             (Input::Message { from, message }, Some(replica)) => {

@@ -5,6 +5,22 @@ use anachron_vocabulary::{Endpoint, NodeId};
 use crate::Fault;
 
 impl Fault {
+    /// Returns whether a network fault applies to a link.
+    #[doc(hidden)]
+    pub fn covers(&self, (from, to): (Endpoint, Endpoint)) -> bool {
+        match self {
+            Self::Partition { groups } => groups.iter().enumerate().any(|(index, group)| {
+                let has_receiver =
+                    |(other, group): (usize, &Vec<Endpoint>)| other != index && group.contains(&to);
+                group.contains(&from) && groups.iter().enumerate().any(has_receiver)
+            }),
+            Self::Isolate { alone } => alone.contains(&from) != alone.contains(&to),
+            _ => self
+                .links()
+                .is_some_and(|[senders, receivers]| senders.contains(&from) && receivers.contains(&to)),
+        }
+    }
+
     /// Returns the directed links between nodes that this fault takes down. A partition includes both
     /// directions.
     pub fn cuts(&self, nodes: u16) -> Vec<(NodeId, NodeId)> {

@@ -101,6 +101,7 @@ impl Html<'_> {
         let coverage = reports.iter().map(|report| {
             let mut coverage = report.scenario_run().coverage(&source.text);
             coverage.note = report.scenario_run().coverage_note(&report.coverage);
+            coverage.cause = report.tested_cause(anachron_report::Style::default());
             coverage.traced = report.traced_interval();
             coverage.failure = report.leading_failure().or(coverage.failure);
             if self.others.is_empty() {

@@ -13,11 +13,12 @@ impl Report<'_> {
     /// Returns a JSON record for each operation and each step of the walkthrough, and then for the explanation.
     pub fn json_details(&self) -> impl Iterator<Item = String> {
         let (history, input) = (self.run.history(), self.report_input());
-        let content = &input.content(Style::default());
+        let cause = self.tested_cause(Style::default());
+        let content = &input.content_with(cause.as_ref(), Style::default());
         let steps = (1..).zip(&content.moments.all);
         let mut trailing: Vec<String> =
             steps.map(|(n, step)| jsonl::walkthrough_step(n, step, &content.moments.orders)).collect();
-        trailing.extend(Evidence { input, content }.json_lines());
+        trailing.extend(Evidence { input, content }.json_lines_with(cause.as_ref()));
         history.iter().map(|(id, _)| jsonl::operation(history, id)).chain(trailing)
     }
 

@@ -9,7 +9,7 @@ use anachron_experiment::run_failure::{RunFailure, Unanswered};
 use anachron_experiment::{Coverage, Experiment, RunResult};
 use anachron_history::write_json_lines;
 use anachron_page::{ScenarioRun, node_names};
-use anachron_report::{NodeName, ReportInput, jsonl};
+use anachron_report::{Cause, NodeName, ReportInput, jsonl};
 use anachron_scenario::{Claims, ExpectedVerdict, Variant};
 use anachron_trace::{NoopObserver, Trace};
 use anachron_vocabulary::VirtualTime;
@@ -322,6 +322,16 @@ impl<'a> Report<'a> {
             explanation: self.run.explanation(),
             original: self.source().original.as_ref(),
         }
+    }
+
+    /// Derives the cause of the violation, if there is one. A node program is too slow to replay.
+    pub(super) fn tested_cause(&self, style: Style) -> Option<Cause> {
+        self.scenario_run().cause(
+            &self.report_input(),
+            self.experiment(),
+            self.source().program.is_none(),
+            style,
+        )
     }
 
     /// Returns the input for rendering timelines and explanations.

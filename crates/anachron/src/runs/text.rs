@@ -20,6 +20,10 @@ use crate::check::{IsolationLevel, Model, Verdict, VerdictKind};
 /// A run with more operations than this gets a timeline only if it has a counterexample or the layout asks for one.
 const MAX_OPERATIONS_DRAWN: usize = 40;
 
+/// The isolation levels that a summary always names, and names first.
+const FAMILIAR_LEVELS: [IsolationLevel; 2] =
+    [IsolationLevel::SERIALIZABLE, IsolationLevel::SNAPSHOT_ISOLATION];
+
 /// Options that select the sections of a run's text.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
@@ -42,7 +46,8 @@ impl fmt::Display for Report<'_> {
 impl Report<'_> {
     /// Renders the verdict and its evidence. Failures of any kind are shown in every layout.
     pub fn text(&self, layout: Layout, wording: Wording) -> String {
-        let (style, content) = (wording.style, &self.report_input().content(wording.style));
+        let (style, cause) = (wording.style, self.tested_cause(wording.style));
+        let content = &self.report_input().content_with(cause.as_ref(), style);
         if let Some(failure) = self.leading_failure() {
             return self.failure_text(&failure, content, layout, style);
         }
@@ -59,8 +64,10 @@ impl Report<'_> {
         }
         if layout.walkthrough {
             sections.push(walkthrough::text(content, style));
+            sections.extend(cause.map(|cause| cause.text(style)));
         } else {
-            let cause = self.cause(content, layout.verbose, style);
+            let cause = cause
+                .map_or_else(|| self.key_events(content, layout.verbose, style), |cause| cause.text(style));
             sections.extend([self.timeline(layout, style), evidence, cause]);
             let invariant = self.scenario_run().failure().filter(|failure| failure.time().is_some());
             let trace = invariant.map(|failure| FailureTrace::new(&self.report_input(), &failure, style));
@@ -111,7 +118,8 @@ impl Report<'_> {
 
     /// Renders only the verdict, the timeline, the evidence and the cause, to illustrate a scenario's description.
     pub fn summary(&self, style: Style) -> String {
-        let content = &self.report_input().content(style);
+        let cause = self.tested_cause(style);
+        let content = &self.report_input().content_with(cause.as_ref(), style);
         let (mut verdict, evidence) =
             self.verdict_and_evidence(content, false, Wording { style, ..Wording::default() });
         if self.run.is_linearizable() {
@@ -121,7 +129,7 @@ impl Report<'_> {
             verdict,
             self.timeline(Layout::default(), style),
             evidence,
-            self.cause(content, false, style),
+            cause.map_or_else(|| self.key_events(content, false, style), |cause| cause.text(style)),
         ])
     }
 
@@ -198,18 +206,23 @@ impl Report<'_> {
             };
             let extremes =
                 levels().filter(|&level| !levels().any(|other| other != level && subsumes(other, level)));
-            let titles: Vec<_> = extremes.map(IsolationLevel::title).collect();
-            (!titles.is_empty()).then(|| format!("{verb} {}", titles.join(" and ")))
+            let familiar = FAMILIAR_LEVELS.into_iter().filter(|&level| isolation.verdict(level) == verdict);
+            let others = extremes.filter(|level| !FAMILIAR_LEVELS.contains(level));
+            let titles: Vec<_> = familiar.chain(others).map(IsolationLevel::title).collect();
+            Some(match titles.split_last()? {
+                (only, []) => format!("{verb} {only}"),
+                (last, rest) => format!("{verb} {} and {last}", rest.join(", ")),
+            })
         };
         let clauses = [
-            clause("satisfies", Verdict::Pass, IsolationLevel::implies),
             clause("violates", Verdict::Violation, |a, b| b.implies(a)),
+            clause("satisfies", Verdict::Pass, IsolationLevel::implies),
         ];
         let clauses: Vec<String> = clauses.into_iter().flatten().collect();
         if clauses.is_empty() {
             return String::new();
         }
-        paragraph("  ", &format!("The history {}.", clauses.join(" but ")), style)
+        paragraph("  ", &format!("The history {}.", clauses.join(", but ")), style)
     }
 
     /// Lists every failure that the verdict does not cover, whether or not the scenario expects it, except the one in
@@ -280,13 +293,9 @@ impl Report<'_> {
         if verbose { detailed_timeline(&timeline_input) } else { timeline(&timeline_input) }
     }
 
-    fn cause(&self, content: &ReportContent, is_verbose: bool, style: Style) -> String {
+    fn key_events(&self, content: &ReportContent, is_verbose: bool, style: Style) -> String {
         let events = if is_verbose { content.causes.clone() } else { self.report_input().brief_cause(style) };
-        match self.run.verdict() {
-            _ if events.is_empty() => String::new(),
-            VerdictKind::NotLinearizable => verdict::format_cause(&events, style),
-            _ => verdict::key_events(&events, style),
-        }
+        if events.is_empty() { String::new() } else { verdict::key_events(&events, style) }
     }
 
     /// Counts the messages sent up to the last response, and how many of them were lost.

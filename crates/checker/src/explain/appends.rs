@@ -217,7 +217,16 @@ pub(crate) fn find_lost_append(
                     vec![not_overwritten],
                     vec![Fact::LacksPiece { append, read }],
                 ];
-                return vec![Candidate { kind: AnomalyKind::LostAppend, headline, sentences }];
+                let has_suffix = |other| {
+                    subject
+                        .observed_value(other)
+                        .is_some_and(|value| value_text(value).contains(&value_text(suffix)))
+                };
+                return vec![Candidate {
+                    kind: subject.missed_append(read, has_suffix),
+                    headline,
+                    sentences,
+                }];
             }
         }
     }

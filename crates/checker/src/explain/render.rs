@@ -286,6 +286,8 @@ impl<'a> Renderer<'a> {
     fn data_structure_operation(&self, record: &Record) -> String {
         let client = format_name(self.subject.history().client_name(record.client), "client");
         let object = self.object();
+        let office =
+            || if object == "leader" { "the leader".to_owned() } else { format!("the leader of {object}") };
         let unknown = record.outcome == Outcome::Unknown;
         let result = match &record.outcome {
             Outcome::Ok(Reply::Value(value)) => Some(value),
@@ -343,13 +345,13 @@ impl<'a> Renderer<'a> {
                 None => format!("{client} incremented {object} by {amount}"),
             },
             Operation::Claim(candidate) if returned_true => {
-                format!("{client}'s request to make {candidate} leader of {object} succeeded")
+                format!("{client} made {candidate} {}", office())
             }
             Operation::Claim(candidate) if returned_false => {
-                format!("{client}'s request to make {candidate} leader of {object} was rejected")
+                format!("{client}'s request to make {candidate} {} was rejected", office())
             }
             Operation::Claim(candidate) => {
-                format!("{client}'s request to make {candidate} leader of {object}")
+                format!("{client}'s request to make {candidate} {}", office())
             }
             Operation::Resign(leader) if returned_true => {
                 format!("{client}'s resignation for {leader} on {object} succeeded")

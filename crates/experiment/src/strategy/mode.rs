@@ -346,6 +346,7 @@ impl Consistency {
     pub fn label(self) -> &'static str {
         match self {
             Self::Less { level: Level::OnTime, .. } => "linearizable under timing assumptions",
+            Self::Less { level: Level::Sequential, .. } => "sequential if each client stays with one node",
             Self::Less { level: Level::Nothing, .. } => "none",
             other => other.name(),
         }

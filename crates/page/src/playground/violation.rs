@@ -6,20 +6,26 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::explain_first;
+use anachron_experiment::Experiment;
 use anachron_experiment::check::{Limits, check_history};
 use anachron_history::{History, Timestamp};
-use anachron_report::ReportInput;
+use anachron_report::{ReportInput, Style};
 use anachron_vocabulary::Outcome;
 use serde_json::Value as Json;
 
-use crate::{Coverage, View, data};
+use crate::{Coverage, ScenarioRun, View, data};
 
 /// The fields of a view that explain its violation.
 const EXPLANATION_FIELDS: [&str; 6] = ["headline", "deck", "proof", "cause", "numbered", "tones"];
 
 /// Returns the time of the first response after which the history is not linearizable, and an explanation that uses
 /// nothing later. Returns `None` if the checker found no violation.
-pub(super) fn first_violation(view: &View<'_>, limits: Limits) -> Option<Json> {
+pub(super) fn first_violation(
+    run: &ScenarioRun<'_>,
+    experiment: &Experiment,
+    view: &View<'_>,
+    limits: Limits,
+) -> Option<Json> {
     let input = &view.telling;
     if input.judgement.kind() != VerdictKind::NotLinearizable {
         return None;
@@ -46,7 +52,9 @@ pub(super) fn first_violation(view: &View<'_>, limits: Limits) -> Option<Json> {
         beside: &[],
         ..*input
     };
-    let mut view = data::view(&View { telling: input, ..view.clone() }, &Coverage::default(), Some(0));
+    let coverage =
+        Coverage { cause: run.cause(&input, experiment, true, Style::default()), ..Coverage::default() };
+    let mut view = data::view(&View { telling: input, ..view.clone() }, &coverage, Some(0));
     let fields = EXPLANATION_FIELDS.map(|name| (name, view[name].take()));
     Some(fields.into_iter().chain([("at", time.0.into())]).collect())
 }

@@ -295,6 +295,8 @@ export interface View {
   clients: string[];
   keys: string[];
   nodes: Node[];
+  /** The name of each term, such as `view 2`, if the protocol has its own word. */
+  terms?: Record<number, string>;
   labels: Label[];
   operations: Operations;
   /** The operations of the counterexample or linearization. The first is labelled `op1`. */

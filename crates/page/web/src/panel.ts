@@ -108,7 +108,7 @@ export function renderExplanation(view: View): HTMLElement {
   return section;
 }
 
-/** Renders the trace events that explain the verdict. Unlike the counterexample, they are not verified. */
+/** Renders the trace events that explain the verdict. Replays and other failures have no time. */
 export function renderCause(view: View): HTMLElement | undefined {
   if (view.cause.length === 0) return undefined;
   const rows = view.cause.map((line) =>

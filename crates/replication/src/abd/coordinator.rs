@@ -1,6 +1,6 @@
 //! The coordinator role, which runs the query and store phases for each client request.
 
-use anachron_node::{Context, Position, Request, RequestId};
+use anachron_node::{Context, Position, Request, RequestId, StepFact};
 use anachron_vocabulary::{NodeId, Operation, Reply};
 
 use super::{Abd, InjectedBug, Message, Timer};
@@ -92,7 +92,9 @@ impl Abd {
 
     /// Finishes the query phase and starts the store phase.
     fn finish_query(&mut self, pending: PendingRequest<Work>, cx: &mut Context<'_, Self>) {
-        let PendingRequest { id, key, work: Work { new_content, phase }, .. } = pending;
+        let PendingRequest { id, key, quorum, work: Work { new_content, phase } } = pending;
+        let nodes = cx.peers().chain([cx.me()]);
+        cx.fact(|| StepFact::ReadQuorum(nodes.filter(|&node| quorum.contains(node)).collect()));
         let Phase::Query { newest, source } = phase else {
             unreachable!("the request must be in the query phase")
         };

@@ -45,7 +45,8 @@ mod messages;
 mod reads;
 
 use anachron_node::{
-    Applied, Claim, Context, Disk, Position, Property, Refusal, Replica, Request, RequestId, Summary, View,
+    Applied, Claim, Context, Disk, Position, Property, Refusal, Replica, Request, RequestId, StepFact,
+    Summary, View,
 };
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, Key, NodeId, Value};
@@ -161,6 +162,7 @@ impl Replica for Chain {
     type Record = Record;
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
+        cx.fact(|| StepFact::TermName("epoch".to_owned()));
         if let Err(error) = config.check(cx.nodes()) {
             panic!("invalid chain replication configuration: {error}");
         }

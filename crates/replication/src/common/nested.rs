@@ -19,6 +19,7 @@ pub fn nested<I: Replica, O: Replica, T>(
     let mut effects = Vec::new();
     let mut appended = cx.appended();
     let (node, now, wall_clock, observed) = (cx.me(), cx.now(), cx.wall_clock(), cx.observed());
+    let (random, facts) = cx.shared_parts();
     let mut inner = Context::new(ContextParts {
         node,
         nodes,
@@ -26,9 +27,10 @@ pub fn nested<I: Replica, O: Replica, T>(
         wall_clock,
         observed,
         appended: &mut appended,
-        random: cx.random(),
+        random,
         effects: &mut effects,
-    });
+    })
+    .with_facts(facts);
     let result = step(&mut inner);
     if let Some(reason) = inner.ignored_command() {
         cx.ignore_command(reason);

@@ -1,6 +1,6 @@
 //! Coordination of client requests, with quorums of `w` for writes and `r` for reads.
 
-use anachron_node::{Answer, Context, Position, Refusal, Request, RequestId};
+use anachron_node::{Answer, Context, Position, Refusal, Request, RequestId, StepFact};
 use anachron_vocabulary::{Key, NodeId, Operation, Reply, Value};
 
 use super::{InjectedBug, Leaderless, Message, ReadRepair, Replaces, Timer, VersionsId, VersionsOf};
@@ -218,6 +218,7 @@ impl<V: Versioning> Leaderless<V> {
         match request.work {
             Phase::Store { reply, .. } => self.respond(id, reply, cx),
             Phase::Read { merged, responses, element } => {
+                cx.fact(|| StepFact::ReadQuorum(responses.iter().map(|(node, _)| *node).collect()));
                 self.contexts.entry((id.client, request.key)).or_default().join(&merged.seen());
                 let initial = self.registers.initial(request.key);
                 let reply = match element {

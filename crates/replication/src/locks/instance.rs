@@ -9,7 +9,7 @@
 //! default it also keeps keys only in memory. [`Restart`] selects one of three recovery modes, including the
 //! delayed restart that the Redis documentation recommends.
 
-use anachron_node::{Answer, Context, Disk, Refusal, Replica, Request, View};
+use anachron_node::{Answer, Context, Disk, Refusal, Replica, Request, StepFact, View};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, NodeId, Operation, Reply, Value, VirtualDuration, VirtualTime};
 
@@ -134,6 +134,7 @@ impl Replica for Instance {
         let Request { id, key, operation } = request;
         let now = cx.wall_clock();
         if self.entries.get(&key).is_some_and(|entry| entry.expires <= now) {
+            cx.fact(|| StepFact::LockExpired(self.entries[&key].value.clone(), self.config.ttl));
             self.delete(key, cx);
             cx.note(|| "expires a lock".to_owned());
         }

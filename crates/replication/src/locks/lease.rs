@@ -18,7 +18,7 @@
 //!
 //! There is no queue of waiters. Contenders poll the register.
 
-use anachron_node::{Answer, Context, Replica};
+use anachron_node::{Answer, Context, Replica, StepFact};
 use anachron_vocabulary::{Operation, Reply, Value, VirtualDuration, VirtualTime};
 
 use super::lock::{LockContext, LockEvent, Session};
@@ -293,6 +293,7 @@ impl Lease {
         }
         let takes_over = record.owner.is_some();
         if takes_over {
+            cx.fact(|| StepFact::LockExpired(value.clone(), lock_cx.settings.ttl));
             cx.note(|| "finds an expired lease and takes over the lock".to_owned());
         }
         let keeps_token = takes_over && lock_cx.settings.has_bug(InjectedBug::TokenReused);
@@ -354,6 +355,9 @@ impl Lease {
         lock_cx: &mut LockContext<'_>,
         cx: &mut Context<'_, LockSystem<L>>,
     ) {
+        if next.owner.is_some() {
+            cx.fact(|| StepFact::LockRequested(lock_cx.client, next.to_value()));
+        }
         self.send_request(kind, Operation::CompareAndSet { expected, new: next.to_value() }, lock_cx, cx);
     }
 

@@ -18,7 +18,7 @@
 //!
 //! Lock extension is not implemented.
 
-use anachron_node::{Answer, Context, Replica};
+use anachron_node::{Answer, Context, Replica, StepFact};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{NodeId, Operation, Reply, VirtualDuration, VirtualTime};
 
@@ -63,6 +63,7 @@ impl Redlock {
         let id = lock_cx.nonces.fresh();
         let started_at = cx.now();
         self.value = Some(id);
+        cx.fact(|| StepFact::LockRequested(lock_cx.client, id.into()));
         self.round = Some(Round { id, started_at, granted: SortedSet::new(), denied: SortedSet::new() });
         for node in lock_cx.layout.lock_nodes() {
             lock_cx.send_to(node, id, Operation::Claim(id.into()), cx);

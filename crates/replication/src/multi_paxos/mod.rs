@@ -51,7 +51,7 @@ mod scout;
 
 use anachron_node::{
     Applied, Claim, Context, Disk, IgnoredCommand, OperatorCommand, Position, Property, Replica, Request,
-    State, Summary, View,
+    State, StepFact, Summary, View,
 };
 use anachron_vocabulary::{Key, NodeId, Value, VirtualDuration, VirtualTime};
 
@@ -164,6 +164,8 @@ impl Replica for MultiPaxos {
     const RECORDS_STAND_ALONE: bool = true;
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
+        let proposers = cx.nodes() as u64;
+        cx.fact(|| StepFact::Ballots(proposers));
         if let Err(error) = config.check() {
             panic!("invalid Multi-Paxos configuration: {error}");
         }

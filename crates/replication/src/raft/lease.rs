@@ -23,8 +23,8 @@
 
 use std::collections::VecDeque;
 
-use anachron_node::Context;
-use anachron_vocabulary::VirtualTime;
+use anachron_node::{Context, StepFact};
+use anachron_vocabulary::{VirtualDuration, VirtualTime};
 
 use super::config::Reads;
 use super::injected_bugs::InjectedBug;
@@ -114,6 +114,12 @@ impl Raft {
     /// Returns whether this node can currently serve reads under a lease.
     pub(super) fn holds_lease(&self, cx: &Context<'_, Self>) -> bool {
         self.holds_lease_at(self.lease_clock(cx))
+    }
+
+    /// States that a read relies on the lease.
+    pub(super) fn state_lease_read(&self, cx: &mut Context<'_, Self>) {
+        let now = self.lease_clock(cx);
+        cx.fact(|| StepFact::LeaseRead(VirtualDuration(self.lease_expiry().unwrap_or(now).abs_diff(now))));
     }
 
     fn holds_lease_at(&self, now: i64) -> bool {

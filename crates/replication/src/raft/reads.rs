@@ -64,7 +64,10 @@ impl Raft {
             _ if !is_leader => cx.refuse(request.id, Refusal::NotLeader { leader: self.leader }),
             Reads::ThroughLog => self.propose(request, cx),
             Reads::LeaderMemory => self.serve_local_read(&request, cx),
-            Reads::Lease if self.holds_lease(cx) => self.serve_local_read(&request, cx),
+            Reads::Lease if self.holds_lease(cx) => {
+                self.state_lease_read(cx);
+                self.serve_local_read(&request, cx);
+            }
             Reads::Lease => {
                 cx.note(|| "has no valid lease and confirms its leadership with a majority".to_owned());
                 self.start_read_index(ReadRequester::Client(request), cx);

@@ -26,7 +26,7 @@ use std::fmt;
 use std::hash::Hash;
 
 use anachron_node::{
-    AuditedLog, Claim, Context, ContextParts, Position, Random, Replica, State, Summary, View,
+    AuditedLog, Claim, Context, ContextParts, Position, Random, Replica, State, StepFact, Summary, View,
 };
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
@@ -148,22 +148,18 @@ pub struct Output<'a, B: Broadcast> {
     observed: bool,
     appended: Position,
     random: &'a mut Random,
+    facts: Option<&'a mut Vec<StepFact>>,
     effects: Vec<Effect<B>>,
 }
 
 impl<'a, B: Broadcast> Output<'a, B> {
     /// Creates an output with no effects, for one step of one node.
     pub fn new<R: Replica>(cx: &'a mut Context<'_, R>) -> Self {
-        Self {
-            me: cx.me(),
-            nodes: u16::try_from(cx.nodes()).expect("nodes are numbered with 16 bits"),
-            now: cx.now(),
-            wall_clock: cx.wall_clock(),
-            observed: cx.observed(),
-            appended: cx.appended(),
-            random: cx.random(),
-            effects: Vec::new(),
-        }
+        let nodes = u16::try_from(cx.nodes()).expect("nodes are numbered with 16 bits");
+        let (me, now, wall_clock, observed, appended) =
+            (cx.me(), cx.now(), cx.wall_clock(), cx.observed(), cx.appended());
+        let (random, facts) = cx.shared_parts();
+        Self { me, nodes, now, wall_clock, observed, appended, random, facts, effects: Vec::new() }
     }
 
     /// Runs a step of an inner replica that shares this node's clocks, random stream and journal. Returns the
@@ -175,17 +171,27 @@ impl<'a, B: Broadcast> Output<'a, B> {
         let mut effects = Vec::new();
         // Advance a copy of the position, because the records are appended only when the effects are applied.
         let mut appended = self.appended;
-        let result = step(&mut Context::new(ContextParts {
-            node: self.me,
-            nodes: self.nodes,
-            now: self.now,
-            wall_clock: self.wall_clock,
-            observed: self.observed,
-            appended: &mut appended,
-            random: self.random,
-            effects: &mut effects,
-        }));
+        let result = step(
+            &mut Context::new(ContextParts {
+                node: self.me,
+                nodes: self.nodes,
+                now: self.now,
+                wall_clock: self.wall_clock,
+                observed: self.observed,
+                appended: &mut appended,
+                random: self.random,
+                effects: &mut effects,
+            })
+            .with_facts(self.facts.as_deref_mut()),
+        );
         (result, effects)
+    }
+
+    /// Like [`Context::fact`].
+    pub(super) fn fact(&mut self, fact: impl FnOnce() -> StepFact) {
+        if let Some(facts) = &mut self.facts {
+            facts.push(fact());
+        }
     }
 
     /// Returns the collected effects.

@@ -39,7 +39,7 @@ use std::sync::Arc;
 
 use anachron_node::{
     Applied, AuditedLog, Claim, Context, Disk, Effect, OperatorCommand, Position, Refusal, Replica, Request,
-    State, Summary, View,
+    State, StepFact, Summary, View,
 };
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, Interactive, Key, NodeId, Operation, Value};
@@ -125,6 +125,11 @@ impl<L: ConsensusLog> Transactions<L> {
             let pending_serial = self.waiting.get(&request.id.client).map(|(serial, _)| *serial);
             if pending_serial == Some(request.id.serial) {
                 self.waiting.remove(&request.id.client);
+                if let Operation::Interactive(Interactive::Commit { .. }) = request.operation {
+                    let (reads, writes) =
+                        (self.validation == Validation::Reads, self.validation != Validation::Nothing);
+                    cx.fact(|| StepFact::Validated { reads, writes });
+                }
                 cx.reply(request.id, answer);
             }
         }

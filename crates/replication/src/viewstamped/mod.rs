@@ -49,7 +49,8 @@ mod view_change;
 use std::fmt;
 
 use anachron_node::{
-    Applied, Claim, Context, Datum, Disk, Position, Property, Replica, Request, RequestId, Summary, View,
+    Applied, Claim, Context, Datum, Disk, Position, Property, Replica, Request, RequestId, StepFact, Summary,
+    View,
 };
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
@@ -236,6 +237,7 @@ impl Replica for Viewstamped {
     type Record = Record;
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
+        cx.fact(|| StepFact::TermName("view".to_owned()));
         if let Err(error) = config.check() {
             panic!("invalid Viewstamped Replication configuration: {error}");
         }

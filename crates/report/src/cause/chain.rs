@@ -1,48 +1,116 @@
 //! Collects the lines that explain what caused a verdict, and keeps the most important ones.
 
-use std::collections::BTreeMap;
+use anachron_vocabulary::{NodeId, OperationId, Value, VirtualTime};
+use anachron_world::Environment;
 
-use anachron_node::Property;
-use anachron_trace::EventKind;
-use anachron_vocabulary::{Key, NodeId, OperationId, VirtualTime};
-
-use super::{BRIEF_LINES, CauseLine, Detail, MAX_CAUSE_LINES, Priority};
-use crate::describe::{format_virtual_time, phrase};
+use super::faults::Faults;
+use super::{CauseLine, Detail, Priority};
+use crate::describe::phrase;
 use crate::phrases::Phrases;
+use crate::text::{format_value, truncate};
 use crate::timeline::TimelineInput;
-use crate::trace_index::{RoleChange, TraceIndex};
+use crate::trace_index::{Status, TraceIndex};
+
+/// Background lines are kept only up to this total.
+pub(super) const USUAL_LINES: usize = 6;
+
+/// A statement, and the faults that brought it about.
+#[derive(Default)]
+pub(super) struct Clause {
+    pub(super) text: String,
+    pub(super) faults: Faults,
+}
+
+impl Clause {
+    pub(super) fn new(text: String, faults: Faults) -> Self {
+        Self { text, faults }
+    }
+
+    /// Appends another clause, if there is one.
+    pub(super) fn and(mut self, other: Option<impl Into<Self>>) -> Self {
+        if let Some(other) = other.map(Into::into) {
+            self.text = format!("{}; {}", self.text, other.text);
+            self.faults.extend(other.faults);
+        }
+        self
+    }
+}
+
+impl From<String> for Clause {
+    fn from(text: String) -> Self {
+        Self::new(text, Faults::new())
+    }
+}
+
+pub(super) struct Line {
+    priority: Priority,
+    at: VirtualTime,
+    /// The index of a step, which orders simultaneous lines.
+    step: usize,
+    pub(super) clause: Clause,
+}
 
 /// A builder for the lines that explain a verdict's cause. Each line has a priority.
 pub(super) struct Chain<'a> {
     pub(super) input: &'a TimelineInput<'a>,
     pub(super) trace: &'a TraceIndex<'a>,
+    /// The environment of a simulated run, if it is known.
+    pub(super) environment: Option<&'a Environment>,
     pub(super) phrases: Phrases<'a>,
     pub(super) detail: Detail,
-    pub(super) lines: Vec<(Priority, CauseLine)>,
+    pub(super) lines: Vec<Line>,
+    /// Lines that are shown only to cite a fault which no other line has.
+    pub(super) reserve: Vec<(VirtualTime, Clause)>,
+    /// The updates that have been followed, each with the node.
+    pub(super) followed: Vec<(OperationId, NodeId)>,
+    /// The steps of the elections that have a line.
+    pub(super) elections: Vec<usize>,
 }
 
 impl<'a> Chain<'a> {
     pub(super) fn new(input: &'a TimelineInput<'a>, trace: &'a TraceIndex<'a>, detail: Detail) -> Self {
-        Self { input, trace, phrases: Phrases::new(trace, input.style), detail, lines: Vec::new() }
+        let phrases = Phrases::new(trace, input.style);
+        Self {
+            input,
+            trace,
+            environment: None,
+            phrases,
+            detail,
+            lines: Vec::new(),
+            reserve: Vec::new(),
+            followed: Vec::new(),
+            elections: Vec::new(),
+        }
     }
 
-    pub(super) fn push(&mut self, priority: Priority, at: VirtualTime, text: String) {
-        // One event may trigger several identical faults.
-        let line = (priority, CauseLine { at, text });
-        if !self.lines.contains(&line) {
+    fn insert(&mut self, line: Line) {
+        if !self.lines.iter().any(|other| other.at == line.at && other.clause.text == line.clause.text) {
             self.lines.push(line);
         }
     }
 
-    /// Keeps the most important lines, up to the limit for the level of detail, and sorts them by time.
-    pub(super) fn finish(mut self) -> Vec<CauseLine> {
-        self.lines.retain(|(priority, _)| self.detail == Detail::Full || *priority != Priority::Background);
-        anachron_sorted::by_key(&mut self.lines, |(priority, line)| (*priority, line.at));
-        self.lines.truncate(if self.detail == Detail::Brief { BRIEF_LINES } else { MAX_CAUSE_LINES });
-        anachron_sorted::by_key(&mut self.lines, |(priority, line)| {
-            (line.at, *priority == Priority::Response)
+    /// Adds a line about the step at an index.
+    pub(super) fn add(&mut self, priority: Priority, step: usize, clause: impl Into<Clause>) {
+        self.insert(Line { priority, at: self.trace.steps[step].at, step, clause: clause.into() });
+    }
+
+    /// Adds a line about a moment, before the steps at that time.
+    pub(super) fn add_at(&mut self, priority: Priority, at: VirtualTime, clause: impl Into<Clause>) {
+        self.insert(Line { priority, at, step: 0, clause: clause.into() });
+    }
+
+    /// Keeps at most `limit` of the most important lines, and sorts them by time.
+    pub(super) fn finish(mut self, limit: usize) -> Vec<CauseLine> {
+        let is_optional =
+            |line: &Line| line.priority == Priority::Background && line.clause.faults.is_empty();
+        anachron_sorted::by_key(&mut self.lines, |line| (is_optional(line), line.priority, line.at));
+        let required = self.lines.iter().filter(|line| !is_optional(line)).count();
+        let wanted = if self.detail == Detail::Brief { required } else { required.max(USUAL_LINES) };
+        self.lines.truncate(wanted.min(limit));
+        anachron_sorted::by_key(&mut self.lines, |line| {
+            (line.at, line.step, line.priority == Priority::Response)
         });
-        self.lines.into_iter().map(|(_, line)| line).collect()
+        self.lines.into_iter().map(|line| CauseLine { at: line.at, text: line.clause.text }).collect()
     }
 
     pub(super) fn name(&self, node: NodeId) -> String {
@@ -78,115 +146,27 @@ impl<'a> Chain<'a> {
 
     /// Formats a node's role: ` as leader in term 2`. Empty with [`Detail::Brief`], and for a node that has
     /// no term and is not the leader.
-    pub(super) fn role(&self, node: NodeId, at: VirtualTime) -> String {
-        let status = self.trace.status(node, at);
+    pub(super) fn role(&self, status: Status) -> String {
         match status.term {
             _ if self.detail == Detail::Brief || status.role.is_empty() => String::new(),
             0 if status.is_leader => format!(" as {}", status.role),
             0 => String::new(),
-            term => format!(" as {} in term {term}", status.role),
+            term => format!(" as {} in {}", role_noun(status.role), self.phrases.term(term)),
         }
     }
 
-    /// Adds a line for each of the first `limit` lost results of an operation, which is called `label`.
-    pub(super) fn add_lost_results(
-        &mut self,
-        priority: Priority,
-        id: OperationId,
-        label: &str,
-        limit: usize,
-    ) {
-        for (node, at) in self.trace.messages.lost_results(id).take(limit) {
-            self.push(priority, at, format!("{}'s response to {label} was lost", self.name(node)));
-        }
+    /// Formats a stored value.
+    pub(super) fn value(&self, value: &Value) -> String {
+        truncate(&format_value(value, self.input.style), 40, self.input.style)
     }
 
-    /// Adds a line for the last time that each of these nodes became leader. The initial election or
-    /// appointment of a leader is omitted.
-    pub(super) fn add_leader_changes(&mut self, nodes: &[NodeId]) {
-        let leaders = &self.trace.leaders;
-        for &node in nodes {
-            let latest = leaders.iter().rfind(|leader| leader.node == node && leader.at > leaders[0].at);
-            let Some(&RoleChange { at, role, term, .. }) = latest else { continue };
-            let in_term = if term > 0 && self.detail == Detail::Full {
-                format!(" in term {term}")
-            } else {
-                String::new()
-            };
-            let text = if self.trace.operator_commands.contains(&(at, node)) {
-                format!("an operator promoted {} to {role}{in_term}", self.name(node))
-            } else {
-                format!("{} became {role}{in_term}", self.name(node))
-            };
-            // If a leader with a higher term already existed, this change matters less to the report.
-            let is_stale = leaders.iter().any(|other| other.at < at && other.term > term);
-            self.push(if is_stale { Priority::Background } else { Priority::Leadership }, at, text);
-        }
+    /// Formats a duration in nanoseconds.
+    pub(super) fn duration(&self, nanoseconds: u64) -> String {
+        self.phrases.time(VirtualTime(nanoseconds))
     }
+}
 
-    /// Adds the crashes and restarts of these nodes from `since` on.
-    pub(super) fn add_crashes(&mut self, nodes: &[NodeId], since: VirtualTime) {
-        let steps = self.trace.early_steps();
-        for (index, step) in steps.iter().enumerate().filter(|(_, step)| step.at >= since) {
-            let Some(&EventKind::Crashed { node, .. }) = step.input else { continue };
-            if !nodes.contains(&node) {
-                continue;
-            }
-            let restart = steps[index..].iter().find(|later| later.actor == step.actor && later.is_boot());
-            let restart = restart.map_or_else(String::new, |restart| {
-                format!("; it restarted at {}", format_virtual_time(restart.at, self.input.style))
-            });
-            let lost =
-                self.phrases.data_loss(step).map_or_else(String::new, |data| format!(" and lost {data}"));
-            self.push(Priority::Crash, step.at, format!("{} crashed{lost}{restart}", self.name(node)));
-        }
-    }
-
-    /// Adds the faults, other than crashes, that had not ended before `since` and that targeted one of these
-    /// nodes, isolated any node or had no specific target.
-    pub(super) fn add_faults(&mut self, nodes: &[NodeId], since: VirtualTime) {
-        for fault in &self.trace.faults {
-            let affects = fault.nodes.is_empty()
-                || !fault.isolated.is_empty()
-                || fault.nodes.iter().any(|node| nodes.contains(node));
-            let mut simultaneous = self.trace.faults.iter().filter(|other| other.at == fault.at);
-            let is_crash = !fault.crashed.is_empty()
-                || simultaneous.any(|other| other.crashed.iter().any(|node| fault.nodes.contains(node)));
-            if !affects || is_crash || fault.until.is_some_and(|end| end < since) {
-                continue;
-            }
-            let endless = if fault.until.is_none() { " (until the end of the run)" } else { "" };
-            self.push(Priority::Fault, fault.at, self.phrases.fault_line(fault) + endless);
-        }
-    }
-
-    /// Adds the writes that reached a lock-protected resource late and overwrote a newer value.
-    pub(super) fn add_late_writes(&mut self) {
-        let trace = self.trace;
-        let history = trace.history;
-        let mut latest: BTreeMap<(NodeId, Key), OperationId> = BTreeMap::new();
-        for step in trace.early_steps().iter().filter(|step| step.after.role == "resource") {
-            let (Some(node), Some(message)) = (step.node(), trace.delivered_in(step)) else { continue };
-            for (property, ..) in &step.changes {
-                let Property::Value(key) = *property else { continue };
-                let writes_key = |id: &&OperationId| {
-                    history.records.get(id.index()).is_some_and(|record| record.key == key)
-                };
-                let Some(&id) = message.operations.iter().find(writes_key) else { continue };
-                let newer = latest
-                    .insert((node, key), id)
-                    .filter(|&other| history.record(id).call < history.record(other).call);
-                if let (Some(newer), Some(worker)) = (newer, message.sender()) {
-                    let text = format!(
-                        "{} applied {}, which arrived late from {}, and overwrote {}",
-                        self.name(node),
-                        self.operation(id),
-                        self.name(worker),
-                        self.short_label(newer)
-                    );
-                    self.push(Priority::Replication, step.at, text);
-                }
-            }
-        }
-    }
+/// Turns a role into a noun.
+pub(super) fn role_noun(role: &str) -> String {
+    if matches!(role, "middle" | "joining") { format!("{role} node") } else { role.to_owned() }
 }

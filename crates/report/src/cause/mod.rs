@@ -1,32 +1,40 @@
-//! Lists the events in the trace that led to a violation, or that prevented one.
+//! Derives the cause of a violation from the trace, and tests it by replay.
 //!
-//! A counterexample shows that no linearization exists, using only what clients saw. This module adds what
-//! the nodes did. For a [`violation`], it works backwards from the anomalous result. For a correct run, it
-//! lists the [`rejections`].
+//! A counterexample shows that no linearization exists, using only what clients saw. This module adds what the nodes did.
+//! For a [`violation`], it follows the data: where a result came from, and what became of the [`update`] that it should have
+//! reflected. Each line has the [`faults`] that acted on its messages or nodes, and [`replay`] decides which of those are cited.
+//! For a correct run, the module lists the [`rejections`].
 //!
-//! Every line describes an event that occurred in the trace, but nothing verifies that the event caused the
-//! result.
+//! `python/tests/cause_oracle.py` checks each form of sentence against the trace, and rejects any form that it does not know.
 
 mod chain;
+mod faults;
+mod leaders;
+mod locks;
+mod ranking;
 mod rejections;
+mod replay;
+mod transactions;
+mod update;
 mod violation;
 
-use anachron_checker::VerdictKind;
+use anachron_checker::{HistoryVerdict, VerdictKind};
+use anachron_history::History;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
+use anachron_world::Environment;
 
+use crate::text::paragraph;
 use crate::timeline::TimelineInput;
-use crate::trace_index::Messages;
+use crate::{ReportInput, Style, Window, verdict};
+use chain::Chain;
 
 /// The maximum number of lines in a cause.
-pub const MAX_CAUSE_LINES: usize = 6;
-
-/// The maximum number of lines in a brief cause.
-const BRIEF_LINES: usize = 4;
+pub const MAX_CAUSE_LINES: usize = 10;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Detail {
-    /// Keeps fewer lines, and omits background lines and what the timeline already shows, such as roles and
-    /// what each numbered operation does.
+    /// Lists fewer events of a correct run, and omits what the timeline already shows, such as roles and what each numbered
+    /// operation does.
     Brief,
     Full,
 }
@@ -40,6 +48,60 @@ pub struct CauseLine {
     pub text: String,
 }
 
+/// Repeats a run without the faults at the given indices, and checks its history. Returns `None` if that would take too long.
+type Rerun<'a> = &'a mut dyn FnMut(&[usize]) -> Option<(History, HistoryVerdict)>;
+
+/// The cause of a violation. Every view of a run renders this one chain.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Cause {
+    /// The events, in order of time.
+    pub lines: Vec<CauseLine>,
+    /// The labels of the cited faults, in order of time.
+    pub faults: Vec<String>,
+    /// Sentences that report what happened when the run was repeated with fewer faults.
+    pub replays: Vec<String>,
+}
+
+impl Cause {
+    /// Derives the cause of a run's violation, and tests it with `rerun`. `environment` has the faults as they were applied.
+    #[doc(hidden)]
+    pub fn tested(
+        input: &ReportInput<'_>,
+        environment: &Environment,
+        rerun: Rerun<'_>,
+        style: Style,
+    ) -> Self {
+        Self::derive(&input.timeline_input(Window::Auto, style), Some((environment, rerun)))
+    }
+
+    fn derive(input: &TimelineInput<'_>, simulation: Option<(&Environment, Rerun<'_>)>) -> Self {
+        let Some(trace) = &violation::index(input) else { return Self::default() };
+        let mut chain = Chain::new(input, trace, Detail::Full);
+        chain.environment = simulation.as_ref().map(|(environment, _)| *environment);
+        chain.add_violation();
+        if chain.lines.is_empty() {
+            return Self::default();
+        }
+        let (cited, replays) = match simulation {
+            Some((environment, rerun)) => replay::test(&chain, environment, rerun),
+            None => (chain.faults_on_path(), Vec::new()),
+        };
+        let faults = cited.iter().map(|&fault| trace.faults[fault].label.to_owned()).collect();
+        chain.cite(&cited);
+        Self { lines: chain.finish(MAX_CAUSE_LINES), faults, replays }
+    }
+
+    /// Renders the cause for a terminal. Empty if it has no lines.
+    pub fn text(&self, style: Style) -> String {
+        if self.lines.is_empty() {
+            return String::new();
+        }
+        let replays = self.replays.iter().map(|sentence| paragraph("  ", sentence, style));
+        verdict::format_cause(&self.lines, style) + &replays.collect::<String>()
+    }
+}
+
 /// The kinds of line, from most to least important.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Priority {
@@ -47,16 +109,12 @@ enum Priority {
     Acknowledgement,
     Rejection,
     Replication,
-    /// A request that was executed more than once.
-    Retry,
-    /// A write that was never acknowledged.
-    Unacknowledged,
     Leadership,
     Discarded,
-    Crash,
     Fault,
     /// A read that was redirected to another node, or whose result came from another node.
     Forwarding,
+    /// Shown only if the cause is short.
     Background,
 }
 
@@ -76,20 +134,20 @@ pub struct Involved {
 
 /// Returns the operations and nodes behind the anomalous result, if the trace shows which node responded.
 pub fn involved(input: &TimelineInput<'_>) -> Option<Involved> {
-    violation::Anomaly::new(input, &Messages::new(input.events)).map(|anomaly| anomaly.involved())
+    Chain::new(input, &violation::index(input)?, Detail::Full).involved()
 }
 
 /// Returns the events that led to the anomalous result, in order of time. Empty if the trace does not show which node
 /// responded.
 pub fn cause(input: &TimelineInput<'_>) -> Vec<CauseLine> {
-    cause_lines(input, VerdictKind::NotLinearizable, Detail::Full)
+    Cause::derive(input, None).lines
 }
 
 /// Returns the cause of a violation, or what the nodes did to keep a run linearizable, in order of time.
 /// Empty for an undecided verdict.
 pub(crate) fn cause_lines(input: &TimelineInput<'_>, verdict: VerdictKind, detail: Detail) -> Vec<CauseLine> {
     match verdict {
-        VerdictKind::NotLinearizable => violation::lines(input, detail).unwrap_or_default(),
+        VerdictKind::NotLinearizable => cause(input),
         VerdictKind::Linearizable => rejections::lines(input, detail),
         VerdictKind::Undecided => Vec::new(),
     }

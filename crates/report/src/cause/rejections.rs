@@ -1,18 +1,21 @@
 //! Lists what the nodes did to keep a run correct: rejected and unanswered requests, forwarded reads and
 //! discarded log entries. Lost responses, late writes and leader changes are listed too.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use anachron_node::Property;
+use anachron_node::{Datum, Property};
 use anachron_trace::Loss;
-use anachron_vocabulary::{NodeId, OperationId, Outcome, Reply, VirtualTime};
+use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, VirtualTime};
 
-use super::chain::Chain;
+use super::chain::{Chain, USUAL_LINES};
 use super::{CauseLine, Detail, Priority};
 use crate::text::format_value;
 use crate::timeline::TimelineInput;
-use crate::trace_index::{Delivery, Message, ServedBy, TraceIndex, virtual_time};
+use crate::trace_index::{Delivery, Message, RoleChange, ServedBy, TraceIndex, virtual_time};
+
+/// The maximum number of lines with [`Detail::Brief`].
+const BRIEF_LINES: usize = 4;
 
 /// No lines are produced for a history with more operations than this.
 const MAX_OPERATIONS: usize = 40;
@@ -36,7 +39,7 @@ pub(super) fn lines(input: &TimelineInput<'_>, detail: Detail) -> Vec<CauseLine>
     if !chain.lines.is_empty() || history.records.iter().any(|record| record.outcome == Outcome::Unknown) {
         chain.add_leader_changes(&trace.nodes().collect::<Vec<_>>());
     }
-    chain.finish()
+    chain.finish(if detail == Detail::Brief { BRIEF_LINES } else { USUAL_LINES })
 }
 
 impl Chain<'_> {
@@ -52,9 +55,12 @@ impl Chain<'_> {
                 let (name, operation) = (self.name(node), self.operation(id));
                 let text = match self.stale_token_reason(node, id, reply.sent) {
                     Some(reason) => format!("{name} reported that {operation} was rejected{reason}"),
-                    None => format!("{name} rejected {operation}"),
+                    None => format!(
+                        "{name} rejected {operation}{}",
+                        self.holder_reason(id, reply).unwrap_or_default()
+                    ),
                 };
-                self.push(Priority::Rejection, reply.sent, text);
+                self.add_at(Priority::Rejection, reply.sent, text);
             }
             return;
         }
@@ -66,7 +72,13 @@ impl Chain<'_> {
             return;
         }
         let lines_before = self.lines.len();
-        self.add_lost_results(Priority::Rejection, id, &self.operation(id), usize::MAX);
+        for (node, at) in messages.lost_results(id) {
+            self.add_at(
+                Priority::Rejection,
+                at,
+                format!("{}'s response to {} was lost", self.name(node), self.operation(id)),
+            );
+        }
         let mut silent = BTreeSet::new();
         for (node, received_at) in
             messages.requests(record.client, id).filter(|&(_, received_at)| received_at <= ended)
@@ -81,7 +93,7 @@ impl Chain<'_> {
                     self.name(node),
                     self.operation(id)
                 );
-                self.push(Priority::Rejection, received_at, text);
+                self.add_at(Priority::Rejection, received_at, text);
             }
         }
         let Some(ServedBy { node, responded_at: Some(responded_at), .. }) = served else { return };
@@ -92,13 +104,13 @@ impl Chain<'_> {
                     "{} responded to {}{}",
                     self.name(node),
                     self.short_label(id),
-                    self.role(node, responded_at)
+                    self.role(self.trace.status(node, responded_at))
                 );
-                self.push(Priority::Response, responded_at, text);
+                self.add_at(Priority::Response, responded_at, text);
             }
         } else if let Some((from, reply)) = redirect.filter(|_| record.operation.is_read()) {
             let (from, operation, node) = (self.name(*from), self.operation(id), self.name(node));
-            self.push(
+            self.add_at(
                 Priority::Forwarding,
                 reply.sent,
                 format!("{from} declined to serve {operation} locally; {node} served it"),
@@ -123,6 +135,18 @@ impl Chain<'_> {
         } else {
             ""
         }
+    }
+
+    /// Returns the reason for the rejection of an acquire or release by a leader that knows the holder of the lock.
+    fn holder_reason(&self, id: OperationId, reply: &Message<'_>) -> Option<String> {
+        let (trace, record, step) =
+            (self.trace, self.trace.history.record(id), self.trace.step_index(reply.position));
+        let Datum::Holder(holder) = trace.fact(reply.sender()?, Property::Holder(record.key), step)? else {
+            return None;
+        };
+        let is_blocked = record.operation == Operation::Acquire || holder.client != record.client;
+        (is_blocked && trace.steps[step].after.is_leader)
+            .then(|| format!(", because {} held the lock", self.phrases.session(holder.client)))
     }
 
     /// Returns the reason for a rejection if the request carried a stale fencing token.
@@ -174,7 +198,7 @@ impl Chain<'_> {
                 self.name(other),
                 format_value(result, self.input.style)
             );
-            self.push(Priority::Forwarding, at, text);
+            self.add_at(Priority::Forwarding, at, text);
         }
     }
 
@@ -188,7 +212,60 @@ impl Chain<'_> {
                         self.name(node),
                         self.operation(id)
                     );
-                    self.push(Priority::Discarded, at, text);
+                    self.add_at(Priority::Discarded, at, text);
+                }
+            }
+        }
+    }
+
+    /// Adds a line for the last time that each of these nodes became leader. The initial election or
+    /// appointment of a leader is omitted.
+    fn add_leader_changes(&mut self, nodes: &[NodeId]) {
+        let leaders = &self.trace.leaders;
+        for &node in nodes {
+            let latest = leaders.iter().rfind(|leader| leader.node == node && leader.at > leaders[0].at);
+            let Some(&RoleChange { at, role, term, .. }) = latest else { continue };
+            let in_term = if term > 0 && self.detail == Detail::Full {
+                format!(" in {}", self.phrases.term(term))
+            } else {
+                String::new()
+            };
+            let text = if self.trace.operator_commands.contains(&(at, node)) {
+                format!("an operator promoted {} to {role}{in_term}", self.name(node))
+            } else {
+                format!("{} became {role}{in_term}", self.name(node))
+            };
+            // If a leader with a higher term already existed, this change matters less to the report.
+            let is_stale = leaders.iter().any(|other| other.at < at && other.term > term);
+            self.add_at(if is_stale { Priority::Background } else { Priority::Leadership }, at, text);
+        }
+    }
+
+    /// Adds the writes that reached a lock-protected resource late and overwrote a newer value.
+    fn add_late_writes(&mut self) {
+        let trace = self.trace;
+        let history = trace.history;
+        let mut latest: BTreeMap<(NodeId, Key), OperationId> = BTreeMap::new();
+        for step in trace.early_steps().iter().filter(|step| step.after.role == "resource") {
+            let (Some(node), Some(message)) = (step.node(), trace.delivered_in(step)) else { continue };
+            for (property, ..) in &step.changes {
+                let Property::Value(key) = *property else { continue };
+                let writes_key = |id: &&OperationId| {
+                    history.records.get(id.index()).is_some_and(|record| record.key == key)
+                };
+                let Some(&id) = message.operations.iter().find(writes_key) else { continue };
+                let newer = latest
+                    .insert((node, key), id)
+                    .filter(|&other| history.record(id).call < history.record(other).call);
+                if let (Some(newer), Some(worker)) = (newer, message.sender()) {
+                    let text = format!(
+                        "{} applied {}, which arrived late from {}, and overwrote {}",
+                        self.name(node),
+                        self.operation(id),
+                        self.name(worker),
+                        self.short_label(newer)
+                    );
+                    self.add_at(Priority::Replication, step.at, text);
                 }
             }
         }

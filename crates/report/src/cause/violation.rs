@@ -1,385 +1,398 @@
-//! Works backwards from an anomalous result to the events that led to it.
-//!
-//! The lines cover the node that responded and its state, the write that it missed and the messages that should have carried
-//! that write, retried requests, leader changes, crashes and faults.
+//! Works backwards from the results of a counterexample to the updates that they missed.
 
-use anachron_node::{Clock, Datum, Property};
-use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
+use anachron_node::{Property, StepFact};
+use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, VirtualTime};
 
-use super::chain::Chain;
-use super::{CauseLine, Detail, Involved, Priority};
-use crate::describe;
-use crate::number::count;
-use crate::text::{format_value, sanitize, truncate};
+use super::chain::{Chain, Clause};
+use super::{Involved, Priority};
+use crate::phrases::list;
 use crate::timeline::TimelineInput;
-use crate::trace_index::{
-    Delivery, Messages, MissingReason, ServedBy, Step, TraceIndex, clock_of, is_greater,
-};
+use crate::trace_index::{Fate, Observation, TraceIndex, virtual_time};
 
-/// The operations behind an anomalous result, and how they were served.
-pub(super) struct Anomaly {
-    operation: OperationId,
-    served: ServedBy,
-    responded_at: VirtualTime,
-    missed: Option<(OperationId, ServedBy)>,
-    /// The read whose value needs explaining: the anomalous one, or an earlier read that the anomalous one
-    /// contradicts.
-    suspect_read: (OperationId, ServedBy),
-    origin: Option<(OperationId, ServedBy)>,
+/// The number of recent updates that are examined if the counterexample has no missed one.
+const MAX_CANDIDATES: usize = 20;
+
+/// Indexes the trace up to the last response of the counterexample. Returns `None` if there is no trace or counterexample.
+pub(super) fn index<'a>(input: &TimelineInput<'a>) -> Option<TraceIndex<'a>> {
+    let wrong = input.marks.wrong.filter(|_| !input.events.is_empty())?;
+    let ends =
+        input.marks.numbered.iter().chain([&wrong]).filter_map(|&id| input.history.record(id).returned());
+    let until = virtual_time(ends.max()?.0);
+    Some(TraceIndex::new(input.history, input.events, input.nodes, input.marks.numbered.to_vec(), until))
 }
 
-impl Anomaly {
-    pub(super) fn new(input: &TimelineInput<'_>, messages: &Messages<'_>) -> Option<Self> {
-        let anomalous = input.marks.wrong?;
-        let served = messages.served_by(input.history, anomalous)?;
-        let responded_at = served.responded_at?;
-        let missed = missed_operation(input, anomalous).and_then(|id| {
-            Some((id, messages.served_by(input.history, id).filter(|served| served.responded_at.is_some())?))
-        });
-        // If two reads contradict each other, the earlier one may have the surprising value.
-        let contradicted = missed.filter(|(id, _)| input.history.record(*id).operation.is_read());
-        let suspect_read = contradicted.unwrap_or((anomalous, served));
-        let origin = origin_write(input, suspect_read.0)
-            .and_then(|id| Some((id, messages.served_by(input.history, id)?)));
-        Some(Self { operation: anomalous, served, responded_at, missed, suspect_read, origin })
-    }
-
-    pub(super) fn involved(&self) -> Involved {
-        let with_node = |(id, served): (OperationId, ServedBy)| (id, served.node);
-        Involved {
-            wrong: self.operation,
-            node: self.served.node,
-            missed: self.missed.map(with_node),
-            origin: self.origin.map(with_node),
-        }
-    }
-}
-
-/// Returns the lines in order of time, or `None` if the trace does not show which node responded.
-pub(super) fn lines(input: &TimelineInput<'_>, detail: Detail) -> Option<Vec<CauseLine>> {
-    let Anomaly { operation: anomalous, served, responded_at, missed, suspect_read, origin } =
-        Anomaly::new(input, &Messages::new(input.events))?;
-    let others = || [missed, origin].into_iter().flatten();
-    let operations = input.marks.numbered.iter().copied().chain(others().map(|(id, _)| id)).collect();
-    let trace = &TraceIndex::new(input.history, input.events, input.nodes, operations, responded_at);
-    let (source, _) = trace.source(anomalous)?;
-    let mut nodes = vec![served.node, source];
-    nodes.extend(others().map(|(_, served)| served.node));
-    // For a lock, the nodes that grant it matter too.
-    let grant = Property::Grant(input.history.record(anomalous).key);
-    let grants = trace.steps.iter().filter(|step| step.changes(|property| property == grant));
-    nodes.extend(grants.filter_map(Step::node));
-    nodes.sort_unstable();
-    nodes.dedup();
-
-    let mut chain = Chain::new(input, trace, detail);
-    chain.add_response(anomalous, served.node, source, missed.map(|(id, _)| id));
-    if let Some((id, from)) = missed {
-        chain.add_acknowledgement(id, from);
-        if suspect_read.0 == anomalous && from.node != source {
-            chain.add_replication(id, from, source);
-        }
-        chain.add_overwrite(anomalous, source, id);
-    }
-    if let Some((id, from)) = origin {
-        chain.add_origin(id, from, suspect_read.1);
-    }
-    chain.add_late_writes();
-    chain.add_retries(anomalous);
-    chain.add_leader_changes(&nodes);
-    let since = others().map(|(_, served)| served.received_at).min().unwrap_or(served.received_at);
-    chain.add_crashes(&nodes, since);
-    if detail == Detail::Full {
-        chain.add_faults(&nodes, since);
-    }
-    Some(chain.finish())
-}
-
-/// Returns the operation that `anomalous` should have observed: the last numbered write of another value to
-/// the same key that completed before `anomalous` was called or, failing that, the last such read.
-fn missed_operation(input: &TimelineInput<'_>, anomalous: OperationId) -> Option<OperationId> {
-    let history = input.history;
-    let record = history.record(anomalous);
-    let result = returned_value(input, anomalous);
-    let earlier = |id: &OperationId| {
-        let other = history.record(*id);
-        *id != anomalous
-            && other.key == record.key
-            && other.precedes(record)
-            && match &other.outcome {
-                Outcome::Ok(Reply::Answer(false)) => false,
-                Outcome::Ok(_) => true,
-                _ => false,
-            }
-    };
-    let last = |ids: &mut dyn Iterator<Item = OperationId>| {
-        ids.max_by_key(|&id| (history.record(id).returned(), history.record(id).call, id))
-    };
-    let earlier_numbered = || input.marks.numbered.iter().copied().filter(earlier);
-    let writes = earlier_numbered().filter(|&id| {
-        !history.record(id).operation.is_read() && (result.is_none() || written_value(input, id) != result)
-    });
-    last(&mut writes.into_iter()).or_else(|| {
-        let reads = earlier_numbered()
-            .filter(|&id| history.record(id).operation.is_read() && returned_value(input, id) != result);
-        last(&mut reads.into_iter())
-    })
-}
-
-/// Returns the write whose value a read returned, if only one write of that value may have taken effect.
-fn origin_write(input: &TimelineInput<'_>, read: OperationId) -> Option<OperationId> {
-    let result = returned_value(input, read)?;
-    let key = input.history.record(read).key;
-    let mut writers = input.history.iter().filter(|(id, record)| {
-        record.key == key && record.outcome != Outcome::Failed && written_value(input, *id) == Some(result)
-    });
-    let (id, _) = writers.next()?;
-    writers.next().is_none().then_some(id)
-}
-
-fn returned_value<'a>(input: &TimelineInput<'a>, id: OperationId) -> Option<&'a Value> {
-    match &input.history.record(id).outcome {
-        Outcome::Ok(Reply::Value(value)) => Some(value),
-        _ => None,
-    }
-}
-
-fn written_value<'a>(input: &TimelineInput<'a>, id: OperationId) -> Option<&'a Value> {
-    let record = input.history.record(id);
-    match (&record.operation, &record.outcome) {
-        (_, Outcome::Ok(Reply::Answer(false))) => None,
-        (Operation::Write(value) | Operation::CompareAndSet { new: value, .. }, _) => Some(value),
-        _ => None,
-    }
+/// An update that a result should have reflected.
+#[derive(Clone, Copy)]
+pub(super) struct Miss {
+    pub(super) update: OperationId,
+    /// The operation whose response made the update visible: the update itself, or a read of it.
+    witness: OperationId,
 }
 
 impl Chain<'_> {
-    fn add_response(
-        &mut self,
-        anomalous: OperationId,
-        node: NodeId,
-        source: NodeId,
-        missed: Option<OperationId>,
-    ) {
-        let (trace, at) = (self.trace, self.trace.until);
-        let mut text = format!(
-            "{} {} {}{}",
-            self.name(node),
-            self.verb(anomalous),
-            self.operation(anomalous),
-            self.role(node, at)
-        );
-        let status = trace.status(node, at);
-        let statuses = trace.nodes().map(|other| (trace.status(other, at), other));
-        let newer_leaders = statuses
-            .filter(|(other, _)| status.is_leader && other.is_active_leader() && other.term > status.term);
-        if let Some((term, other)) =
-            newer_leaders.map(|(status, other)| (status.term, self.name(other))).max()
-        {
-            text = format!("{text} after {other} had become leader in term {term}");
-        } else if source != node {
-            text = format!("{text} with the value from {}", self.name(source));
+    pub(super) fn add_violation(&mut self) {
+        let (trace, numbered) = (self.trace, self.input.marks.numbered);
+        let observations = self.observations();
+        let Some(last) = observations.first() else { return };
+        if !self.add_lock_conflict(last) && !self.add_transaction_conflict(&observations) {
+            self.add_misses(&observations);
         }
-        if let Some(write) = missed.and_then(|id| trace.write_of(id))
-            && let Some(expected) =
-                written_value(self.input, write).map(|expected| self.format_truncated(expected))
-            && trace.value(source, trace.history.record(write).key, at).is_some()
-        {
-            let subject = if source == node { "it".to_owned() } else { self.name(source) };
-            text = match trace.why_missing(source, write, at) {
-                None | Some(MissingReason::Lost | MissingReason::Replaced(_)) => text,
-                Some(_) if trace.log_index(source, write, at).is_some() => {
-                    format!("{text}; {subject} had {expected} in its log but had not applied it")
-                }
-                Some(_) => format!("{text}; {subject} had never stored the value {expected}"),
-            };
+        for &id in numbered.iter().rev().take(MAX_CANDIDATES) {
+            self.reserve_detours(id);
         }
-        self.push(Priority::Response, at, text);
+        if !trace.has_state {
+            let served: Vec<_> =
+                numbered.iter().filter_map(|&id| trace.messages.served_by(trace.history, id)).collect();
+            let since = served.iter().map(|served| served.received_at).min().unwrap_or(trace.until);
+            self.add_nearby_faults(&served.iter().map(|served| served.node).collect::<Vec<_>>(), since);
+        }
     }
 
-    /// Returns the past-tense verb for a node's response to an operation.
-    fn verb(&self, id: OperationId) -> &'static str {
-        let record = self.input.history.record(id);
-        match (&record.operation, &record.outcome) {
+    /// Returns the operations of the counterexample whose results depend on the state, latest first.
+    fn observations(&self) -> Vec<Observation> {
+        let observes = |&&id: &&OperationId| {
+            let record = self.trace.history.record(id);
+            let is_blind = matches!(
+                record.operation,
+                Operation::Write(_)
+                    | Operation::Delete
+                    | Operation::Append(_)
+                    | Operation::Enqueue(_)
+                    | Operation::Push(_)
+            );
+            matches!(record.outcome, Outcome::Ok(_)) && !is_blind
+        };
+        let numbered = self.input.marks.numbered.iter().rev().filter(observes).take(MAX_CANDIDATES);
+        let mut observations: Vec<_> = numbered.filter_map(|&id| self.trace.observation(id)).collect();
+        anachron_sorted::by_key(&mut observations, |observation| std::cmp::Reverse(observation.step));
+        observations
+    }
+
+    pub(super) fn involved(&self) -> Option<Involved> {
+        let (trace, observation) = (self.trace, self.trace.observation(self.input.marks.wrong?)?);
+        let with_node = |id| Some((id, trace.messages.served_by(trace.history, id)?.node));
+        let miss = self.miss(&observation);
+        let origin = miss.filter(|miss| miss.witness != miss.update).map(|miss| miss.update);
+        Some(Involved {
+            wrong: observation.id,
+            node: observation.node,
+            missed: miss.and_then(|miss| with_node(miss.witness)),
+            origin: origin.or_else(|| trace.origin(&observation)).and_then(with_node),
+        })
+    }
+
+    /// Returns whether an operation certainly changed the state.
+    pub(super) fn took_effect(&self, id: OperationId) -> bool {
+        let record = self.trace.history.record(id);
+        !record.operation.is_read()
+            && matches!(&record.outcome, Outcome::Ok(reply) if *reply != Reply::Answer(false))
+    }
+
+    /// Returns whether none of the copies behind a result had applied an update.
+    pub(super) fn lacks(&self, observation: &Observation, update: OperationId) -> bool {
+        let update = self.trace.update(update);
+        observation.copies.iter().all(|&(node, step)| {
+            !matches!(
+                update.fate(node, step),
+                Fate::Held | Fate::Unknown | Fate::Overwritten { .. } | Fate::Outranked { .. }
+            )
+        })
+    }
+
+    /// Returns the updates that a response shows to have taken effect.
+    fn witnessed(&self, witness: &Observation) -> Vec<OperationId> {
+        let (trace, record) = (self.trace, self.trace.history.record(witness.id));
+        if self.took_effect(witness.id) {
+            return vec![witness.id];
+        }
+        if let Some(origin) = trace.origin(witness) {
+            return vec![origin];
+        }
+        let is_held = |&id: &OperationId| {
+            let (other, update) = (trace.history.record(id), trace.update(id));
+            id != witness.id
+                && other.key == record.key
+                && !other.operation.is_read()
+                && witness.copies.iter().any(|&(node, step)| update.fate(node, step) == Fate::Held)
+        };
+        self.input.marks.numbered.iter().rev().take(MAX_CANDIDATES).copied().filter(is_held).collect()
+    }
+
+    /// Returns the update of the counterexample that a result fails to reflect, preferring one that its copies lacked.
+    pub(super) fn miss(&self, observation: &Observation) -> Option<Miss> {
+        self.miss_among(observation, self.input.marks.numbered)
+    }
+
+    fn miss_among(&self, observation: &Observation, witnesses: &[OperationId]) -> Option<Miss> {
+        let (trace, origin) = (self.trace, self.trace.origin(observation));
+        let record = |id| trace.history.record(id);
+        let own = record(observation.id);
+        // Two updates whose results exclude each other need not be ordered in real time.
+        let is_earlier = |witness: &Observation| {
+            record(witness.id).precedes(own) || !own.operation.is_read() && witness.step < observation.step
+        };
+        let witnesses = witnesses
+            .iter()
+            .rev()
+            .take(MAX_CANDIDATES)
+            .filter_map(|&id| trace.observation(id))
+            .filter(is_earlier);
+        let misses = witnesses.flat_map(|witness| {
+            self.witnessed(&witness).into_iter().map(move |update| Miss { update, witness: witness.id })
+        });
+        let is_missed = |&Miss { update, witness }: &Miss| {
+            let is_held =
+                |&(node, step): &(NodeId, usize)| trace.update(update).fate(node, step) == Fate::Held;
+            origin.is_none_or(|origin| origin != update && !record(witness).precedes(record(origin)))
+                && update != observation.id
+                && super::transactions::can_affect(record(update), own)
+                && (trace.clock_of(update).is_some() || !observation.copies.iter().all(is_held))
+        };
+        misses.filter(is_missed).max_by_key(|miss| {
+            (self.lacks(observation, miss.update), miss.update == miss.witness, record(miss.witness).end)
+        })
+    }
+
+    /// Returns a recent update from outside the counterexample that the copies behind a result lacked.
+    fn unlisted_miss(&self, observation: &Observation) -> Option<Miss> {
+        let (history, own) = (self.trace.history, self.trace.history.record(observation.id));
+        let earlier = history
+            .iter()
+            .filter(|&(id, record)| record.key == own.key && record.precedes(own) && self.took_effect(id));
+        let earlier: Vec<OperationId> = earlier.map(|(id, _)| id).collect();
+        self.miss_among(observation, &earlier).filter(|miss| self.lacks(observation, miss.update))
+    }
+
+    fn add_misses(&mut self, observations: &[Observation]) {
+        let (trace, last) = (self.trace, &observations[0]);
+        let misses =
+            observations.iter().filter_map(|observation| Some((observation, self.miss(observation)?)));
+        let mut misses: Vec<_> = misses.collect();
+        anachron_sorted::by_key(&mut misses, |(observation, miss)| !self.lacks(observation, miss.update));
+        let is_lacking =
+            misses.first().is_some_and(|(observation, miss)| self.lacks(observation, miss.update));
+        // If two results contradict each other, each has missed the update that the other one saw.
+        let first = misses.first().map(|(_, miss)| miss.update);
+        let second = misses
+            .iter()
+            .find(|(observation, miss)| Some(miss.update) != first && trace.origin(observation) == first);
+        let mut chosen: Vec<_> = misses.first().into_iter().chain(second).copied().collect();
+        let is_explained = self.add_failed_origin(last)
+            || !is_lacking && (self.add_siblings(last) || self.add_duplicates(last));
+        if chosen.is_empty() && !is_explained {
+            chosen.extend(
+                observations
+                    .iter()
+                    .find_map(|observation| Some((observation, self.unlisted_miss(observation)?))),
+            );
+        }
+        for (rank, (observation, Miss { update, witness })) in chosen.into_iter().enumerate() {
+            self.add_response(observation);
+            let Some(witness) = trace.observation(witness) else { continue };
+            if witness.id == update {
+                self.add_acknowledgement(
+                    if rank == 0 { Priority::Acknowledgement } else { Priority::Background },
+                    &witness,
+                );
+            } else {
+                self.add_response(&witness);
+            }
+            self.follow(update, &witness, observation);
+        }
+        self.add_response(last);
+    }
+
+    /// Describes a response without its source: `n1 served op3 (read x=5) as leader in term 2`.
+    pub(super) fn responded(&self, observation: &Observation) -> String {
+        let record = self.input.history.record(observation.id);
+        let verb = match (&record.operation, &record.outcome) {
+            (_, Outcome::Failed) => "rejected",
             (operation, _) if operation.is_read() => "served",
-            (Operation::CompareAndSet { .. }, Outcome::Ok(Reply::Answer(false))) => "returned false for",
-            (Operation::CompareAndSet { .. }, Outcome::Ok(Reply::Answer(true))) => "returned true for",
-            (_, Outcome::Ok(Reply::Answer(false)) | Outcome::Failed) => "rejected",
-            (Operation::Acquire, _) => "granted the lock for",
+            (_, Outcome::Ok(Reply::Answer(false))) => "returned false for",
+            (Operation::Acquire, _) => "granted",
             (Operation::Transaction(_), _) => "committed",
             _ => "acknowledged",
-        }
+        };
+        let role = self.role(self.trace.steps[observation.step].after);
+        format!("{} {verb} {}{role}", self.name(observation.node), self.operation(observation.id))
     }
 
-    fn format_truncated(&self, raw: &Value) -> String {
-        truncate(&format_value(raw, self.input.style), 40, self.input.style)
+    /// Returns the nodes that an update had reached by a step, or `None` if the trace cannot show that.
+    pub(super) fn reached(&self, update: OperationId, step: usize) -> Option<Vec<NodeId>> {
+        let (trace, followed) = (self.trace, self.trace.update(update));
+        let nodes = trace.nodes().filter(|&node| followed.fate(node, step) != Fate::Absent);
+        (trace.has_payloads && self.is_traced(update)).then(|| nodes.collect())
     }
 
-    /// Appends a clause to the acknowledgement line of a brief cause. Returns `false` if the cause is not
-    /// brief or has no such line.
-    fn extend_acknowledgement(&mut self, clause: &str) -> bool {
-        let line = self.lines.iter_mut().find(|(priority, _)| *priority == Priority::Acknowledgement);
-        let line = line.filter(|_| self.detail == Detail::Brief);
-        line.map(|(_, line)| line.text.push_str(clause)).is_some()
+    /// Returns whether the trace covers an operation from its first request. That of a long run may begin later.
+    pub(super) fn is_traced(&self, id: OperationId) -> bool {
+        let called = virtual_time(self.trace.history.record(id).call.0);
+        self.trace.messages.all.first().is_some_and(|first| first.sent <= called)
     }
 
-    fn add_acknowledgement(&mut self, id: OperationId, served: ServedBy) {
-        let at = served.responded_at.expect("a missed operation has a response");
-        let (verb, role) = (self.verb(id), self.role(served.node, at));
-        let kept = self.kept_value_clause(id, served.node, at);
-        let text = format!("{} {verb} {}{role}{kept}", self.name(served.node), self.operation(id));
-        self.push(Priority::Acknowledgement, at, text);
-    }
-
-    /// Returns a clause for a node that acknowledged write `id` but kept another value with a greater
-    /// timestamp. Returns an empty string in any other case.
-    fn kept_value_clause(&self, id: OperationId, node: NodeId, at: VirtualTime) -> String {
-        let (events, record) = (self.input.events, self.input.history.record(id));
-        let Operation::Write(written) = &record.operation else { return String::new() };
-        let values = self.trace.value(node, record.key, at).map(Datum::values).unwrap_or_default();
-        let (Some(&other), false) = (values.first(), values.contains(&written)) else { return String::new() };
-        let clocks = (clock_of(events, record.key, written), clock_of(events, record.key, other));
-        let (Some(lesser), Some(greater)) = clocks else { return String::new() };
-        if !is_greater(greater, lesser) {
-            return String::new();
-        }
-        format!(
-            " but kept {}, whose timestamp {} is greater than {}",
-            self.format_truncated(other),
-            self.format_clock(greater),
-            self.format_clock(lesser)
-        )
-    }
-
-    /// Adds the loss or delay of the messages that carried the missed write to `node`.
-    fn add_replication(
-        &mut self,
-        id: OperationId,
-        ServedBy { node: from, received_at, .. }: ServedBy,
-        node: NodeId,
-    ) {
-        let messages = self.trace.messages.for_operation(id);
-        let on_link = messages
-            .filter(|message| message.sender() == Some(from) && message.receiving_peer() == Some(node));
-        let sent: Vec<_> =
-            on_link.filter(|message| (received_at..=self.trace.until).contains(&message.sent)).collect();
-        let late = |at: VirtualTime| at > self.trace.until;
-        let losses: Vec<_> = sent
-            .iter()
-            .filter_map(|message| match message.delivery {
-                Delivery::Lost { at, reason } if !late(at) => Some((at, reason)),
-                _ => None,
-            })
-            .collect();
-        let (label, from, to) = (self.short_label(id), self.name(from), self.name(node));
-        let route = format!("carrying {label} from {from} to {to}");
-        if let Some(&(at, _)) = losses.first() {
-            let mut reasons: Vec<String> = losses.iter().map(|(_, reason)| reason.to_string()).collect();
-            anachron_sorted::by(&mut reasons, Ord::cmp);
-            reasons.dedup();
-            let reasons = reasons.join(", ");
-            let text = match (losses.len(), sent.len()) {
-                (1, 1) => format!("the message {route} was lost ({reasons})"),
-                (2, 2) => format!("both messages {route} were lost ({reasons})"),
-                (lost, all) if lost == all => {
-                    format!("all {} {route} were lost ({reasons})", count(all as u64, "message"))
-                }
-                (1, all) => format!("1 of {} {route} was lost ({reasons})", count(all as u64, "message")),
-                (lost, all) => {
-                    format!("{lost} of {} {route} were lost ({reasons})", count(all as u64, "message"))
-                }
+    fn add_acknowledgement(&mut self, priority: Priority, response: &Observation) {
+        let mut text = self.responded(response);
+        if let Some(mut others) = self.reached(response.id, response.step) {
+            others.retain(|&node| node != response.node);
+            text += &match &*others {
+                [] => " before it had reached another node".to_owned(),
+                others => format!(" after it had reached {}", self.phrases.nodes(others)),
             };
-            let all_lost = losses.len() == sent.len();
-            if !(all_lost
-                && self.extend_acknowledgement(&format!("; the update did not reach {to} ({reasons})")))
-            {
-                self.push(Priority::Replication, at, text);
-            }
-        } else if let Some(first) = sent.first()
-            && sent.iter().all(|message| message.arrived().is_none_or(late))
-        {
-            let first_arrival = sent.iter().filter_map(|message| message.arrived()).min();
-            let delay = match first_arrival {
-                Some(at) => format!("did not reach {to} until {}", self.phrases.time(at)),
-                None => format!("did not reach {to} in time"),
+        }
+        self.add(
+            priority,
+            response.step,
+            Clause::from(text).and(self.configuration(response)).and(self.newer_leader(response)),
+        );
+    }
+
+    /// Adds a response, and where its value came from.
+    pub(super) fn add_response(&mut self, observation: &Observation) {
+        let (trace, &Observation { id, node, step, ref copies }) = (self.trace, observation);
+        let mut text = self.responded(observation);
+        let mut unacknowledged = None;
+        if trace.history.record(id).operation.is_read() && trace.has_state {
+            let nodes: Vec<NodeId> = copies.iter().map(|&(node, _)| node).collect();
+            text += &match nodes[..] {
+                [only] if only == node => " from its own copy".to_owned(),
+                [only] => format!(" from the copy on {}", self.name(only)),
+                _ => format!(" from the copies on {}", self.phrases.nodes(&nodes)),
             };
-            if !self.extend_acknowledgement(&format!("; the update {delay}")) {
-                self.push(Priority::Replication, first.sent, format!("{from} sent {label}, but it {delay}"));
+            let is_plain = trace.history.record(id).operation == Operation::Read;
+            if let Some(origin) = trace.origin(observation) {
+                text = format!("{text}, with the value from {}", self.short_label(origin));
+                let is_acknowledged = self.took_effect(origin)
+                    && trace.observation(origin).is_none_or(|response| response.step <= step);
+                let reached =
+                    self.reached(origin, copies[0].1).filter(|nodes| !is_acknowledged && !nodes.is_empty());
+                unacknowledged = reached.map(|_| format!("{} had not completed", self.short_label(origin)));
+                unacknowledged.take_if(|_| trace.history.record(origin).outcome == Outcome::Failed);
+            } else if is_plain && trace.stored(observation).all(|stored| stored.is_none()) {
+                text += ", which held no written value";
             }
         }
+        let clause = Clause::from(text)
+            .and(unacknowledged)
+            .and(self.newer_leader(observation))
+            .and(self.lease(observation));
+        self.add(Priority::Response, step, clause);
     }
 
-    /// Adds the point at which a node replaced the missed value with the one that it later returned.
-    fn add_overwrite(&mut self, anomalous: OperationId, node: NodeId, missed: OperationId) {
-        let (events, key) = (self.input.events, self.input.history.record(anomalous).key);
-        let result_and_expected = (returned_value(self.input, anomalous), written_value(self.input, missed));
-        let (Some(result), Some(expected)) = result_and_expected else { return };
-        let mut had_expected = false;
-        for (at, stored) in self.trace.values(node, key).take_while(|&(at, _)| at <= self.trace.until) {
-            let Some(values) = stored.map(Datum::values) else { continue };
-            if had_expected && values.contains(&result) && !values.contains(&expected) {
-                let clocks = (clock_of(events, key, result), clock_of(events, key, expected));
-                let show = |raw: &Value| self.format_truncated(raw);
-                let reason = match clocks {
-                    (Some(greater), Some(lesser)) if is_greater(greater, lesser) => {
-                        let (greater, lesser) = (self.format_clock(greater), self.format_clock(lesser));
-                        format!(", whose timestamp {greater} is greater than {lesser}")
-                    }
-                    _ => ", which arrived later".to_owned(),
-                };
-                let text =
-                    format!("{} overwrote {} with {}{reason}", self.name(node), show(expected), show(result));
-                self.push(Priority::Replication, at, text);
-                return;
-            }
-            had_expected = values.contains(&expected);
+    /// Says that a read relied on a lease, if it did.
+    fn lease(&self, &Observation { node, step, .. }: &Observation) -> Option<Clause> {
+        let trace = self.trace;
+        let left = trace.steps[step]
+            .facts()
+            .find_map(|fact| if let StepFact::LeaseRead(left) = fact { Some(left.0) } else { None })?;
+        let renewal = trace.steps_of(node, ..=step).rfind(|(_, step)| step.change(Property::Lease).is_some());
+        let renewed = renewal.map_or(VirtualTime::ZERO, |(_, step)| step.at);
+        let left = if left > u64::MAX / 4 {
+            "no end".to_owned()
+        } else {
+            format!("{} left by its own clock", self.duration(left))
+        };
+        let text = format!(
+            "{} trusted its lease from {}, which had {left}",
+            self.name(node),
+            self.phrases.time(renewed)
+        );
+        Some(Clause::from(text).and(self.clock_rate(node, &(renewed..=trace.steps[step].at), true)))
+    }
+
+    /// Adds the rejection of an update whose value was returned all the same. Returns whether there is one.
+    fn add_failed_origin(&mut self, observation: &Observation) -> bool {
+        let trace = self.trace;
+        let origin =
+            trace.origin(observation).filter(|&id| trace.history.record(id).outcome == Outcome::Failed);
+        let Some(origin) = origin else { return false };
+        for (node, reply) in trace.messages.replies(trace.history.record(origin).client, origin) {
+            let step = trace.step_index(reply.position);
+            let Some(nodes) = self.reached(origin, step).filter(|nodes| nodes.contains(&node)) else {
+                continue;
+            };
+            let (name, nodes) = (self.name(node), self.phrases.nodes(&nodes));
+            let text = format!(
+                "{name} reported that {} had failed, although it had reached {nodes}",
+                self.operation(origin)
+            );
+            let is_own = |message: &crate::trace_index::Message<'_>| {
+                message.operations.contains(&origin) && message.receiving_peer().is_some()
+            };
+            self.add(
+                Priority::Acknowledgement,
+                step,
+                Clause::from(text).and(self.obstruction(0, step, is_own)),
+            );
+            break;
         }
+        true
     }
 
-    fn format_clock(&self, clock: &Clock) -> String {
-        sanitize(&describe::clock(clock, &self.trace.names()), self.input.style)
+    /// Adds the latest update of the counterexample that a consulted node has committed twice. Returns whether there is one.
+    fn add_duplicates(&mut self, observation: &Observation) -> bool {
+        let (trace, (node, step)) = (self.trace, observation.copies[0]);
+        let key = trace.history.record(observation.id).key;
+        let duplicate = |id: OperationId| {
+            let (_, log) = trace.logs().nth(node.index())?;
+            let changes = log.changes(id).take_while(|&(at, _)| at <= trace.steps[step].at);
+            let mut entries: Vec<(u64, VirtualTime)> =
+                changes.flat_map(|(at, indices)| indices.iter().map(move |&index| (index, at))).collect();
+            entries.retain(|&(index, _)| {
+                index <= trace.steps[step].after.commit_index
+                    && !log.discarded.iter().any(|gone| (gone.1, gone.2) == (id, index))
+            });
+            entries.sort_unstable();
+            entries.dedup_by_key(|(index, _)| *index);
+            (entries.len() > 1).then_some((id, entries))
+        };
+        let updates =
+            trace.history.iter().filter(|(_, record)| record.key == key && !record.operation.is_read());
+        let is_listed = |id| self.input.marks.numbered.contains(&id);
+        let found = updates.filter_map(|(id, _)| duplicate(id)).max_by_key(|(id, _)| (is_listed(*id), *id));
+        let Some((id, entries)) =
+            found.filter(|(id, _)| is_listed(*id) || trace.origin(observation).is_none())
+        else {
+            return false;
+        };
+        let indices = list(&entries.iter().map(|(index, _)| index.to_string()).collect::<Vec<_>>());
+        let text =
+            format!("{} logged {} again, at indices {indices} in all", self.name(node), self.operation(id));
+        self.add_at(Priority::Replication, entries[1].1, text);
+        self.add_retry(id);
+        true
     }
 
-    /// Adds the write that a read returned, if the write was never acknowledged or was served by a different
-    /// node than the read.
-    fn add_origin(&mut self, id: OperationId, write: ServedBy, read: ServedBy) {
-        let is_unknown = self.input.history.record(id).outcome == Outcome::Unknown;
-        if write.node == read.node && !is_unknown {
-            return;
-        }
-        // The client may have contacted a node that forwarded the request.
-        let client = self.input.history.record(id).client;
-        let Some((node, at)) = self.trace.messages.first_request(client, id) else {
+    /// Adds the reason why a client repeated a request that a node had accepted.
+    pub(super) fn add_retry(&mut self, id: OperationId) {
+        let (trace, client) = (self.trace, self.trace.history.record(id).client);
+        let requests = || trace.messages.for_operation(id).filter(|message| message.sender().is_none());
+        let is_refusal =
+            |message| trace.messages.get(message).is_some_and(|reply| reply.summary.kind == "refused");
+        let accepted = trace
+            .nodes()
+            .flat_map(|node| trace.receipts(id, node, usize::MAX).map(move |(step, _)| (step, node)));
+        let Some((first, node)) =
+            accepted.filter(|&(step, _)| !trace.steps[step].sent().any(is_refusal)).min()
+        else {
             return;
         };
-        let remark = if is_unknown { " but was never acknowledged" } else { "" };
-        let text = format!("{} reached {}{remark}", self.operation(id), self.name(node));
-        let priority = if is_unknown { Priority::Unacknowledged } else { Priority::Background };
-        self.push(priority, at, text);
-    }
-
-    /// Adds the writes to the anomalous operation's key that were logged more than once, and the lost
-    /// responses that caused the retries.
-    fn add_retries(&mut self, anomalous: OperationId) {
-        let trace = self.trace;
-        let key = trace.history.record(anomalous).key;
-        for (id, _) in
-            trace.history.iter().filter(|(_, record)| record.key == key && !record.operation.is_read())
-        {
-            let duplicates = trace.logs().filter_map(|(node, log)| {
-                let (at, indices) =
-                    log.changes(id).find(|&(at, indices)| at <= trace.until && indices.len() > 1)?;
-                Some((at, node, indices))
-            });
-            let Some((at, node, indices)) = duplicates.min() else { continue };
-            self.add_lost_results(Priority::Retry, id, &self.short_label(id), 1);
-            let indices = indices.iter().map(u64::to_string).collect::<Vec<_>>().join(" and ");
-            let text = format!(
-                "{} was retried, and {} logged it at indices {indices}",
-                self.operation(id),
-                self.name(node)
-            );
-            self.push(Priority::Retry, at, text);
-        }
+        let Some(retry) =
+            requests().map(|request| trace.step_index(request.position)).find(|&step| step > first)
+        else {
+            return;
+        };
+        let on_own = |is_result| {
+            self.obstruction(first, retry, |message| {
+                message.operations.contains(&id) && message.is_result() == is_result
+            })
+        };
+        let reason = on_own(true).or_else(|| self.outage(node, first, retry)).or_else(|| on_own(false));
+        let text = format!(
+            "{} retried {}, which {} had already received",
+            self.phrases.client(client),
+            self.operation(id),
+            self.name(node)
+        );
+        self.add(Priority::Replication, retry, Clause::from(text).and(reason));
     }
 }

@@ -7,6 +7,7 @@
 //! Every line describes a step that occurred in the trace. As in [`cause`](crate::cause()), the steps are selected
 //! heuristically, so they are not proven to have caused the failure.
 
+mod obstacles;
 mod selection;
 
 use anachron_trace::MessageId;

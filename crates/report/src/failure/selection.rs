@@ -6,7 +6,7 @@ use anachron_node::{Datum, Property};
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{Key, NodeId, OperationId, Outcome, VirtualTime};
 
-use super::{Failure, Kind};
+use super::{Failure, Kind, obstacles};
 use crate::ReportInput;
 use crate::number::count;
 use crate::phrases::{Phrases, is_essential};
@@ -213,6 +213,14 @@ impl<'a> Selector<'a> {
         let end = returns.get(id).map(|&(position, _)| position);
         [position].into_iter().chain(end).for_each(|position| self.add_event(position));
         let until = end.map_or(self.selection.at, |position| trace.events[position].time);
+        (self.selection.at, self.selection.interval) = (call.time, (call.time, until));
+        let locks = obstacles::held_locks(self.phrases, call.time);
+        let is_locked = !locks.is_empty();
+        for (at, text) in
+            locks.into_iter().take(MAX_ALIKE).chain(obstacles::missing_majority(self.phrases, call.time))
+        {
+            self.push(Line { at, number: 0, text, node: None, message: None });
+        }
         let is_own = |message: &Message<'_>| message.operations.contains(id);
         let (mut descendants, mut related, mut others) = (BTreeSet::new(), Vec::new(), Vec::new());
         let waiting = steps
@@ -223,7 +231,8 @@ impl<'a> Selector<'a> {
             let message = trace.delivered_in(step);
             let key = (step.actor, message.map(|message| (message.from, &message.summary.kind)));
             if message.is_some_and(|message| is_own(message) || descendants.contains(&message.id)) {
-                descendants.extend(step.sent());
+                // The lock service's own traffic adds nothing to the holder.
+                descendants.extend(step.sent().filter(|_| !is_locked));
                 related.push((key, index));
             } else if step.changes_role() || step.has_note() || message.is_some() {
                 others.push((key, index));
@@ -234,6 +243,9 @@ impl<'a> Selector<'a> {
         }
         let is_related = |message: &Message<'_>| is_own(message) || descendants.contains(&message.id);
         self.add_losses(is_related);
+        if is_locked {
+            return;
+        }
         let is_role_change = |step: &Step<'_>| step.at <= until && step.changes_role() && !step.is_boot();
         // The latest change of role shows how the cluster reached the state in which the request found it.
         self.add(steps.iter().rposition(is_role_change));
@@ -243,7 +255,6 @@ impl<'a> Selector<'a> {
             !steps[index].has_effect() && !steps[index].has_note()
         });
         others.into_iter().take(MAX_ALIKE).for_each(|(index, repeats)| self.add_repeated(index, repeats));
-        (self.selection.at, self.selection.interval) = (call.time, (call.time, until));
     }
 
     /// Selects each node's last change to a value on which the replicas differ, and the lost messages that carried one.

@@ -124,6 +124,11 @@ fn event_fields(names: &dyn Naming, kind: &EventKind) -> (&'static str, Json) {
             let digest = format!("{digest:016x}");
             ("applied", json!({ "node": names.node(*node), "changes": changes, "digest": digest }))
         }
+        EventKind::Facts { node, changed } if anachron_node::StepFact::from_changes(changed).is_some() => {
+            let mut fields = property_to_json(names, changed[0].0, changed[0].1.as_ref());
+            fields["node"] = json!(names.node(*node));
+            ("step-fact", fields)
+        }
         EventKind::Facts { node, changed } => {
             let mut facts = serde_json::Map::new();
             for (property, datum) in changed {

@@ -102,7 +102,7 @@ impl Phrases<'_> {
                 "Accept" => ("accept", "a proposal"),
                 "Decision" | "Decisions" => ("decision", "a decision"),
                 "StartViewChange" | "DoViewChange" => ("view change", "a view change message"),
-                "StartView" | "NewEpoch" | "Adopt" => ("new term", "the announcement of a new term"),
+                "StartView" | "NewEpoch" | "Adopt" => ("new leader", "the announcement of a new leader"),
                 "Suspect" => ("suspect", "a report that the sequencer is silent"),
                 "Configure" => ("configure", "the configuration"),
                 "Propose" => ("propose", "a proposal for the in-sync set"),

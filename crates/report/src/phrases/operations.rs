@@ -80,6 +80,9 @@ impl Phrases<'_> {
             Operation::Contains(value) => format!("look for {} in {}", self.value(value), object("set")),
             Operation::Increment(amount) => format!("add {amount} to {}", object("counter")),
             Operation::Delete => format!("delete {}", object("register")),
+            Operation::Claim(value) if object("database") == "leader" => {
+                format!("make {} the leader", self.value(value))
+            }
             Operation::Claim(_) => format!("claim leadership of {}", object("database")),
             Operation::Resign(_) => format!("give up leadership of {}", object("database")),
             Operation::Transaction(_) => "commit a transaction".to_owned(),
@@ -103,6 +106,9 @@ impl Phrases<'_> {
             _ => (None, true),
         };
         match (&record.operation, result) {
+            (Operation::Read, Some(Value::Null)) if object("register") == "leader" => {
+                format!("finds no leader{}", from.replacen(" from ", " at ", 1))
+            }
             (Operation::Read, Some(Value::Null)) => {
                 format!("finds {} empty{}", object("register"), from.replacen(" from ", " at ", 1))
             }

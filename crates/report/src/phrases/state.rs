@@ -75,11 +75,23 @@ impl Phrases<'_> {
             role => role.to_owned(),
         }];
         parts.extend(status.paused.then(|| "paused".to_owned()));
-        parts.extend((status.term > 0).then(|| format!("term {}", status.term)));
+        parts.extend((status.term > 0).then(|| self.term(status.term)));
         parts.extend((status.commit_index > 0).then(|| format!("commit index {}", status.commit_index)));
         let mut parts = vec![parts.join(", ")];
         let fact = |(property, datum)| format!("{} = {}", self.property(property), self.datum(datum));
-        let facts = || self.trace.facts(node);
+        // Probes and the records of a lock service are not the user's data.
+        let is_lock_node = self.trace.facts(node).any(|(property, _)| matches!(property, Property::Grant(_)));
+        let is_known = |key: Key| key.index() < self.history.keys.len() || keys.contains(&key);
+        let is_shown = |&(property, datum): &(Property, &Datum)| match (property, datum) {
+            _ if contents.is_none() => true,
+            (Property::Grant(_), _) => false,
+            (Property::Holder(key) | Property::Fence(key), _) => is_known(key),
+            (_, Datum::Entry(entry)) => {
+                !matches!(&entry.command, Command::Request(request) if is_lock_node || !is_known(request.key))
+            }
+            _ => true,
+        };
+        let facts = || self.trace.facts(node).filter(is_shown);
         let mut values: Vec<(Key, Option<Datum>)> = match contents {
             Some(contents) => {
                 contents.iter().map(|(key, value)| (*key, Some(Datum::Value(value.clone())))).collect()

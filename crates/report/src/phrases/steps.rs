@@ -150,13 +150,15 @@ impl Phrases<'_> {
         let (before, after) = (step.before, step.after);
         // Some roles are activities, such as `recovering` and `view change`.
         let becomes = match after.role {
+            "outside" => "is out of the chain".to_owned(),
+            "middle" => "becomes a middle node".to_owned(),
             role if role.ends_with("ing") || role.contains(' ') => format!("enters the {role} state"),
             role => format!("becomes {role}"),
         };
         let role = step.changes_role().then(|| match after.term {
-            term if before.role == after.role => format!("moves to term {term}"),
+            term if before.role == after.role => format!("moves to {}", self.term(term)),
             0 => becomes,
-            term => format!("{becomes} in term {term}"),
+            term => format!("{becomes} in {}", self.term(term)),
         });
         let commit = match (before.commit_index, after.commit_index) {
             (old, new) if old == new || !self.trace.has_log => None,

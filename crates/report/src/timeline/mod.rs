@@ -303,9 +303,13 @@ impl TimelineBuilder<'_> {
         let states: Vec<Vec<StateInterval>> = ids().map(|node| state_intervals(input.events, node)).collect();
         let terms = nodes::TermLabels::choose(&states, scale, self.is_detailed);
         let objects = node_values::visible_objects(input, &self.marked);
+        let naming =
+            crate::describe::Names::new(input.history, |node| Some(&*input.nodes.get(node.index())?.name));
+        let protocol = crate::Terms::new(input.events);
+        let term_name = |term| crate::text::sanitize(&protocol.format(term, &naming), style);
         let mut missing = 0;
         for ((node, name), states) in ids().zip(names).zip(&states) {
-            let mut row = nodes::node_row(states, scale, style, terms);
+            let mut row = nodes::node_row(states, scale, style, terms, &term_name);
             let labels = node_values::value_labels(input, node, &objects, self.is_detailed);
             let overflow = node_values::write_labels(&mut row, &labels, scale, style);
             self.add(name, Ink::Strong, [row]);

@@ -3,12 +3,13 @@
 //! A node of a lock service shows the client to which it has granted the lock. A value that is stored for
 //! another node, as in hinted handoff, is shown as `hint x=1`.
 
-use std::collections::BTreeSet;
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
 
-use anachron_node::{Datum, Property, Summary};
+use anachron_node::{Datum, Property, StepFact, Summary};
 use anachron_sorted::{SortedMap, SortedSet};
-use anachron_trace::{Endpoint, EventKind};
-use anachron_vocabulary::{Key, NodeId, Operation, VirtualTime};
+use anachron_trace::EventKind;
+use anachron_vocabulary::{ClientId, Key, NodeId, Operation, Value, VirtualTime};
 
 use super::canvas::Row;
 use super::faults::Band;
@@ -17,6 +18,7 @@ use super::{Marked, TimelineInput, time_of};
 use crate::describe::{format_virtual_time, round_time};
 use crate::style::{Ink, Style};
 use crate::text::{escape, format_value, truncate, width};
+use crate::trace_index::{requests, step_fact};
 
 /// A value, key or client name is truncated to this many columns.
 const MAX_VALUE_WIDTH: usize = 12;
@@ -72,6 +74,7 @@ pub(super) fn value_labels(
 ) -> Vec<Label> {
     let mut current: SortedMap<Property, String> = SortedMap::new();
     let mut labels = Vec::new();
+    let grantees = LazyCell::new(|| grantees(input));
     for (index, event) in input.events.iter().enumerate() {
         let changed = match &event.what {
             EventKind::Facts { node: source, changed } if *source == node => changed,
@@ -91,7 +94,14 @@ pub(super) fn value_labels(
                 (Property::Value(key), Some(datum)) if objects.contains(key) => {
                     Some(format_assignment(input, *key, datum))
                 }
-                (Property::Grant(key), Some(_)) if objects.contains(key) => grant_label(input, index, *key),
+                (Property::Grant(key), Some(Datum::Value(record))) if objects.contains(key) => {
+                    match grantees.get(record) {
+                        Some(&client) => holder_label(input, client),
+                        // The record of a released lease has no owner.
+                        None => matches!(record, Value::List(fields) if fields.contains(&Value::Null))
+                            .then(|| "free".to_owned()),
+                    }
+                }
                 (Property::Grant(key), None) if objects.contains(key) => Some("free".to_owned()),
                 (property, Some(_)) if *property == HINTS_PENDING => hint_label(input, index, objects),
                 _ => None,
@@ -150,22 +160,23 @@ fn hint_label(input: &TimelineInput<'_>, index: usize, objects: &SortedSet<Key>)
     })
 }
 
-/// Formats the holder of a lock that the node has just granted. The triggering message comes from a
-/// coordinator, and the holder is the last client that sent that coordinator a request for `key`.
-fn grant_label(input: &TimelineInput<'_>, index: usize, key: Key) -> Option<String> {
-    let EventKind::Sent { from: Endpoint::Node(coordinator), .. } = triggering_send(input, index)? else {
-        return None;
-    };
-    let client = input.events[..index].iter().rev().find_map(|other| match &other.what {
-        EventKind::Sent { from: Endpoint::Client(client), to, operations, .. }
-            if *to == Endpoint::Node(*coordinator) =>
-        {
-            let record = input.history.records.get(operations.first()?.index())?;
-            (record.key == key).then_some(*client)
+/// Returns the client for which each record of a lock was requested.
+fn grantees(input: &TimelineInput<'_>) -> BTreeMap<Value, ClientId> {
+    let requests = requests(input.history, input.events).into_iter();
+    let clients: BTreeMap<_, _> =
+        requests.map(|(request, id)| (request.client, input.history.record(id).client)).collect();
+    let grantee = |fact| match fact {
+        StepFact::LockRequested(session, record) => {
+            Some((record, clients.get(&session).copied().unwrap_or(session)))
         }
         _ => None,
-    });
-    let name = input.history.client_name(client?);
+    };
+    input.events.iter().filter_map(step_fact).filter_map(grantee).collect()
+}
+
+/// Formats the holder of a lock.
+fn holder_label(input: &TimelineInput<'_>, client: ClientId) -> Option<String> {
+    let name = input.history.clients.iter().nth(client.index())?;
     Some(format!("holder={}", truncate(&escape(name, input.style), MAX_VALUE_WIDTH, input.style)))
 }
 

@@ -106,7 +106,13 @@ impl TermLabels {
 }
 
 /// Draws one node's row.
-pub(crate) fn node_row(intervals: &[StateInterval], scale: Scale, style: Style, terms: TermLabels) -> Row {
+pub(crate) fn node_row(
+    intervals: &[StateInterval],
+    scale: Scale,
+    style: Style,
+    terms: TermLabels,
+    term_name: &dyn Fn(u64) -> String,
+) -> Row {
     // If intervals share a column, the latest wins, except that a leader is shown however brief its tenure.
     let mut column_states: Vec<Option<State>> = vec![None; scale.columns];
     for is_leader_pass in [false, true] {
@@ -130,7 +136,7 @@ pub(crate) fn node_row(intervals: &[StateInterval], scale: Scale, style: Style, 
         if let Some(state) = run[0] {
             // Only a leader's label is repeated after an interruption that was too short to label.
             let is_repeated = labelled == Some(state) && matches!(state, State::Role(_, _, false));
-            let (body, labels, ink) = appearance(state, style);
+            let (body, labels, ink) = appearance(state, style, term_name);
             row.fill(first..=first + run.len() - 1, body, ink);
             // A label that fills its interval must not run into the next one.
             let gap = usize::from(label_end == Some(first));
@@ -146,13 +152,13 @@ pub(crate) fn node_row(intervals: &[StateInterval], scale: Scale, style: Style, 
 }
 
 /// Returns a state's bar character, its possible labels from longest to shortest, and its colour.
-fn appearance(state: State, style: Style) -> (char, Vec<String>, Ink) {
+fn appearance(state: State, style: Style, term_name: &dyn Fn(u64) -> String) -> (char, Vec<String>, Ink) {
     let glyphs = style.glyphs();
     match state {
         // Every node of a leaderless strategy has the role `replica`, so the label would add nothing.
         State::Up | State::Role("replica", 0, false) => (glyphs.role, Vec::new(), Ink::Plain),
         State::Role(role, term, is_leader) => {
-            let with_term = (term > 0).then(|| format!("{role} (term {term})"));
+            let with_term = (term > 0).then(|| format!("{role} ({})", term_name(term)));
             let labels = with_term.into_iter().chain([role.to_owned()]).collect();
             if is_leader { (glyphs.leader, labels, Ink::Leader) } else { (glyphs.role, labels, Ink::Plain) }
         }

@@ -24,6 +24,8 @@ pub(crate) struct Message<'a> {
     pub(crate) sent: VirtualTime,
     /// The simulation step in which it was sent.
     pub(crate) step: u64,
+    /// The position of its `Sent` event in the trace.
+    pub(crate) position: usize,
     pub(crate) delivery: Delivery,
     /// The client operations that it belongs to.
     pub(crate) operations: &'a [OperationId],
@@ -48,7 +50,7 @@ impl Message<'_> {
         }
     }
 
-    pub(super) fn is_delivered_by(&self, last_step: u64) -> bool {
+    pub(crate) fn is_delivered_by(&self, last_step: u64) -> bool {
         matches!(self.delivery, Delivery::Delivered { step, .. } if step <= last_step)
     }
 
@@ -112,13 +114,24 @@ impl<'a> Messages<'a> {
     pub(crate) fn new(events: &'a [Event]) -> Self {
         let mut all: Vec<Message<'a>> = Vec::new();
         let (mut indices, mut returns) = (BTreeMap::new(), BTreeMap::new());
-        for event in events {
+        for (position, event) in events.iter().enumerate() {
             let (at, step) = (event.time, event.step);
             let (id, delivery) = match event.what {
                 EventKind::Sent { message: id, from, to, ref operations, ref summary, ref label } => {
                     indices.insert(id, all.len());
                     let delivery = Delivery::InFlight;
-                    all.push(Message { id, from, to, sent: at, step, delivery, operations, summary, label });
+                    all.push(Message {
+                        id,
+                        from,
+                        to,
+                        sent: at,
+                        step,
+                        position,
+                        delivery,
+                        operations,
+                        summary,
+                        label,
+                    });
                     continue;
                 }
                 EventKind::Return { id, .. } => {

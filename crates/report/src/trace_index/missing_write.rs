@@ -6,9 +6,9 @@
 //! ```
 
 use anachron_node::Datum;
-use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, VirtualTime};
+use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
-use super::TraceIndex;
+use super::{Fate, TraceIndex};
 use crate::Contradiction;
 use crate::contradiction::operation_value;
 
@@ -83,25 +83,25 @@ impl TraceIndex<'_> {
         if !self.has_state {
             return None;
         }
-        let arrived_by = |deadline: VirtualTime| {
-            let mut requests = self.messages.requests(self.history.record(id).client, id);
-            self.has_received(node, id, deadline) || requests.any(|(to, at)| to == node && at <= deadline)
-        };
-        match self.log_index(node, id, at) {
-            Some(index) if index > self.status(node, at).commit_index => Some(MissingReason::NotApplied),
-            Some(_) => None,
-            None if self.has_write(node, id, at) => None,
-            None if self.had_write(node, id, at) => {
-                Some(self.replacement(node, id, at).map_or(MissingReason::Lost, MissingReason::Replaced))
+        let (update, last) =
+            (self.update(id), self.steps.partition_point(|step| step.at <= at).checked_sub(1)?);
+        Some(match update.fate(node, last) {
+            Fate::Held | Fate::Unknown => return None,
+            // A later entry of the same log builds on the write.
+            Fate::Overwritten { .. } if self.log_index(node, id, at).is_some() => return None,
+            Fate::Overwritten { .. } => {
+                self.replacement(node, id, at).map_or(MissingReason::Lost, MissingReason::Replaced)
             }
-            None if self.has_write_later(node, id, at) && self.has_received(node, id, at) => {
-                Some(MissingReason::NotApplied)
-            }
-            None if self.has_write_later(node, id, at) => Some(MissingReason::NotYet),
-            None if arrived_by(at) => Some(MissingReason::NotKept),
-            None if arrived_by(VirtualTime::MAX) => Some(MissingReason::TooLate),
-            None => Some(MissingReason::Never),
-        }
+            Fate::Truncated { .. } | Fate::LostInCrash { .. } => MissingReason::Lost,
+            Fate::Unapplied { .. } => MissingReason::NotApplied,
+            Fate::Unstored { .. } if self.has_write_later(node, id, at) => MissingReason::NotApplied,
+            Fate::Unstored { .. } | Fate::Outranked { .. } => MissingReason::NotKept,
+            Fate::Absent => match update.fate(node, usize::MAX) {
+                Fate::Absent => MissingReason::Never,
+                Fate::Unstored { .. } | Fate::Outranked { .. } => MissingReason::TooLate,
+                _ => MissingReason::NotYet,
+            },
+        })
     }
 
     /// Returns the write whose value a node stores instead of the value written by `id`.
@@ -131,35 +131,14 @@ impl TraceIndex<'_> {
     /// Returns the node whose state a result reflects, and when that state was read. Skips nodes that only
     /// forwarded the result.
     pub(crate) fn source(&self, id: OperationId) -> Option<(NodeId, VirtualTime)> {
-        let served = self.messages.served_by(self.history, id)?;
-        let responder = (served.node, served.responded_at?);
-        let record = self.history.record(id);
-        if matches!(record.operation, Operation::Transaction(_) | Operation::Acquire | Operation::Release)
-            || record.outcome == Outcome::Ok(Reply::Answer(false))
-        {
-            return Some(responder);
-        }
-        let result = operation_value(self.history, id);
-        let has_result = |(node, at): (NodeId, VirtualTime)| match (self.write_of(id), result) {
-            (Some(write), _) => self.has_write(node, write, at),
-            // A value that no operation wrote is the initial value.
-            (None, Some(result)) => {
-                let stored = self.value(node, record.key, at).map(Datum::values).unwrap_or_default();
-                self.replicates_key(node, record.key) && (stored.is_empty() || stored.contains(&result))
-            }
-            (None, None) => self.is_replica(node),
+        let observation = self.observation(id)?;
+        let has_result = |stored: Option<&Datum>| {
+            stored.zip(self.result(id)).is_some_and(|(stored, result)| stored.values().contains(&result))
         };
-        if has_result(responder) {
-            return Some(responder);
-        }
-        let (_, reply) =
-            self.messages.replies(record.client, id).find(|(_, reply)| reply.sent == responder.1)?;
-        let upstream = self.chain(served.node, reply.step).into_iter().find_map(|index| {
-            let message = &self.messages.all[index];
-            let sender = (message.sender()?, message.sent);
-            (has_result(sender) || result.is_some_and(|result| message.carries(result))).then_some(sender)
-        });
-        Some(upstream.unwrap_or(responder))
+        let copies = observation.copies.iter().zip(self.stored(&observation));
+        let (&(node, step), _) =
+            copies.max_by_key(|&(&(node, _), stored)| (has_result(stored), node == observation.node))?;
+        Some((node, self.steps[step].at))
     }
 
     /// Returns the sources of the two contradicting results: first the missed operation, then the anomalous

@@ -1,12 +1,13 @@
 //! Groups a trace into steps: one input to a node or a client, and the changes that it caused.
 
 use std::collections::BTreeMap;
+use std::ops::RangeBounds;
 
-use anachron_node::{Datum, Property};
+use anachron_node::{Datum, Property, StepFact};
 use anachron_trace::{Endpoint, Event, EventKind, MessageId};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
-use super::{Messages, Status, TraceIndex, subject};
+use super::{Messages, Status, TraceIndex, step_fact, subject};
 
 /// A property with its values before and after a step.
 pub(crate) type Change<'a> = (Property, Option<&'a Datum>, Option<&'a Datum>);
@@ -47,6 +48,17 @@ impl<'a> Step<'a> {
 
     pub(crate) fn changes(&self, is_match: impl Fn(Property) -> bool) -> bool {
         self.changes.iter().any(|&(property, ..)| is_match(property))
+    }
+
+    /// Returns the new value of a property, which may be none, if the step changed it.
+    #[allow(clippy::option_option)] // Removing a property is a change.
+    pub(crate) fn change(&self, property: Property) -> Option<Option<&'a Datum>> {
+        self.changes.iter().find(|change| change.0 == property).map(|change| change.2)
+    }
+
+    /// Returns the facts that the node stated about this step.
+    pub(crate) fn facts(&self) -> impl Iterator<Item = StepFact> + use<'a> {
+        self.events.iter().filter_map(step_fact)
     }
 
     pub(crate) fn has_effect(&self) -> bool {
@@ -167,7 +179,32 @@ impl<'a> TraceIndex<'a> {
 
     /// Returns the step that the event at `position` belongs to.
     pub(crate) fn step_of(&self, position: usize) -> &Step<'a> {
-        &self.steps[self.steps.partition_point(|step| step.start <= position) - 1]
+        &self.steps[self.step_index(position)]
+    }
+
+    /// Returns the index of the step that the event at `position` belongs to.
+    pub(crate) fn step_index(&self, position: usize) -> usize {
+        self.steps.partition_point(|step| step.start <= position) - 1
+    }
+
+    /// Returns the steps of a node whose indices are in a range, with those indices.
+    pub(crate) fn steps_of(
+        &self,
+        node: NodeId,
+        range: impl RangeBounds<usize>,
+    ) -> impl DoubleEndedIterator<Item = (usize, &Step<'a>)> {
+        let own = self.nodes.get(node.index()).map_or(&[][..], |node| &node.steps);
+        own.iter().filter(move |&index| range.contains(index)).map(|&index| (index, &self.steps[index]))
+    }
+
+    /// Returns a node's status after the step at index `last`.
+    pub(crate) fn status_after(&self, node: NodeId, last: usize) -> Status {
+        self.steps_of(node, ..=last).next_back().map(|(_, step)| step.after).unwrap_or_default()
+    }
+
+    /// Returns a property of a node after the step at index `last`.
+    pub(crate) fn fact(&self, node: NodeId, property: Property, last: usize) -> Option<&'a Datum> {
+        self.steps_of(node, ..=last).rev().find_map(|(_, step)| step.change(property))?
     }
 
     /// Returns the steps up to the end of the period of interest.

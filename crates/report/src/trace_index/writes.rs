@@ -1,32 +1,16 @@
 //! Tracks which nodes have which writes.
 
-use anachron_node::{Datum, Property};
-use anachron_trace::Endpoint;
-use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
+use std::cmp::Ordering;
 
-use super::{Message, MissingReason, TraceIndex, clock_of, is_greater, virtual_time};
+use anachron_node::Datum;
+use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
+
+use super::{Message, MissingReason, TraceIndex, compare, virtual_time};
 
 impl<'a> TraceIndex<'a> {
     /// Returns the value or element that an operation writes.
     pub(crate) fn written(&self, id: OperationId) -> Option<&'a Value> {
         crate::contradiction::written_value(&self.history.record(id).operation)
-    }
-
-    /// Returns whether a node replicates a key: it stores a value at some time, or is sent one that it did
-    /// not request.
-    pub(super) fn replicates_key(&self, node: NodeId, key: Key) -> bool {
-        let is_unrequested = |message: &Message<'_>| match message.from {
-            Endpoint::Node(sender) => self
-                .cause(sender, message.step)
-                .is_none_or(|request| self.messages.all[request].from != Endpoint::Node(node)),
-            Endpoint::Client(_) => false,
-        };
-        let is_pushed = |message: &Message<'_>| {
-            message.receiving_peer() == Some(node)
-                && message.summary.carries.iter().any(|(property, _)| *property == Property::Value(key))
-                && is_unrequested(message)
-        };
-        self.values(node, key).any(|(_, datum)| datum.is_some()) || self.messages.all.iter().any(is_pushed)
     }
 
     /// Returns the index of an operation in a node's log, whether or not it is committed.
@@ -79,31 +63,22 @@ impl<'a> TraceIndex<'a> {
         let rejects = |(from, reply): (NodeId, &Message<'_>)| from == node && reply.summary.kind == "refused";
         let accepted = self.messages.requests(client, id).any(|(to, arrived)| to == node && arrived <= at)
             && !self.messages.replies(client, id).any(rejects);
+        let update = self.update(id);
         let delivers = |message: &Message<'_>| {
             message.receiving_peer() == Some(node)
-                && self.carries_write(message, id)
+                && update.is_carried_by(message)
                 && message.arrived().is_some_and(|arrived| arrived <= at)
         };
         accepted || self.messages.all.iter().any(delivers)
     }
 
-    /// Returns whether a message carries a write's log entry or value.
-    fn carries_write(&self, message: &Message<'_>, id: OperationId) -> bool {
-        let value_property = Property::Value(self.history.record(id).key);
-        let carries = |value| {
-            let mut carried = message.summary.carries.iter();
-            carried.any(|(property, datum)| *property == value_property && datum.values().contains(&value))
-        };
-        message.operations.contains(&id) && message.carries_data() || self.written(id).is_some_and(carries)
-    }
-
     /// Returns whether a node has a write to the same key that is newer than, or concurrent with, this one.
     pub(crate) fn is_superseded(&self, node: NodeId, id: OperationId, at: VirtualTime) -> bool {
         let write = self.history.record(id);
-        let clock = self.written(id).and_then(|value| clock_of(self.events, write.key, value));
+        let clock = self.clock_of(id);
         let is_newer = match (self.value(node, write.key, at), clock) {
             (Some(Datum::Versions(versions)), Some(clock)) => {
-                versions.iter().any(|version| is_greater(&version.clock, clock))
+                versions.iter().any(|version| compare(&version.clock, clock) == Some(Ordering::Greater))
             }
             _ => false,
         };
@@ -169,10 +144,11 @@ impl<'a> TraceIndex<'a> {
     /// delivers to another node. Returns `None` if `nodes` is the entire cluster.
     pub(crate) fn write_stored_only_on(&self, nodes: &[NodeId], at: VirtualTime) -> Option<OperationId> {
         let is_only_copy = |&id: &OperationId| {
+            let update = self.update(id);
             let reaches_other_node = |message: &Message<'_>| {
                 message.sent <= at
                     && message.arrived().is_some()
-                    && self.carries_write(message, id)
+                    && update.is_carried_by(message)
                     && message.receiving_peer().is_some_and(|node| !nodes.contains(&node))
             };
             let holders = self.holders(id, at);

@@ -203,7 +203,7 @@ impl Narrator<'_> {
         }
         if voters.is_empty() {
             let term = if leader.term > 0 && !by_operator {
-                format!(" in term {}", leader.term)
+                format!(" in {}", self.phrases.term(leader.term))
             } else {
                 String::new()
             };
@@ -220,7 +220,7 @@ impl Narrator<'_> {
             format!("votes from {}", self.phrases.nodes(&voters))
         };
         let wins = if role == "leader" {
-            format!("{name} wins the election for term {}", leader.term)
+            format!("{name} wins the election for {}", self.phrases.term(leader.term))
         } else {
             becomes
         };

@@ -219,7 +219,7 @@ impl Simulation<'_> {
 
 /// Returns whether an active fault acts on an occasion. The error is [`Idle::NotStarted`] if the two are unrelated.
 fn effect(fault: &Fault, occasion: Occasion<'_>) -> Result<(), Idle> {
-    let on_link = |link, has_acted: bool| match covers(fault, link) && !is_zero(fault) {
+    let on_link = |link, has_acted: bool| match fault.covers(link) && !is_zero(fault) {
         true if has_acted => Ok(()),
         true => Err(Idle::Chance),
         false => Err(Idle::NotStarted),
@@ -252,21 +252,6 @@ fn effect(fault: &Fault, occasion: Occasion<'_>) -> Result<(), Idle> {
             Occasion::SyncDue(target),
         ) if *node == target && !is_zero(fault) => Ok(()),
         _ => Err(Idle::NotStarted),
-    }
-}
-
-/// Returns whether a network fault applies to a link.
-fn covers(fault: &Fault, (from, to): (Endpoint, Endpoint)) -> bool {
-    match fault {
-        Fault::Partition { groups } => groups.iter().enumerate().any(|(index, group)| {
-            let has_receiver =
-                |(other, group): (usize, &Vec<Endpoint>)| other != index && group.contains(&to);
-            group.contains(&from) && groups.iter().enumerate().any(has_receiver)
-        }),
-        Fault::Isolate { alone } => alone.contains(&from) != alone.contains(&to),
-        _ => fault
-            .links()
-            .is_some_and(|[senders, receivers]| senders.contains(&from) && receivers.contains(&to)),
     }
 }
 

@@ -149,6 +149,8 @@ pub(crate) struct Simulation<'w> {
     statistics: Statistics,
     activity: ActivityLog,
     trace_state: TraceState,
+    /// The facts that the current step has stated.
+    pub(crate) step_facts: Vec<anachron_node::StepFact>,
 }
 
 /// Returns the fault schedule with its random times resolved.
@@ -253,6 +255,7 @@ impl<'w> Simulation<'w> {
             statistics: Statistics::default(),
             activity: ActivityLog::new(env),
             trace_state,
+            step_facts: Vec::new(),
         };
         for (index, plan) in env.clients.iter().enumerate() {
             simulation.add_client(ClientId::from_index(index), plan);

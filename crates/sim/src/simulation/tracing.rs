@@ -320,6 +320,7 @@ impl Simulation<'_> {
         let node = node.index();
         self.trace_state.statuses[node] = ReportedStatus::default();
         self.trace_state.states[node] = State::default();
+        self.step_facts.clear();
     }
 
     /// Reports changes to a node's role, term, commit index, applied updates and other state after a step.
@@ -411,6 +412,9 @@ impl Simulation<'_> {
         });
         if !changed.is_empty() {
             self.observe_at(TraceLevel::State, || EventKind::Facts { node, changed });
+        }
+        for fact in std::mem::take(&mut self.step_facts) {
+            self.observe_at(TraceLevel::State, || EventKind::Facts { node, changed: fact.into_changes() });
         }
     }
 }

@@ -4,7 +4,7 @@ use anachron_checker::{HistoryVerdict, Progress, SubhistoryVerdict, Verdict, Ver
 use anachron_report::number::count;
 use anachron_report::text::paragraph;
 use anachron_report::verdict::{self, Undecided};
-use anachron_report::{ReportContent, ReportInput, Style, jsonl, text};
+use anachron_report::{Cause, ReportContent, ReportInput, Style, jsonl, text};
 use anachron_vocabulary::OperationId;
 
 use super::Wording;
@@ -80,6 +80,11 @@ impl Evidence<'_> {
     /// Returns a JSON record for each object that did not pass, then the explanation of the first violation and the
     /// number of anomalous results.
     pub fn json_lines(&self) -> Vec<String> {
+        self.json_lines_with(None)
+    }
+
+    /// Like [`json_lines`](Self::json_lines), for a run whose cause has been tested.
+    pub(crate) fn json_lines_with(&self, cause: Option<&Cause>) -> Vec<String> {
         let ReportInput { history, judgement: verdict, explanation, .. } = self.input;
         let object = |subhistory: &SubhistoryVerdict| {
             jsonl::object_verdict(&jsonl::ObjectVerdict {
@@ -96,15 +101,18 @@ impl Evidence<'_> {
         let Some((subhistory, counterexample)) = self.input.violation() else { return records };
         let operations: Vec<OperationId> =
             counterexample.operations.iter().map(|operation| operation.id).collect();
-        records.push(jsonl::explanation(&jsonl::ExplanationRecord {
-            key: history.key_name(subhistory.key),
-            anomaly: explanation.map_or("no-order", |explanation| explanation.kind.name()),
-            headline: self.input.headline(),
-            numbered: explanation.map_or(&[], |explanation| explanation.numbered.as_slice()),
-            core: &operations,
-            sentences: &self.content.proof,
-            cause: &self.content.causes,
-        }));
+        records.push(jsonl::explanation_with(
+            &jsonl::ExplanationRecord {
+                key: history.key_name(subhistory.key),
+                anomaly: explanation.map_or("no-order", |explanation| explanation.kind.name()),
+                headline: self.input.headline(),
+                numbered: explanation.map_or(&[], |explanation| explanation.numbered.as_slice()),
+                core: &operations,
+                sentences: &self.content.proof,
+                cause: &self.content.causes,
+            },
+            cause,
+        ));
         records.extend(explanation.and_then(|explanation| explanation.extent.as_ref()).map(jsonl::extent));
         records
     }

@@ -311,7 +311,13 @@ pub(crate) fn find_list_anomaly(
                 );
                 let mut sentences = operation_steps(subject, &[append, read]);
                 sentences.push(element_step(missing));
-                return vec![Candidate { kind: AnomalyKind::LostAppend, headline, sentences }];
+                let has_element =
+                    |other| read_elements(subject, other).is_some_and(|list| list.contains(element));
+                return vec![Candidate {
+                    kind: subject.missed_append(read, has_element),
+                    headline,
+                    sentences,
+                }];
             }
         }
     }

@@ -134,7 +134,7 @@ export function drawNodeCard(
       ? ["paused"]
       : term === undefined
         ? [role]
-        : [`${role} · term ${term}`, role];
+        : [`${role} · ${run.view.terms?.[term] ?? `term ${term}`}`, role];
   const label =
     statusTexts.find((text) => measureText(text, size * 0.9, false) <= maxWidth - (down ? size : 0)) ?? "";
   group.append(drawText(right, top, label, { size: size * 0.9, anchor: "end", class: "dim" }));

@@ -19,7 +19,7 @@ export interface Entry {
 }
 
 /** The fields that a role event already shows, unless a node program reports them itself. */
-const ROLE_FIELDS = new Set(["role", "term", "commit index"]);
+const ROLE_FIELDS = new Set(["role", "term", "view", "epoch", "ballot", "commit index"]);
 
 const cache = new WeakMap<View, Entry[]>();
 

@@ -138,12 +138,7 @@ export class SidePanel {
   private renderViolation({ run, time, offersRaft }: PanelState): HTMLElement | undefined {
     const violation = run.violationAt(time);
     if (violation === null) return undefined;
-    // The explanation is of the run up to the violation, so a fault that outlasts it may still end later.
-    const lines = violation.cause.map(({ at, text }) => ({
-      at,
-      text: text.replace("until the end of the run", "still active"),
-    }));
-    const causes = lines.map(({ at, text }) => (at === null ? text : `${formatTime(run.view, at)}: ${text}`));
+    const causes = violation.cause.map(({ at, text }) => (at === null ? text : `${formatTime(run.view, at)}: ${text}`));
     const operations = violation.numbered.map((index, rank) => {
       const operation = run.operations.find((other) => other.index === index);
       return `${opLabel(rank)} = ${operation?.text ?? ""}`;

@@ -48,7 +48,7 @@ mod member;
 mod messages;
 
 use anachron_node::{
-    Claim, Context, Disk, Position, Property, Refusal, Replica, Request, State, Summary, View,
+    Claim, Context, Disk, Position, Property, Refusal, Replica, Request, State, StepFact, Summary, View,
 };
 use anachron_vocabulary::{Key, NodeId, Value};
 
@@ -104,6 +104,7 @@ impl Replica for InSync {
     type Record = Record;
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
+        cx.fact(|| StepFact::TermName("epoch".to_owned()));
         if let Err(error) = config.check(cx.nodes()) {
             panic!("invalid in-sync replica configuration: {error}");
         }

@@ -38,7 +38,7 @@ mod suspicion;
 
 use std::collections::VecDeque;
 
-use anachron_node::{Claim, Datum, Position, Request, State, Summary, View};
+use anachron_node::{Claim, Datum, Position, Request, State, StepFact, Summary, View};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, VirtualDuration};
 
@@ -335,6 +335,7 @@ impl Broadcast for Sequencer {
     type Timer = Timer;
 
     fn recover(config: &Config, records: &[Record<Request>], out: &mut Output<'_, Self>) -> Self {
+        out.fact(|| StepFact::TermName("epoch".to_owned()));
         let mut node = Self {
             me: out.me(),
             nodes: out.nodes(),

@@ -1,0 +1,164 @@
+//! Describes the changes of leader that lie between an update and a result that misses it.
+
+use anachron_node::{Datum, Property};
+use anachron_vocabulary::{NodeId, OperationId};
+
+use super::Priority;
+use super::chain::{Chain, Clause};
+use crate::trace_index::{Fate, Observation, RoleChange};
+
+impl<'a> Chain<'a> {
+    /// Returns the latest matching election by the step at index `last`, with the index of its own step.
+    pub(super) fn election(
+        &self,
+        last: usize,
+        is_match: impl Fn(&RoleChange) -> bool,
+    ) -> Option<(&'a RoleChange, usize)> {
+        let trace = self.trace;
+        trace.leaders.iter().rev().filter(|leader| is_match(leader)).find_map(|leader| {
+            let mut steps = trace.steps_of(leader.node, ..=last);
+            Some((
+                leader,
+                steps
+                    .find(|(_, step)| {
+                        (step.at, step.number) == (leader.at, leader.step) && step.after.is_leader
+                    })?
+                    .0,
+            ))
+        })
+    }
+
+    /// Adds the elections that put a copy under another leader than the response that made an update visible.
+    pub(super) fn add_leadership(
+        &mut self,
+        update: OperationId,
+        witness: &Observation,
+        (node, last): (NodeId, usize),
+    ) {
+        let trace = self.trace;
+        let reign = |node: NodeId, step: usize| {
+            let status = trace.status_after(node, step);
+            self.election(step, |leader| {
+                if status.is_leader { leader.node == node } else { leader.term <= status.term }
+            })
+        };
+        let (Some(first), Some(second)) = (reign(witness.node, witness.step), reign(node, last)) else {
+            return;
+        };
+        let is_leader = trace.status_after(node, last).is_leader;
+        if first.1 > second.1 && is_leader {
+            self.add_election(first, None);
+        } else if first.1 < second.1 {
+            let lacks = |node| {
+                !matches!(
+                    trace.update(update).fate(node, second.1),
+                    Fate::Held | Fate::Unknown | Fate::Unapplied { .. } | Fate::Overwritten { .. }
+                )
+            };
+            let is_missing = trace.has_payloads && lacks(second.0.node);
+            if is_missing || is_leader {
+                self.add_election(
+                    second,
+                    Some(update).filter(|_| is_missing && self.called(update) < second.1),
+                );
+            }
+            if is_missing {
+                self.add_fate(update, second.0.node, last);
+                for voter in trace.voters(second.0) {
+                    if matches!(
+                        trace.update(update).fate(voter, second.1),
+                        Fate::LostInCrash { .. } | Fate::Truncated { .. }
+                    ) {
+                        self.add_fate(update, voter, second.1);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Adds an election or promotion, the update that its winner lacked, and why the previous leader was replaced.
+    pub(super) fn add_election(
+        &mut self,
+        (leader, step): (&RoleChange, usize),
+        missing: Option<OperationId>,
+    ) {
+        let (trace, &RoleChange { at, node, role, term, .. }) = (self.trace, leader);
+        if self.elections.contains(&step) {
+            return;
+        }
+        self.elections.push(step);
+        let (name, is_promoted) = (self.name(node), trace.operator_commands.contains(&(at, node)));
+        let mut parts = vec![if is_promoted {
+            format!("an operator promoted {name} to {role}")
+        } else {
+            format!("{name} became {role}")
+        }];
+        parts.extend((term > 0).then(|| format!(" in {}", self.phrases.term(term))));
+        let voters = trace.voters(leader);
+        parts.extend(
+            (!voters.is_empty()).then(|| format!(" with the votes of {}", self.phrases.nodes(&voters))),
+        );
+        parts.extend(missing.map(|update| format!(", although it lacked {}", self.short_label(update))));
+        let previous = self.election(step - 1, |_| true);
+        let reason = previous.filter(|_| !is_promoted).and_then(|(previous, since)| {
+            if previous.node == node {
+                return self.outage(node, since, step);
+            }
+            let is_from_leader = |message: &crate::trace_index::Message<'_>| {
+                message.sender() == Some(previous.node) && trace.step_of(message.position).after.is_leader
+            };
+            let contact = trace
+                .steps_of(node, since..step)
+                .rfind(|(_, step)| trace.delivered_in(step).is_some_and(is_from_leader));
+            self.silence(previous.node, node, contact.map_or(since, |(index, _)| index), step)
+        });
+        self.add(Priority::Leadership, step, Clause::from(parts.concat()).and(reason));
+        let Some((rival, since)) =
+            previous.filter(|(previous, _)| previous.term == term && previous.node != node)
+        else {
+            return;
+        };
+        for voter in trace.voters(rival).into_iter().filter(|voter| voters.contains(voter)) {
+            let mut boots = trace.steps_of(voter, ..step).filter(|(_, step)| step.is_boot());
+            if let Some((boot, _)) = boots.rfind(|(_, step)| step.change(Property::VotedFor) == Some(None)) {
+                self.add(Priority::Leadership, boot, self.restart_without(voter, boot, "its vote", since));
+            }
+        }
+    }
+
+    /// Says that another node had taken over when a leader, or a member of a chain, responded.
+    pub(super) fn newer_leader(&self, &Observation { node, step, .. }: &Observation) -> Option<String> {
+        let (trace, own) = (self.trace, self.trace.steps[step].after);
+        let is_in_chain = matches!(trace.fact(node, Property::Members, step), Some(Datum::Nodes(_)));
+        let others = trace
+            .nodes()
+            .filter(|&other| other != node)
+            .map(|other| (other, trace.status_after(other, step)));
+        let rivals = others.filter(|(_, other)| {
+            other.role == own.role
+                && (own.is_leader && other.term >= own.term || is_in_chain && other.term > own.term)
+        });
+        let (other, status) = rivals.max_by_key(|(_, status)| status.term).filter(|_| own.term > 0)?;
+        let adverb = if status.term > own.term { "already" } else { "also" };
+        Some(format!(
+            "{} was {adverb} {} in {}",
+            self.name(other),
+            super::chain::role_noun(status.role),
+            self.phrases.term(status.term)
+        ))
+    }
+
+    /// Names the replicas that a node counted on when it acknowledged an update, if they have changed during the run.
+    pub(super) fn configuration(&self, &Observation { node, step, .. }: &Observation) -> Option<String> {
+        [(Property::InSync, "in-sync set"), (Property::Members, "configuration")].into_iter().find_map(
+            |(property, noun)| {
+                let mut steps = self.trace.steps_of(node, ..=step).filter(|(_, step)| !step.is_boot());
+                let datum = self
+                    .trace
+                    .fact(node, property, step)
+                    .filter(|_| steps.any(|(_, step)| step.change(property).is_some()))?;
+                Some(format!("{}'s {noun} was {}", self.name(node), self.phrases.datum(datum)))
+            },
+        )
+    }
+}

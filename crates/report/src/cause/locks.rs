@@ -1,0 +1,304 @@
+//! Explains how two workers came to hold one lock: the grant, its expiry or loss, the takeover, and any late write.
+
+use anachron_node::{Datum, Holder, Property, StepFact};
+use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Value};
+
+use super::Priority;
+use super::chain::{Chain, Clause};
+use crate::trace_index::{Fate, Message, Observation};
+
+/// A period in which a worker holds a lock for an operation. Steps are indices into the trace's steps.
+struct Tenure<'a> {
+    id: OperationId,
+    worker: NodeId,
+    holder: &'a Holder,
+    /// The step in which the worker asked for the grant.
+    requested: usize,
+    /// The step in which it learned that it had the lock.
+    granted: usize,
+    /// The records of the grant and its renewals.
+    records: Vec<Value>,
+}
+
+impl Tenure<'_> {
+    fn owns(&self, grant: Option<&Datum>) -> bool {
+        matches!(grant, Some(Datum::Value(record)) if self.records.contains(record))
+    }
+}
+
+impl<'a> Chain<'a> {
+    /// Returns the tenure under which a worker acted for an operation in the step at index `last`.
+    fn tenure(&self, id: OperationId, worker: NodeId, last: usize) -> Option<Tenure<'a>> {
+        let (trace, property) = (self.trace, Property::Holder(self.trace.history.record(id).key));
+        let client = trace.receipts(id, worker, last).next_back()?.1.summary.requests.first()?.client;
+        let holder = |datum: Option<&'a Datum>| match datum {
+            Some(Datum::Holder(holder)) if holder.client == client && holder.until.is_some() => Some(holder),
+            _ => None,
+        };
+        let (granted, holder) = trace.steps_of(worker, ..=last).rev().find_map(|(index, step)| {
+            let &(_, before, after) = step.changes.iter().find(|change| change.0 == property)?;
+            let new = holder(after)?;
+            holder(before).is_none_or(|old| old.token != new.token).then_some((index, new))
+        })?;
+        let ended = trace.steps_of(worker, granted..).find(|(_, step)| step.change(property) == Some(None));
+        let requests = trace.steps_of(worker, ..ended.map_or(usize::MAX, |(index, _)| index)).flat_map(
+            |(index, step)| {
+                step.facts().filter_map(move |fact| match fact {
+                    StepFact::LockRequested(other, record) if other == client => Some((index, record)),
+                    _ => None,
+                })
+            },
+        );
+        let mut requests: Vec<(usize, Value)> = requests.collect();
+        requests.drain(..requests.iter().rposition(|&(index, _)| index < granted)?);
+        let (requested, records) = (requests[0].0, requests.into_iter().map(|(_, record)| record).collect());
+        Some(Tenure { id, worker, holder, requested, granted, records })
+    }
+
+    /// Explains a violation in a system of workers and leases. Returns `false` if the run has no overlapping tenures.
+    pub(super) fn add_lock_conflict(&mut self, observation: &Observation) -> bool {
+        let (trace, record) = (self.trace, self.trace.history.record(observation.id));
+        if !trace.steps.iter().any(|step| step.change(Property::Grant(record.key)).is_some()) {
+            return false;
+        }
+        let acquires =
+            self.input.marks.numbered.iter().filter(|&&id| {
+                trace.history.record(id).operation == Operation::Acquire && self.took_effect(id)
+            });
+        let responses = acquires.filter_map(|&id| trace.observation(id));
+        let mut tenures: Vec<_> =
+            responses.filter_map(|response| self.tenure(response.id, response.node, response.step)).collect();
+        anachron_sorted::by_key(&mut tenures, |tenure| tenure.granted);
+        if let [.., first, second] = &tenures[..] {
+            self.add_takeover(record.key, first, second);
+            return true;
+        }
+        self.add_lost_update(observation).is_some()
+    }
+
+    /// Adds a write to the resource that was computed from a value which another worker had replaced in the meantime.
+    fn add_lost_update(&mut self, observation: &Observation) -> Option<()> {
+        let (trace, key) = (self.trace, self.trace.history.record(observation.id).key);
+        let resource = trace.nodes().find(|&node| {
+            trace.status_after(node, observation.step).role == "resource"
+                || trace.values(node, key).any(|(_, value)| value.is_some())
+        })?;
+        let is_write = |message: &Message<'_>| {
+            message.summary.carries.iter().any(|(property, _)| *property == Property::Value(key))
+        };
+        let writes = trace.steps_of(resource, ..=observation.step).filter_map(|(index, step)| {
+            let message = trace.delivered_in(step).filter(|message| is_write(message))?;
+            let is_stored = step.has(|event| matches!(event, anachron_trace::EventKind::Appended { .. }));
+            Some((
+                index,
+                message,
+                *message
+                    .operations
+                    .first()
+                    .filter(|id| is_stored && id.index() < trace.history.records.len())?,
+            ))
+        });
+        let writes: Vec<_> = writes.collect();
+        let conflicts =
+            writes.iter().zip(writes.iter().skip(1)).filter_map(|(&lost, &late @ (_, message, id))| {
+                let (_, answer) = trace
+                    .receipts(id, message.sender()?, trace.step_index(message.position))
+                    .rfind(|(_, answer)| answer.sender() == Some(resource))?;
+                let (read, _) =
+                    trace.receipts(id, resource, trace.step_index(answer.position)).next_back()?;
+                (read < lost.0).then_some((read, lost, late))
+            });
+        let missed =
+            self.miss(observation).map(|miss| trace.update(miss.update).fate(resource, observation.step));
+        let (read, lost, (step, message, id)) =
+            conflicts.max_by_key(|(_, _, late)| missed == Some(Fate::Overwritten { step: late.0 }))?;
+        let tenure = |message: &Message<'_>, id| {
+            self.tenure(id, message.sender()?, trace.step_index(message.position))
+        };
+        let (victim, writer) = (tenure(lost.1, lost.2)?, tenure(message, id)?);
+        let (first, second) =
+            if writer.granted < victim.granted { (&writer, &victim) } else { (&victim, &writer) };
+        self.add_takeover(key, first, second);
+        let name = self.name(resource);
+        let accepted = |tenure: &Tenure<'_>, message| {
+            let text = format!(
+                "{name} accepted {} from {}{}",
+                self.short_label(tenure.id),
+                self.name(tenure.worker),
+                token(tenure.holder)
+            );
+            Clause::new(text, self.faults_on(message))
+        };
+        let basis = format!(
+            "{} had read the value at {}, so this erased {}",
+            self.name(writer.worker),
+            self.phrases.time(trace.steps[read].at),
+            self.short_label(victim.id)
+        );
+        let unchecked =
+            writer.holder.token.is_some() && trace.fact(resource, Property::Fence(key), step).is_none();
+        let late = accepted(&writer, message)
+            .and(Some(basis))
+            .and(unchecked.then(|| format!("{name} does not check tokens")));
+        self.add(Priority::Replication, lost.0, accepted(&victim, lost.1));
+        self.add(Priority::Replication, step, late);
+        let mut boots = trace.steps_of(resource, read..step).filter(|(_, step)| step.is_boot());
+        if let Some((boot, _)) = boots.find(|(_, step)| step.change(Property::Fence(key)) == Some(None)) {
+            self.add(
+                Priority::Replication,
+                boot,
+                self.restart_without(resource, boot, "its highest token", read),
+            );
+        }
+        self.add(Priority::Background, observation.step, self.responded(observation));
+        Some(())
+    }
+
+    /// Adds two grants of a lock, and what became of the first at each node that allowed the second.
+    fn add_takeover(&mut self, key: Key, first: &Tenure<'_>, second: &Tenure<'_>) {
+        let (trace, property) = (self.trace, Property::Grant(key));
+        let stored_in = |tenure: &Tenure<'_>, node| {
+            let mut steps = trace.steps_of(node, tenure.requested..tenure.granted);
+            steps.find(|(_, step)| tenure.owns(step.change(property).flatten())).map(|(index, _)| index)
+        };
+        for tenure in [first, second] {
+            let grantors: Vec<NodeId> =
+                trace.nodes().filter(|&node| stored_in(tenure, node).is_some()).collect();
+            let source = if grantors.is_empty() || trace.has_log {
+                String::new()
+            } else {
+                format!(" from {}", self.phrases.nodes(&grantors))
+            };
+            let text = format!(
+                "{} obtained the lock{source} for {}{}",
+                self.name(tenure.worker),
+                self.operation(tenure.id),
+                token(tenure.holder)
+            );
+            self.add(Priority::Response, tenure.granted, text);
+        }
+        let label = format!("the grant to {}", self.name(first.worker));
+        let has_expired = self.add_expiry(key, first, second);
+        let mut unaware = Vec::new();
+        for (node, last) in trace.nodes().filter_map(|node| Some((node, stored_in(second, node)?))) {
+            let mut changes = trace.steps_of(node, first.requested..=last);
+            match changes.rfind(|(_, step)| {
+                step.changes.iter().any(|&(other, before, _)| other == property && first.owns(before))
+            }) {
+                _ if has_expired && trace.has_log => {}
+                Some((boot, step)) if step.is_boot() => self.add(
+                    Priority::Replication,
+                    boot,
+                    self.restart_without(node, boot, &label, first.requested),
+                ),
+                Some((index, step))
+                    if !step.facts().any(|fact| matches!(fact, StepFact::LockExpired(..))) =>
+                {
+                    let Some(sender) = trace.delivered_in(step).and_then(Message::sender) else { continue };
+                    self.add(
+                        Priority::Replication,
+                        index,
+                        format!(
+                            "{} removed {label} on a message from {}",
+                            self.name(node),
+                            self.name(sender)
+                        ),
+                    );
+                }
+                Some(_) => {}
+                None => unaware.push(node),
+            }
+        }
+        if !unaware.is_empty() {
+            let is_grant = |message: &Message<'_>| {
+                message.receiving_peer().is_some_and(|to| unaware.contains(&to))
+                    && if trace.has_log {
+                        message.carries_data()
+                    } else {
+                        message.sender() == Some(first.worker)
+                    }
+            };
+            let text = format!("{} had not stored {label}", self.phrases.nodes(&unaware));
+            self.add(
+                Priority::Replication,
+                second.requested,
+                Clause::from(text).and(self.obstruction(first.requested, second.granted, is_grant)),
+            );
+        }
+        if let Some(election) = self
+            .election(second.granted, |_| !has_expired)
+            .filter(|(leader, _)| leader.at > trace.leaders[0].at)
+        {
+            self.add_election(election, None);
+        }
+    }
+
+    /// Adds the nodes that considered the first tenure expired, and why its worker had not renewed it. Returns whether any did.
+    fn add_expiry(&mut self, key: Key, first: &Tenure<'_>, second: &Tenure<'_>) -> bool {
+        let (trace, worker) = (self.trace, self.name(first.worker));
+        let expiry = |node| {
+            trace.steps_of(node, first.requested..=second.granted).rev().find_map(|(index, step)| {
+                step.facts().find_map(|fact| match fact {
+                    StepFact::LockExpired(record, ttl) if first.records.contains(&record) => {
+                        Some((node, index, record, ttl.0))
+                    }
+                    _ => None,
+                })
+            })
+        };
+        let (mut punctual, mut has_expired) = (Vec::new(), false);
+        for (node, step, record, ttl) in trace.nodes().filter_map(expiry) {
+            has_expired = true;
+            let is_request =
+                |fact: StepFact| matches!(fact, StepFact::LockRequested(_, other) if other == record);
+            let renewal = trace
+                .steps_of(first.worker, first.requested..step)
+                .find(|(_, step)| step.facts().any(is_request));
+            let renewed = renewal.map_or(first.requested, |(index, _)| index);
+            let period = trace.steps[renewed].at..=trace.steps[step].at;
+            let age = period.end().since(*period.start()).0;
+            if age >= ttl {
+                punctual.push((step, node, renewed, ttl));
+                continue;
+            }
+            let text = format!(
+                "{} considered {worker}'s lease of {} expired after only {}",
+                self.name(node),
+                self.duration(ttl),
+                self.duration(age)
+            );
+            let clock =
+                self.clock_rate(node, &period, true).or_else(|| self.clock_rate(first.worker, &period, true));
+            self.add(Priority::Replication, step, Clause::from(text).and(clock));
+        }
+        let Some(&(step, _, renewed, ttl)) = punctual.iter().max() else { return has_expired };
+        let nodes: Vec<NodeId> = punctual.iter().map(|&(_, node, ..)| node).collect();
+        let text = format!(
+            "{} considered {worker}'s lease of {} expired",
+            self.phrases.nodes(&nodes),
+            self.duration(ttl)
+        );
+        let is_own = |message: &Message<'_>| {
+            message
+                .sender()
+                .zip(message.receiving_peer())
+                .is_some_and(|(from, to)| from == first.worker || to == first.worker)
+        };
+        let period = trace.steps[renewed].at..=trace.steps[step].at;
+        let is_renewable = first.holder.token.is_some();
+        let reason = self.outage(first.worker, renewed, step).or_else(|| {
+            is_renewable.then(|| {
+                self.obstruction(renewed, step, is_own)
+                    .or_else(|| self.clock_rate(first.worker, &period, false))
+            })?
+        });
+        let is_held = trace.fact(first.worker, Property::Holder(key), step).is_some();
+        let unreleased = (is_held && reason.is_none()).then(|| format!("{worker} had not released the lock"));
+        self.add(Priority::Replication, step, Clause::from(text).and(reason).and(unreleased));
+        true
+    }
+}
+
+fn token(holder: &Holder) -> String {
+    holder.token.map(|token| format!(", with token {token}")).unwrap_or_default()
+}

@@ -1,0 +1,237 @@
+//! Explains why one version of a value prevailed over another, or why both were kept.
+
+use std::cmp::Ordering;
+
+use anachron_node::{Clock, Property, Version};
+use anachron_vocabulary::{NodeId, Operation, OperationId, VirtualTime};
+
+use super::Priority;
+use super::chain::{Chain, Clause};
+use crate::describe;
+use crate::trace_index::{Fate, Observation, Stamp, compare, is_tie, versions};
+
+fn noun(clock: &Clock) -> &'static str {
+    if matches!(clock, Clock::Vector(_) | Clock::Dotted { .. }) { "vector" } else { "timestamp" }
+}
+
+impl<'a> Chain<'a> {
+    fn clock(&self, version: &Version) -> String {
+        self.phrases.text(&describe::clock(&version.clock, &self.trace.names()))
+    }
+
+    pub(super) fn version(&self, version: &Version) -> String {
+        version.value.as_ref().map_or_else(|| "a tombstone".to_owned(), |value| self.value(value))
+    }
+
+    /// Compares a version with another: `1, whose timestamp (1, n3) is greater than (1, n1)`.
+    pub(super) fn against(&self, version: &Version, other: &Version) -> String {
+        let relation = match compare(&version.clock, &other.clock) {
+            Some(Ordering::Greater) if noun(&version.clock) == "vector" => "dominates",
+            Some(Ordering::Greater) => "is greater than",
+            Some(Ordering::Equal) => "equals",
+            Some(Ordering::Less) if is_tie(&version.clock, &other.clock) => "ties with",
+            Some(Ordering::Less) => "is less than",
+            None => "is concurrent with",
+        };
+        format!(
+            "{}, whose {} {} {relation} {}",
+            self.version(version),
+            noun(&version.clock),
+            self.clock(version),
+            self.clock(other)
+        )
+    }
+
+    pub(super) fn has_greater_clock(&self, update: OperationId, other: OperationId) -> bool {
+        let clocks = self.trace.clock_of(update).zip(self.trace.clock_of(other));
+        clocks.is_some_and(|(first, second)| compare(first, second) == Some(Ordering::Greater))
+    }
+
+    /// Returns the version of an update that lost in a step, and the stored version that it lost to.
+    pub(super) fn contest(
+        &self,
+        id: OperationId,
+        stored: &'a [Version],
+        step: usize,
+    ) -> Option<(Stamp<'a>, &'a Version)> {
+        let (trace, current) = (self.trace, &self.trace.steps[step]);
+        let carried = || {
+            trace
+                .delivered_in(current)
+                .into_iter()
+                .flat_map(|message| &message.summary.carries)
+                .map(|(_, datum)| Some(datum))
+        };
+        let is_present = |stamp: &Stamp<'_>| {
+            stamp.step == step
+                || current
+                    .changes
+                    .iter()
+                    .map(|change| change.1)
+                    .chain(carried())
+                    .any(|datum| versions(datum).contains(stamp.version))
+        };
+        let own = trace.stamps_of(id).rfind(is_present)?;
+        Some((own, stored.iter().max_by_key(|other| compare(&other.clock, &own.version.clock))?))
+    }
+
+    /// Adds the step in which a node received an update and kept another version.
+    pub(super) fn add_outranked(&mut self, id: OperationId, node: NodeId, step: usize) {
+        let stored = self.trace.fact(node, Property::Value(self.trace.history.record(id).key), step);
+        let Some((own, rival)) = self.contest(id, versions(stored), step) else { return };
+        let text = format!(
+            "{} received {} but kept {}",
+            self.name(node),
+            self.version(own.version),
+            self.against(rival, own.version)
+        );
+        self.add(Priority::Replication, step, text);
+    }
+
+    /// Explains why a read returned another version, although an update had reached one of its copies.
+    pub(super) fn add_winner(&mut self, id: OperationId, observation: &Observation) {
+        let (trace, key) = (self.trace, self.trace.history.record(id).key);
+        let own = trace.stamps_of(id).rfind(|stamp| stamp.step <= observation.step);
+        let (Some(own), Some(returned)) = (own, trace.returned_version(observation)) else { return };
+        if trace.stored(observation).any(|stored| versions(stored).contains(own.version)) {
+            let text = format!(
+                "{} found {} but chose {}",
+                self.name(observation.node),
+                self.version(own.version),
+                self.against(returned, own.version)
+            );
+            self.add(Priority::Replication, observation.step, text);
+        }
+        if compare(&returned.clock, &own.version.clock) == Some(Ordering::Less)
+            && !is_tie(&returned.clock, &own.version.clock)
+        {
+            self.add_return(id, returned, observation.copies[0]);
+        } else if let Some(winner) = trace.stamp(key, returned) {
+            self.add_stamps(own, winner);
+        }
+    }
+
+    /// Adds the step in which a node that stored nothing took an old version from a node that lacked the update.
+    fn add_return(&mut self, id: OperationId, old: &Version, (node, last): (NodeId, usize)) {
+        let (trace, property) = (self.trace, Property::Value(self.trace.history.record(id).key));
+        let Fate::Overwritten { step: since } = trace.update(id).fate(node, last) else { return };
+        let mut steps = trace.steps_of(node, since + 1..=last);
+        let Some((index, step)) =
+            steps.find(|(_, step)| versions(step.change(property).flatten()).contains(old))
+        else {
+            return;
+        };
+        let Some((message, sender)) =
+            trace.delivered_in(step).and_then(|message| Some((message, message.sender()?)))
+        else {
+            return;
+        };
+        self.add(
+            Priority::Replication,
+            index,
+            format!(
+                "{} stored the older value {} from {}",
+                self.name(node),
+                self.version(old),
+                self.name(sender)
+            ),
+        );
+        self.add_fate(id, sender, trace.step_index(message.position));
+    }
+
+    /// Adds two concurrent versions that a read has combined. Returns whether there are any.
+    pub(super) fn add_siblings(&mut self, observation: &Observation) -> bool {
+        let (trace, record) = (self.trace, self.trace.history.record(observation.id));
+        let is_set = |stamp: Stamp<'_>| {
+            matches!(trace.history.record(stamp.update).operation, Operation::Add(_) | Operation::Remove(_))
+        };
+        if trace
+            .returned_version(observation)
+            .is_some_and(|version| !trace.stamp(record.key, version).is_some_and(is_set))
+        {
+            return false;
+        }
+        let all: Vec<&Version> = trace.stored(observation).flat_map(versions).collect();
+        let is_current = |version: &&Version| {
+            all.iter().all(|other| compare(&version.clock, &other.clock) != Some(Ordering::Less))
+        };
+        let mut current: Vec<&Version> = all.iter().copied().filter(is_current).collect();
+        anachron_sorted::by_key(&mut current, |version| {
+            trace.stamp(record.key, version).map(|stamp| stamp.step)
+        });
+        current.dedup();
+        let [older, .., newer] = current[..] else { return false };
+        let text = format!(
+            "{} combined the siblings {} and {}",
+            self.name(observation.node),
+            self.version(older),
+            self.against(newer, older)
+        );
+        self.add(Priority::Replication, observation.step, text);
+        if let (Some(older), Some(newer)) = (trace.stamp(record.key, older), trace.stamp(record.key, newer)) {
+            self.add_stamps(newer, older);
+        }
+        true
+    }
+
+    /// Adds how two versions got their clocks, and why `own` does not supersede `other`.
+    fn add_stamps(&mut self, own: Stamp<'_>, other: Stamp<'_>) {
+        let trace = self.trace;
+        let is_repeated = trace.stamps_of(other.update).any(|stamp| stamp.step < other.step);
+        let (earlier, later) = if own.step < other.step { (own, other) } else { (other, own) };
+        if is_repeated && own.step < other.step {
+            self.add(Priority::Replication, other.step, self.stamped(other));
+            return self.add_retry(other.update);
+        }
+        if compare(&later.version.clock, &earlier.version.clock) == Some(Ordering::Greater)
+            && !is_tie(&later.version.clock, &earlier.version.clock)
+        {
+            return;
+        }
+        let skews = [self.skew(earlier, Ordering::Greater), self.skew(later, Ordering::Less)];
+        let is_skewed = skews.iter().any(Option::is_some);
+        let [ahead, behind] = skews;
+        self.add(
+            if is_skewed { Priority::Replication } else { Priority::Background },
+            earlier.step,
+            self.stamped(earlier).and(ahead),
+        );
+        let (name, label) = (self.name(later.node), self.short_label(earlier.update));
+        let knowledge = match trace.update(earlier.update).fate(later.node, later.step - 1) {
+            _ if is_skewed => None,
+            Fate::Absent | Fate::Unstored { .. } | Fate::LostInCrash { .. } => {
+                self.add_fate(earlier.update, later.node, later.step - 1);
+                Some(format!("{name} did not have {label}"))
+            }
+            _ if noun(&later.version.clock) == "vector" => {
+                Some(format!("{name} had received {label}, but it was not in this write's causal context"))
+            }
+            _ => Some(format!("{name} had received {label}, but its clock had not advanced past it")),
+        };
+        self.add(Priority::Replication, later.step, self.stamped(later).and(behind).and(knowledge));
+    }
+
+    fn stamped(&self, Stamp { update, version, node, .. }: Stamp<'_>) -> Clause {
+        format!(
+            "{} gave {} the {} {}",
+            self.name(node),
+            self.operation(update),
+            noun(&version.clock),
+            self.clock(version)
+        )
+        .into()
+    }
+
+    /// Says how far the wall clock that issued a timestamp was off, if it was off in this direction.
+    fn skew(&self, stamp: Stamp<'_>, direction: Ordering) -> Option<Clause> {
+        let Clock::Wall { nanoseconds, counter: 0, .. } = stamp.version.clock else { return None };
+        let (request, _) = self.trace.receipts(stamp.update, stamp.node, stamp.step).next_back()?;
+        let at = self.trace.steps[request].at;
+        let skew = nanoseconds.saturating_sub_unsigned(at.0);
+        let word = if skew > 0 { "ahead" } else { "behind" };
+        let text =
+            format!("{}'s clock was {} {word}", self.name(stamp.node), self.duration(skew.unsigned_abs()));
+        (skew.cmp(&0) == direction)
+            .then(|| Clause::new(text, self.clock_faults(stamp.node, &(VirtualTime::ZERO..=at), true)))
+    }
+}

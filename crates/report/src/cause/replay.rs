@@ -1,0 +1,233 @@
+//! Decides which faults a cause cites, by repeating the run without them.
+//!
+//! With scripted clients and fixed delays, a replay differs from the run only by what the removed faults did, so every fault is
+//! tested. Otherwise removing any fault shifts all that follows, and a violation may vanish by chance. Only the faults on the
+//! data's path are then candidates, and a replay can only acquit one.
+
+use std::collections::BTreeMap;
+
+use anachron_checker::{HistoryVerdict, VerdictKind};
+use anachron_history::{History, Record};
+use anachron_vocabulary::{OperationId, Outcome, Reply};
+use anachron_world::{Distribution, Environment, Link, Workload};
+
+use super::Rerun;
+use super::chain::Chain;
+use super::faults::Faults;
+use crate::phrases::number;
+
+/// The maximum number of replays for one cause.
+const MAX_REPLAYS: usize = 32;
+
+/// What a replay showed.
+#[derive(Clone, PartialEq, Eq)]
+enum Finding {
+    /// The same violation occurred.
+    Remains,
+    /// The history is linearizable. The text says what became of the anomalous operation, if that changed.
+    Cured(Option<String>),
+    /// Only a different violation occurred.
+    Differs,
+}
+
+impl Finding {
+    fn text(&self) -> String {
+        match self {
+            Self::Remains => "the violation remains".to_owned(),
+            Self::Cured(None) => "the history is linearizable".to_owned(),
+            Self::Cured(Some(result)) => format!("{result} and the history is linearizable"),
+            Self::Differs => "the run has a different violation".to_owned(),
+        }
+    }
+}
+
+struct Replays<'c, 'r> {
+    chain: &'c Chain<'c>,
+    rerun: Rerun<'r>,
+    /// The number of faults in the environment, including those that start after the violation.
+    total: usize,
+    /// The finding for each list of removed faults.
+    findings: BTreeMap<Vec<usize>, Option<Finding>>,
+}
+
+/// Returns whether a fault can change a run only through its own effects.
+fn is_rigid(environment: &Environment) -> bool {
+    let is_fixed = |link: &Link| {
+        matches!(link.latency, Distribution::Constant(_)) && link.drop.is_zero() && link.reorder.is_zero()
+    };
+    let mut links = environment
+        .special_links
+        .iter()
+        .map(|special| &special.link)
+        .chain([&environment.network, &environment.client_network]);
+    links.all(is_fixed)
+        && environment.clients.iter().all(|client| matches!(client.workload, Workload::Script(_)))
+}
+
+/// Returns the faults to cite, and the sentences that report the replays.
+pub(super) fn test(chain: &Chain<'_>, environment: &Environment, rerun: Rerun<'_>) -> (Faults, Vec<String>) {
+    let spans = &chain.trace.faults;
+    let started: Faults = (0..spans.len()).filter(|&fault| spans[fault].number.is_some()).collect();
+    if started.is_empty() {
+        return (started, vec!["No fault is needed: none had been injected.".to_owned()]);
+    }
+    let mut replays = Replays { chain, rerun, total: environment.faults.len(), findings: BTreeMap::new() };
+    let cited = replays.choose(&started, is_rigid(environment));
+    let sentences = replays.sentences(&cited);
+    (cited, sentences)
+}
+
+impl Replays<'_, '_> {
+    fn numbers(&self, faults: &Faults) -> Vec<usize> {
+        faults.iter().filter_map(|&fault| self.chain.trace.faults[fault].number).collect()
+    }
+
+    fn without(&mut self, faults: &Faults) -> Option<Finding> {
+        self.run(self.numbers(faults))
+    }
+
+    fn with_only(&mut self, faults: &Faults) -> Option<Finding> {
+        let kept = self.numbers(faults);
+        self.run((0..self.total).filter(|number| !kept.contains(number)).collect())
+    }
+
+    fn run(&mut self, mut removed: Vec<usize>) -> Option<Finding> {
+        if removed.is_empty() {
+            return Some(Finding::Remains);
+        }
+        removed.sort_unstable();
+        if !self.findings.contains_key(&removed) && self.findings.len() < MAX_REPLAYS {
+            let finding =
+                (self.rerun)(&removed).and_then(|(history, verdict)| self.compare(&history, &verdict));
+            self.findings.insert(removed.clone(), finding);
+        }
+        self.findings.get(&removed)?.clone()
+    }
+
+    fn choose(&mut self, started: &Faults, is_rigid: bool) -> Faults {
+        let path = self.chain.faults_on_path();
+        if !is_rigid && self.with_only(&Faults::new()) == Some(Finding::Remains) {
+            return Faults::new();
+        }
+        let others = started.difference(&path).filter(|_| is_rigid);
+        let candidates: Vec<usize> = path.iter().chain(others).copied().collect();
+        let (mut cited, mut spare): (Faults, Faults) =
+            candidates.iter().partition(|&&fault| match self.without(&Faults::from([fault])) {
+                Some(Finding::Cured(_)) => true,
+                Some(Finding::Remains) => false,
+                Some(Finding::Differs) | None => path.contains(&fault),
+            });
+        if spare.is_empty() || self.with_only(&cited) == Some(Finding::Remains) {
+            return cited;
+        }
+        // Some faults stand in for each other. Of those, keep the ones that acted on the data.
+        let mut removed = Faults::new();
+        for fault in candidates.into_iter().rev().filter(|fault| !cited.contains(fault)) {
+            removed.insert(fault);
+            if self.without(&removed) == Some(Finding::Remains) {
+                spare.remove(&fault);
+            } else {
+                removed.remove(&fault);
+            }
+        }
+        cited.extend(spare.intersection(&path));
+        cited
+    }
+
+    fn sentences(&mut self, cited: &Faults) -> Vec<String> {
+        let mut groups: Vec<(Finding, Vec<String>)> = Vec::new();
+        let mut is_complete = true;
+        for &fault in cited {
+            let Some(finding) = self.without(&Faults::from([fault])) else {
+                is_complete = false;
+                continue;
+            };
+            match groups.iter_mut().find(|(other, _)| *other == finding) {
+                Some((_, names)) => names.push(self.chain.fault_name(fault)),
+                None => groups.push((finding, vec![self.chain.fault_name(fault)])),
+            }
+        }
+        let sentence = |(finding, names): (Finding, Vec<String>)| {
+            let reason =
+                if finding == Finding::Remains { ", because another fault takes its place" } else { "" };
+            format!("Replayed without {}, {}{reason}.", names.join(" or without "), finding.text())
+        };
+        let mut sentences: Vec<String> = groups.into_iter().map(sentence).collect();
+        match (self.with_only(cited), self.total - cited.len()) {
+            (_, 0) => {}
+            (None, _) => is_complete = false,
+            (Some(Finding::Remains), _) if cited.is_empty() => {
+                sentences.push("No fault is needed: replayed without any, the violation remains.".to_owned())
+            }
+            (Some(finding), others) => {
+                let others = match others {
+                    _ if cited.is_empty() => "any fault".to_owned(),
+                    1 => "the other fault".to_owned(),
+                    others => format!("the other {} faults", number(others)),
+                };
+                let timing = if finding == Finding::Remains { "" } else { "events take another course: " };
+                sentences.push(format!("Replayed without {others}, {timing}{}.", finding.text()));
+            }
+        }
+        sentences.extend((!is_complete).then(|| "Not every fault was tested by replay.".to_owned()));
+        sentences
+    }
+
+    /// Compares a replay with the run. Returns `None` if its verdict is undecided.
+    fn compare(&self, history: &History, verdict: &HistoryVerdict) -> Option<Finding> {
+        let (original, marks) = (self.chain.trace.history, self.chain.input.marks);
+        let twin = |id| counterpart(original, id, history);
+        let is_unchanged = |&id: &OperationId| {
+            let outcome = &original.record(id).outcome;
+            twin(id).is_some_and(|(_, twin)| twin.outcome == *outcome || *outcome == Outcome::Unknown)
+        };
+        let keeps_order = |&first: &OperationId| {
+            let mut later = marks
+                .numbered
+                .iter()
+                .filter(|&&second| original.record(first).precedes(original.record(second)));
+            later.all(|&second| {
+                twin(first).zip(twin(second)).is_some_and(|((_, first), (_, second))| first.precedes(second))
+            })
+        };
+        match verdict.kind() {
+            VerdictKind::Undecided => None,
+            VerdictKind::Linearizable => {
+                let changed = marks.numbered.iter().rfind(|id| !is_unchanged(id));
+                Some(Finding::Cured(changed.and_then(|&id| {
+                    Some(format!("{} {}", self.chain.short_label(id), self.outcome(twin(id)?.1)))
+                })))
+            }
+            VerdictKind::NotLinearizable => {
+                let (wrong, (_, counterexample)) = (marks.wrong?, verdict.first_violation(history)?);
+                let is_blamed = twin(wrong)
+                    .is_some_and(|(id, _)| counterexample.operations.iter().any(|other| other.id == id));
+                let remains = is_unchanged(&wrong)
+                    && (is_blamed || marks.numbered.iter().all(|id| is_unchanged(id) && keeps_order(id)));
+                Some(if remains { Finding::Remains } else { Finding::Differs })
+            }
+        }
+    }
+
+    fn outcome(&self, record: &Record) -> String {
+        match &record.outcome {
+            Outcome::Ok(Reply::Value(value)) => format!("returns {}", self.chain.value(value)),
+            Outcome::Ok(Reply::Answer(answer)) => format!("returns {answer}"),
+            Outcome::Ok(Reply::Done) => "succeeds".to_owned(),
+            Outcome::Failed => "fails".to_owned(),
+            Outcome::Unknown => "gets no result".to_owned(),
+        }
+    }
+}
+
+/// Returns the operation of a replay that has the same place in its client's sequence, if it is the same call.
+fn counterpart<'h>(
+    original: &History,
+    id: OperationId,
+    replay: &'h History,
+) -> Option<(OperationId, &'h Record)> {
+    let record = original.record(id);
+    let place = original.records[..id.index()].iter().filter(|other| other.client == record.client).count();
+    let twin = replay.iter().filter(|(_, other)| other.client == record.client).nth(place);
+    twin.filter(|(_, twin)| (twin.key, &twin.operation) == (record.key, &record.operation))
+}

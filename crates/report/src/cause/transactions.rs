@@ -1,0 +1,79 @@
+//! Explains a commit that ignored a concurrent transaction: the snapshots, and what the commit checked.
+
+use anachron_history::Record;
+use anachron_node::StepFact;
+use anachron_vocabulary::{Operation, Step};
+
+use super::Priority;
+use super::chain::{Chain, Clause};
+use crate::trace_index::Observation;
+
+/// Returns a register that one transaction writes and another reads.
+fn conflict<'r>(writer: &Record, reader: &'r Record) -> Option<&'r str> {
+    let (Operation::Transaction(writes), Operation::Transaction(reads)) =
+        (&writer.operation, &reader.operation)
+    else {
+        return None;
+    };
+    let is_written = |read: &&Step| {
+        writes.iter().any(|write| write.value().is_some() && write.register() == read.register())
+    };
+    reads.iter().filter(|step| matches!(step, Step::Read(_))).find(is_written).map(|step| &**step.register())
+}
+
+/// Returns whether an update can change the result of an operation on the same object.
+pub(super) fn can_affect(update: &Record, other: &Record) -> bool {
+    [update, other].iter().any(|record| !matches!(record.operation, Operation::Transaction(_)))
+        || conflict(update, other).is_some()
+}
+
+impl Chain<'_> {
+    /// Adds a transaction that committed although another had changed what it read. Returns whether there is one.
+    pub(super) fn add_transaction_conflict(&mut self, observations: &[Observation]) -> bool {
+        let (trace, record) =
+            (self.trace, |observation: &Observation| self.input.history.record(observation.id));
+        let found = observations.iter().enumerate().find_map(|(index, later)| {
+            let checks_writes = trace.steps[later.step].facts().find_map(|fact| match fact {
+                StepFact::Validated { reads: false, writes } => Some(writes),
+                _ => None,
+            })?;
+            let mut missed = observations[index + 1..].iter().filter(|earlier| self.lacks(later, earlier.id));
+            missed.find_map(|earlier| {
+                Some((earlier, later, conflict(record(earlier), record(later))?, checks_writes))
+            })
+        });
+        let Some((earlier, later, register, checks_writes)) = found else { return false };
+        let (label, (node, step)) = (self.short_label(earlier.id), later.copies[0]);
+        let state = |(node, step)| {
+            let mut events = trace.steps_of(node, ..=step).rev().flat_map(|(_, step)| step.events);
+            events.find_map(|event| {
+                if let anachron_trace::EventKind::Applied { digest, .. } = event.what {
+                    Some(digest)
+                } else {
+                    None
+                }
+            })
+        };
+        let snapshot = if state(earlier.copies[0]) == state((node, step)) {
+            "the same snapshot as"
+        } else {
+            "a snapshot without"
+        };
+        self.add(
+            Priority::Replication,
+            step,
+            format!("{} gave {} {snapshot} {label}", self.name(node), self.short_label(later.id)),
+        );
+        if earlier.step < step {
+            self.follow(earlier.id, earlier, later);
+        }
+        self.add(Priority::Acknowledgement, earlier.step, self.responded(earlier));
+        let checked = if checks_writes { "only the keys that it wrote" } else { "nothing" };
+        let text = format!(
+            "{label} had changed {} since the snapshot, but the commit checked {checked}",
+            self.phrases.shorten(register)
+        );
+        self.add(Priority::Response, later.step, Clause::from(self.responded(later)).and(Some(text)));
+        true
+    }
+}

@@ -1,0 +1,254 @@
+//! Describes what became of an update at the nodes whose copies a result was taken from.
+
+use anachron_node::{Datum, Property};
+use anachron_vocabulary::{NodeId, OperationId};
+
+use super::Priority;
+use super::chain::{Chain, Clause};
+use super::faults::loss_reasons;
+use crate::trace_index::{Fate, Message, Observation, versions, virtual_time};
+
+impl Chain<'_> {
+    /// Explains why `observation` does not reflect an update that `witness` has made visible.
+    pub(super) fn follow(&mut self, update: OperationId, witness: &Observation, observation: &Observation) {
+        if !self.is_traced(update) {
+            return;
+        }
+        for &(node, step) in &observation.copies {
+            self.add_leadership(update, witness, (node, step));
+            self.add_fate(update, node, step);
+        }
+        if self.lacks(observation, update) {
+            self.add_unheard_holders(update, observation);
+        } else {
+            self.add_winner(update, observation);
+        }
+    }
+
+    /// Adds the reason why the nodes that had an update were not part of a read's quorum, if a message was lost or delayed.
+    fn add_unheard_holders(&mut self, update: OperationId, observation: &Observation) {
+        let holders = self.reached(update, observation.step).unwrap_or_default();
+        let involves_holder = |message: &Message<'_>| {
+            let Some((from, to)) = message.sender().zip(message.receiving_peer()) else { return false };
+            message.operations.contains(&observation.id)
+                && holders.contains(if from == observation.node { &to } else { &from })
+        };
+        if let Some(reason) = self.obstruction(0, observation.step, involves_holder) {
+            let text = format!(
+                "{} consulted no node that had {}",
+                self.short_label(observation.id),
+                self.short_label(update)
+            );
+            self.add(Priority::Replication, observation.step, Clause::from(text).and(Some(reason)));
+        }
+    }
+
+    /// Adds what had become of an update at a node by the step at index `last`.
+    pub(super) fn add_fate(&mut self, id: OperationId, node: NodeId, last: usize) {
+        if self.followed.contains(&(id, node)) || !self.is_traced(id) {
+            return;
+        }
+        self.followed.push((id, node));
+        let (trace, name, label) = (self.trace, self.name(node), self.short_label(id));
+        match trace.update(id).fate(node, last) {
+            Fate::Held | Fate::Unknown => {}
+            Fate::Absent => self.add_absence(id, node, last),
+            Fate::Outranked { step } => self.add_outranked(id, node, step),
+            Fate::Overwritten { step } => self.add_overwrite(id, node, step, last),
+            Fate::Unstored { step } => self.add_unstored(id, node, step, last),
+            Fate::Unapplied { step, index } => {
+                let commit = trace.status_after(node, last).commit_index;
+                let progress = if commit < index {
+                    format!("its commit index was only {commit}")
+                } else {
+                    "had not applied it".to_owned()
+                };
+                let sender = trace.delivered_in(&trace.steps[step]).and_then(Message::sender);
+                let reason = match trace.steps_of(node, step..=last).rfind(|(_, step)| step.is_boot()) {
+                    Some((boot, _)) => self.outage(node, boot - 1, boot),
+                    None => sender.and_then(|sender| self.silence(sender, node, step, last)),
+                };
+                let text = format!("{name} had {label} at index {index} of its log, but {progress}");
+                self.add(Priority::Replication, last, Clause::from(text).and(reason));
+            }
+            Fate::Truncated { step, index } => {
+                let sender = trace.delivered_in(&trace.steps[step]).and_then(Message::sender);
+                let source = sender
+                    .map(|sender| format!(" on a message from {}", self.name(sender)))
+                    .unwrap_or_default();
+                self.add(
+                    Priority::Replication,
+                    step,
+                    format!("{name} removed {label} from index {index} of its log{source}"),
+                );
+                if let Some(sender) = sender {
+                    self.add_fate(id, sender, step);
+                }
+            }
+            Fate::LostInCrash { step } => {
+                let clause = self.restart_without(node, step, &label, self.called(id));
+                self.add(Priority::Replication, step, clause);
+            }
+        }
+    }
+
+    /// Returns the index of the first step since an operation was called.
+    pub(super) fn called(&self, id: OperationId) -> usize {
+        let at = virtual_time(self.trace.history.record(id).call.0);
+        self.trace.steps.partition_point(|step| step.at < at).min(self.trace.steps.len() - 1)
+    }
+
+    /// Describes a restart after which a node lacked something that it had stored since the step at index `since`.
+    pub(super) fn restart_without(&self, node: NodeId, boot: usize, what: &str, since: usize) -> Clause {
+        let (trace, text) = (self.trace, format!("{} restarted without {what}", self.name(node)));
+        let crash = trace.steps_of(node, ..boot).rfind(|(_, step)| step.after.down && !step.before.down);
+        let Some((_, crash)) = crash else { return text.into() };
+        let loss =
+            self.phrases.data_loss(crash).map(|data| format!(" in which it lost {data}")).unwrap_or_default();
+        let mut faults = self.crash_faults(node, &(crash.at..=trace.steps[boot].at));
+        faults.extend(self.disk_faults(node, &(trace.steps[since].at..=crash.at)));
+        Clause::new(format!("{text}, after a crash at {}{loss}", self.phrases.time(crash.at)), faults)
+    }
+
+    /// Adds an update that arrived and was neither logged nor stored.
+    fn add_unstored(&mut self, id: OperationId, node: NodeId, step: usize, last: usize) {
+        let (trace, current) = (self.trace, &self.trace.steps[step]);
+        let message = trace.delivered_in(current);
+        let old_term =
+            message.into_iter().flat_map(|message| &message.summary.carries).find_map(|fact| match *fact {
+                (Property::Term, Datum::Number(term)) if term < current.before.term => Some(term),
+                _ => None,
+            });
+        let outcome = match old_term {
+            Some(term) => format!("rejected it, because {} had ended", self.phrases.term(term)),
+            None if current.change("hints pending".into()).is_some() => {
+                "kept it only as a hint for another node".to_owned()
+            }
+            None if trace.has_log => "did not log it".to_owned(),
+            None => format!("had not applied it by {}", self.phrases.time(trace.steps[last].at)),
+        };
+        let (first, last) = if old_term.is_some() { (self.called(id), step) } else { (step, last) };
+        let reason = message.and_then(|message| self.silence(message.sender()?, node, first, last));
+        let text = format!("{} received {} but {outcome}", self.name(node), self.short_label(id));
+        self.add(Priority::Replication, step, Clause::from(text).and(reason));
+    }
+
+    /// Adds the step in which a node replaced an update, and follows the replacement if the node no longer had that either.
+    fn add_overwrite(&mut self, id: OperationId, node: NodeId, step: usize, last: usize) {
+        let (trace, key, name) = (self.trace, self.trace.history.record(id).key, self.name(node));
+        let Some(stored) = trace.fact(node, Property::Value(key), step) else {
+            let is_tombstone = trace.stamps_of(id).any(|stamp| stamp.version.value.is_none());
+            let what = if is_tombstone { "purged the tombstone" } else { "removed the value" };
+            return self.add(
+                Priority::Replication,
+                step,
+                format!("{name} {what} of {}", self.short_label(id)),
+            );
+        };
+        let (text, writer) = match (versions(Some(stored)), stored) {
+            ([], Datum::Value(value)) => {
+                let writer = trace.writer(id, value, (node, step));
+                let new = writer.map_or_else(
+                    || format!("the value {}", self.value(value)),
+                    |writer| self.operation(writer),
+                );
+                (format!("{name} overwrote {} with {new}", self.short_label(id)), writer)
+            }
+            (stored, _) => {
+                let Some((own, rival)) = self.contest(id, stored, step) else { return };
+                let text = format!(
+                    "{name} replaced {} with {}",
+                    self.version(own.version),
+                    self.against(rival, own.version)
+                );
+                (text, trace.stamp(key, rival).map(|stamp| stamp.update))
+            }
+        };
+        self.add(Priority::Replication, step, text);
+        let Some(writer) = writer else { return };
+        let update = trace.update(writer);
+        if matches!(update.fate(node, step - 1), Fate::Overwritten { .. }) {
+            self.add_retry(writer);
+        } else if writer < id && !self.has_greater_clock(writer, id) {
+            // The older update has won by arriving later.
+            self.add_fate(writer, node, step - 1);
+        }
+        if matches!(update.fate(node, last), Fate::LostInCrash { .. } | Fate::Truncated { .. }) {
+            self.add_fate(writer, node, last);
+        }
+    }
+
+    /// Adds the reason why an update had not reached a node by the step at index `last`.
+    fn add_absence(&mut self, id: OperationId, node: NodeId, last: usize) {
+        let (trace, update, until) = (self.trace, self.trace.update(id), self.trace.steps[last].at);
+        let all: Vec<_> =
+            self.messages_between(0, last).filter(|message| update.is_carried_by(message)).collect();
+        let carriers: Vec<_> =
+            all.iter().copied().filter(|message| message.receiving_peer() == Some(node)).collect();
+        let Some(first) = carriers.first() else { return self.add_unsent(id, node, last, &all) };
+        let lost =
+            carriers.iter().filter(|message| message.arrived().is_none() && message.ended() <= until).count();
+        let reasons = loss_reasons(&carriers, until);
+        let fate = match (lost, carriers.len()) {
+            (0, _) => match carriers.iter().filter_map(|message| message.arrived()).min() {
+                Some(at) => format!("it did not arrive until {}", self.phrases.time(at)),
+                None => format!("it was still in flight at {}", self.phrases.time(until)),
+            },
+            (1, 1) => format!("the message was lost ({reasons})"),
+            (lost, all) if lost == all => {
+                format!("every attempt up to {} was lost ({reasons})", self.phrases.time(until))
+            }
+            _ => format!(
+                "every attempt was lost ({reasons}) or still in flight at {}",
+                self.phrases.time(until)
+            ),
+        };
+        let text = format!(
+            "{} sent {} to {}, but {fate}",
+            self.phrases.endpoint(first.from),
+            self.short_label(id),
+            self.name(node)
+        );
+        // A message that is lost only later was not held up by that fault.
+        let relevant = carriers.iter().filter(|message| {
+            message.ended() <= until || loss_reasons(&[message], message.ended()).is_empty()
+        });
+        let faults = relevant.flat_map(|message| self.faults_on(message)).collect();
+        let sent = trace.step_index(first.position);
+        self.add(Priority::Replication, sent, Clause::new(text, faults));
+    }
+
+    /// Adds the reason why no message had carried an update to a node. `carriers` took it to other nodes.
+    fn add_unsent(&mut self, id: OperationId, node: NodeId, last: usize, carriers: &[&Message<'_>]) {
+        let (trace, first) = (self.trace, self.called(id));
+        let leader = if let Some(&Datum::Node(leader)) = trace.fact(node, Property::Follows, last) {
+            Some(leader)
+        } else {
+            None
+        };
+        let holders = self.reached(id, last).unwrap_or_default();
+        let server = trace.messages.served_by(trace.history, id).map(|served| served.node);
+        let sources =
+            leader.into_iter().chain(server).filter(|source| !trace.has_payloads || holders.contains(source));
+        let mut sources = sources.chain(holders.iter().copied()).filter(|&source| source != node);
+        let reason = sources.find_map(|source| self.silence(source, node, first, last));
+        let (name, label) = (self.name(node), self.short_label(id));
+        let text = match (trace.has_payloads, trace.has_state && trace.written(id).is_some()) {
+            (true, _) => format!("no node had sent {label} to {name}"),
+            (false, true) => format!("{name} had not stored {label}"),
+            (false, false) => {
+                return reason.into_iter().for_each(|reason| self.add(Priority::Replication, last, reason));
+            }
+        };
+        // The update may have been held up on its way to the node that would have passed it on.
+        let mut relays = carriers
+            .iter()
+            .filter_map(|message| message.receiving_peer())
+            .filter(|relay| !holders.contains(relay));
+        let relay = relays.next().filter(|_| reason.is_none());
+        self.add(Priority::Replication, last, Clause::from(text).and(reason));
+        if let Some(relay) = relay {
+            self.add_fate(id, relay, last);
+        }
+    }
+}
