@@ -17,7 +17,7 @@ PARTS = {
     "T": r"([\d.]+ [nµm]?s)",
     "I": r"(\d+)",
     "CLOCK": r"(\([^)]*\)|(?:\w+:\d+ after )?\{[^}]*\})",
-    "ROLE": r"(?: as ([\w-]+) in term (\d+))?",
+    "ROLE": r"(?: as ([\w-]+)(?: in term (\d+))?)?",
     "WHY": r"\(([a-z ,]+)\)",
     "TOKEN": r"(?:, with token (\d+))?",
 }
@@ -58,6 +58,7 @@ class Run:
 
     def __init__(self, events, numbered):
         self.events, self.numbered, self.now = events, numbered, 0
+        self.origin = None  # The update that the last read has returned.
         self.calls = {event["operation"]: event for event in self.find("call")}
         self.returns = {event["operation"]: event for event in self.find("return")}
         self.nodes = {event["node"] for event in self.find("booted")}
@@ -88,17 +89,26 @@ class Run:
         """Returns each state that a node had from `since` to now. By default, those of this instant."""
         state, states = {}, [{}]
         for event in self.events:
-            if event["at_ns"] <= self.now and event.get("node") == node and event["what"] in ("facts", "booted"):
+            if (
+                event["at_ns"] <= self.now
+                and event.get("node") == node
+                and event["what"] in ("facts", "booted")
+            ):
                 changes = {(fact["property"], fact.get("index")): fact for fact in event.get("state", [])}
                 state = {**state, **changes} if changes else {}
-                states = [*states, state] if event["at_ns"] >= (self.now if since is None else since) else [state]
+                states = (
+                    [*states, state] if event["at_ns"] >= (self.now if since is None else since) else [state]
+                )
         return states
 
     def fact(self, node, name, index=None):
         return self.states(node)[-1].get((name, index), {}).get("is")
 
     def stored(self, node, since=None):
-        return [values(state["value", None]) if ("value", None) in state else [] for state in self.states(node, since)]
+        return [
+            values(state["value", None]) if ("value", None) in state else []
+            for state in self.states(node, since)
+        ]
 
     def has(self, node, value, since=None):
         return [any(value in values(fact) for fact in state.values()) for state in self.states(node, since)]
@@ -115,20 +125,31 @@ class Run:
         ]
 
     def about(self, call, source=None, target=None):
-        return [message for message in self.link(source, target) if call["operation"] in message["operations"]]
+        return [
+            message for message in self.link(source, target) if call["operation"] in message["operations"]
+        ]
 
     def receives(self, node, value):
-        requests = [m for call in self.calls.values() if call["arg"] == value for m in self.about(call, target=node)]
+        requests = [
+            m for call in self.calls.values() if call["arg"] == value for m in self.about(call, target=node)
+        ]
         return any(message["arrival"] == self.now for message in self.carriers(value, node) + requests)
 
     def responds(self, node, call, role, term):
-        assert any(m["at_ns"] == self.now and m["type"] == "ok" for m in self.about(call, node, call["client"]))
-        assert role is None or (self.role(node)["role"], self.role(node)["term"]) == (role, int(term))
+        assert any(
+            m["at_ns"] == self.now and m["type"] == "ok" for m in self.about(call, node, call["client"])
+        )
+        assert role in (None, self.role(node)["role"])
+        assert term in (None, str(self.role(node)["term"]))
 
     def clocks(self, value):
         facts = [fact for event in self.events for fact in event.get("state", []) + event.get("carries", [])]
         versions = [version for fact in facts if isinstance(fact.get("is"), list) for version in fact["is"]]
-        return [clock(version["at"]) for version in versions if isinstance(version, dict) and version.get("value") == value]
+        return [
+            clock(version["at"])
+            for version in versions
+            if isinstance(version, dict) and version.get("value") == value
+        ]
 
     def faults(self, *kinds, until=None):
         started = self.find("fault-begins", self.now if until is None else until)
@@ -137,8 +158,14 @@ class Run:
     def is_delayed(self, message):
         kinds = ("slow-", "narrow", "reordering", "pause", "busy")
         faults = self.faults(*kinds, until=message["end"])
-        faults = [fault for fault in faults if not self.find("fault-ends", message["at_ns"] - 1, fault=fault["fault"])]
-        return not message["why"] and any(message["to"] in fault["nodes"] or not fault["nodes"] for fault in faults)
+        faults = [
+            fault
+            for fault in faults
+            if not self.find("fault-ends", message["at_ns"] - 1, fault=fault["fault"])
+        ]
+        return not message["why"] and any(
+            message["to"] in fault["nodes"] or not fault["nodes"] for fault in faults
+        )
 
 
 def clock(text):
@@ -146,7 +173,9 @@ def clock(text):
     if match := re.fullmatch(r"\(?(-?[\d.]+)( [nµm]?s)?(?:@|, )(\w+)\)?", text):
         return (round(nanoseconds(match[1] + match[2]) / 1e3) if match[2] else int(match[1]), match[3])
     dot, _, past = text.rpartition(" after ")
-    counts = re.findall(r"(\w+):(\d+)", past) or [(f"n{i + 1}", n) for i, n in enumerate(re.findall(r"\d+", past))]
+    counts = re.findall(r"(\w+):(\d+)", past) or [
+        (f"n{i + 1}", n) for i, n in enumerate(re.findall(r"\d+", past))
+    ]
     return {f"{node}:{n + 1}" for node, count in counts for n in range(int(count))} | ({dot} - {""})
 
 
@@ -160,7 +189,10 @@ def _(run, node, operation, role, term, reached):
         assert arrival == run.now or (arrival < run.now or is_known) == (other in names(reached))
 
 
-@rule(r"<N> served <OP><ROLE>( from its own copy| from the cop(?:y|ies) on <NS>)?(?:, with the value from <OP>|(, which held no written value))?")
+@rule(
+    r"<N> served <OP><ROLE>( from its own copy| from the cop(?:y|ies) on <NS>)?"
+    r"(?:, with the value from <OP>|(, which held no written value))?"
+)
 def _(run, node, operation, *details):
     role, term, has_source, copies, origin, is_empty = details
     call = run.operation(operation)
@@ -168,28 +200,46 @@ def _(run, node, operation, *details):
     seen = []
     for copy in (names(copies) or {node}) if has_source else ():
         answers = [m["carries"] for m in run.about(call, copy, node) if m["arrival"] <= run.now]
-        seen.append(run.stored(node, call["at_ns"]) if copy == node else [values(facts[-1]) for facts in answers if facts])
+        seen.append(
+            run.stored(node, call["at_ns"])
+            if copy == node
+            else [values(facts[-1]) for facts in answers if facts]
+        )
         assert seen[-1]
     if origin:
-        assert run.operation(origin)["arg"] == run.result(call)
+        run.origin = run.operation(origin)
+        assert run.origin["arg"] == run.result(call)
         assert any(run.result(call) in stored for states in seen for stored in states)
     assert not is_empty or all(any(not any(stored) for stored in states) for states in seen)
 
 
-@rule(r"<OP> had not completed")
-def _(run, operation):
-    assert not run.find("return", run.now, operation=run.operation(operation)["operation"], outcome="ok")
+@rule(r"that update had not completed")
+def _(run):
+    assert not run.find("return", run.now, operation=run.origin["operation"], outcome="ok")
+
+
+@rule(r"<N> did not answer in time")
+def _(run, node):
+    assert any(message["type"] == "Query" for message in run.link(target=node))
+    assert all(message["arrival"] >= run.now for message in run.link(node) if message["type"] == "Found")
 
 
 @rule(r"<N> sent <OP> to <N>, but (?:the message was lost <WHY>|every attempt up to <T> was lost <WHY>)")
 def _(run, source, operation, target, *details):
     carriers = run.carriers(run.operation(operation)["arg"], target)
     assert (carriers[0]["from"], carriers[0]["at_ns"]) == (source, run.now)
-    attempts = [m for m in carriers if m["at_ns"] < nanoseconds(details[1]) - ROUNDING] if details[1] else carriers[:1]
+    attempts = (
+        [m for m in carriers if m["at_ns"] < nanoseconds(details[1]) - ROUNDING]
+        if details[1]
+        else carriers[:1]
+    )
     assert {message["why"] for message in attempts} == names(details[0] or details[2])
 
 
-@rule(r"<N> sent <OP> to <N>, but (it did not arrive until|it was still in flight at|every attempt was lost <WHY> or still in flight at) <T>")
+@rule(
+    r"<N> sent <OP> to <N>, but (it did not arrive until|it was still in flight at|"
+    r"every attempt was lost <WHY> or still in flight at) <T>"
+)
 def _(run, source, operation, target, *details):
     claim, reasons, time = details
     carriers = run.carriers(run.operation(operation)["arg"], target)
@@ -207,14 +257,19 @@ def _(run, operation, node):
 @rule(r"(?:a message|messages) from <N> to <NS> (?:was|were) (?:delayed|lost <WHY>)")
 def _(run, source, targets, reasons):
     for target in names(targets):
-        assert any(m["why"] in names(reasons) if reasons else run.is_delayed(m) for m in run.link(source, target))
+        assert any(
+            m["why"] in names(reasons) if reasons else run.is_delayed(m) for m in run.link(source, target)
+        )
 
 
 @rule(r"a message for <OP> from <N> to <N> was (?:lost <WHY>|delayed(?: until <T>)?)")
 def _(run, operation, source, target, *details):
     reason, time = details
     sent = [m for m in run.about(run.operation(operation), source, target) if m["at_ns"] == run.now]
-    assert any(m["why"] == reason if reason else run.is_delayed(m) and (not time or near(time, m["end"])) for m in sent)
+    assert any(
+        m["why"] == reason if reason else run.is_delayed(m) and (not time or near(time, m["end"]))
+        for m in sent
+    )
 
 
 @rule(r"<OP> consulted no node that had <OP>")
@@ -225,8 +280,13 @@ def _(run, read, update):
 
 @rule(r"<N> (crashed at|was paused from) <T>(?: to <T>)?")
 def _(run, node, verb, start, end):
-    assert any(near(start, event["at_ns"]) for event in run.find("crashed" if "crash" in verb else "paused", node=node))
-    assert not end or any(near(end, e["at_ns"]) for e in run.find("resumed", node=node) + run.find("crashed", node=node))
+    assert any(
+        near(start, event["at_ns"])
+        for event in run.find("crashed" if "crash" in verb else "paused", node=node)
+    )
+    assert not end or any(
+        near(end, e["at_ns"]) for e in run.find("resumed", node=node) + run.find("crashed", node=node)
+    )
 
 
 @rule(r"fault: ([\w -]+?)(?: \(until <T>\))?")
@@ -235,14 +295,20 @@ def _(run, label, end):
     assert not end or near(end, run.find("fault-ends", fault=fault["fault"])[0]["at_ns"])
 
 
-@rule(r"<N> restarted without (?:<OP>|the grant to <N>), after a crash at <T>(?: in which it lost <I> unsynced records?)?")
+@rule(
+    r"<N> restarted without (?:<OP>|the grant to <N>), after a crash at <T>(?: in which it lost <I> unsynced records?)?"
+)
 def _(run, node, operation, *details):
     _, time, lost = details
     crash = run.find("crashed", run.now, node=node)[-1]
     assert run.find("booted", node=node, at_ns=run.now)
     assert near(time, crash["at_ns"])
     assert crash["lost_records"] == int(lost or 0)
-    had = run.has(node, run.operation(operation)["arg"]) if operation else [("grant", None) in s for s in run.states(node)]
+    had = (
+        run.has(node, run.operation(operation)["arg"])
+        if operation
+        else [("grant", None) in s for s in run.states(node)]
+    )
     assert (had[0], had[-1]) == (True, False)
 
 
@@ -260,23 +326,42 @@ def _(run, node, operation, index, source):
     assert any(message["arrival"] == run.now for message in run.link(source, node))
 
 
-@rule(r"<N> received <OP> but (?:did not log it|rejected it, because term <I> had ended)")
-def _(run, node, operation, term):
+@rule(r"<N> received <OP> but (?:had not applied it by <T>|rejected it, because term <I> had ended)")
+def _(run, node, operation, time, term):
     value = run.operation(operation)["arg"]
+    changes = run.find("facts", nanoseconds(time) - ROUNDING if time else 0, node=node)
+    assert not any(value in values(fact) for event in changes for fact in event["state"])
     assert run.receives(node, value)
     assert not all(run.has(node, value))
     assert not term or run.role(node)["term"] > int(term)
 
 
-@rule(r"(an operator promoted )?<N> (?:to|became) leader in term <I>(?: with the votes of <NS>)?(?:, although it lacked <OP>)?")
+@rule(
+    r"(an operator promoted )?<N> (?:to|became) leader in term <I>(?: with the votes of <NS>)?(?:, although it lacked <OP>)?"
+)
 def _(run, is_promoted, node, term, *details):
     voters, lacked = details
     assert run.find("role", node=node, at_ns=run.now, role="leader", term=int(term))
     assert bool(is_promoted) == bool(run.find("operator", node=node, at_ns=run.now))
     vote = [{"property": "term", "is": int(term)}, {"property": "granted", "is": True}]
     for voter in names(voters) - {node}:
-        assert any(m["type"] == "Vote" and m["carries"] == vote and m["arrival"] <= run.now for m in run.link(voter, node))
+        assert any(
+            m["type"] == "Vote" and m["carries"] == vote and m["arrival"] <= run.now
+            for m in run.link(voter, node)
+        )
     assert not lacked or not all(run.has(node, run.operation(lacked)["arg"]))
+
+
+@rule(r"<N> restarted and resumed its role as leader")
+def _(run, node):
+    assert run.find("booted", node=node, at_ns=run.now)
+    assert run.role(node)["role"] == "leader"
+
+
+@rule(r"<N> was waiting for the leader's next message to announce the commit")
+def _(run, node):
+    facts = [fact for m in run.link(target=node) if m["arrival"] < run.now for fact in m["carries"]]
+    assert all(fact["is"] <= run.role(node)["commit"] for fact in facts if fact["property"] == "committed")
 
 
 @rule(r"<N> was already leader in term <I>")
@@ -289,7 +374,9 @@ def _(run, node, renewed, left):
     renewals = [event for event in run.find("facts", run.now, node=node) if "lease" in event["changed"]]
     assert run.fact(node, "lease")
     assert near(renewed, renewals[-1]["at_ns"])
-    assert near(left, run.find("step-fact", node=node, at_ns=run.now, property="lease read")[0]["is"]["at_ns"])
+    assert near(
+        left, run.find("step-fact", node=node, at_ns=run.now, property="lease read")[0]["is"]["at_ns"]
+    )
 
 
 @rule(r"<N>'s clock (had jumped forward by <T>|had jumped back by <T>|was frozen|ran [\d.]+% (?:slow|fast))")
@@ -300,7 +387,12 @@ def _(run, node, change, *_):
 
 @rule(r"<N>'s clock was <T> (ahead|behind)")
 def _(run, node, skew, direction):
-    readings = [reading for call in run.calls.values() for reading, issuer in run.clocks(call["arg"] or 0) if issuer == node]
+    readings = [
+        reading
+        for call in run.calls.values()
+        for reading, issuer in run.clocks(call["arg"] or 0)
+        if issuer == node
+    ]
     arrivals = [message["arrival"] for message in run.link(target=node) if message["type"] == "write"]
     sign = 1 if direction == "ahead" else -1
     assert any(near(skew, sign * (reading * 1e3 - arrival)) for reading in readings for arrival in arrivals)
@@ -318,14 +410,21 @@ def _(run, node, verb, operation):
     assert (verb == "had received") in run.has(node, run.operation(operation)["arg"])
 
 
-@rule(r"<N> (received|replaced|found|combined the siblings) <I> (?:but kept|with|but chose|and) <I>, whose \w+ <CLOCK> ([a-z ]+) <CLOCK>")
+@rule(
+    r"<N> (received|replaced|found|combined) <I> (?:but kept|with|but chose|with its sibling) <I>, "
+    r"whose \w+ <CLOCK> ([a-z ]+) <CLOCK>"
+)
 def _(run, node, verb, *details):
     (loser, winner), (first, relation, second) = map(int, details[:2]), details[2:]
     first, second = clock(first), clock(second)
     assert first in run.clocks(winner)
     assert second in run.clocks(loser)
     is_concurrent = not first <= second and not second <= first
-    assert {"is greater than": first > second, "dominates": first > second, "is concurrent with": is_concurrent}[relation]
+    assert {
+        "is greater than": first > second,
+        "dominates": first > second,
+        "is concurrent with": is_concurrent,
+    }[relation]
     stored = run.stored(node)
     if verb == "received":
         assert run.receives(node, loser) or any(m["at_ns"] == run.now for m in run.carriers(loser, None))
@@ -334,14 +433,21 @@ def _(run, node, verb, *details):
         assert [loser] in stored
         assert stored[-1] == [winner]
     else:
-        results = [m["carries"][0]["is"] for m in run.link(node) if m["at_ns"] == run.now and m["type"] == "ok" and m["carries"]]
+        results = [
+            m["carries"][0]["is"]
+            for m in run.link(node)
+            if m["at_ns"] == run.now and m["type"] == "ok" and m["carries"]
+        ]
         assert (winner if verb == "found" else sorted([loser, winner])) in results
 
 
 @rule(r"<N> obtained the lock(?: from <NS>)? for <OP><TOKEN>")
 def _(run, worker, grantors, operation, token):
     holder = run.fact(worker, "holder")
-    assert (holder["client"], holder.get("token")) == (run.operation(operation)["client"], token and int(token))
+    assert (holder["client"], holder.get("token")) == (
+        run.operation(operation)["client"],
+        token and int(token),
+    )
     assert not run.states(worker)[0].get(("holder", None), {}).get("is")
     for node in names(grantors):
         assert grants(run, node, worker)
@@ -351,7 +457,11 @@ def grants(run, node, worker):
     """Returns the times at which a lock node has stored a grant on a message from a worker."""
     steps = {event["step"]: event["message"] for event in run.find("delivered")}
     senders = defaultdict(str, {message["message"]: message["from"] for message in run.messages})
-    stores = [e for e in run.find("facts", run.now, node=node) if any(f["property"] == "grant" and "is" in f for f in e["state"])]
+    stores = [
+        e
+        for e in run.find("facts", run.now, node=node)
+        if any(f["property"] == "grant" and "is" in f for f in e["state"])
+    ]
     return [event["at_ns"] for event in stores if senders[steps.get(event["step"])] == worker]
 
 

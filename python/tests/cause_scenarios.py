@@ -17,7 +17,7 @@ def generate(family, seed, random_delays=False):
     scenario = locks(rng) if family == "locks" else register(rng, family)
     nodes = scenario["cluster"]["nodes"]
     for index in range(rng.randint(1, 3)):
-        scenario["faults"].append({**fault(rng, nodes, index), "at": ms(rng.randint(5, 400))})
+        scenario["faults"].append({**fault(rng, nodes, index), "at": ms(rng.randint(5, 295))})
     rng.shuffle(scenario["faults"])
     for index, entry in enumerate(scenario["faults"]):
         kind = next(name for name in entry if name not in ("label", "at", "lasting"))
@@ -60,7 +60,13 @@ def register(rng, family):
     ]
     if strategy["options"].get("reads") == "lease":
         strategy["weakenings"] = ["raft-lease-no-drift-bound"]
-    return {"cluster": {"nodes": nodes}, "strategy": strategy, "clients": clients, "faults": faults, "operator": operator}
+    return {
+        "cluster": {"nodes": nodes},
+        "strategy": strategy,
+        "clients": clients,
+        "faults": faults,
+        "operator": operator,
+    }
 
 
 def with_leader(rng, family, times, operator):
@@ -68,7 +74,11 @@ def with_leader(rng, family, times, operator):
     raft = {"initial_leader": "n1", "election_timeout": ["40ms", "70ms"], "heartbeat_interval": "15ms"}
     lag = obstacle(rng, "n1", follower, times[1] + rng.randint(-20, 3), 400)
     if plot == "lag":
-        return {**raft, "reads": "local"} if family == "raft" else {"reads": "any"}, ["n1", "n1", follower], [lag]
+        return (
+            {**raft, "reads": "local"} if family == "raft" else {"reads": "any"},
+            ["n1", "n1", follower],
+            [lag],
+        )
     partition = {"at": "90ms", "lasting": "350ms", "partition": [["n1"], ["n2", "n3"]]}
     targets = ["n1", {"leader": ["n2", "n3"]}, "n1"]
     if family == "raft" and plot == "deposed":
@@ -121,7 +131,14 @@ def locks(rng):
         loss = rng.choice([{"clock-step": {"nodes": "l2", "by": "2s"}}, {"crash": "l2", "lasting": "10ms"}])
         faults = [obstacle(rng, "w1", "l3", 20, 300), {"at": "100ms", **loss}]
     nodes = ["l1", "l2", "l3", "disk", "w1", "w2"]
-    return {"cluster": {"nodes": nodes}, "strategy": strategy, "clients": clients, "faults": faults}
+    model = "list" if plot == "append" else "mutex"
+    return {
+        "model": model,
+        "cluster": {"nodes": nodes},
+        "strategy": strategy,
+        "clients": clients,
+        "faults": faults,
+    }
 
 
 if __name__ == "__main__":

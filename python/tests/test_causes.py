@@ -40,7 +40,7 @@ def passes_without(directory, scenario, labels):
 
 def check_replays(directory, scenario, explanation):
     others = {fault["label"] for fault in scenario["faults"]} - set(explanation["faults"])
-    for sentence in explanation["replays"]:
+    for sentence in (sentence for sentence in explanation["replays"] if "data's path" not in sentence):
         for removed in [{label} for label in re.findall("`([^`]*)`", sentence)] or [others]:
             assert passes_without(directory, scenario, removed) == ("is linearizable" in sentence), sentence
 

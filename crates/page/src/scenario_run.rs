@@ -155,8 +155,18 @@ impl<'a> ScenarioRun<'a> {
         if let Some(faults) = &self.trial.run.settled_faults {
             environment.faults.clone_from(faults);
         }
-        let mut rerun = experiment.rerunner(self.trial);
-        Some(Cause::tested(input, &environment, &mut |removed| can_replay.then(|| rerun(removed))?, style))
+        let returns = input.marks().numbered.iter().filter_map(|&id| input.history.record(id).returned());
+        let end = returns
+            .max()
+            .and_then(|last| experiment.replay_end(self.trial, VirtualDuration(last.0.unsigned_abs())));
+        let (mut rerunner, mut has_replayed) = (experiment.rerunner(self.trial, end), false);
+        let rerun =
+            &mut |removed: &[usize]| can_replay.then(|| rerunner(removed))?.inspect(|_| has_replayed = true);
+        let mut cause = Cause::tested(input, &environment, rerun, style);
+        cause
+            .replays
+            .extend(end.filter(|_| has_replayed).map(|end| format!("Each replay covers the first {end}.")));
+        Some(cause)
     }
 
     /// Returns whether the run is small enough for the simulator that an editable report embeds.

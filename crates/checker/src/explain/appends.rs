@@ -217,10 +217,12 @@ pub(crate) fn find_lost_append(
                     vec![not_overwritten],
                     vec![Fact::LacksPiece { append, read }],
                 ];
+                let seen = subject.observed_value(read).map(value_text).unwrap_or_default();
                 let has_suffix = |other| {
                     subject
                         .observed_value(other)
-                        .is_some_and(|value| value_text(value).contains(&value_text(suffix)))
+                        .map(value_text)
+                        .is_some_and(|text| text.starts_with(&seen) && text.contains(&value_text(suffix)))
                 };
                 return vec![Candidate {
                     kind: subject.missed_append(read, has_suffix),

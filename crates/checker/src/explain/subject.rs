@@ -86,16 +86,16 @@ impl<'a> Subject<'a> {
         self.origin
     }
 
-    /// Classifies a read that misses an append. The append is not lost if the last read of all `has` it.
+    /// Classifies a read that misses an append. It is merely stale if the last read of all `extends` it with that append.
     pub(crate) fn missed_append(
         &self,
         read: OperationId,
-        has: impl Fn(OperationId) -> bool,
+        extends: impl Fn(OperationId) -> bool,
     ) -> super::AnomalyKind {
         let later = self
             .non_failed()
             .filter(|&id| self.record(id).operation.is_read() && self.is_ok(id) && self.precedes(read, id));
-        let survives = later.max_by_key(|&id| self.record(id).call).is_some_and(has);
+        let survives = later.max_by_key(|&id| self.record(id).call).is_some_and(extends);
         if survives { super::AnomalyKind::StaleRead } else { super::AnomalyKind::LostAppend }
     }
 

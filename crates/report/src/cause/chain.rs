@@ -9,7 +9,7 @@ use crate::describe::phrase;
 use crate::phrases::Phrases;
 use crate::text::{format_value, truncate};
 use crate::timeline::TimelineInput;
-use crate::trace_index::{Status, TraceIndex};
+use crate::trace_index::{Fate, Status, TraceIndex};
 
 /// Background lines are kept only up to this total.
 pub(super) const USUAL_LINES: usize = 6;
@@ -61,8 +61,8 @@ pub(super) struct Chain<'a> {
     pub(super) lines: Vec<Line>,
     /// Lines that are shown only to cite a fault which no other line has.
     pub(super) reserve: Vec<(VirtualTime, Clause)>,
-    /// The updates that have been followed, each with the node.
-    pub(super) followed: Vec<(OperationId, NodeId)>,
+    /// The updates that have been followed, each with a node and its fate there.
+    pub(super) followed: Vec<(OperationId, NodeId, Fate)>,
     /// The steps of the elections that have a line.
     pub(super) elections: Vec<usize>,
 }
@@ -100,7 +100,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Keeps at most `limit` of the most important lines, and sorts them by time.
-    pub(super) fn finish(mut self, limit: usize) -> Vec<CauseLine> {
+    pub(super) fn finish(&mut self, limit: usize) -> Vec<CauseLine> {
         let is_optional =
             |line: &Line| line.priority == Priority::Background && line.clause.faults.is_empty();
         anachron_sorted::by_key(&mut self.lines, |line| (is_optional(line), line.priority, line.at));
@@ -108,9 +108,33 @@ impl<'a> Chain<'a> {
         let wanted = if self.detail == Detail::Brief { required } else { required.max(USUAL_LINES) };
         self.lines.truncate(wanted.min(limit));
         anachron_sorted::by_key(&mut self.lines, |line| {
-            (line.at, line.step, line.priority == Priority::Response)
+            let rank = match line.priority {
+                Priority::Stamp => 0,
+                Priority::Contest => 1,
+                Priority::Response => 3,
+                _ => 2,
+            };
+            (line.at, line.step, rank)
         });
-        self.lines.into_iter().map(|line| CauseLine { at: line.at, text: line.clause.text }).collect()
+        self.lines.drain(..).map(|line| CauseLine { at: line.at, text: line.clause.text }).collect()
+    }
+
+    /// Describes each numbered operation where it is first mentioned, other than as the source of a value that is shown.
+    pub(super) fn introduce_operations(&self, lines: &mut [CauseLine]) {
+        for (position, &id) in self.input.marks.numbered.iter().enumerate() {
+            let label = self.input.style.mark(position + 1);
+            let mention = lines.iter_mut().find_map(|line| {
+                let is_word = |&start: &usize| {
+                    (start == 0 || line.text[..start].ends_with(' '))
+                        && !line.text[..start].ends_with("value from ")
+                        && !line.text[start + label.len()..].starts_with(char::is_alphanumeric)
+                };
+                Some((line.text.match_indices(&label).map(|(start, _)| start).find(is_word)?, &mut line.text))
+            });
+            if let Some((start, text)) = mention {
+                text.replace_range(start..start + label.len(), &self.operation(id));
+            }
+        }
     }
 
     pub(super) fn name(&self, node: NodeId) -> String {
@@ -147,10 +171,14 @@ impl<'a> Chain<'a> {
     /// Formats a node's role: ` as leader in term 2`. Empty with [`Detail::Brief`], and for a node that has
     /// no term and is not the leader.
     pub(super) fn role(&self, status: Status) -> String {
+        let has_one_term = self.trace.leaders.iter().all(|leader| leader.term == status.term);
         match status.term {
             _ if self.detail == Detail::Brief || status.role.is_empty() => String::new(),
-            0 if status.is_leader => format!(" as {}", status.role),
+            0 if status.is_leader || matches!(status.role, "middle" | "tail") => {
+                format!(" as {}", role_noun(status.role))
+            }
             0 => String::new(),
+            _ if has_one_term => format!(" as {}", role_noun(status.role)),
             term => format!(" as {} in {}", role_noun(status.role), self.phrases.term(term)),
         }
     }

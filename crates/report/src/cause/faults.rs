@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use anachron_trace::{Endpoint, Loss};
-use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
+use anachron_vocabulary::{ClientId, NodeId, OperationId, VirtualTime};
 use anachron_world::Fault;
 
 use super::Priority;
@@ -93,17 +93,33 @@ impl<'a> Chain<'a> {
     /// Says how a node's clock deviated in a period, if it did.
     pub(super) fn clock_rate(&self, node: NodeId, period: &Period, is_wall: bool) -> Option<Clause> {
         let (faults, name) = (self.clock_faults(node, period, is_wall), self.name(node));
-        if !faults.is_empty() {
-            return Some(Clause::new(format!("{name}'s clock had been disturbed"), faults));
-        }
-        let drift = self
-            .environment?
-            .clocks
-            .get(node.index())
-            .map(|clock| clock.drift_ppm)
-            .filter(|&ppm| ppm != 0)?;
-        let direction = if drift < 0 { "slow" } else { "fast" };
-        Some(format!("{name}'s clock ran {}% {direction}", f64::from(drift.unsigned_abs()) / 1e4).into())
+        let environment = self.environment?;
+        let rate = |ppm: i32| {
+            format!("ran {}% {}", f64::from(ppm.unsigned_abs()) / 1e4, if ppm < 0 { "slow" } else { "fast" })
+        };
+        let parts = faults
+            .iter()
+            .filter_map(|&fault| self.trace.faults[fault].number)
+            .flat_map(|number| environment.faults[number].fault.parts());
+        let length = period.end().since(*period.start()).0;
+        let drift = |ppm: i32| (length / 1_000_000 * u64::from(ppm.unsigned_abs()), rate(ppm));
+        // Each deviation has an estimate of its size, and the largest is described.
+        let deviations = parts.filter(|part| part.nodes() == [node]).filter_map(|part| match *part {
+            Fault::ClockStep { by, .. } if is_wall => Some((
+                by.unsigned_abs(),
+                format!(
+                    "had jumped {} by {}",
+                    if by < 0 { "back" } else { "forward" },
+                    self.duration(by.unsigned_abs())
+                ),
+            )),
+            Fault::ClockDrift { ppm, .. } => Some(drift(ppm)),
+            Fault::ClockFreeze { .. } => Some((length, "was frozen".to_owned())),
+            _ => None,
+        });
+        let configured = environment.clocks.get(node.index()).filter(|clock| clock.drift_ppm != 0);
+        let (_, text) = deviations.chain(configured.map(|clock| drift(clock.drift_ppm))).max()?;
+        Some(Clause::new(format!("{name}'s clock {text}"), faults))
     }
 
     /// Returns the faults that lost or delayed a message.
@@ -165,6 +181,18 @@ impl<'a> Chain<'a> {
         let end = end.map(|(_, step)| format!(" to {}", self.phrases.time(step.at))).unwrap_or_default();
         let faults = self.on_node(node, &period, |fault| matches!(fault, Fault::Pause { .. }));
         Some(Clause::new(format!("{name} was paused from {at}{end}"), faults))
+    }
+
+    /// Says that a client was paused or down in a period, if it was.
+    pub(super) fn client_outage(&self, client: ClientId, period: &Period) -> Option<Clause> {
+        let faults = self.find(
+            period,
+            |fault| fault.paused_client() == Some(&client) || *fault == Fault::ClientCrash { client },
+            |_| false,
+        );
+        (!faults.is_empty()).then(|| {
+            Clause::new(format!("its client {} was unresponsive", self.phrases.client(client)), faults)
+        })
     }
 
     /// Returns the messages that were on their way at some time between two steps.
@@ -304,6 +332,19 @@ impl<'a> Chain<'a> {
 
     /// Lists the faults on some nodes since a time, for a trace that does not show the data.
     pub(super) fn add_nearby_faults(&mut self, nodes: &[NodeId], since: VirtualTime) {
+        let first = self.trace.steps.partition_point(|step| step.at < since);
+        for &node in nodes {
+            let stop = self
+                .trace
+                .steps_of(node, first..self.trace.early_steps().len())
+                .find(|(_, step)| step.after.down);
+            if let Some((step, crash)) =
+                stop.and_then(|(step, _)| Some((step, self.outage(node, step, step)?)))
+                && !self.lines.iter().any(|line| line.clause.text.contains(&crash.text))
+            {
+                self.add(Priority::Fault, step, crash);
+            }
+        }
         let cited = self.faults_on_path();
         for (index, fault) in self.trace.faults.iter().enumerate() {
             let affects = fault.nodes.is_empty()

@@ -39,13 +39,31 @@ impl<'a> Chain<'a> {
         let reign = |node: NodeId, step: usize| {
             let status = trace.status_after(node, step);
             self.election(step, |leader| {
-                if status.is_leader { leader.node == node } else { leader.term <= status.term }
+                // A leader that resumes its role when it restarts has not been elected again.
+                let is_new =
+                    leader.at == trace.leaders[0].at || !trace.restarts.contains(&(leader.at, leader.node));
+                is_new
+                    && (leader.term > 0 || leader.at == trace.leaders[0].at)
+                    && if status.is_leader { leader.node == node } else { leader.term <= status.term }
             })
         };
         let (Some(first), Some(second)) = (reign(witness.node, witness.step), reign(node, last)) else {
             return;
         };
+        if first.0.at == second.0.at {
+            return;
+        }
         let is_leader = trace.status_after(node, last).is_leader;
+        let resumption = self
+            .election(last, |leader| leader.node == node)
+            .filter(|&(_, step)| is_leader && step > second.1);
+        if let Some((leader, step)) = resumption {
+            self.add(
+                Priority::Leadership,
+                step,
+                format!("{} restarted and resumed its role as {}", self.name(node), leader.role),
+            );
+        }
         if first.1 > second.1 && is_leader {
             self.add_election(first, None);
         } else if first.1 < second.1 {
@@ -99,7 +117,7 @@ impl<'a> Chain<'a> {
             (!voters.is_empty()).then(|| format!(" with the votes of {}", self.phrases.nodes(&voters))),
         );
         parts.extend(missing.map(|update| format!(", although it lacked {}", self.short_label(update))));
-        let previous = self.election(step - 1, |_| true);
+        let previous = self.election(step.saturating_sub(1), |_| true);
         let reason = previous.filter(|_| !is_promoted).and_then(|(previous, since)| {
             if previous.node == node {
                 return self.outage(node, since, step);
@@ -135,10 +153,10 @@ impl<'a> Chain<'a> {
             .filter(|&other| other != node)
             .map(|other| (other, trace.status_after(other, step)));
         let rivals = others.filter(|(_, other)| {
-            other.role == own.role
-                && (own.is_leader && other.term >= own.term || is_in_chain && other.term > own.term)
+            own.is_leader && other.is_leader && other.term >= own.term.max(1)
+                || is_in_chain && other.term > own.term && (other.is_leader || other.role == own.role)
         });
-        let (other, status) = rivals.max_by_key(|(_, status)| status.term).filter(|_| own.term > 0)?;
+        let (other, status) = rivals.max_by_key(|(_, status)| (status.term, status.role == own.role))?;
         let adverb = if status.term > own.term { "already" } else { "also" };
         Some(format!(
             "{} was {adverb} {} in {}",
@@ -148,7 +166,23 @@ impl<'a> Chain<'a> {
         ))
     }
 
-    /// Names the replicas that a node counted on when it acknowledged an update, if they have changed during the run.
+    /// Says that a leader acknowledged an entry of an earlier term, if it did.
+    pub(super) fn inherited_entry(
+        &self,
+        &Observation { id, node, step, .. }: &Observation,
+    ) -> Option<String> {
+        let (trace, current) = (self.trace, &self.trace.steps[step]);
+        let Datum::Entry(entry) =
+            trace.fact(node, Property::Entry(trace.log_index(node, id, current.at)?), step)?
+        else {
+            return None;
+        };
+        (1..current.after.term)
+            .contains(&entry.term)
+            .then(|| format!("its entry was from {}", self.phrases.term(entry.term)))
+    }
+
+    /// Names the replicas that a node counted on when it responded, if they have changed during the run.
     pub(super) fn configuration(&self, &Observation { node, step, .. }: &Observation) -> Option<String> {
         [(Property::InSync, "in-sync set"), (Property::Members, "configuration")].into_iter().find_map(
             |(property, noun)| {

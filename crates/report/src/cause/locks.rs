@@ -55,7 +55,7 @@ impl<'a> Chain<'a> {
         Some(Tenure { id, worker, holder, requested, granted, records })
     }
 
-    /// Explains a violation in a system of workers and leases. Returns `false` if the run has no overlapping tenures.
+    /// Explains a violation in a system of workers and leases. Returns `false` if the counterexample involves no two tenures.
     pub(super) fn add_lock_conflict(&mut self, observation: &Observation) -> bool {
         let (trace, record) = (self.trace, self.trace.history.record(observation.id));
         if !trace.steps.iter().any(|step| step.change(Property::Grant(record.key)).is_some()) {
@@ -99,7 +99,7 @@ impl<'a> Chain<'a> {
             ))
         });
         let writes: Vec<_> = writes.collect();
-        let conflicts =
+        let mut conflicts =
             writes.iter().zip(writes.iter().skip(1)).filter_map(|(&lost, &late @ (_, message, id))| {
                 let (_, answer) = trace
                     .receipts(id, message.sender()?, trace.step_index(message.position))
@@ -110,8 +110,8 @@ impl<'a> Chain<'a> {
             });
         let missed =
             self.miss(observation).map(|miss| trace.update(miss.update).fate(resource, observation.step));
-        let (read, lost, (step, message, id)) =
-            conflicts.max_by_key(|(_, _, late)| missed == Some(Fate::Overwritten { step: late.0 }))?;
+        let (read, lost, (step, message, id)) = conflicts
+            .rfind(|(_, _, late)| !matches!(missed, Some(Fate::Overwritten { step }) if step != late.0))?;
         let tenure = |message: &Message<'_>, id| {
             self.tenure(id, message.sender()?, trace.step_index(message.position))
         };
@@ -172,7 +172,7 @@ impl<'a> Chain<'a> {
             let text = format!(
                 "{} obtained the lock{source} for {}{}",
                 self.name(tenure.worker),
-                self.operation(tenure.id),
+                self.short_label(tenure.id),
                 token(tenure.holder)
             );
             self.add(Priority::Response, tenure.granted, text);
@@ -293,6 +293,8 @@ impl<'a> Chain<'a> {
             })?
         });
         let is_held = trace.fact(first.worker, Property::Holder(key), step).is_some();
+        let client = trace.history.record(first.id).client;
+        let reason = self.client_outage(client, &period).filter(|_| !is_held).or(reason);
         let unreleased = (is_held && reason.is_none()).then(|| format!("{worker} had not released the lock"));
         self.add(Priority::Replication, step, Clause::from(text).and(reason).and(unreleased));
         true

@@ -89,7 +89,9 @@ impl Cause {
         };
         let faults = cited.iter().map(|&fault| trace.faults[fault].label.to_owned()).collect();
         chain.cite(&cited);
-        Self { lines: chain.finish(MAX_CAUSE_LINES), faults, replays }
+        let mut lines = chain.finish(MAX_CAUSE_LINES);
+        chain.introduce_operations(&mut lines);
+        Self { lines, faults, replays }
     }
 
     /// Renders the cause for a terminal. Empty if it has no lines.
@@ -108,6 +110,10 @@ enum Priority {
     Response,
     Acknowledgement,
     Rejection,
+    /// The clock that an update was given.
+    Stamp,
+    /// A comparison of clocks on arrival.
+    Contest,
     Replication,
     Leadership,
     Discarded,

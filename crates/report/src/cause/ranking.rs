@@ -85,7 +85,7 @@ impl<'a> Chain<'a> {
             self.version(own.version),
             self.against(rival, own.version)
         );
-        self.add(Priority::Replication, step, text);
+        self.add(Priority::Contest, step, text);
     }
 
     /// Explains why a read returned another version, although an update had reached one of its copies.
@@ -162,7 +162,7 @@ impl<'a> Chain<'a> {
         current.dedup();
         let [older, .., newer] = current[..] else { return false };
         let text = format!(
-            "{} combined the siblings {} and {}",
+            "{} combined {} with its sibling {}",
             self.name(observation.node),
             self.version(older),
             self.against(newer, older)
@@ -180,7 +180,7 @@ impl<'a> Chain<'a> {
         let is_repeated = trace.stamps_of(other.update).any(|stamp| stamp.step < other.step);
         let (earlier, later) = if own.step < other.step { (own, other) } else { (other, own) };
         if is_repeated && own.step < other.step {
-            self.add(Priority::Replication, other.step, self.stamped(other));
+            self.add(Priority::Stamp, other.step, self.stamped(other));
             return self.add_retry(other.update);
         }
         if compare(&later.version.clock, &earlier.version.clock) == Some(Ordering::Greater)
@@ -192,15 +192,15 @@ impl<'a> Chain<'a> {
         let is_skewed = skews.iter().any(Option::is_some);
         let [ahead, behind] = skews;
         self.add(
-            if is_skewed { Priority::Replication } else { Priority::Background },
+            if is_skewed { Priority::Stamp } else { Priority::Background },
             earlier.step,
             self.stamped(earlier).and(ahead),
         );
         let (name, label) = (self.name(later.node), self.short_label(earlier.update));
-        let knowledge = match trace.update(earlier.update).fate(later.node, later.step - 1) {
+        let knowledge = match trace.update(earlier.update).fate(later.node, later.step.saturating_sub(1)) {
             _ if is_skewed => None,
             Fate::Absent | Fate::Unstored { .. } | Fate::LostInCrash { .. } => {
-                self.add_fate(earlier.update, later.node, later.step - 1);
+                self.add_fate(earlier.update, later.node, later.step.saturating_sub(1));
                 Some(format!("{name} did not have {label}"))
             }
             _ if noun(&later.version.clock) == "vector" => {
@@ -208,14 +208,14 @@ impl<'a> Chain<'a> {
             }
             _ => Some(format!("{name} had received {label}, but its clock had not advanced past it")),
         };
-        self.add(Priority::Replication, later.step, self.stamped(later).and(behind).and(knowledge));
+        self.add(Priority::Stamp, later.step, self.stamped(later).and(behind).and(knowledge));
     }
 
     fn stamped(&self, Stamp { update, version, node, .. }: Stamp<'_>) -> Clause {
         format!(
             "{} gave {} the {} {}",
             self.name(node),
-            self.operation(update),
+            self.short_label(update),
             noun(&version.clock),
             self.clock(version)
         )

@@ -26,8 +26,8 @@ enum Finding {
     Remains,
     /// The history is linearizable. The text says what became of the anomalous operation, if that changed.
     Cured(Option<String>),
-    /// Only a different violation occurred.
-    Differs,
+    /// Only a different violation occurred. The text is as for `Cured`.
+    Differs(Option<String>),
 }
 
 impl Finding {
@@ -36,7 +36,8 @@ impl Finding {
             Self::Remains => "the violation remains".to_owned(),
             Self::Cured(None) => "the history is linearizable".to_owned(),
             Self::Cured(Some(result)) => format!("{result} and the history is linearizable"),
-            Self::Differs => "the run has a different violation".to_owned(),
+            Self::Differs(None) => "only a different violation occurs".to_owned(),
+            Self::Differs(Some(result)) => format!("{result}, but a different violation occurs"),
         }
     }
 }
@@ -115,7 +116,7 @@ impl Replays<'_, '_> {
             candidates.iter().partition(|&&fault| match self.without(&Faults::from([fault])) {
                 Some(Finding::Cured(_)) => true,
                 Some(Finding::Remains) => false,
-                Some(Finding::Differs) | None => path.contains(&fault),
+                Some(Finding::Differs(_)) | None => path.contains(&fault),
             });
         if spare.is_empty() || self.with_only(&cited) == Some(Finding::Remains) {
             return cited;
@@ -131,7 +132,8 @@ impl Replays<'_, '_> {
             }
         }
         cited.extend(spare.intersection(&path));
-        cited
+        // Some fault is needed, so those that did act are not all acquitted.
+        if cited.is_empty() { path } else { cited }
     }
 
     fn sentences(&mut self, cited: &Faults) -> Vec<String> {
@@ -148,8 +150,7 @@ impl Replays<'_, '_> {
             }
         }
         let sentence = |(finding, names): (Finding, Vec<String>)| {
-            let reason =
-                if finding == Finding::Remains { ", because another fault takes its place" } else { "" };
+            let reason = if finding == Finding::Remains { ", because the other faults suffice" } else { "" };
             format!("Replayed without {}, {}{reason}.", names.join(" or without "), finding.text())
         };
         let mut sentences: Vec<String> = groups.into_iter().map(sentence).collect();
@@ -165,18 +166,27 @@ impl Replays<'_, '_> {
                     1 => "the other fault".to_owned(),
                     others => format!("the other {} faults", number(others)),
                 };
-                let timing = if finding == Finding::Remains { "" } else { "events take another course: " };
-                sentences.push(format!("Replayed without {others}, {timing}{}.", finding.text()));
+                let result = match finding {
+                    Finding::Remains => finding.text(),
+                    Finding::Cured(_) => "the timing differs, and the history is linearizable".to_owned(),
+                    Finding::Differs(_) => "the timing differs, and so does the violation".to_owned(),
+                };
+                sentences.extend(cited.is_empty().then(|| "No fault acted on the data's path.".to_owned()));
+                sentences.push(format!("Replayed without {others}, {result}."));
             }
         }
-        sentences.extend((!is_complete).then(|| "Not every fault was tested by replay.".to_owned()));
+        sentences.extend(
+            (!is_complete).then(|| "Some replays were skipped, because they would take too long.".to_owned()),
+        );
         sentences
     }
 
     /// Compares a replay with the run. Returns `None` if its verdict is undecided.
     fn compare(&self, history: &History, verdict: &HistoryVerdict) -> Option<Finding> {
         let (original, marks) = (self.chain.trace.history, self.chain.input.marks);
-        let twin = |id| counterpart(original, id, history);
+        let twins: BTreeMap<_, _> =
+            marks.numbered.iter().filter_map(|&id| Some((id, counterpart(original, id, history)?))).collect();
+        let twin = |id| twins.get(&id).copied();
         let is_unchanged = |&id: &OperationId| {
             let outcome = &original.record(id).outcome;
             twin(id).is_some_and(|(_, twin)| twin.outcome == *outcome || *outcome == Outcome::Unknown)
@@ -190,21 +200,19 @@ impl Replays<'_, '_> {
                 twin(first).zip(twin(second)).is_some_and(|((_, first), (_, second))| first.precedes(second))
             })
         };
+        let changed = marks.numbered.iter().rfind(|id| !is_unchanged(id));
+        let change = changed
+            .and_then(|&id| Some(format!("{} {}", self.chain.short_label(id), self.outcome(twin(id)?.1))));
         match verdict.kind() {
             VerdictKind::Undecided => None,
-            VerdictKind::Linearizable => {
-                let changed = marks.numbered.iter().rfind(|id| !is_unchanged(id));
-                Some(Finding::Cured(changed.and_then(|&id| {
-                    Some(format!("{} {}", self.chain.short_label(id), self.outcome(twin(id)?.1)))
-                })))
-            }
+            VerdictKind::Linearizable => Some(Finding::Cured(change)),
             VerdictKind::NotLinearizable => {
                 let (wrong, (_, counterexample)) = (marks.wrong?, verdict.first_violation(history)?);
                 let is_blamed = twin(wrong)
                     .is_some_and(|(id, _)| counterexample.operations.iter().any(|other| other.id == id));
                 let remains = is_unchanged(&wrong)
                     && (is_blamed || marks.numbered.iter().all(|id| is_unchanged(id) && keeps_order(id)));
-                Some(if remains { Finding::Remains } else { Finding::Differs })
+                Some(if remains { Finding::Remains } else { Finding::Differs(change) })
             }
         }
     }

@@ -54,7 +54,7 @@ impl Chain<'_> {
                 }
             })
         };
-        let snapshot = if state(earlier.copies[0]) == state((node, step)) {
+        let snapshot = if self.is_traced(earlier.id) && state(earlier.copies[0]) == state((node, step)) {
             "the same snapshot as"
         } else {
             "a snapshot without"

@@ -1,12 +1,12 @@
 //! Describes what became of an update at the nodes whose copies a result was taken from.
 
 use anachron_node::{Datum, Property};
-use anachron_vocabulary::{NodeId, OperationId};
+use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
 use super::faults::loss_reasons;
-use crate::trace_index::{Fate, Message, Observation, versions, virtual_time};
+use crate::trace_index::{Delivery, Fate, Message, Observation, versions, virtual_time};
 
 impl Chain<'_> {
     /// Explains why `observation` does not reflect an update that `witness` has made visible.
@@ -25,15 +25,23 @@ impl Chain<'_> {
         }
     }
 
-    /// Adds the reason why the nodes that had an update were not part of a read's quorum, if a message was lost or delayed.
+    /// Adds the reason why the nodes that had an update were not part of a read's quorum.
     fn add_unheard_holders(&mut self, update: OperationId, observation: &Observation) {
-        let holders = self.reached(update, observation.step).unwrap_or_default();
+        let followed = self.trace.update(update);
+        let is_unheard = |&node: &NodeId| {
+            observation.copies.iter().all(|copy| copy.0 != node)
+                && followed.fate(node, self.called(observation.id)) == Fate::Held
+        };
+        let holders: Vec<NodeId> = self.trace.nodes().filter(is_unheard).collect();
         let involves_holder = |message: &Message<'_>| {
             let Some((from, to)) = message.sender().zip(message.receiving_peer()) else { return false };
             message.operations.contains(&observation.id)
                 && holders.contains(if from == observation.node { &to } else { &from })
         };
-        if let Some(reason) = self.obstruction(0, observation.step, involves_holder) {
+        let asked = self.messages_between(0, observation.step).filter(|message| involves_holder(message));
+        let silent = asked.filter_map(Message::receiving_peer).find(|&node| node != observation.node);
+        let slow = || silent.map(|node| format!("{} did not answer in time", self.name(node)).into());
+        if let Some(reason) = self.obstruction(0, observation.step, involves_holder).or_else(slow) {
             let text = format!(
                 "{} consulted no node that had {}",
                 self.short_label(observation.id),
@@ -45,12 +53,13 @@ impl Chain<'_> {
 
     /// Adds what had become of an update at a node by the step at index `last`.
     pub(super) fn add_fate(&mut self, id: OperationId, node: NodeId, last: usize) {
-        if self.followed.contains(&(id, node)) || !self.is_traced(id) {
+        let fate = self.trace.update(id).fate(node, last);
+        if self.followed.contains(&(id, node, fate)) || !self.is_traced(id) {
             return;
         }
-        self.followed.push((id, node));
+        self.followed.push((id, node, fate));
         let (trace, name, label) = (self.trace, self.name(node), self.short_label(id));
-        match trace.update(id).fate(node, last) {
+        match fate {
             Fate::Held | Fate::Unknown => {}
             Fate::Absent => self.add_absence(id, node, last),
             Fate::Outranked { step } => self.add_outranked(id, node, step),
@@ -65,9 +74,21 @@ impl Chain<'_> {
                 };
                 let sender = trace.delivered_in(&trace.steps[step]).and_then(Message::sender);
                 let reason = match trace.steps_of(node, step..=last).rfind(|(_, step)| step.is_boot()) {
-                    Some((boot, _)) => self.outage(node, boot - 1, boot),
+                    Some((boot, _)) => self.outage(node, boot.saturating_sub(1), boot),
                     None => sender.and_then(|sender| self.silence(sender, node, step, last)),
                 };
+                let announces = |fact: &(Property, Datum)| matches!(*fact, (Property::Committed, Datum::Number(commit)) if commit >= index);
+                let mut received =
+                    trace.steps_of(node, step..=last).filter_map(|(_, step)| trace.delivered_in(step));
+                let is_uninformed = commit < index
+                    && trace.status_after(node, last).role == "follower"
+                    && !received.any(|message| message.summary.carries.iter().any(announces));
+                let reason = reason.or_else(|| {
+                    is_uninformed.then(|| {
+                        format!("{name} was waiting for the leader's next message to announce the commit")
+                            .into()
+                    })
+                });
                 let text = format!("{name} had {label} at index {index} of its log, but {progress}");
                 self.add(Priority::Replication, last, Clause::from(text).and(reason));
             }
@@ -119,16 +140,22 @@ impl Chain<'_> {
                 (Property::Term, Datum::Number(term)) if term < current.before.term => Some(term),
                 _ => None,
             });
+        let is_held_back = current.change("updates held back".into()).is_some();
         let outcome = match old_term {
             Some(term) => format!("rejected it, because {} had ended", self.phrases.term(term)),
             None if current.change("hints pending".into()).is_some() => {
                 "kept it only as a hint for another node".to_owned()
             }
-            None if trace.has_log => "did not log it".to_owned(),
+            None if is_held_back => "held it back until the updates before it had arrived".to_owned(),
             None => format!("had not applied it by {}", self.phrases.time(trace.steps[last].at)),
         };
         let (first, last) = if old_term.is_some() { (self.called(id), step) } else { (step, last) };
-        let reason = message.and_then(|message| self.silence(message.sender()?, node, first, last));
+        let is_earlier = |other: &Message<'_>| {
+            is_held_back && other.receiving_peer() == Some(node) && other.carries_data()
+        };
+        let reason = self
+            .obstruction(first, last, is_earlier)
+            .or_else(|| self.silence(message?.sender()?, node, first, last));
         let text = format!("{} received {} but {outcome}", self.name(node), self.short_label(id));
         self.add(Priority::Replication, step, Clause::from(text).and(reason));
     }
@@ -150,7 +177,7 @@ impl Chain<'_> {
                 let writer = trace.writer(id, value, (node, step));
                 let new = writer.map_or_else(
                     || format!("the value {}", self.value(value)),
-                    |writer| self.operation(writer),
+                    |writer| self.short_label(writer),
                 );
                 (format!("{name} overwrote {} with {new}", self.short_label(id)), writer)
             }
@@ -167,11 +194,24 @@ impl Chain<'_> {
         self.add(Priority::Replication, step, text);
         let Some(writer) = writer else { return };
         let update = trace.update(writer);
-        if matches!(update.fate(node, step - 1), Fate::Overwritten { .. }) {
+        let before = update.fate(node, step.saturating_sub(1));
+        let discarded = trace.logs().nth(node.index()).is_some_and(|(_, log)| {
+            log.discarded.iter().any(|&(at, other, _)| other == writer && at <= trace.steps[step].at)
+        });
+        if discarded && trace.log_index(node, writer, trace.steps[step].at).is_none() {
+            self.add(
+                Priority::Replication,
+                step,
+                format!(
+                    "{name} had removed {} from its log, but reapplied it on top of the new entries",
+                    self.short_label(writer)
+                ),
+            );
+        } else if matches!(before, Fate::Overwritten { .. }) {
             self.add_retry(writer);
-        } else if writer < id && !self.has_greater_clock(writer, id) {
+        } else if before == Fate::Absent && writer < id && !self.has_greater_clock(writer, id) {
             // The older update has won by arriving later.
-            self.add_fate(writer, node, step - 1);
+            self.add_fate(writer, node, step.saturating_sub(1));
         }
         if matches!(update.fate(node, last), Fate::LostInCrash { .. } | Fate::Truncated { .. }) {
             self.add_fate(writer, node, last);
@@ -186,9 +226,14 @@ impl Chain<'_> {
         let carriers: Vec<_> =
             all.iter().copied().filter(|message| message.receiving_peer() == Some(node)).collect();
         let Some(first) = carriers.first() else { return self.add_unsent(id, node, last, &all) };
-        let lost =
-            carriers.iter().filter(|message| message.arrived().is_none() && message.ended() <= until).count();
-        let reasons = loss_reasons(&carriers, until);
+        let is_lost = |message: &&&Message<'_>| matches!(message.delivery, Delivery::Lost { .. });
+        // If nothing had been lost yet, the update would have been late in any case.
+        let lost = if loss_reasons(&carriers, until).is_empty() {
+            0
+        } else {
+            carriers.iter().filter(is_lost).count()
+        };
+        let reasons = loss_reasons(&carriers, if lost == carriers.len() { VirtualTime::MAX } else { until });
         let fate = match (lost, carriers.len()) {
             (0, _) => match carriers.iter().filter_map(|message| message.arrived()).min() {
                 Some(at) => format!("it did not arrive until {}", self.phrases.time(at)),
@@ -210,12 +255,19 @@ impl Chain<'_> {
             self.name(node)
         );
         // A message that is lost only later was not held up by that fault.
-        let relevant = carriers.iter().filter(|message| {
-            message.ended() <= until || loss_reasons(&[message], message.ended()).is_empty()
-        });
+        let relevant = carriers.iter().filter(|message| message.ended() <= until || !is_lost(message));
         let faults = relevant.flat_map(|message| self.faults_on(message)).collect();
         let sent = trace.step_index(first.position);
-        self.add(Priority::Replication, sent, Clause::new(text, faults));
+        // A node that has just resumed has had no chance to catch up.
+        let pause = trace
+            .steps_of(node, ..last)
+            .rfind(|(_, step)| step.at < until)
+            .filter(|(_, step)| step.after.paused);
+        self.add(
+            Priority::Replication,
+            sent,
+            Clause::new(text, faults).and(pause.and_then(|(step, _)| self.outage(node, step, last))),
+        );
     }
 
     /// Adds the reason why no message had carried an update to a node. `carriers` took it to other nodes.

@@ -173,9 +173,13 @@ impl Chain<'_> {
             misses.first().is_some_and(|(observation, miss)| self.lacks(observation, miss.update));
         // If two results contradict each other, each has missed the update that the other one saw.
         let first = misses.first().map(|(_, miss)| miss.update);
-        let second = misses
-            .iter()
-            .find(|(observation, miss)| Some(miss.update) != first && trace.origin(observation) == first);
+        let second = misses.iter().find(|(observation, miss)| {
+            Some(miss.update) != first
+                && trace.origin(observation) == first
+                && (!is_lacking
+                    || self.lacks(observation, miss.update)
+                    || trace.clock_of(miss.update).is_some())
+        });
         let mut chosen: Vec<_> = misses.first().into_iter().chain(second).copied().collect();
         let is_explained = self.add_failed_origin(last)
             || !is_lacking && (self.add_siblings(last) || self.add_duplicates(last));
@@ -188,6 +192,13 @@ impl Chain<'_> {
         }
         for (rank, (observation, Miss { update, witness })) in chosen.into_iter().enumerate() {
             self.add_response(observation);
+            // An earlier update may have built on the same gap, and so have made this result possible.
+            let sequel = misses.iter().find(|(other, miss)| {
+                miss.update == update && other.step < observation.step && self.took_effect(other.id)
+            });
+            if let Some((sequel, _)) = sequel {
+                self.add_response(sequel);
+            }
             let Some(witness) = trace.observation(witness) else { continue };
             if witness.id == update {
                 self.add_acknowledgement(
@@ -200,6 +211,13 @@ impl Chain<'_> {
             self.follow(update, &witness, observation);
         }
         self.add_response(last);
+        // An earlier read of the same value shows that it was visible before it was overwritten.
+        let origin = trace.origin(last).filter(|_| !is_lacking);
+        if let Some(earlier) =
+            observations[1..].iter().find(|earlier| origin.is_some() && trace.origin(earlier) == origin)
+        {
+            self.add_response(earlier);
+        }
     }
 
     /// Describes a response without its source: `n1 served op3 (read x=5) as leader in term 2`.
@@ -214,7 +232,7 @@ impl Chain<'_> {
             _ => "acknowledged",
         };
         let role = self.role(self.trace.steps[observation.step].after);
-        format!("{} {verb} {}{role}", self.name(observation.node), self.operation(observation.id))
+        format!("{} {verb} {}{role}", self.name(observation.node), self.short_label(observation.id))
     }
 
     /// Returns the nodes that an update had reached by a step, or `None` if the trace cannot show that.
@@ -242,7 +260,10 @@ impl Chain<'_> {
         self.add(
             priority,
             response.step,
-            Clause::from(text).and(self.configuration(response)).and(self.newer_leader(response)),
+            Clause::from(text)
+                .and(self.inherited_entry(response))
+                .and(self.configuration(response))
+                .and(self.newer_leader(response)),
         );
     }
 
@@ -263,27 +284,29 @@ impl Chain<'_> {
                 text = format!("{text}, with the value from {}", self.short_label(origin));
                 let is_acknowledged = self.took_effect(origin)
                     && trace.observation(origin).is_none_or(|response| response.step <= step);
-                let reached =
-                    self.reached(origin, copies[0].1).filter(|nodes| !is_acknowledged && !nodes.is_empty());
-                unacknowledged = reached.map(|_| format!("{} had not completed", self.short_label(origin)));
-                unacknowledged.take_if(|_| trace.history.record(origin).outcome == Outcome::Failed);
+                let is_pending = !is_acknowledged && trace.history.record(origin).outcome != Outcome::Failed;
+                unacknowledged = is_pending.then(|| "that update had not completed".to_owned());
             } else if is_plain && trace.stored(observation).all(|stored| stored.is_none()) {
                 text += ", which held no written value";
             }
         }
+        let successor = self.newer_leader(observation);
+        let configuration = successor.as_ref().and_then(|_| self.configuration(observation));
         let clause = Clause::from(text)
             .and(unacknowledged)
-            .and(self.newer_leader(observation))
+            .and(successor)
+            .and(configuration)
             .and(self.lease(observation));
         self.add(Priority::Response, step, clause);
     }
 
-    /// Says that a read relied on a lease, if it did.
+    /// Says that a deposed leader relied on its lease, if it did.
     fn lease(&self, &Observation { node, step, .. }: &Observation) -> Option<Clause> {
         let trace = self.trace;
         let left = trace.steps[step]
             .facts()
             .find_map(|fact| if let StepFact::LeaseRead(left) = fact { Some(left.0) } else { None })?;
+        self.election(step, |leader| leader.term > trace.steps[step].after.term)?;
         let renewal = trace.steps_of(node, ..=step).rfind(|(_, step)| step.change(Property::Lease).is_some());
         let renewed = renewal.map_or(VirtualTime::ZERO, |(_, step)| step.at);
         let left = if left > u64::MAX / 4 {
@@ -296,7 +319,9 @@ impl Chain<'_> {
             self.name(node),
             self.phrases.time(renewed)
         );
-        Some(Clause::from(text).and(self.clock_rate(node, &(renewed..=trace.steps[step].at), true)))
+        // Leases are normally measured by the monotonic clock.
+        let clock = |is_wall| self.clock_rate(node, &(renewed..=trace.steps[step].at), is_wall);
+        Some(Clause::from(text).and(clock(false).or_else(|| clock(true))))
     }
 
     /// Adds the rejection of an update whose value was returned all the same. Returns whether there is one.
@@ -313,7 +338,7 @@ impl Chain<'_> {
             let (name, nodes) = (self.name(node), self.phrases.nodes(&nodes));
             let text = format!(
                 "{name} reported that {} had failed, although it had reached {nodes}",
-                self.operation(origin)
+                self.short_label(origin)
             );
             let is_own = |message: &crate::trace_index::Message<'_>| {
                 message.operations.contains(&origin) && message.receiving_peer().is_some()
@@ -348,15 +373,20 @@ impl Chain<'_> {
         let updates =
             trace.history.iter().filter(|(_, record)| record.key == key && !record.operation.is_read());
         let is_listed = |id| self.input.marks.numbered.contains(&id);
-        let found = updates.filter_map(|(id, _)| duplicate(id)).max_by_key(|(id, _)| (is_listed(*id), *id));
-        let Some((id, entries)) =
-            found.filter(|(id, _)| is_listed(*id) || trace.origin(observation).is_none())
-        else {
+        let origin = trace.origin(observation);
+        let found = updates
+            .filter(|&(id, _)| origin.is_none_or(|origin| origin == id))
+            .filter_map(|(id, _)| duplicate(id))
+            .max_by_key(|(id, _)| (is_listed(*id), *id));
+        let Some((id, entries)) = found else {
             return false;
         };
         let indices = list(&entries.iter().map(|(index, _)| index.to_string()).collect::<Vec<_>>());
-        let text =
-            format!("{} logged {} again, at indices {indices} in all", self.name(node), self.operation(id));
+        let text = format!(
+            "{} logged {} again, and committed it at indices {indices}",
+            self.name(node),
+            self.short_label(id)
+        );
         self.add_at(Priority::Replication, entries[1].1, text);
         self.add_retry(id);
         true
@@ -390,7 +420,7 @@ impl Chain<'_> {
         let text = format!(
             "{} retried {}, which {} had already received",
             self.phrases.client(client),
-            self.operation(id),
+            self.short_label(id),
             self.name(node)
         );
         self.add(Priority::Replication, retry, Clause::from(text).and(reason));

@@ -6,6 +6,7 @@
 use std::cmp::Ordering;
 
 use anachron_node::{Datum, Property, Version};
+use anachron_trace::EventKind;
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Value};
 
 use super::{Message, Stamp, Step, TraceIndex, compare, is_tie, versions, virtual_time};
@@ -151,16 +152,24 @@ impl Update<'_, '_> {
             let dropped = position.advance(self, current);
             fate = match (fate, position.index, dropped) {
                 _ if is_stored && is_recognized => Fate::Held,
+                // It has just left the log.
                 (_, _, Some(_)) if current.is_boot() => Fate::LostInCrash { step },
                 (_, _, Some(index)) => Fate::Truncated { step, index },
+                // It is in the log, where it waits, or has been applied and perhaps overwritten.
                 (_, Some(index), _) if applied.unwrap_or(current.after.commit_index) < index => match fate {
                     Fate::Unapplied { step, .. } => Fate::Unapplied { step, index },
                     _ => Fate::Unapplied { step, index },
                 },
                 (_, Some(_), _) if is_stored || !self.replaces_value() => Fate::Held,
                 (Fate::Overwritten { .. }, ..) => fate,
-                (_, Some(_), _) if new_value.is_none() => Fate::Unknown,
+                (_, Some(_), _)
+                    if new_value.is_none()
+                        && !current.has(|event| matches!(event, EventKind::Applied { .. })) =>
+                {
+                    Fate::Unknown
+                }
                 (_, Some(_), _) => Fate::Overwritten { step },
+                // No log shows it, so only the stored value and the messages do.
                 (Fate::Held | Fate::Unstored { .. }, ..) if current.is_boot() => Fate::LostInCrash { step },
                 (Fate::Held, ..) => Fate::Overwritten { step },
                 (Fate::Absent | Fate::Unstored { .. } | Fate::LostInCrash { .. }, ..) if arrives => {

@@ -1,7 +1,7 @@
 //! Groups a trace into steps: one input to a node or a client, and the changes that it caused.
 
 use std::collections::BTreeMap;
-use std::ops::RangeBounds;
+use std::ops::{Bound, RangeBounds};
 
 use anachron_node::{Datum, Property, StepFact};
 use anachron_trace::{Endpoint, Event, EventKind, MessageId};
@@ -194,7 +194,10 @@ impl<'a> TraceIndex<'a> {
         range: impl RangeBounds<usize>,
     ) -> impl DoubleEndedIterator<Item = (usize, &Step<'a>)> {
         let own = self.nodes.get(node.index()).map_or(&[][..], |node| &node.steps);
-        own.iter().filter(move |&index| range.contains(index)).map(|&index| (index, &self.steps[index]))
+        let first =
+            own.partition_point(|index| !(range.start_bound(), Bound::<&usize>::Unbounded).contains(index));
+        let length = own[first..].partition_point(|index| range.contains(index));
+        own[first..first + length].iter().map(|&index| (index, &self.steps[index]))
     }
 
     /// Returns a node's status after the step at index `last`.

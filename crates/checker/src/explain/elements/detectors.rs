@@ -311,8 +311,11 @@ pub(crate) fn find_list_anomaly(
                 );
                 let mut sentences = operation_steps(subject, &[append, read]);
                 sentences.push(element_step(missing));
-                let has_element =
-                    |other| read_elements(subject, other).is_some_and(|list| list.contains(element));
+                let seen = read_elements(subject, read).unwrap_or_default();
+                let has_element = |other| {
+                    read_elements(subject, other)
+                        .is_some_and(|list| list.contains(element) && list.starts_with(&seen))
+                };
                 return vec![Candidate {
                     kind: subject.missed_append(read, has_element),
                     headline,

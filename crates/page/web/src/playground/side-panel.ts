@@ -138,7 +138,9 @@ export class SidePanel {
   private renderViolation({ run, time, offersRaft }: PanelState): HTMLElement | undefined {
     const violation = run.violationAt(time);
     if (violation === null) return undefined;
-    const causes = violation.cause.map(({ at, text }) => (at === null ? text : `${formatTime(run.view, at)}: ${text}`));
+    const causes = violation.cause.map(({ at, text }) =>
+      at === null ? text : `${formatTime(run.view, at)}: ${text}`,
+    );
     const operations = violation.numbered.map((index, rank) => {
       const operation = run.operations.find((other) => other.index === index);
       return `${opLabel(rank)} = ${operation?.text ?? ""}`;
