@@ -364,6 +364,19 @@ def _(run, node):
     assert all(fact["is"] <= run.role(node)["commit"] for fact in facts if fact["property"] == "committed")
 
 
+@rule(r"<N> restarted, which rolled its copy back from commit index <I> to <I>")
+def _(run, node, before, after):
+    assert run.find("booted", node=node, at_ns=run.now)
+    assert [event["commit"] for event in run.find("role", run.now, node=node)[-2:]] == [int(before), int(after)]
+
+
+@rule(r"the read returned only one of the siblings, though neither supersedes the other")
+def _(run):
+    (first, *_), (second, *_) = run.clocks(1), run.clocks(2)
+    assert not first <= second
+    assert not second <= first
+
+
 @rule(r"<N> was already leader in term <I>")
 def _(run, node, term):
     assert (run.role(node)["role"], run.role(node)["term"]) == ("leader", int(term))
@@ -481,9 +494,11 @@ def _(run, nodes, worker, ttl, age):
         assert near(age, elapsed) if age else elapsed >= length
 
 
-@rule(r"<N> had not released the lock")
-def _(run, worker):
-    assert run.fact(worker, "holder")
+@rule(r"it had not been renewed since <T>")
+def _(run, time):
+    record, _ = run.find("step-fact", run.now, property="lock expired")[-1]["is"]
+    requests = run.find("step-fact", property="lock requested")
+    assert near(time, next(request["at_ns"] for request in requests if request["is"][0] == record))
 
 
 @rule(r"<N> accepted <OP> from <N><TOKEN>")

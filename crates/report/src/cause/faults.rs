@@ -178,9 +178,12 @@ impl<'a> Chain<'a> {
             return Some(Clause::new(format!("{name} crashed at {at}"), self.crash_faults(node, &period)));
         }
         let end = trace.steps_of(node, index..).find(|(_, step)| !step.after.paused);
+        let crash = end
+            .filter(|&(end, step)| end <= last && step.after.down)
+            .and_then(|(end, _)| self.outage(node, end, end));
         let end = end.map(|(_, step)| format!(" to {}", self.phrases.time(step.at))).unwrap_or_default();
         let faults = self.on_node(node, &period, |fault| matches!(fault, Fault::Pause { .. }));
-        Some(Clause::new(format!("{name} was paused from {at}{end}"), faults))
+        Some(Clause::new(format!("{name} was paused from {at}{end}"), faults).and(crash))
     }
 
     /// Says that a client was paused or down in a period, if it was.
@@ -190,9 +193,8 @@ impl<'a> Chain<'a> {
             |fault| fault.paused_client() == Some(&client) || *fault == Fault::ClientCrash { client },
             |_| false,
         );
-        (!faults.is_empty()).then(|| {
-            Clause::new(format!("its client {} was unresponsive", self.phrases.client(client)), faults)
-        })
+        (!faults.is_empty())
+            .then(|| Clause::new(format!("client {} was unresponsive", self.phrases.client(client)), faults))
     }
 
     /// Returns the messages that were on their way at some time between two steps.

@@ -1,7 +1,7 @@
 //! Explains how two workers came to hold one lock: the grant, its expiry or loss, the takeover, and any late write.
 
 use anachron_node::{Datum, Holder, Property, StepFact};
-use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Value};
+use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Value};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
@@ -71,6 +71,7 @@ impl<'a> Chain<'a> {
         anachron_sorted::by_key(&mut tenures, |tenure| tenure.granted);
         if let [.., first, second] = &tenures[..] {
             self.add_takeover(record.key, first, second);
+            self.add_failed_release(first);
             return true;
         }
         self.add_lost_update(observation).is_some()
@@ -271,33 +272,64 @@ impl<'a> Chain<'a> {
                 self.clock_rate(node, &period, true).or_else(|| self.clock_rate(first.worker, &period, true));
             self.add(Priority::Replication, step, Clause::from(text).and(clock));
         }
-        let Some(&(step, _, renewed, ttl)) = punctual.iter().max() else { return has_expired };
-        let nodes: Vec<NodeId> = punctual.iter().map(|&(_, node, ..)| node).collect();
-        let text = format!(
-            "{} considered {worker}'s lease of {} expired",
-            self.phrases.nodes(&nodes),
-            self.duration(ttl)
-        );
+        punctual.sort_unstable();
+        // A node of Redlock notices an expiry only when it is next asked for the lock.
+        let groups = punctual.chunk_by(|a, b| trace.steps[b.0].at.since(trace.steps[a.0].at).0 < a.3 / 10);
+        for (rank, group) in groups.enumerate() {
+            let (step, _, renewed, ttl) = group[group.len() - 1];
+            let nodes: Vec<NodeId> = group.iter().map(|&(_, node, ..)| node).collect();
+            let text = format!(
+                "{} considered {worker}'s lease of {} expired",
+                self.phrases.nodes(&nodes),
+                self.duration(ttl)
+            );
+            let reason = (rank == 0).then(|| self.lapse(key, first, renewed, step, ttl));
+            self.add(Priority::Replication, step, Clause::from(text).and(reason));
+        }
+        has_expired
+    }
+
+    /// Says why a lease that was last requested in step `renewed` had lapsed by step `noticed`.
+    fn lapse(&self, key: Key, tenure: &Tenure<'_>, renewed: usize, noticed: usize, ttl: u64) -> Clause {
+        let (trace, worker, start) = (self.trace, tenure.worker, self.trace.steps[renewed].at);
+        let end = trace.steps.partition_point(|step| step.at.0 <= start.0 + ttl) - 1;
+        let period = start..=trace.steps[end].at;
         let is_own = |message: &Message<'_>| {
             message
                 .sender()
                 .zip(message.receiving_peer())
-                .is_some_and(|(from, to)| from == first.worker || to == first.worker)
+                .is_some_and(|(from, to)| from == worker || to == worker)
         };
-        let period = trace.steps[renewed].at..=trace.steps[step].at;
-        let is_renewable = first.holder.token.is_some();
-        let reason = self.outage(first.worker, renewed, step).or_else(|| {
-            is_renewable.then(|| {
-                self.obstruction(renewed, step, is_own)
-                    .or_else(|| self.clock_rate(first.worker, &period, false))
-            })?
+        let has_given_up = trace.fact(worker, Property::Holder(key), noticed).is_none();
+        let client =
+            self.client_outage(trace.history.record(tenure.id).client, &period).filter(|_| has_given_up);
+        let outage = || self.outage(worker, renewed, end).and_then(|_| self.outage(worker, renewed, noticed));
+        // Only a lease with a token is ever renewed.
+        let hindrance = || {
+            tenure.holder.token.and_then(|_| {
+                self.obstruction(renewed, noticed, is_own).or_else(|| self.clock_rate(worker, &period, false))
+            })
+        };
+        Clause::from(format!("it had not been renewed since {}", self.phrases.time(start)))
+            .and(client.or_else(outage).or_else(hindrance))
+    }
+
+    /// Adds the rejection of a holder's attempt to release its lock, which leaves it a holder in the history.
+    fn add_failed_release(&mut self, tenure: &Tenure<'_>) {
+        let (trace, acquire) = (self.trace, self.trace.history.record(tenure.id));
+        let next = trace.history.iter().find(|(id, record)| {
+            *id > tenure.id && (record.client, record.key) == (acquire.client, acquire.key)
         });
-        let is_held = trace.fact(first.worker, Property::Holder(key), step).is_some();
-        let client = trace.history.record(first.id).client;
-        let reason = self.client_outage(client, &period).filter(|_| !is_held).or(reason);
-        let unreleased = (is_held && reason.is_none()).then(|| format!("{worker} had not released the lock"));
-        self.add(Priority::Replication, step, Clause::from(text).and(reason).and(unreleased));
-        true
+        let failed = next.filter(|(_, record)| {
+            record.operation == Operation::Release && record.outcome == Outcome::Failed
+        });
+        if let Some(response) = failed
+            .and_then(|(id, _)| trace.observation(id))
+            .filter(|response| trace.steps[response.step].at <= trace.until)
+        {
+            let text = format!("{}, so the history shows no release", self.responded(&response));
+            self.add(Priority::Rejection, response.step, text);
+        }
     }
 }
 

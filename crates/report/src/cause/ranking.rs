@@ -100,7 +100,10 @@ impl<'a> Chain<'a> {
                 self.version(own.version),
                 self.against(returned, own.version)
             );
-            self.add(Priority::Replication, observation.step, text);
+            let policy = compare(&returned.clock, &own.version.clock).is_none().then(|| {
+                "the read returned only one of the siblings, though neither supersedes the other".to_owned()
+            });
+            self.add(Priority::Replication, observation.step, Clause::from(text).and(policy));
         }
         if compare(&returned.clock, &own.version.clock) == Some(Ordering::Less)
             && !is_tie(&returned.clock, &own.version.clock)

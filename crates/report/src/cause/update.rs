@@ -17,6 +17,7 @@ impl Chain<'_> {
         for &(node, step) in &observation.copies {
             self.add_leadership(update, witness, (node, step));
             self.add_fate(update, node, step);
+            self.add_rollback(update, node, step);
         }
         if self.lacks(observation, update) {
             self.add_unheard_holders(update, observation);
@@ -25,12 +26,37 @@ impl Chain<'_> {
         }
     }
 
+    /// Adds the restart that took a node's copy back to an earlier value, unless the update itself was lost in it.
+    fn add_rollback(&mut self, update: OperationId, node: NodeId, last: usize) {
+        let (trace, key) = (self.trace, self.trace.history.record(update).key);
+        let change =
+            trace.steps_of(node, ..=last).rfind(|(_, step)| step.change(Property::Value(key)).is_some());
+        let Some((boot, step)) =
+            change.filter(|(_, step)| step.is_boot() && step.after.commit_index < step.before.commit_index)
+        else {
+            return;
+        };
+        if !matches!(trace.update(update).fate(node, last), Fate::LostInCrash { .. }) {
+            let text = format!(
+                "{} restarted, which rolled its copy back from commit index {} to {}",
+                self.name(node),
+                step.before.commit_index,
+                step.after.commit_index
+            );
+            let faults = self.outage(node, boot.saturating_sub(1), boot).unwrap_or_default().faults;
+            self.add(Priority::Replication, boot, Clause::new(text, faults));
+        }
+    }
+
     /// Adds the reason why the nodes that had an update were not part of a read's quorum.
     fn add_unheard_holders(&mut self, update: OperationId, observation: &Observation) {
         let followed = self.trace.update(update);
         let is_unheard = |&node: &NodeId| {
             observation.copies.iter().all(|copy| copy.0 != node)
-                && followed.fate(node, self.called(observation.id)) == Fate::Held
+                && matches!(
+                    followed.fate(node, self.called(observation.id)),
+                    Fate::Held | Fate::Overwritten { .. }
+                )
         };
         let holders: Vec<NodeId> = self.trace.nodes().filter(is_unheard).collect();
         let involves_holder = |message: &Message<'_>| {

@@ -173,12 +173,15 @@ impl Chain<'_> {
             misses.first().is_some_and(|(observation, miss)| self.lacks(observation, miss.update));
         // If two results contradict each other, each has missed the update that the other one saw.
         let first = misses.first().map(|(_, miss)| miss.update);
+        let is_logged = |observation: &Observation| {
+            first
+                .and_then(|id| trace.log_index(observation.node, id, trace.steps[observation.step].at))
+                .is_some()
+        };
         let second = misses.iter().find(|(observation, miss)| {
             Some(miss.update) != first
                 && trace.origin(observation) == first
-                && (!is_lacking
-                    || self.lacks(observation, miss.update)
-                    || trace.clock_of(miss.update).is_some())
+                && (!is_lacking || self.lacks(observation, miss.update) || !is_logged(observation))
         });
         let mut chosen: Vec<_> = misses.first().into_iter().chain(second).copied().collect();
         let is_explained = self.add_failed_origin(last)
