@@ -181,7 +181,7 @@ mod tests {
         ];
         let (scale, style) = (Scale { start: 0, end: 20, columns: 20 }, Style::default());
         assert_eq!(
-            node_row(&intervals, scale, style, TermLabels::Hidden).render(style),
+            node_row(&intervals, scale, style, TermLabels::Hidden, &|term| term.to_string()).render(style),
             "candidate─follower──"
         );
     }
