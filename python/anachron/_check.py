@@ -5,13 +5,12 @@ from __future__ import annotations
 import json
 import os
 import re
-import tempfile
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
-from . import _executable, _frames, _model, _values
+from . import _columns, _executable, _frames, _model, _temporary, _values
 from ._display import Renderable
 from ._errors import InputError
 from ._recorder import Recorder
@@ -70,12 +69,12 @@ def check(
         arguments.append(f"--expect={expect}")
     if isinstance(history, (str, os.PathLike)):
         return Verdict(arguments, os.fspath(history), model=custom, requires_guarantee=expect is not None)
-    directory = tempfile.TemporaryDirectory(prefix="anachron-")
+    directory = _temporary.Directory()
     file = Path(directory.name, "history.jsonl")
     if isinstance(history, Recorder):
         history._write(file, relative_times=True)
     else:
-        _write_history(history, file)
+        _write_history(history, file, _columns.declared_fields(arguments))
     try:
         return Verdict(arguments, file.name, directory, model=custom, requires_guarantee=expect is not None)
     except InputError as error:
@@ -115,10 +114,12 @@ def initial_option(initial: object) -> list[str]:
     ]
 
 
-def _write_history(history: pd.DataFrame | Iterable[Mapping[str, object]], file: Path) -> None:
+def _write_history(
+    history: pd.DataFrame | Iterable[Mapping[str, object]], file: Path, fields: Mapping[str, str]
+) -> None:
     with file.open("wb") as out:
         if (frame := _frames.as_dataframe(history)) is not None:
-            out.writelines(_frames.to_json_lines(frame))
+            out.writelines(_frames.to_json_lines(frame, fields))
             return
         rows = [_values.row_to_json(row, f"operation {index}") for index, row in enumerate(history)]
         _values.reject_mixed_types(rows)
@@ -128,14 +129,14 @@ def _write_history(history: pd.DataFrame | Iterable[Mapping[str, object]], file:
 class Verdict(Renderable):
     """The result of a check. It is truthy only if the history is linearizable, or has the guarantee in `expect`.
 
-    So `assert check(...)` works.
+    So `assert check(...)` works. A bank only needs a constant total.
     """
 
     def __init__(
         self,
         arguments: list[str],
         file: str,
-        directory: tempfile.TemporaryDirectory[str] | None = None,
+        directory: _temporary.Directory | None = None,
         *,
         model: object = None,
         requires_guarantee: bool = False,
@@ -166,7 +167,7 @@ class Verdict(Renderable):
 
     @property
     def verdict(self) -> str:
-        """`linearizable`, `not-linearizable`, `undecided` or `nothing-observed`."""
+        """`linearizable`, `not-linearizable`, `undecided`, `nothing-observed` or a bank's `constant-total`."""
         return str(self.facts["verdict"])
 
     @property
@@ -222,7 +223,7 @@ class Verdict(Renderable):
     def __bool__(self) -> bool:
         if self.guarantee is not None and self._requires_guarantee:
             return bool(self.guarantee["state"] == "holds")
-        return self.verdict == "linearizable"
+        return self.verdict in ("linearizable", "constant-total")
 
     @property
     def _expectation(self) -> str | None:

@@ -9,11 +9,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from datetime import date, datetime, timezone
+from datetime import date, datetime, timedelta, timezone
 from typing import TYPE_CHECKING, Any
 
 from . import _fast_json
-from ._errors import AnachronError, UncertainValue
+from ._errors import AnachronError, InputError, UncertainValue
 from ._values import (
     FLOAT16_EXACT_LIMIT,
     FLOAT32_EXACT_LIMIT,
@@ -43,6 +43,8 @@ def as_dataframe(history: object) -> pd.DataFrame | None:
     """Returns `history` as a pandas data frame, or `None` if it is neither that nor an Arrow-compatible table."""
     if _is_pandas_frame(history):
         return history  # type: ignore[return-value]
+    if type(history).__name__ == "LazyFrame":
+        raise InputError("a lazy frame has no rows yet\nhint: pass `frame.collect()`")
     if not hasattr(history, "__arrow_c_stream__"):
         return None
     try:
@@ -66,50 +68,71 @@ def _is_pandas_frame(history: object) -> bool:
     )
 
 
-def to_json_lines(frame: pd.DataFrame) -> Iterator[bytes]:
-    """Yields the history as JSON Lines, in batches of rows."""
+def _with_index_columns(frame: pd.DataFrame) -> pd.DataFrame:
+    """Turns the named levels of the index into columns, unless they repeat one."""
+    import pandas as pd
+
+    levels = [
+        level
+        for level, name in enumerate(frame.index.names)
+        if name is not None
+        and not (
+            list(frame.columns).count(name) == 1
+            and pd.Index(frame[name]).equals(frame.index.get_level_values(level))
+        )
+    ]
+    return frame.reset_index(levels, allow_duplicates=True) if levels else frame
+
+
+def to_json_lines(frame: pd.DataFrame, declared: Mapping[str, str] | None = None) -> Iterator[bytes]:
+    """Yields the history as JSON Lines, in batches of rows. `declared` has the fields of the mapped columns."""
+    frame = _with_index_columns(frame)
     names = list(frame.columns)
     if invalid := [name for name in names if not isinstance(name, str)]:
         raise UncertainValue(f"column name {invalid[0]!r} is not a string")
     if duplicate := next((name for name in names if names.count(name) > 1), None):
         raise UncertainValue(f"duplicate column {duplicate!r}")
-    columns = [_Column(name, frame[name]) for name in names]
-    _reject_mixed_types(frame)
+    fields = {name: (declared or {}).get(name, name) for name in names}
+    key = next((name for name in [*(declared or {}), "key"] if fields.get(name) == "key"), None)
+    columns = [_Column(name, fields[name], frame[name]) for name in names]
+    _reject_mixed_types([frame[name] for name in names if fields[name] in VALUE_COLUMNS])
     # The location of the first timestamp with a time zone (`True`) and of the first without one (`False`).
     zone_locations: dict[bool, str] = {}
     key_presence: set[bool] = set()
-    null_columns = _null_columns(frame)
+    null_columns = _null_columns(frame, fields)
     for start in range(0, len(frame), BATCH_ROWS):
         batch = [column.slice(start, BATCH_ROWS) for column in columns]
         if null_columns is not None and (encoded := _fast_json.encode_rows(batch, null_columns)):
             yield encoded
             continue
         serialized = [column.serialize(start, zone_locations) for column in columns]
-        if "key" in names:
-            key_presence |= {text is not None for text in serialized[names.index("key")]}
+        if key is not None:
+            key_presence |= {text is not None for text in serialized[names.index(key)]}
         yield _join_columns(names, serialized).encode()
     if len(zone_locations) > 1:
         raise UncertainValue(f"{zone_locations[True]} has a time zone, but {zone_locations[False]} does not")
-    if len(key_presence) > 1:
-        keys = columns[names.index("key")]
+    if key is not None and len(key_presence) > 1:
+        keys = columns[names.index(key)]
         row = next(row for row, text in enumerate(keys.serialize(0, {}, len(frame))) if text is None)
-        raise UncertainValue(f"row {row}, key: missing, although other rows have a key")
+        raise UncertainValue(f"row {row}, {key}: missing, although other rows have a key")
 
 
-def _null_columns(frame: pd.DataFrame) -> Collection[str] | None:
+def _null_columns(frame: pd.DataFrame, fields: Mapping[str, str]) -> Collection[str] | None:
     """Returns the columns in which a missing cell means `null`, or `None` if each cell must be examined.
 
     The result is `None` if a key is missing, or if `arg` mixes `None`, which means `null`, with NaN or `NA`.
     """
-    if "key" in frame and frame["key"].isna().any():
-        return None
-    if "arg" not in frame or frame["arg"].dtype != object:
-        return NULL_IF_MISSING
-    missing = frame["arg"].to_numpy()[frame["arg"].isna().to_numpy()]
-    cell_types = set(map(type, missing))
-    if type(None) not in cell_types:
-        return NULL_IF_MISSING
-    return (*NULL_IF_MISSING, "arg") if len(cell_types) == 1 else None
+    columns = [name for name, field in fields.items() if field in NULL_IF_MISSING]
+    for name, field in fields.items():
+        if field == "key" and frame[name].isna().any():
+            return None
+        if field == "arg" and frame[name].dtype == object:
+            cell_types = set(map(type, frame[name].to_numpy()[frame[name].isna().to_numpy()]))
+            if cell_types == {type(None)}:
+                columns.append(name)
+            elif type(None) in cell_types:
+                return None
+    return columns
 
 
 def _join_columns(names: Sequence[str], serialized: Sequence[Sequence[str | None]]) -> str:
@@ -136,7 +159,8 @@ def _join_columns(names: Sequence[str], serialized: Sequence[Sequence[str | None
 class _Column:
     """Serializes the cells of one column."""
 
-    def __init__(self, name: str, cells: pd.Series[Any]) -> None:
+    def __init__(self, name: str, field: str, cells: pd.Series[Any]) -> None:
+        self._field = field
         self.name, self._cells = name, cells
         dtype = str(getattr(cells.dtype, "categories", cells).dtype).lower()
         self._narrow_float_limit = _narrow_float_limit(dtype)
@@ -171,7 +195,7 @@ class _Column:
         self, cells: list[float], start: int, zone_locations: dict[bool, str]
     ) -> list[str | None]:
         """Serializes floats, which are usually integers from a column with missing values."""
-        missing = "null" if self.name in NULL_IF_MISSING else None
+        missing = "null" if self._field in NULL_IF_MISSING else None
         return [
             missing
             if cell != cell
@@ -185,12 +209,14 @@ class _Column:
         if type(cell) is int:
             return str(cell)
         if cell is None:
-            return "null" if self.name in VALUE_COLUMNS or self.name in NULL_IF_MISSING else None
+            return "null" if self._field in VALUE_COLUMNS or self._field in NULL_IF_MISSING else None
         if _is_missing(cell):
-            return "null" if self.name in NULL_IF_MISSING else None
+            return "null" if self._field in NULL_IF_MISSING else None
         location = f"row {row}, {self.name}"
-        if isinstance(cell, date) and self.name not in VALUE_COLUMNS:
+        if isinstance(cell, date) and self._field not in VALUE_COLUMNS:
             return json.dumps(_format_timestamp(cell, location, zone_locations))
+        if isinstance(cell, timedelta) and self._field not in VALUE_COLUMNS:
+            return str(cell // timedelta(microseconds=1) * 1000 + getattr(cell, "nanoseconds", 0))
         if self._narrow_float_limit is not None:
             reject_rounded_floats(cell, location, self._narrow_float_limit)
         return json.dumps(to_json(cell, location, from_frame=True))
@@ -209,11 +235,10 @@ def _is_missing(cell: object) -> bool:
     return cell is pd.NA or cell is pd.NaT or (isinstance(cell, float) and cell != cell)
 
 
-def _reject_mixed_types(frame: pd.DataFrame) -> None:
+def _reject_mixed_types(values: Sequence[pd.Series[Any]]) -> None:
     """Raises if a value appears both as a number and as a string. Skips purely numeric frames."""
     import pandas as pd
 
-    values = [frame[name] for name in VALUE_COLUMNS if name in frame]
     if all(
         pd.api.types.infer_dtype(cells) in ("integer", "floating", "boolean", "empty") for cells in values
     ):

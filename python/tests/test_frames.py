@@ -1,7 +1,9 @@
 """A data frame either gets the same verdict as the equivalent JSON Lines file, or is rejected."""
 
+import gc
 import json
 import math
+import random
 from collections.abc import Callable
 from datetime import datetime, timezone
 from pathlib import Path
@@ -244,3 +246,48 @@ def test_frame_verdict_matches_run_for_every_scenario(root: Path) -> None:
         assert verdict.counterexample.to_dict("records") == run.operations.iloc[run.counterexample].to_dict(
             "records"
         )
+
+
+RENAMED = {"key": "where", "arg": "sent value", "ret": "y", "return": "t1"}
+LAYOUTS: dict[str, Callable[[pd.DataFrame], an.Verdict]] = {
+    "columns": an.check,
+    "index": lambda frame: an.check(frame.set_index("key")),
+    "levels": lambda frame: an.check(frame.set_index(["key", "ret"], append=True)),
+    "repeated index": lambda frame: an.check(frame.set_index("key", drop=False)),
+    "durations": lambda frame: an.check(
+        frame.assign(**{name: pd.to_timedelta(frame[name], unit="ns") for name in ("call", "return")})
+    ),
+    "mapped": lambda frame: an.check(
+        frame.rename(columns=RENAMED), mapping="key = where, arg = `sent value`, read.ret = y, return = t1"
+    ),
+}
+
+
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_every_layout_notices_every_changed_result(layout: str) -> None:
+    rng = random.Random(layout)
+    steps = [("read", "x"), ("write", "x"), ("write", "y"), ("read", "x")]
+    steps += [(rng.choice(["read", "write"]), rng.choice("xy")) for _ in range(4)]
+    store: dict[str, int] = {}
+    rows: list[dict[str, object]] = []
+    for step, (f, key) in enumerate(steps):
+        if f == "write":
+            store[key] = step
+        value = {"arg" if f == "write" else "ret": store.get(key)}
+        rows.append(
+            {"client": step % 3, "key": key, "f": f, "call": 2 * step, "return": 2 * step + 1, **value}
+        )
+    frame = pd.DataFrame([*rows, {"client": 3, "key": "x", "f": "write", "arg": 9, "call": 99}]).assign(
+        host="a"
+    )
+    verdict = LAYOUTS[layout](frame)
+    assert verdict
+    assert verdict.ignored_fields == ["host"]
+    for step, (f, key) in enumerate(steps):
+        if f == "read":
+            changed = frame.copy()
+            changed.loc[step, "ret"] = 2 if key == "x" else 1  # A value of the other key.
+            assert LAYOUTS[layout](changed).verdict == "not-linearizable"
+    del verdict
+    gc.collect()

@@ -37,7 +37,7 @@ mod values;
 pub(crate) use campaign::{CampaignArgs, MatrixArgs};
 pub(crate) use catalogue::{CatalogueArgs, ExplainArgs, Language, ListArgs, NewArgs};
 use check::{CHECK_HELP, VERIFY_HELP, check_long_help, verify_long_help};
-pub(crate) use check::{CheckArgs, InputArgs, VerifyArgs};
+pub(crate) use check::{CheckArgs, VerifyArgs};
 pub(crate) use cluster::ClusterArgs;
 pub(crate) use explore::{Clocks, ExploreArgs};
 pub(crate) use flags::FlagArgs;

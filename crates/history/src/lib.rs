@@ -16,12 +16,15 @@ mod record;
 mod renamed;
 mod responses;
 mod servers;
+#[doc(hidden)]
+pub mod shell;
 pub mod staleness;
 
 pub use compact::{CompactEffect, CompactOperation, CompactReader};
 pub use format::{
     Decoder, FaultBand, FaultEvent, Format, Keys, LineReader, Naming, NamingError, Note, ParseError, Parsed,
-    ParsedLine, ReadOptions, fault_bands, parse, parse_with, write_json_lines, write_operations,
+    ParsedLine, ReadOptions, Reading, fault_bands, parse, parse_with, read, write_json_lines,
+    write_operations,
 };
 pub use names::Names;
 pub use record::{History, Malformed, Record, TimeUnit, Timestamp};

@@ -7,7 +7,7 @@ use anachron_report::number::count;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::analysis::Deadline;
-use super::{Setting, Syntax};
+use super::{Checker, Error, Setting, Syntax};
 
 /// Returns a caveat if the history is linearizable only because unexplained CAS failures count as not executed.
 pub(super) fn failed_cas(
@@ -55,4 +55,36 @@ pub(super) fn ignored_fencing_tokens(tokens: u64, model: Model, syntax: Syntax) 
             syntax.quote(Setting::Model, Model::FencingLock.name())
         )
     })
+}
+
+/// Returns a caveat if the initial value is one that the file's conventions suggest, and no other note states it.
+pub(super) fn assumed_initial(parsed: &Parsed, options: &CheckOptions, syntax: Syntax) -> Option<String> {
+    let is_stated = parsed.notes.iter().any(|note| matches!(note, Note::Bank | Note::Plume | Note::Log));
+    (options.initial != options.model.default_initial() && !is_stated).then(|| {
+        format!(
+            "assumed the initial value {}; set another with {}",
+            options.initial,
+            syntax.quote(Setting::Initial, "")
+        )
+    })
+}
+
+/// Rejects a history whose results were read in a way that contradicts the chosen model.
+pub(super) fn require_compatible_reading(parsed: &Parsed, checker: &Checker) -> Result<(), Error> {
+    match checker.model {
+        Some(Model::FencingLock)
+            if parsed.notes.contains(&Note::OneAndZero) && count_fencing_tokens(&parsed.history) == 0 =>
+        {
+            Err(Error::Model(
+                "the results 1 and 0 were read as booleans, so there are no fencing tokens to check\n\
+             hint: read the history with `Checker::input_options`"
+                    .to_owned(),
+            ))
+        }
+        Some(model @ Model::KeyValue) if parsed.notes.contains(&Note::Log) => Err(Error::Model(format!(
+            "the history was read as a log with offsets, which the `{model}` model does not describe\nhint: omit {}",
+            checker.syntax.quote(Setting::Model, "")
+        ))),
+        _ => Ok(()),
+    }
 }

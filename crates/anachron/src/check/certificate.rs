@@ -3,9 +3,9 @@
 use anachron_checker::normalize;
 use anachron_history::format::observe_failed_cas;
 
-use anachron_history::{Note, Parsed};
+use anachron_history::Parsed;
 
-use super::{Certificate, Input, Verified, VerifyError, readings};
+use super::{Certificate, Input, Verified, VerifyError};
 
 /// Verifies that a certificate proves its verdict for a history, without the code that found the verdict.
 ///
@@ -27,23 +27,29 @@ use super::{Certificate, Input, Verified, VerifyError, readings};
 /// # Errors
 /// Fails if the certificate is wrong, is for another history, or is inconclusive.
 pub fn verify(certificate: &Certificate, input: Input) -> Result<Verified, VerifyError> {
-    let Input(mut parsed, _) = input;
-    if let Some(model) = anachron_history::format::raw::RawModel::of(&parsed.history) {
+    let Input(mut reading, _) = input;
+    if let Some(model) = anachron_history::format::raw::RawModel::of(reading.history()) {
         return Err(VerifyError::Rejected(format!("the `{}` model has no certificates", model.name())));
     }
-    normalize(&mut parsed.history, certificate.model());
+    normalize(&mut reading.parsed.history, certificate.model());
     // A certificate may number events by their rank or by their `:index`, and may be about the versions of registers.
-    if parsed.notes.iter().any(|note| matches!(note, Note::EventIndices(_) | Note::VersionCounters(_))) {
-        let mut numbered = parsed.clone();
-        readings::number_events(&mut numbered);
+    let mut parsed = if reading.has_other_views() {
+        let mut numbered = reading.clone();
+        numbered.number_events();
         let is_for = |parsed: &Parsed| {
             let mut observed = parsed.history.clone();
             certificate.is_for(&observed)
                 || observe_failed_cas(&mut observed, &parsed.notes) && certificate.is_for(&observed)
         };
-        let counters = readings::version_counters(&numbered).map(|(counters, _)| counters);
-        parsed = counters.into_iter().chain([numbered]).find(is_for).unwrap_or(parsed);
-    }
+        numbered
+            .version_counters()
+            .into_iter()
+            .chain([numbered.parsed])
+            .find(is_for)
+            .unwrap_or(reading.parsed)
+    } else {
+        reading.parsed
+    };
     match certificate.verify(&parsed.history) {
         // The certificate does not record how failed compare-and-sets were interpreted.
         Err(VerifyError::Rejected(_)) if observe_failed_cas(&mut parsed.history, &parsed.notes) => {

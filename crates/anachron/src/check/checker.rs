@@ -7,13 +7,13 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anachron_checker::{CheckOptions, normalize};
-use anachron_history::format::propose_mapping;
+use anachron_history::format::{Successes, propose_mapping};
 use anachron_history::{Note, Parsed};
 
 use super::inference::{infer_model, widen_model};
 use super::{
     ConsistencyLevel, Error, FailedCas, Format, Guarantee, History, Input, IsolationLevel, Limits, Model,
-    Naming, ReadOptions, Report, Setting, Syntax, Value, Verdict, caveats, pipeline, readings,
+    Naming, ReadOptions, Report, Setting, Syntax, Value, Verdict, caveats, pipeline,
 };
 
 static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -117,7 +117,19 @@ impl Checker {
     ///
     /// A test should name its model. Otherwise, a set that returns duplicates would be checked as a multiset.
     pub fn model(self, model: Model) -> Self {
-        Self { model: Some(model), ..self }
+        Self { model: Some(model), ..self }.inform_reader()
+    }
+
+    /// Lets the model decide the meaning of results that the reader would otherwise guess.
+    fn inform_reader(mut self) -> Self {
+        self.read_options.has_tokens = self.model == Some(Model::FencingLock);
+        self.read_options.has_strings = self.model == Some(Model::KeyValue);
+        self
+    }
+
+    /// Returns the options with which to read an [`Input`] for this checker. They depend on its model.
+    pub fn input_options(&self) -> &ReadOptions {
+        &self.read_options
     }
 
     /// Sets the initial value of every object. The default is the value that the file format implies, or else the
@@ -198,7 +210,7 @@ impl Checker {
     /// Replaces all of the parser's options, including [`format`](Self::format) and [`mapping`](Self::mapping).
     pub fn read_options(self, mut read_options: ReadOptions) -> Self {
         read_options.raw = self.model_file.is_some();
-        Self { read_options, ..self }
+        Self { read_options, ..self }.inform_reader()
     }
 
     /// Sets the time limit for each history, which excludes reading it. The default is one minute.
@@ -299,34 +311,48 @@ impl Checker {
     /// With [`verify`](Self::verify), also fails if the verifier rejects a certificate.
     pub fn check_input(&self, input: Input) -> Result<Report, Error> {
         let mut notes = input.notes();
-        let Input(mut parsed, source) = input;
-        readings::number_events(&mut parsed);
+        let Input(mut reading, source) = input;
+        reading.number_events();
+        let versions = if self.guarantee.is_none() { reading.version_counters() } else { None };
+        let mut parsed = reading.parsed;
         // A history with no successful operations is trivially linearizable, but usually indicates a broken test.
         if parsed.history.is_vacuous() {
             return Ok(Report::empty(self, parsed, notes));
         }
+        let unchecked =
+            parsed.notes.iter().find(|note| matches!(note, Note::Unchecked(_))).map(ToString::to_string);
+        let mut assumptions =
+            Vec::from_iter(Successes::of(&parsed.history).note().as_ref().map(ToString::to_string));
         if self.is_raw(&parsed.history) {
-            return self.check_raw(parsed, notes);
+            let report = self.check_raw(parsed, notes)?;
+            return match (report.verdict(), unchecked) {
+                (Verdict::Pass, Some(reason)) => Err(Error::Unchecked(reason)),
+                _ => Ok(report.qualify_pass(assumptions)),
+            };
         }
+        caveats::require_compatible_reading(&parsed, self)?;
         // Normalization strips the tokens unless the model uses them.
         let tokens = caveats::count_fencing_tokens(&parsed.history);
         // An inferred model must not ignore the tokens, so they get a check of their own.
         let has_ignored_tokens =
             tokens > 0 && self.model.is_none() && self.resolve_model(&parsed)? == Model::OwnedLock;
-        let with_tokens = has_ignored_tokens.then(|| Input(parsed.clone(), None));
-        let versions = readings::version_counters(&parsed).filter(|_| self.guarantee.is_none());
-        let unchecked =
-            parsed.notes.iter().find(|note| matches!(note, Note::Unchecked(_))).map(ToString::to_string);
+        let with_tokens = has_ignored_tokens.then(|| Input(parsed.clone().into(), None));
+
         let options = self.prepare_keys(&mut parsed)?;
         if !has_ignored_tokens {
             notes.extend(caveats::ignored_fencing_tokens(tokens, options.model, self.syntax));
         }
-        let report = pipeline::run(self.clone(), Input(parsed, source), options, notes, false)?;
+        if self.initial.is_none() {
+            assumptions.extend(caveats::assumed_initial(&parsed, &options, self.syntax));
+        }
+        let report =
+            pipeline::run(self.clone(), parsed, source, options, notes, false)?.qualify_pass(assumptions);
+        if self.guarantee.is_some() {
+            report.require_more_than_total()?;
+        }
         match (report.verdict(), unchecked, with_tokens) {
             (Verdict::Pass, Some(reason), _) => {
-                let counted = versions
-                    .map(|(counters, note)| self.check_versions(counters, note, &report))
-                    .transpose()?;
+                let counted = versions.map(|counters| self.check_versions(counters, &report)).transpose()?;
                 counted
                     .filter(|report| report.verdict() == Verdict::Violation)
                     .ok_or(Error::Unchecked(reason))
@@ -342,12 +368,14 @@ impl Checker {
     }
 
     /// Checks the versions of registers whose values have passed with `report`.
-    fn check_versions(&self, mut counters: Parsed, note: String, report: &Report) -> Result<Report, Error> {
+    fn check_versions(&self, mut counters: Parsed, report: &Report) -> Result<Report, Error> {
         let mut checker = self.clone().model(Model::Counter).any_initial().all_levels(false);
         checker.limits.time = self.limits.time.map(|time| time.saturating_sub(report.elapsed()));
         let options = checker.prepare(&mut counters)?;
+        let note = "versions are checked as a counter: each update increments it, and each read returns it"
+            .to_owned();
         let notes = report.notes().iter().cloned().chain([note]).collect();
-        pipeline::run(checker, Input(counters, None), options, notes, false)
+        pipeline::run(checker, counters, None, options, notes, false)
     }
 
     /// Explains a violation from a normalized excerpt of a larger input, within `limits`.
@@ -359,7 +387,7 @@ impl Checker {
         options: CheckOptions,
         limits: Limits,
     ) -> Result<Report, Error> {
-        pipeline::run(self.clone().limits(limits), Input(excerpt, None), options, Vec::new(), true)
+        pipeline::run(self.clone().limits(limits), excerpt, None, options, Vec::new(), true)
     }
 
     /// Determines the model and the initial state, and normalizes the history for that model.

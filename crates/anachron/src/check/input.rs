@@ -5,13 +5,14 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anachron_experiment::memory::can_read_history;
-use anachron_history::{Note, Parsed, Servers, parse_with};
+use anachron_history::format::read_merged;
+use anachron_history::{Note, Reading};
 
-use super::{Error, Format, History, ReadOptions};
+use super::{Error, History, ReadOptions};
 
 /// A history that has been read and validated, but not yet checked.
 #[derive(Clone, Debug)]
-pub struct Input(pub(crate) Parsed, pub(crate) Option<Arc<Source>>);
+pub struct Input(pub(crate) Reading, pub(crate) Option<Arc<Source>>);
 
 /// The largest file that is kept to test hints with. A larger one could not be read again in the time that hints get.
 const MAX_SOURCE_BYTES: usize = 8 << 20;
@@ -36,17 +37,7 @@ impl Input {
             return Err(Error::Unnamed(id));
         }
         history.validate()?;
-        Ok(Self(
-            Parsed {
-                history,
-                format: Format::JsonLines,
-                initial_hint: None,
-                notes: Vec::new(),
-                faults: Vec::new(),
-                servers: Servers::default(),
-            },
-            None,
-        ))
+        Ok(Self(Reading::new(history, Vec::new(), None), None))
     }
 
     /// Reads a file in any supported format, which may be compressed with gzip.
@@ -69,44 +60,53 @@ impl Input {
     /// # Errors
     /// Fails if the bytes are not a well-formed history, or if there is too little memory to parse them.
     pub fn parse(bytes: &[u8], options: &ReadOptions) -> Result<Self, Error> {
-        // A mapping may need a second copy of the text, and may give watches another name.
-        let copies = 1 + usize::from(options.names.needs_translation());
-        let is_raw = options.raw || options.names.to_string().contains("watch");
-        if !can_read_history(bytes.len().saturating_mul(copies)) || !Self::can_parse(bytes, is_raw) {
-            return Err(Error::TooLarge);
-        }
-        let parsed = parse_with(bytes, options)?;
+        let Self(reading, _) = Self::merge(&[bytes], options).map_err(|(_, error)| error)?;
         let has_guesses = !options.names.is_empty()
-            || parsed.notes.iter().any(|note| matches!(note, Note::NotRead(_) | Note::Understood(_)));
+            || reading.parsed.notes.iter().any(|note| matches!(note, Note::NotRead(_) | Note::Understood(_)));
         let is_kept = has_guesses && !options.raw && bytes.len() <= MAX_SOURCE_BYTES;
         Ok(Self(
-            parsed,
+            reading,
             is_kept.then(|| Arc::new(Source { bytes: bytes.to_vec(), options: options.clone() })),
         ))
     }
 
+    /// Parses one history from the contents of one or more files, whose timestamps come from the same clock.
+    ///
+    /// # Errors
+    /// The same as [`parse`](Self::parse), with the index of the file.
+    #[doc(hidden)]
+    #[allow(clippy::result_large_err)] // returned once per history
+    pub fn merge(files: &[&[u8]], options: &ReadOptions) -> Result<Self, (usize, Error)> {
+        // A mapping may give watches another name.
+        let is_raw = options.raw || options.names.to_string().contains("watch");
+        if !can_read_history(files.iter().map(|bytes| bytes.len()).sum())
+            || !files.iter().all(|bytes| Self::can_parse(bytes, is_raw))
+        {
+            return Err((0, Error::TooLarge));
+        }
+        Ok(Self(read_merged(files, options).map_err(|(index, error)| (index, error.into()))?, None))
+    }
+
+    /// Returns whether the history is a bank's, of which only the total is checked.
+    #[doc(hidden)]
+    pub fn is_bank(&self) -> bool {
+        self.0.parsed.notes.contains(&Note::Bank)
+    }
+
     /// Returns the history as it was recorded.
     pub fn history(&self) -> &History {
-        &self.0.history
+        &self.0.parsed.history
     }
 
     /// Returns the parser's notes on how it interpreted the file. [`Report::notes`] begins with these.
     ///
     /// [`Report::notes`]: super::Report::notes
     pub fn notes(&self) -> Vec<String> {
-        self.0.notes.iter().filter(|note| is_shown(note)).map(ToString::to_string).collect()
+        self.0.parsed.notes.iter().filter(|note| is_shown(note)).map(ToString::to_string).collect()
     }
 }
 
 /// Returns whether a note is shown as such. A report shows the others with the verdict, or if the verdict depends on them.
 pub(crate) fn is_shown(note: &Note) -> bool {
-    !matches!(
-        note,
-        Note::FailedCas(_)
-            | Note::Unchecked(_)
-            | Note::NotRead(_)
-            | Note::DeclaredIgnored(_)
-            | Note::EventIndices(_)
-            | Note::VersionCounters(_)
-    )
+    !matches!(note, Note::FailedCas(_) | Note::Unchecked(_) | Note::NotRead(_) | Note::DeclaredIgnored(_))
 }

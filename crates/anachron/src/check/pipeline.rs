@@ -79,7 +79,8 @@ impl Shared {
 /// Checks a normalized history until the phases finish or overrun the budget.
 pub(super) fn run(
     checker: Checker,
-    Input(parsed, source): Input,
+    parsed: Parsed,
+    source: Option<Arc<Source>>,
     options: CheckOptions,
     mut notes: Vec<String>,
     is_excerpt: bool,
@@ -117,7 +118,7 @@ impl Checker {
         history: History,
         decide: impl FnOnce(&History, &mut Budget<'_>) -> (HistoryVerdict, Option<Explanation>),
     ) -> Result<Report, Error> {
-        let Input(parsed, _) = Input::new(history)?;
+        let parsed = Input::new(history)?.0.parsed;
         if parsed.history.is_vacuous() {
             return Ok(Report::empty(self, parsed, Vec::new()));
         }

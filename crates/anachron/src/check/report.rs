@@ -1,5 +1,6 @@
 //! The result of a check.
 
+mod bank;
 mod guarantee;
 #[cfg(feature = "html")]
 mod html;
@@ -32,7 +33,7 @@ use crate::stream::{FileLocation, LargeFile};
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum Verdict {
-    /// The history is linearizable, or has the expected guarantee.
+    /// The history is linearizable, has the expected guarantee, or is a bank's with a constant total.
     Pass,
     /// The history violates the consistency model.
     Violation,
@@ -112,6 +113,17 @@ impl Report {
         }
     }
 
+    /// Adds notes on what a pass rests on, and drops the levels that a bank's total does not establish.
+    pub(super) fn qualify_pass(mut self, assumptions: Vec<String>) -> Self {
+        if self.verdict() == Verdict::Pass {
+            self.notes.extend(assumptions);
+        }
+        if self.has_constant_total() {
+            self.findings.levels = None;
+        }
+        self
+    }
+
     /// Sets the name under which the text and the HTML report show the history. [`Checker::check_file`] uses the path.
     pub fn named(self, name: impl Into<String>) -> Self {
         Self { name: name.into(), ..self }
@@ -123,6 +135,7 @@ impl Report {
             _ if self.is_empty => Verdict::Empty,
             (Some((_, result)), _) => Verdict::from_level_state(result.state),
             (None, Some(level)) => self.isolation_level(level),
+            (None, None) if self.has_constant_total() => Verdict::Pass,
             (None, None) => self.linearizability().into(),
         }
     }
@@ -151,6 +164,9 @@ impl Report {
     pub fn linearizability(&self) -> VerdictKind {
         if self.large_file_totals.is_some() {
             return VerdictKind::Linearizable;
+        }
+        if self.has_constant_total() {
+            return VerdictKind::Undecided;
         }
         self.findings.verdict.as_deref().map_or(VerdictKind::Undecided, HistoryVerdict::kind)
     }

@@ -23,7 +23,9 @@ const SYNTAX: Syntax = Syntax::new(|setting, value| {
         (Setting::Initial, "") => "initial".to_owned(),
         (Setting::Initial, "any") => "initial = \"any\"".to_owned(),
         (Setting::Initial, value) if is_valid_initial(value) => format!("initial = {value}"),
-        (Setting::Initial, value) => format!("anachron check --initial '{value}'"),
+        (Setting::Initial, value) => {
+            format!("anachron check --initial {}", anachron_history::shell::quote(value.as_ref(), false))
+        }
         (Setting::Level, name) => format!("expect = \"{name}\""),
         (Setting::Budget, time) => format!("--budget {time}"),
         (Setting::Memory, size) => format!("--memory {size}"),
@@ -68,21 +70,26 @@ pub(super) fn check(
         text.lines().next().and_then(|line| serde_json::from_str(line).ok()).unwrap_or_default();
     let mut options = ReadOptions::default();
     options.negative_balances = header.negative_balances;
-    let input = if text.is_empty() {
-        Input::new(History::default())
-    } else {
-        Input::parse(text.as_bytes(), &options)
-    };
-    let mut input = input.map_err(invalid)?;
-    align_timestamps(&mut input.0.history, file.times.epoch, workload);
     let declared = header.model.as_deref().and_then(ClientModel::from_name);
-    if declared.is_some() {
-        input.0.notes.retain(|note| !matches!(note, Note::NotRead(_) | Note::Understood(_)));
-    }
-    let mut checker = Checker::new().syntax(SYNTAX).limits(limits).certify(true).detail(Detail::Verdict);
+    let mut checker = Checker::new()
+        .read_options(options)
+        .syntax(SYNTAX)
+        .limits(limits)
+        .certify(true)
+        .detail(Detail::Verdict);
     let model = file.workload.model.or(declared);
     if let Some(ClientModel::Object(model)) = model {
         checker = checker.model(model);
+    }
+    let input = if text.is_empty() {
+        Input::new(History::default())
+    } else {
+        Input::parse(text.as_bytes(), checker.input_options())
+    };
+    let mut input = input.map_err(invalid)?;
+    align_timestamps(&mut input.0.parsed.history, file.times.epoch, workload);
+    if declared.is_some() {
+        input.0.parsed.notes.retain(|note| !matches!(note, Note::NotRead(_) | Note::Understood(_)));
     }
     checker = match &file.workload.initial {
         Some(Initial::Value(value)) => checker.initial(value.clone()),
@@ -95,9 +102,9 @@ pub(super) fn check(
     };
     let model = match model {
         Some(model) => model,
-        None if input.0.notes.contains(&Note::Bank) => ClientModel::Bank,
+        None if input.is_bank() => ClientModel::Bank,
         None if RawModel::of(input.history()) == Some(RawModel::Watch) => ClientModel::Watch,
-        None => ClientModel::Object(checker.resolve_model(&input.0).map_err(invalid)?),
+        None => ClientModel::Object(checker.resolve_model(&input.0.parsed).map_err(invalid)?),
     };
     expectation.validate(model)?;
     checker.expect(expectation.guarantee).check_input(input).map_err(invalid)

@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::path::Path;
 
+use anachron_history::shell;
 use anachron_report::Style;
 
 /// Quotes a word for a POSIX shell or, on Windows, for cmd and PowerShell, unless `SHELL` is set, as it is in Git Bash. The
@@ -11,7 +12,7 @@ pub fn quote(word: &OsStr, style: Style) -> String {
     if cfg!(windows) && std::env::var_os("SHELL").is_none() {
         quote_windows(word)
     } else {
-        quote_posix(word, style)
+        shell::quote(word, style.ascii)
     }
 }
 
@@ -23,37 +24,12 @@ pub fn quote_path(path: &Path, style: Style) -> String {
     quote(path.as_os_str(), style)
 }
 
-fn is_printable(c: char, style: Style) -> bool {
-    // Outside ASCII, `escape_debug` escapes only unprintable characters and combining marks.
-    c == ' ' || c.is_ascii_graphic() || !style.ascii && !c.is_ascii() && c.escape_debug().count() == 1
-}
-
-fn quote_posix(word: &OsStr, style: Style) -> String {
-    let is_bare = |c: char| c.is_ascii_alphanumeric() || "-_./,:=+@%".contains(c);
-    match word.to_str() {
-        Some(word) if !word.is_empty() && word.chars().all(is_bare) => word.to_owned(),
-        Some(word) if word.chars().all(|c| is_printable(c, style)) => {
-            format!("'{}'", word.replace('\'', r"'\''"))
-        }
-        // Dollar-single-quotes can represent any byte (POSIX.1-2024, section 2.2.4).
-        _ => {
-            let escaped = word.as_encoded_bytes().iter().map(|&byte| match byte {
-                b'\'' | b'\\' => format!("\\{}", char::from(byte)),
-                b' '..=b'~' => char::from(byte).to_string(),
-                // Always three digits, so that a following digit is not read as part of the escape.
-                _ => format!("\\{byte:03o}"),
-            });
-            format!("$'{}'", escaped.collect::<String>())
-        }
-    }
-}
-
 /// Uses double quotes, because cmd has no others. Neither shell has escape sequences, so all printable characters are kept,
 /// and the others can only be displayed.
 fn quote_windows(word: &OsStr) -> String {
     let is_bare = |c: char| c.is_ascii_alphanumeric() || r"-_./\:=+".contains(c);
     let display = |c: char| {
-        if is_printable(c, Style::default()) { c.to_string() } else { c.escape_unicode().to_string() }
+        if shell::is_printable(c, false) { c.to_string() } else { c.escape_unicode().to_string() }
     };
     let word: String = word.to_string_lossy().chars().map(display).collect();
     if !word.is_empty() && word.chars().all(is_bare) {

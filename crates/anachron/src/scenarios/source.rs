@@ -235,7 +235,10 @@ impl Source {
     /// Returns the shell command that runs a variant with a seed.
     pub(crate) fn run_command(&self, variant: &Variant, seed: u64) -> String {
         let Self { executable, name, options, program_args, .. } = self;
-        format!("{executable} run {name} --variant {}{options} --seed {seed}{program_args}", variant.name)
+        format!(
+            "{executable} run {name} --variant {}{options} --seed {seed}{program_args}",
+            quote(variant.name.as_ref(), Style::default())
+        )
     }
 
     /// Returns the shell command that replays a run and compares its fingerprint.

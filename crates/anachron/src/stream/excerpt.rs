@@ -58,7 +58,7 @@ impl Engine {
         let mut report = None;
         if found.violation.why == ViolationKind::Alone
             && !removes_unknown_element(&found.violation)
-            && let Ok(Input(excerpt, _)) = Input::new(self.violation_history(found))
+            && let Ok(excerpt) = Input::new(self.violation_history(found)).map(|input| input.0.parsed)
         {
             report = explain(excerpt, limits)?;
         }

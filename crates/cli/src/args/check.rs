@@ -61,6 +61,11 @@ pub(crate) struct CheckArgs {
     /// Save the output, correct it, and pass it with `--mapping`. It declares every ignored field, so it satisfies `--strict`.
     #[arg(long, conflicts_with_all = ["report", "certificate", "junit"], help_heading = "Input")]
     pub print_mapping: bool,
+    /// Check the files as one history
+    ///
+    /// Use this if each client has its own file. All timestamps must come from the same clock.
+    #[arg(long, conflicts_with_all = ["print_mapping", "certificate"], help_heading = "Input")]
+    pub merge: bool,
     /// Maximum number of lines by which an operation on standard input may be out of order
     ///
     /// Use 0 if the lines are sorted by call time. With a smaller lag, violations are reported sooner.
@@ -184,6 +189,11 @@ pub(super) fn verify_long_help() -> String {
 }
 
 impl CheckArgs {
+    /// Returns the number of histories.
+    pub(crate) fn histories(&self) -> usize {
+        if self.merge { 1 } else { self.files.len() }
+    }
+
     /// Returns the files that an output must not replace.
     pub(crate) fn inputs(&self) -> Vec<&Path> {
         let mapping = self.input.mapping.iter().map(|(path, _)| path);
@@ -264,9 +274,6 @@ pub(crate) struct InputArgs {
     /// Allow negative balances in histories of Jepsen's bank workload
     #[arg(long, help_heading = "Input")]
     pub negative_balances: bool,
-    /// Whether to read operations for a custom model.
-    #[arg(skip)]
-    pub raw: bool,
 }
 
 fn read_mapping(path: PathBuf) -> Result<(PathBuf, Naming), String> {
@@ -285,7 +292,7 @@ impl InputArgs {
     pub(crate) fn options(&self, format: Option<Format>) -> ReadOptions {
         let mut options = ReadOptions::default();
         options.format = format;
-        options.raw = self.raw;
+
         options.keys = self.keys;
         options.names = self
             .mapping

@@ -1,5 +1,6 @@
 //! `anachron check`: checks histories from files or standard input.
 
+mod clients;
 mod input;
 pub(super) mod junit;
 mod large_file;
@@ -11,6 +12,7 @@ use std::time::Duration;
 use anachron::check::analysis::{Verification, Wording};
 use anachron::check::{
     Checker, Detail, Error, Guarantee, Input, Model, Naming, Phase, Report, Setting, Syntax, Verdict,
+    VerdictKind,
 };
 use anachron::stream::Summary;
 use anachron::studies::Severity;
@@ -25,7 +27,7 @@ use crate::interrupt::{INTERRUPTED, exit_on_signal, interrupted};
 use crate::output::{Output, note};
 use crate::output_target::{OutputTarget, Outputs};
 use crate::progress::Progress;
-use crate::source::quote_path;
+use crate::source::{quote, quote_path};
 pub(super) use input::read_history;
 
 /// Formats the checker's settings as command-line flags, for use in messages.
@@ -44,9 +46,14 @@ pub(crate) const FLAGS: Syntax = Syntax::new(|setting, value| {
     };
     match value {
         "" => flag.to_owned(),
-        // Without quotes, a shell would turn the string `"5"` into the number 5.
-        _ if value.starts_with(['[', '{', '"']) => format!("{flag} '{}'", value.replace('\'', r"'\''")),
-        _ => format!("{flag} {value}"),
+        // A placeholder is not meant to be pasted.
+        _ if value.starts_with('<')
+            && value.ends_with('>')
+            && value[1..value.len() - 1].bytes().all(|byte| byte.is_ascii_uppercase()) =>
+        {
+            format!("{flag} {value}")
+        }
+        _ => format!("{flag} {}", quote(value.as_ref(), Style::default())),
     }
 });
 
@@ -65,6 +72,9 @@ struct Tally {
     verdicts: VerdictCounts,
     /// The number of files that failed with a usage error, such as a parse error or an unsupported operation.
     unreadable: u64,
+    /// The number of banks that passed, which `verdicts` counts as linearizable.
+    constant_totals: u64,
+    client_files: clients::ClientFiles,
     check_time: Duration,
     /// The results for `--junit`.
     cases: junit::Cases,
@@ -87,7 +97,7 @@ pub(crate) fn check(args: &CheckArgs, output: &mut Output) -> Result<Exit, CliEr
     {
         tally.cases.push(path, *exit, message, &[]);
     }
-    let is_cut_short = interrupted() || matches!(result, Err(CliError::BrokenPipe)) && args.files.len() > 1;
+    let is_cut_short = interrupted() || matches!(result, Err(CliError::BrokenPipe)) && args.histories() > 1;
     if let Some(target) = junit
         && !is_cut_short
     {
@@ -117,8 +127,8 @@ fn check_files(args: &CheckArgs, tally: &mut Tally, output: &mut Output) -> Resu
             }
         }
     }
-    for path in args.files.iter().take_while(|_| !interrupted()) {
-        if buffered_stdin.is_none() && large_file::check_if_large(path, args, tally, output)? {
+    for path in args.files[..args.histories()].iter().take_while(|_| !interrupted()) {
+        if buffered_stdin.is_none() && !args.merge && large_file::check_if_large(path, args, tally, output)? {
             output.flush()?;
             continue;
         }
@@ -137,8 +147,13 @@ fn check_files(args: &CheckArgs, tally: &mut Tally, output: &mut Output) -> Resu
             result => result?,
         }
     }
-    if args.files.len() > 1 {
-        output.text(&verdict::footer(&tally.summary(args.files.len() as u64, guarantee), output.style))?;
+    if args.histories() > 1 {
+        output.text(&verdict::footer(&tally.summary(args.histories() as u64, guarantee), output.style))?;
+        if tally.client_files.look_like_one_history(args.files.len()) {
+            note(
+                "hint: each file has a different client, and their times overlap; pass `--merge` to check them as one history",
+            );
+        }
     }
     Ok(if interrupted() {
         Exit::Interrupted
@@ -147,6 +162,15 @@ fn check_files(args: &CheckArgs, tally: &mut Tally, output: &mut Output) -> Resu
     } else {
         tally.verdicts.exit_code()
     })
+}
+
+/// Returns the arguments that name the history which starts in `path`.
+fn history_name(path: &Path, args: &CheckArgs, style: Style) -> String {
+    if args.merge {
+        args.files.iter().map(|path| quote_path(path, style) + " ").collect::<String>() + "--merge"
+    } else {
+        quote_path(path, style)
+    }
 }
 
 fn is_stdin(path: &Path) -> bool {
@@ -161,7 +185,7 @@ fn validate(args: &CheckArgs) -> Result<(), CliError> {
         .map(|_| "--certificate")
         .or(args.report.as_ref().map(|_| "--report"))
         .or(args.print_mapping.then_some("--print-mapping"));
-    if let (Some(flag), files @ 2..) = (single_file_flag, args.files.len()) {
+    if let (Some(flag), files @ 2..) = (single_file_flag, args.histories()) {
         let message = format!("`{flag}` requires a single history, but {files} files were given");
         return Err(CliError::usage(message).with_hint("run `anachron check` once per file"));
     }
@@ -176,7 +200,7 @@ fn validate(args: &CheckArgs) -> Result<(), CliError> {
 fn checker(args: &CheckArgs, format: args::Format) -> Checker {
     let detail = match format {
         args::Format::Jsonl => Detail::Full,
-        args::Format::Human if args.files.len() > 1 => Detail::Verdict,
+        args::Format::Human if args.histories() > 1 => Detail::Verdict,
         args::Format::Human => Detail::Summary,
     };
     let mut checker = Checker::new()
@@ -206,7 +230,8 @@ fn checker(args: &CheckArgs, format: args::Format) -> Checker {
 
 /// Counts a report's verdict, as far as it matches `--expect`.
 fn record(verdicts: &mut VerdictCounts, report: &Report, args: &CheckArgs) {
-    let verdict_kind = report.linearizability();
+    let verdict_kind =
+        if report.has_constant_total() { VerdictKind::Linearizable } else { report.linearizability() };
     let expects_level = args.expect.is_some_and(|expected| expected.level.is_some());
     let expects_kind = args.expect.is_some_and(|expected| expected.kind.is_some());
     match report.verdict() {
@@ -224,6 +249,7 @@ fn record(verdicts: &mut VerdictCounts, report: &Report, args: &CheckArgs) {
 impl Tally {
     fn add(&mut self, path: &Path, report: &Report, args: &CheckArgs) {
         self.check_time += report.elapsed();
+        self.constant_totals += u64::from(report.has_constant_total());
         record(&mut self.verdicts, report, args);
         if args.junit.is_some() {
             let mut own = VerdictCounts::default();
@@ -243,7 +269,8 @@ impl Tally {
             guarantee.map_or(String::new(), |guarantee| {
                 format!("{} {guarantee}", thousands(linearizable + violations + undecided - unexpected))
             }),
-            format!("{} linearizable", thousands(linearizable)),
+            format!("{} linearizable", thousands(linearizable - self.constant_totals)),
+            unless_zero(self.constant_totals, "with a constant total"),
             format!("{} not linearizable", thousands(violations)),
             unless_zero(undecided, "undecided"),
             unless_zero(vacuous, "with no successful operations"),
@@ -312,10 +339,15 @@ fn check_file(
     tally: &mut Tally,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let input_args = args::InputArgs { raw: args.model_file.is_some(), ..args.input.clone() };
-    let input = read_history(path, buffered_stdin, &input_args, output)?;
+    let reader = checker(args, output.format);
+    let input = if args.merge && args.files.len() > 1 {
+        input::read_merged(&args.files, reader.input_options(), output)?
+    } else {
+        read_history(path, buffered_stdin, reader.input_options(), output)?
+    };
+    tally.client_files.add(input.history());
     large_file::ensure_memory(path, input.history(), args, output)?;
-    if args.certificate.is_some() && checker(args, output.format).has_initial_per_key(&input) {
+    if args.certificate.is_some() && reader.has_initial_per_key(&input) {
         return Err(CliError::usage("a certificate cannot record an initial value for each key")
             .with_hint("pass `--verify` to verify the verdict without writing a certificate"));
     }
@@ -334,7 +366,7 @@ fn check_file(
     // Flush the verdict first, so that it survives a failure to write a file.
     output.flush()?;
     let saved = save(path, &report, certificate, html, args, output);
-    if args.files.len() == 1 {
+    if args.histories() == 1 {
         // The process is about to exit, and freeing a large history would take a tenth of its run time.
         std::mem::forget(report);
     }
@@ -362,11 +394,16 @@ fn checker_with_progress(path: &Path, args: &CheckArgs, output: &Output) -> (Che
 
 /// Runs a check with a progress display, and converts any error to a [`CliError`].
 fn run_checker(path: &Path, args: &CheckArgs, output: &mut Output, input: Input) -> Result<Report, CliError> {
-    let name = quote_path(path, output.style);
+    let name = history_name(path, args, output.style);
     let (checker, progress) = checker_with_progress(path, args, output);
     let is_small = input.history().records.len() <= MAX_COUNTED_TRANSACTIONS;
     let checker = if args.report.is_some() && is_small { checker.detail(Detail::Full) } else { checker };
-    let result = checker.check_input(input);
+    let result = checker.check_input(input).and_then(|report| {
+        if args.expect.is_some() {
+            report.require_more_than_total()?;
+        }
+        Ok(report)
+    });
     drop(progress);
     let error = match result {
         Ok(report) => return Ok(report.named(name)),
@@ -419,7 +456,7 @@ fn print_report(
         args::Format::Jsonl => {
             report.json_lines(&path.display().to_string(), |line| output.json_line(|| line))?;
         }
-        args::Format::Human if args.files.len() == 1 => output.text(&report.text(style))?,
+        args::Format::Human if args.histories() == 1 => output.text(&report.text(style))?,
         args::Format::Human => {
             let widths = args.files.iter().map(|path| text::width(&quote_path(path, style)));
             output.text(&report.list_entry(widths.max().unwrap_or(0).min(60), args.explain, style))?;
@@ -444,7 +481,8 @@ fn save(
     args: &CheckArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let (style, name) = (output.style, quote_path(path, output.style));
+    let style = output.style;
+    let name = history_name(path, args, style);
     let certificate_result = certificate.map(|target| {
         let certificate = exit_on_signal(|| report.certificate()).ok_or_else(|| {
             CliError::usage(format!("cannot write a certificate for {name}: etcd histories, watches and custom specifications have none, and its first operation uses an encoding that is reserved for them"))
@@ -462,8 +500,9 @@ fn save(
             args.expect.and_then(|expected| expected.level).map(|level| format!(" --expect {level}"));
         let mapping =
             args.input.mapping.iter().map(|(file, _)| format!(" --mapping {}", quote_path(file, style)));
-        let rules = |names: &Naming| names.to_string().trim_end().replace('\n', ", ").replace('\'', r"'\''");
-        let names = args.input.names.iter().map(|names| format!(" --names '{}'", rules(names)));
+        let rules = |names: &Naming| names.to_string().trim_end().replace('\n', ", ");
+        let names =
+            args.input.names.iter().map(|names| format!(" --names {}", quote(rules(names).as_ref(), style)));
         let options: String = expect.into_iter().chain(mapping).chain(names).collect();
         let command = if command.is_empty() { command } else { command + &options };
         target.write(|file| report.write_html_with(path, &command, !args.small, file))

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anachron::check::{Certificate, FailedCas, VerdictKind, Verified, VerifyError};
+use anachron::check::{Certificate, Checker, FailedCas, VerdictKind, Verified, VerifyError};
 use anachron_report::number::count;
 use anachron_report::text::paragraph;
 use anachron_report::verdict::footer;
@@ -31,7 +31,15 @@ pub(crate) fn verify(args: &VerifyArgs, output: &mut Output) -> Result<Exit, Cli
     }
     let name = quote_path(&args.certificate, style);
     let certificate = load(&args.certificate, &name, output)?;
-    let input = read_history(&args.history, None, &args.input, output)?;
+    let checker = Checker::new()
+        .read_options(args.input.options(args.input.input_format.format()))
+        .model(certificate.model());
+    let input = read_history(&args.history, None, checker.input_options(), output)?;
+    let is_total = input.is_bank() && certificate.verdict() == VerdictKind::Linearizable;
+    if is_total && args.expect.is_some() {
+        return Err(CliError::usage("this certificate can prove only that the bank's total is constant")
+            .with_hint("omit `--expect`"));
+    }
     let progress = Progress::start(&format!("verifying {name}"), style);
     // The verifier does not poll for interrupts, and has no partial result to lose.
     let result = exit_on_signal(|| anachron::check::verify(&certificate, input));
@@ -57,7 +65,9 @@ pub(crate) fn verify(args: &VerifyArgs, output: &mut Output) -> Result<Exit, Cli
     };
     let reason = result.as_ref().map_or_else(ToString::to_string, |verified| describe(verified, style));
     // Only a verified claim is a verdict.
-    let conclusion = if result.is_ok() || claim == VerdictKind::Undecided {
+    let conclusion = if result.is_ok() && is_total {
+        "constant total".to_owned()
+    } else if result.is_ok() || claim == VerdictKind::Undecided {
         claim.to_string()
     } else {
         format!("the claimed verdict, `{claim}`, could not be verified")
@@ -84,7 +94,7 @@ pub(crate) fn verify(args: &VerifyArgs, output: &mut Output) -> Result<Exit, Cli
             file: &args.certificate.display().to_string(),
             history: &args.history.display().to_string(),
             model: certificate.model().name(),
-            verdict: claim.name(),
+            verdict: if is_total { "constant-total" } else { claim.name() },
             proven: is_valid,
             orders: verified.map_or(0, |verified| verified.linearizations),
             cores: verified.map_or(0, |verified| verified.counterexamples.len()),

@@ -47,6 +47,7 @@ mod persistence;
 mod platforms;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod programs;
+mod readings;
 mod reports;
 mod run;
 #[cfg(unix)]
@@ -61,6 +62,7 @@ mod streaming;
 mod sweep;
 #[cfg(target_os = "linux")]
 mod sweep_results;
+mod syntaxes;
 mod terminal;
 mod transactions;
 #[cfg(unix)]

@@ -8,8 +8,8 @@
 //!
 //! Comparisons ignore case, spaces, `_` and `-`.
 
-use super::json::Json;
 use super::json_fields::{Field, ReportedOutcome};
+use super::node::Node;
 
 /// The aliases of a field, in order of precedence.
 struct FieldAliases {
@@ -345,30 +345,24 @@ pub(super) fn names_failure(name: &str) -> bool {
 /// to an outcome.
 pub(super) fn parse_outcome_hint(
     name: &str,
-    mut json: Json<'_>,
+    node: &Node<'_>,
     parse_word: impl Fn(&str) -> Option<ReportedOutcome>,
 ) -> OutcomeHint {
     let meaning = FlagMeaning::from_name(&normalize_name(name));
-    if json.token("null") {
+    if node.is_null() {
         return OutcomeHint::Empty;
     }
-    if json.token("true") {
-        return meaning.hint(true);
+    if let Some(flag) = node.flag() {
+        return meaning.hint(flag);
     }
-    if json.token("false") {
-        return meaning.hint(false);
-    }
-    let text = match json.peek() {
-        Some(b'"') => json.string("a string").ok(),
-        _ => json.number().ok().map(|number| number.text.into()),
-    };
-    let Some(text) = text else {
+    if node.is_container() {
         return if meaning == FlagMeaning::Error {
             OutcomeHint::Outcome(ReportedOutcome::Error)
         } else {
             OutcomeHint::Unrecognized
         };
-    };
+    }
+    let text = node.word();
     // In a tabular format such as CSV, a boolean may appear as a number or a string.
     let flag = match &*text {
         "1" | "true" | "True" | "TRUE" | "yes" | "Yes" | "YES" => Some(true),

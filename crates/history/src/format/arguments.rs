@@ -11,24 +11,25 @@
 //! unless most completions have one: see [`updates`](super::updates).
 //! A compare-and-set may also return `true` or
 //! `false`. A transaction's completion repeats its steps, with the result of each read. Other operations
-//! return the same results as in [`json_lines`](super::json_lines), such as a dequeued element or a boolean.
+//! return the results that [`operands`] reads, such as a dequeued element or a boolean.
 
 use std::sync::Arc;
 
 use anachron_sorted::SortedMap;
-use anachron_vocabulary::{ClientId, Operation, Outcome, Reply, Step, Value};
+use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
 use super::aliases::parse_outcome_word;
-use super::disambiguate::is_release;
 use super::edn::set_elements;
 use super::error::{ParseResult, RawError};
 use super::json_fields::ReportedOutcome;
 use super::offsets::is_log_transaction;
+use super::pairer::{Caller, Pairer};
 use super::pairing::{ClientEvent, EventType, Payload};
 use super::registers::Registers;
 use super::steps::{RawStep, Results, is_transaction};
-use super::verb::{ArgumentShape, Verb};
-use super::{results, steps};
+use super::verb::{ArgumentShape, ResultShape, Verb};
+use super::{operands, steps};
+use crate::Names;
 
 /// The byte offsets of an event and of its value.
 #[derive(Clone, Copy, Debug)]
@@ -60,11 +61,16 @@ pub(super) struct Workload {
 }
 
 impl Workload {
-    pub(super) fn infer(events: &[ClientEvent]) -> Self {
+    pub(super) fn infer(events: &[ClientEvent], names: &Names) -> Self {
         let mut workload = Self::default();
         let mut has_unversioned_reads = false;
         let mut has_only_transactions = true;
+        let mut reads_sets = false;
+        let mut may_store_sets = false;
         for event in events {
+            let has_set = matches!(event.value(), Some(Value::Literal(text)) if text.starts_with("#{"));
+            reads_sets |= event.verb == Verb::Read && has_set;
+            may_store_sets |= event.verb != Verb::Read && (event.verb != Verb::Write || has_set);
             has_only_transactions &= event.verb == Verb::Transaction;
             match (event.verb, event.value()) {
                 _ if event.kind != EventType::Invoke => {}
@@ -85,15 +91,44 @@ impl Workload {
                 _ => {}
             }
         }
-        // The remaining properties do not apply to transactions, and each takes another pass over the events.
+        // The remaining properties do not apply to transactions, and take another pass over the events.
         if has_only_transactions {
             return workload;
         }
-        workload.has_elements |= writes_add_to_a_set(events);
+        // If reads return EDN sets although no write stores one, each write adds an element.
+        workload.has_elements |= reads_sets && !may_store_sets;
         workload.has_versions &= !has_unversioned_reads;
-        workload.returns_counts = returns_counts(events);
-        workload.returns_results = !workload.has_versions && returns_results(events);
+        workload.compare_completions(events, names);
         workload
+    }
+
+    /// Determines whether completions differ from their invocations. For some kind of update, at least two and at least half of
+    /// them must, because an occasional difference is more likely a mistake in the recording. For increments, one suffices.
+    fn compare_completions(&mut self, events: &[ClientEvent], names: &Names) {
+        let mut calls = Pairer::default();
+        let mut counts: SortedMap<Verb, [usize; 2]> = SortedMap::new();
+        let mut has_result = false;
+        for event in events {
+            let caller = Caller::Process(event.client, names);
+            match (event.kind, calls.take(caller), event.value()) {
+                (EventType::Invoke, _, value) => drop(calls.call(caller, event.offsets.event, value)),
+                (EventType::Ok, Some(argument), Some(value))
+                    if event.verb == Verb::Write || event.verb.adds_elements() =>
+                {
+                    let differs = argument != Some(value);
+                    counts.entry(event.verb).or_default()[usize::from(differs)] += 1;
+                    has_result = has_result || differs && !is_ack(value);
+                }
+                (EventType::Ok, Some(amount), count @ Some(Value::Integer(_))) => {
+                    self.returns_counts |=
+                        event.verb.argument_shape() == ArgumentShape::Amount && amount != count;
+                }
+                _ => {}
+            }
+        }
+        self.returns_results = !self.has_versions
+            && has_result
+            && counts.values().any(|&[same, different]| different >= same.max(2));
     }
 
     /// Returns the version in a register's `[version value]`.
@@ -117,55 +152,6 @@ impl Workload {
             _ => value,
         }
     }
-}
-
-/// Returns whether the history has only reads and writes, and a read returns an EDN set although no write
-/// stores one. Each write must then add an element to a set.
-fn writes_add_to_a_set(events: &[ClientEvent]) -> bool {
-    let has_set =
-        |event: &ClientEvent| matches!(event.value(), Some(Value::Literal(text)) if text.starts_with("#{"));
-    events.iter().any(|event| event.verb == Verb::Read && has_set(event))
-        && events.iter().all(|event| event.verb == Verb::Read || event.verb == Verb::Write && !has_set(event))
-}
-
-/// Returns whether, for some kind of update, at least two completions and at least half of them differ from their
-/// invocations. An occasional difference is more likely a mistake in the recording.
-fn returns_results(events: &[ClientEvent]) -> bool {
-    let mut arguments: Vec<Option<&Value>> = Vec::new();
-    let mut counts: SortedMap<Verb, [usize; 2]> = SortedMap::new();
-    let mut has_result = false;
-    for event in events.iter().filter(|event| event.verb == Verb::Write || event.verb.adds_elements()) {
-        arguments.resize(arguments.len().max(event.client.index() + 1), None);
-        let argument = &mut arguments[event.client.index()];
-        match (event.kind, event.value()) {
-            (EventType::Invoke, value) => *argument = value,
-            (EventType::Ok, Some(value)) => {
-                let differs = *argument != Some(value);
-                counts.entry(event.verb).or_default()[usize::from(differs)] += 1;
-                has_result = has_result || differs && !is_ack(value);
-            }
-            _ => {}
-        }
-    }
-    has_result && counts.values().any(|&[same, different]| different >= same.max(2))
-}
-
-/// Returns whether any increment returns an integer other than its amount.
-fn returns_counts(events: &[ClientEvent]) -> bool {
-    let mut amounts: SortedMap<ClientId, Option<&Value>> = SortedMap::new();
-    events.iter().filter(|event| event.verb.argument_shape() == ArgumentShape::Amount).any(
-        |event| match event.kind {
-            EventType::Invoke => {
-                amounts.insert(event.client, event.value());
-                false
-            }
-            EventType::Ok => {
-                matches!(event.value(), Some(Value::Integer(_)))
-                    && amounts.get(&event.client).is_some_and(|amount| *amount != event.value())
-            }
-            EventType::Fail | EventType::Info => false,
-        },
-    )
 }
 
 fn parse_transaction(value: &Value, at: usize, registers: &mut Registers) -> ParseResult<Arc<[Step]>> {
@@ -222,102 +208,34 @@ pub(super) fn parse_operation(
         Verb::Dequeue | Verb::Transaction if matches!(&value, Some(Value::List(steps)) if is_log_transaction(steps)) => {
             Operation::Append(required(value)?)
         }
-        Verb::WriteIfVersion => {
-            let (new, expected) = parse_pair(&required(value)?, value_at).map_err(|error| {
-                error.map_expected(|_| format!("`[value version]` as the argument of `{verb}`"))
-            })?;
-            Operation::CompareAndSet { expected, new }
-        }
         // Some workloads, such as long fork, call a transaction `:read` or `:write`, depending on its steps.
-        Verb::Read | Verb::Write if matches!(&value, Some(Value::List(steps)) if starts_with_keyword(steps) && is_transaction(steps)) => {
+        Verb::Read | Verb::Write if matches!(&value, Some(Value::List(steps)) if is_keyword_transaction(steps)) => {
             Operation::Transaction(parse_transaction(&required(value)?, value_at, &mut workload.registers)?)
         }
         Verb::Transaction => {
             Operation::Transaction(parse_transaction(&required(value)?, value_at, &mut workload.registers)?)
         }
-        Verb::CompareAndSet => {
-            let (expected, new) = parse_pair(&required(value)?, value_at)?;
-            Operation::CompareAndSet { expected, new }
-        }
-        Verb::Increment
-        | Verb::Decrement
-        | Verb::AddAndGet
-        | Verb::SubtractAndGet
-        | Verb::GetAndAdd
-        | Verb::GetAndSubtract => {
-            let signed = parse_amount(value.as_ref(), value_at)?.checked_mul(verb.sign().unwrap_or(1));
-            Operation::Increment(
-                signed.ok_or_else(|| {
-                    RawError::expected(value_at, "an amount whose negation fits in 64 bits")
-                })?,
-            )
-        }
-        Verb::Acquire | Verb::AcquireAs if value.as_ref().is_some_and(|value| *value != Value::Null) => {
-            Operation::AcquireAs(required(value)?)
-        }
-        Verb::Release | Verb::ReleaseAs
-            if workload.has_owners && value.as_ref().is_some_and(|value| *value != Value::Null) =>
-        {
-            Operation::ReleaseAs(required(value)?)
-        }
-        Verb::Release => match value {
-            Some(Value::Integer(token)) => Operation::ReleaseToken(token),
+        Verb::Release => match value.unwrap_or_default() {
+            owner if workload.has_owners && owner != Value::Null => Operation::ReleaseAs(owner),
+            Value::Integer(token) => Operation::ReleaseToken(token),
             _ => Operation::Release,
         },
-        Verb::AcquirePermits => Operation::AcquirePermits(parse_amount(value.as_ref(), value_at)?),
-        Verb::ReleasePermits => Operation::ReleasePermits(parse_amount(value.as_ref(), value_at)?),
         Verb::MultiRead | Verb::MultiWrite => {
             return Err(RawError::expected(at, "an operation that is supported in Jepsen-style histories")
                 .found(format!("`{verb}`"))
                 .note("use the JSON Lines format for multi-register operations"));
         }
-        _ if verb.argument_shape() == ArgumentShape::Value => verb.unary_operation(required(value)?),
-        _ => verb.nullary_operation(),
+        _ if matches!(verb.argument_shape(), ArgumentShape::Value | ArgumentShape::Pair) => {
+            operands::operation(verb, required(value)?, value_at)?
+        }
+        _ => operands::operation(verb, value.unwrap_or_default(), value_at)?,
     })
 }
 
-/// Returns whether the first step starts with a keyword, as transaction steps do in EDN.
-fn starts_with_keyword(steps: &[Value]) -> bool {
+/// Returns whether these are the steps of a transaction, and start with a keyword as they do in EDN.
+pub(super) fn is_keyword_transaction(steps: &[Value]) -> bool {
     let Some(Value::List(step)) = steps.first() else { return false };
-    matches!(step.first(), Some(Value::Literal(name)) if name.starts_with(':'))
-}
-
-/// Parses the argument of a compare-and-set: `[expected new]`.
-fn parse_pair(value: &Value, at: usize) -> ParseResult<(Value, Value)> {
-    let invalid = || RawError::expected(at, "`[expected new]` as the argument of `cas`");
-    let Value::List(values) = value else { return Err(invalid()) };
-    match &**values {
-        [expected, new] => Ok((expected.clone(), new.clone())),
-        [] => Err(invalid().found("an empty list")),
-        [_] => Err(invalid().found("one value")),
-        _ => Err(invalid().found("more than two values")),
-    }
-}
-
-/// Parses an integer amount. A missing or `nil` amount is 1.
-fn parse_amount(value: Option<&Value>, at: usize) -> ParseResult<i64> {
-    match value {
-        None | Some(Value::Null) => Ok(1),
-        Some(Value::Integer(number)) => Ok(*number),
-        Some(_) => Err(RawError::expected(at, "an integer or `nil`")),
-    }
-}
-
-/// Parses the result of a conditional put that writes `new` if the version is `expected`. `at` is the offset
-/// of the result.
-fn parse_versioned_put_result(
-    value: &Value,
-    expected: &Value,
-    new: &Value,
-    at: usize,
-) -> ParseResult<Outcome> {
-    let is_echo = matches!(value, Value::List(pair) if **pair == [new.clone(), expected.clone()]);
-    if is_echo || *value == Value::Null {
-        return Ok(Outcome::Ok(Reply::Answer(true)));
-    }
-    results::parse_versioned_put(value, &parse_outcome_word).ok_or_else(|| {
-        RawError::expected(at, "the invocation's value and version, `true`, `false` or `maybe`")
-    })
+    matches!(step.first(), Some(Value::Literal(name)) if name.starts_with(':')) && is_transaction(steps)
 }
 
 /// Parses the value of an `:ok` event as the result of `operation`, whose invocation is at offset `call_at`.
@@ -330,29 +248,25 @@ pub(super) fn parse_result(
     workload: &mut Workload,
 ) -> ParseResult<Outcome> {
     let ok = |reply: Reply| Ok(Outcome::Ok(reply));
-    let Some(value) = workload.strip_version(verb, value) else { return default_result(operation, at) };
+    let Some(value) = workload.strip_version(verb, value) else {
+        return match (operation, verb.result_shape()) {
+            (Operation::Append(_), _) => ok(Reply::Done),
+            (Operation::Contains(_) | Operation::Transaction(_), _) | (_, ResultShape::Value) => {
+                Err(RawError::expected(at.event, format!("the result of `{}`", operation.name())))
+            }
+            (_, ResultShape::Bool) => ok(Reply::Answer(true)),
+            _ => ok(Reply::Done),
+        };
+    };
     let ensure_same = |matches: bool| {
         if matches { Ok(()) } else { Err(differs_from_invocation(operation, at.value, call_at)) }
     };
-    let as_bool = |expected: &str| {
-        results::parse_bool(&value, &parse_outcome_word).ok_or_else(|| RawError::expected(at.value, expected))
-    };
     match operation {
-        Operation::CompareAndSet { expected, new } if verb == Verb::WriteIfVersion => {
-            parse_versioned_put_result(&value, expected, new, at.value)
-        }
         Operation::Append(_) if verb != Verb::Append => ok(Reply::Value(value)),
         Operation::Read if workload.has_elements && verb == Verb::Read => {
             ok(Reply::Value(set_to_list(value)))
         }
         Operation::Drain => ok(Reply::Value(drained_elements(value))),
-        Operation::Read
-        | Operation::Dequeue
-        | Operation::Pop
-        | Operation::ExtractMin
-        | Operation::Peek
-        | Operation::PopAt(_)
-        | Operation::PeekAt(_) => ok(Reply::Value(value)),
         Operation::Transaction(_) => {
             let raw = parse_steps(&value, at.value)?;
             let steps = steps::convert(&raw, None, &mut workload.registers);
@@ -367,77 +281,20 @@ pub(super) fn parse_result(
             ensure_same(is_ack(&value) || value == *written)?;
             ok(Reply::Done)
         }
-        Operation::CompareAndSet { expected, new } => match &value {
-            Value::Null => ok(Reply::Answer(true)),
-            Value::List(_) => {
-                let (echoed_expected, echoed_new) = parse_pair(&value, at.value)?;
-                ensure_same(echoed_expected == *expected && echoed_new == *new)?;
-                ok(Reply::Answer(true))
-            }
-            _ => as_bool("the invocation's `[expected new]`, `true` or `false`"),
-        },
-        Operation::Contains(_) | Operation::Claim(_) | Operation::Resign(_) => as_bool("`true` or `false`"),
-        Operation::Add(element) | Operation::Remove(element) => match &value {
-            Value::Null => ok(Reply::Done),
-            value if value == element => ok(Reply::Done),
-            Value::Integer(_) => ok(Reply::Value(value)),
-            _ => results::parse_bool(&value, &parse_outcome_word)
-                .map_or_else(|| ensure_same(false).and(ok(Reply::Done)), Ok),
-        },
-        Operation::Increment(amount) => {
-            let is_count = workload.returns_counts || verb.always_returns_count();
-            let is_amount = matches!(value, Value::Integer(_)) && !is_count;
-            let parsed = if is_amount {
-                Some(Reply::Done)
-            } else {
-                results::parse_counter(&value, *amount, verb.returns_previous_count())
-            };
-            parsed.map(Outcome::Ok).ok_or_else(|| {
-                RawError::expected(at.value, "the new count, `[amount count]` or the invocation's amount")
-            })
+        Operation::CompareAndSet { expected, new } if matches!(value, Value::Null | Value::List(_)) => {
+            ensure_same(value == Value::Null || operands::pair(verb, &value, at.value)? == (expected, new))?;
+            ok(Reply::Answer(true))
         }
-        Operation::Acquire
-        | Operation::AcquireAs(_)
-        | Operation::AcquirePermits(_)
-        | Operation::Release
-        | Operation::ReleaseToken(_)
-        | Operation::ReleaseAs(_)
-        | Operation::ReleasePermits(_) => {
-            results::parse_lock(&value, operation, &parse_outcome_word)
-                // For a release, only failure matters. Any unrecognized result counts as success.
-                .or_else(|| is_release(operation).then_some(Outcome::Ok(Reply::Done)))
-                .ok_or_else(|| {
-                    let expected = format!("`true`, `false`, a token or `nil` as the result of `{verb}`");
-                    RawError::expected(at.value, expected)
-                })
+        Operation::Add(element) | Operation::Remove(element) if value == *element => ok(Reply::Done),
+        Operation::Increment(_)
+            if matches!(value, Value::Integer(_))
+                && !workload.returns_counts
+                && !verb.always_returns_count() =>
+        {
+            ok(Reply::Done)
         }
-        Operation::Delete => ok(Reply::Done),
-        Operation::MultiRead(_) | Operation::MultiWrite(_) | Operation::Interactive(_) => {
-            unreachable!("rejected at invocation")
-        }
+        _ => operands::outcome(verb, operation, value, at.value, &parse_outcome_word),
     }
-}
-
-/// Returns the outcome of an `:ok` event that has no value, or an error if the operation requires a result.
-fn default_result(operation: &Operation, at: EventOffsets) -> ParseResult<Outcome> {
-    let reply = match operation {
-        Operation::Read
-        | Operation::Dequeue
-        | Operation::Pop
-        | Operation::ExtractMin
-        | Operation::Drain
-        | Operation::Peek
-        | Operation::PopAt(_)
-        | Operation::PeekAt(_)
-        | Operation::Transaction(_) => {
-            let expected = format!("the result of `{}`", operation.name());
-            return Err(RawError::expected(at.event, expected));
-        }
-        Operation::Contains(_) => return Err(RawError::expected(at.event, "`true` or `false`")),
-        Operation::CompareAndSet { .. } | Operation::Claim(_) | Operation::Resign(_) => Reply::Answer(true),
-        _ => Reply::Done,
-    };
-    Ok(Outcome::Ok(reply))
 }
 
 /// Returns whether a result is a bare acknowledgement, such as `nil`, `true` or `:ok`.

@@ -14,7 +14,6 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 use super::edn::map_entries;
 use super::error::{ParseResult, RawError};
 use super::keys::key_name;
-use super::pairing::{EventType, Span};
 use crate::History;
 
 /// The name of the register that holds the total.
@@ -23,27 +22,31 @@ const TOTAL: &str = "total";
 /// The number of early reads from which the total is inferred.
 const EARLY_READS: usize = 10;
 
-/// Returns whether an operation with this name moves money between accounts.
-pub(super) fn is_transfer(name: &str) -> bool {
-    name == "transfer"
+/// The positions of a read's call and return among those of the transfers.
+#[derive(Clone, Copy)]
+pub(super) struct Span {
+    pub(super) call: i64,
+    pub(super) end: i64,
+    /// The offset that errors point to.
+    pub(super) at: usize,
 }
 
-/// The byte offset of each transfer event, and the number of transfers in progress after it.
+/// The position of each call or return of a transfer, and the number of transfers in progress after it.
 #[derive(Default)]
-pub(super) struct Transfers(Vec<(usize, usize)>);
+pub(super) struct Transfers(Vec<(i64, usize)>);
 
 impl Transfers {
-    pub(super) fn push(&mut self, at: usize, kind: EventType) {
+    pub(super) fn push(&mut self, at: i64, is_return: bool) {
         let pending = self.0.last().map_or(0, |&(_, pending)| pending);
-        self.0.push((at, if kind == EventType::Invoke { pending + 1 } else { pending.saturating_sub(1) }));
+        self.0.push((at, if is_return { pending.saturating_sub(1) } else { pending + 1 }));
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Returns the number of transfer events before byte offset `at`.
-    fn count_before(&self, at: usize) -> usize {
+    /// Returns the number of transfer events before position `at`.
+    fn count_before(&self, at: i64) -> usize {
         self.0.partition_point(|&(event, _)| event < at)
     }
 
@@ -71,7 +74,7 @@ pub(super) fn reduce_to_totals(
         let Outcome::Ok(Reply::Value(result)) = &mut record.outcome else { continue };
         let sum = (record.operation == Operation::Read).then(|| total(result, allow_negative)).flatten();
         *result = sum.ok_or_else(|| {
-            RawError::expected(span.end, "a read of all balances, such as `{0 10, 1 15}` or `[10 15]`")
+            RawError::expected(span.at, "a read of all balances, such as `{0 10, 1 15}` or `[10 15]`")
                 .found("a different kind of result")
                 .note("the history contains transfers, so it is checked as a bank workload")
         })?;

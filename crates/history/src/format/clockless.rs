@@ -14,8 +14,8 @@ use std::sync::Arc;
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Step, Value};
 
 use super::Note;
+use super::Reading;
 use super::error::{ParseResult, RawError};
-use super::pairing::PairedHistory;
 use crate::{History, Record, TimeUnit, Timestamp};
 
 const NO_TIME: Timestamp = Timestamp(0);
@@ -69,14 +69,10 @@ impl TransactionBuilder {
 }
 
 /// Wraps a history whose records come from a [`TransactionBuilder`], and adds a note that it has no clock.
-pub(super) fn from_sessions(
-    mut history: History,
-    notes: Vec<Note>,
-    initial_hint: Option<Value>,
-) -> PairedHistory {
+pub(super) fn from_sessions(mut history: History, notes: Vec<Note>, initial_hint: Option<Value>) -> Reading {
     history.keys.intern("");
     let notes = notes.into_iter().chain([Note::NoClock]).collect();
-    PairedHistory { history, faults: Vec::new(), notes, initial_hint }
+    Reading::new(history, notes, initial_hint)
 }
 
 /// Returns whether every timestamp is 0 although some client has several operations, as when a converter

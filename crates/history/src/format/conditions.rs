@@ -9,6 +9,7 @@ use anachron_vocabulary::Value;
 
 use super::aliases::normalize_name;
 use super::error::{RawError, quoted};
+use super::naming::option;
 use super::verb::Verb;
 
 /// The way in which a field may change the meaning of a write.
@@ -100,18 +101,21 @@ impl Condition {
         let hint = match (self, verb) {
             (Self::Version, Verb::Write) => {
                 let counted = if can_rename {
-                    format!("pass `--names if-version={name}`")
+                    format!("pass {}", option("if-version", name))
                 } else {
                     "record the write as `put-if-version [value version]`".to_owned()
                 };
                 format!(
                     "if the write requires this version, and versions count each key's writes from 0, {counted}; \
-                     if it requires an opaque tag, pass `--names if-match={name}`"
+                     if it requires an opaque tag, pass {}",
+                    option("if-match", name)
                 )
             }
             (Self::Value, _) if verb.takes_conditions() => format!(
-                "if the `{verb}` requires this value, pass `--names if-value={name}`; if it returned this value, \
-                 pass `--names previous={name}`"
+                "if the `{verb}` requires this value, pass {}; if it returned this value, \
+                 pass {}",
+                option("if-value", name),
+                option("previous", name)
             ),
             (Self::Other, Verb::Write) => {
                 "record a conditional write as a `cas` or a `put-if-absent`".to_owned()
@@ -121,6 +125,9 @@ impl Condition {
         };
         RawError::expected(at, format!("an unconditional `{verb}`"))
             .found(format!("the field {}, which may change its meaning", quoted(name)))
-            .note(format!("{hint}; if the field does not affect the operation, pass `--names ignore={name}`"))
+            .note(format!(
+                "{hint}; if the field does not affect the operation, pass {}",
+                option("ignore", name)
+            ))
     }
 }

@@ -17,11 +17,10 @@ use std::sync::Arc;
 use anachron_vocabulary::{ClientId, Operation, Outcome, Reply, Step, Value};
 
 use super::Note;
+use super::Reading;
 use super::clockless::{self, TransactionBuilder};
 use super::error::{ParseResult, RawError};
 use super::json::Json;
-use super::json_fields::read_members;
-use super::pairing::PairedHistory;
 use super::registers::Registers;
 use crate::History;
 
@@ -42,17 +41,14 @@ pub(super) fn is_dbcop(text: &str) -> bool {
 }
 
 /// Reads an entire file.
-pub(super) fn parse(text: &str) -> ParseResult<PairedHistory> {
+pub(super) fn parse(text: &str) -> ParseResult<Reading> {
     // `Json` ends a record at a line feed but treats a carriage return as white space.
     let text = text.replace('\n', "\r");
     let mut json = Json::new(&text, 0);
     let mut reader = Reader::default();
     json.skip_space();
     if json.peek() == Some(b'{') {
-        read_members(
-            &mut json,
-            |name, json| if name == "data" { reader.read_sessions(json) } else { json.skip() },
-        )?;
+        json.members(|_, name, json| if name == "data" { reader.read_sessions(json) } else { json.skip() })?;
     } else {
         reader.read_sessions(&mut json)?;
     }
@@ -169,12 +165,12 @@ impl Reader {
 fn read_object<'a>(
     json: &mut Json<'a>,
     expected: &'static str,
-    member: impl FnMut(&str, &mut Json<'a>) -> ParseResult<()>,
+    mut member: impl FnMut(&str, &mut Json<'a>) -> ParseResult<()>,
 ) -> ParseResult<()> {
     if json.peek() != Some(b'{') {
         return Err(RawError::expected(json.at, expected));
     }
-    read_members(json, member)
+    json.members(|_, name, json| member(&name, json))
 }
 
 fn read_bool(json: &mut Json<'_>) -> ParseResult<bool> {

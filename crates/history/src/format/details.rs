@@ -24,7 +24,9 @@ use super::error::{RawError, quoted};
 use super::ignored::Usage;
 use super::keys::key_name;
 use super::naming::Naming;
+use super::naming::option;
 use super::verb::Verb;
+pub(super) use resemblance::is_observer;
 pub(super) use role::{
     Flag, ROLES, Role, Side, is_failure_word, is_typical_of_metadata, is_unfamiliar, names_index,
     names_origin,
@@ -53,32 +55,38 @@ impl Detail {
         let advice = match (self.role, verb) {
             (Role::Result, Verb::Write | Verb::Delete) if matches!(self.value, Value::Integer(200..=599)) => {
                 format!(
-                    "if it is an HTTP status, pass `--names status={path}`; if it is the value that the key had \
-                     before, pass `--names previous={path}`; "
+                    "if it is an HTTP status, pass {}; if it is the value that the key had \
+                     before, pass {}; ",
+                    option("status", path),
+                    option("previous", path)
                 )
             }
             (Role::Result, Verb::Write | Verb::Delete) => {
-                format!("if it is the value that the key had before, pass `--names previous={path}`; ")
+                format!("if it is the value that the key had before, pass {}; ", option("previous", path))
             }
             (Role::Result | Role::Size | Role::Other, _) if verb.adds_elements() => {
-                format!("if it is the length after the operation, pass `--names length={path}`; ")
+                format!("if it is the length after the operation, pass {}; ", option("length", path))
             }
             (Role::Result | Role::Size | Role::Previous | Role::Other, _)
                 if verb.sign().is_some() || verb.is_lookup() =>
             {
-                format!("if it is the operation's result, pass `--names {verb}.ret={path}`; ")
+                format!("if it is the operation's result, pass {}; ", option(&format!("{verb}.ret"), path))
             }
             (Role::Other, Verb::CompareAndSet | Verb::WriteIfVersion | Verb::PutIfAbsent)
                 if as_bool(&self.value).is_some() =>
             {
-                format!("if it says whether the value was written, pass `--names applied={path}`; ")
+                format!("if it says whether the value was written, pass {}; ", option("applied", path))
+            }
+            (_, Verb::CompareAndSet) => {
+                format!("if it is the value that the key had before, pass {}; ", option("cas.previous", path))
             }
             _ => String::new(),
         };
         RawError::expected(self.at, format!("a result of `{verb}` that can be checked"))
             .found(format!("{} in the field {}", quoted(&self.value.to_string()), quoted(path)))
             .note(format!(
-                "{advice}if it depends on neither the stored data nor the outcome, pass `--names ignore={path}`"
+                "{advice}if it depends on neither the stored data nor the outcome, pass {}",
+                option("ignore", path)
             ))
     }
 }
@@ -164,6 +172,11 @@ impl Details {
         }
     }
 
+    /// Returns whether a field is declared to hold the value from before or after the operation.
+    pub(super) fn has_stored_value(&self, naming: &Naming) -> bool {
+        self.fields.iter().any(|detail| naming.role(&detail.path).is_some_and(Role::is_stored_value))
+    }
+
     /// Returns whether a field says that the operation's condition did not hold.
     pub(super) fn is_mismatch(&self) -> bool {
         self.fields.iter().any(|detail| detail.role == Role::Status && detail.value == Value::Integer(412))
@@ -179,11 +192,6 @@ impl Details {
 /// Returns whether a field's name says that it is or may contain a condition or a result.
 pub(super) fn is_relevant(path: &str, side: Side, naming: &Naming) -> bool {
     role::holds_options(path) || Role::classify(path, side, naming).is_some()
-}
-
-/// Returns whether a value that starts with `first` may contain other fields.
-pub(super) fn is_container(first: Option<u8>) -> bool {
-    matches!(first, Some(b'{' | b'['))
 }
 
 fn is_map(value: &Value) -> bool {

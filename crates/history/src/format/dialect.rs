@@ -26,12 +26,14 @@ use super::aliases::{
     Ranks, is_call_or_return, is_operation_field, means_not_found, normalize_name, parse_outcome_word, ranks,
 };
 use super::details::{self, Details, MAX_NAMES, Role, Side, Survey};
-use super::error::ParseResult;
-use super::json::Json;
-use super::json_fields::{Field, ReportedOutcome};
+use super::error::{ParseResult, RawError};
+use super::ignored::add_ignored;
+use super::json_fields::{Field, Fields, ReportedOutcome};
 use super::json_steps::StepReader;
 use super::naming::{Inferred, Naming};
+use super::node::Node;
 use super::note::Note;
+use super::second_results::SecondResults;
 use super::timestamp::TimeFormat;
 use super::verb::Verb;
 use crate::Names;
@@ -132,12 +134,11 @@ impl Version {
 
 /// A non-standard field of a line that may be an alias of a standard field, a version, a condition or a
 /// nested object.
-#[derive(Debug)]
-pub(super) struct ExtraField {
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ExtraField<'r> {
     /// The index of the field's name in `Dialect::names`.
     name: u32,
-    name_at: usize,
-    at: usize,
+    node: &'r Node<'r>,
     is_used: bool,
 }
 
@@ -180,10 +181,9 @@ pub(super) struct Dialect {
     ambiguous_results: usize,
     /// Whether any put specified an expected version.
     pub(super) has_versions: bool,
-    /// The offset of the current line's `node` value, if it has one.
-    pub(super) node: Option<usize>,
-    /// The fields of the current line that may be conditions or results, or contain some.
-    remaining: Vec<ExtraField>,
+    pub(super) second_results: SecondResults,
+    /// Whether an acquire has returned a field named `token`.
+    pub(super) has_tokens: bool,
     /// The name of the current line's result, if it is an alias.
     result_name: Option<u32>,
     /// The conditions and additional results of the current line.
@@ -217,7 +217,7 @@ impl Dialect {
             path.split_once('.').is_some_and(|(name, _)| Scope::for_object(name) == Some(Scope::Input))
         };
         let had_nested_input = naming.moved_paths().iter().any(is_in_request);
-        Self { naming, inferred: Inferred::new(options), had_nested_input, ..Self::default() }
+        Self { naming, had_nested_input, ..Self::default() }
     }
 
     pub(super) fn naming(&self) -> &Naming {
@@ -232,28 +232,25 @@ impl Dialect {
     /// Records a field with a non-standard name. Returns the field if it needs to be resolved, or `None` if
     /// it can be ignored.
     #[inline]
-    pub(super) fn record_field(
+    pub(super) fn record_field<'r>(
         &mut self,
-        text: &str,
-        name: &str,
-        name_at: usize,
-        at: usize,
-    ) -> Option<ExtraField> {
-        if name == NODE {
-            self.node = Some(at);
+        node: &'r Node<'r>,
+        fields: &mut Fields<'r>,
+    ) -> Option<ExtraField<'r>> {
+        if node.name == NODE {
+            fields.server = Some(node);
         }
-        self.record_field_in(text, Scope::Line, name, name, name_at, at)
+        self.record_field_in(Scope::Line, &node.name, node, fields)
     }
 
-    fn record_field_in(
+    fn record_field_in<'r>(
         &mut self,
-        text: &str,
         scope: Scope,
         path: &str,
-        name: &str,
-        name_at: usize,
-        at: usize,
-    ) -> Option<ExtraField> {
+        node: &'r Node<'r>,
+        fields: &mut Fields<'r>,
+    ) -> Option<ExtraField<'r>> {
+        let name = &*node.name;
         let id = self.names.intern(path);
         if id as usize == self.name_info.len() {
             let ranks = ranks(name).and_then(|mut ranks| {
@@ -288,13 +285,13 @@ impl Dialect {
             });
         }
         let info = &mut self.name_info[id as usize];
-        let first = text.as_bytes().get(at).copied();
+
         if info.is_relevant
             || info.is_surveyed
-            || details::is_container(first)
-            || info.is_time && matches!(first, Some(b't' | b'f'))
+            || node.is_container()
+            || info.is_time && node.flag().is_some()
         {
-            self.remaining.push(ExtraField { name: id, name_at, at, is_used: false });
+            fields.remaining.push(ExtraField { name: id, node, is_used: false });
         }
         if info.version.is_some() {
             info.was_ignored = true;
@@ -302,20 +299,13 @@ impl Dialect {
             info.was_ignored = true;
             return None;
         }
-        Some(ExtraField { name: id, name_at, at, is_used: false })
+        Some(ExtraField { name: id, node, is_used: false })
     }
 
-    /// Returns the number of non-standard names seen so far.
-    #[inline]
-    pub(super) fn name_count(&self) -> usize {
-        self.name_info.len()
-    }
-
-    /// Omits every name after the first `count` from the note about ignored fields. Used for names that first
-    /// appeared in a line that describes a fault.
-    #[cold]
-    pub(super) fn suppress_notes_from(&mut self, count: usize) {
-        self.name_info[count..].iter_mut().for_each(|info| info.was_ignored = false);
+    /// Rejects a field that was left out although the lines so far suggest that it is a condition or a result.
+    pub(super) fn require_metadata(&self) -> ParseResult<()> {
+        self.survey.require_metadata()?;
+        self.second_results.require_unambiguous(false)
     }
 
     /// Returns notes about the file, such as which fields were mapped or ignored.
@@ -336,7 +326,7 @@ impl Dialect {
         let mut notes: Vec<Note> = Vec::new();
         notes.extend((!mapped.is_empty()).then_some(Note::Understood(mapped)));
         notes.extend(self.survey.ledger.note(unused, &self.naming));
-        notes.extend(self.inferred.note());
+        add_ignored(&mut notes, self.second_results.note());
         notes.extend((self.has_clients == Some(false)).then_some(Note::NoClients));
         notes.extend((self.annotation_count > 0).then_some(Note::Remarks(self.annotation_count)));
         let count = self.ambiguous_results;
@@ -344,25 +334,27 @@ impl Dialect {
         notes
     }
 
-    /// Parses the operation name at the position of `json`. Returns `None` if the name is not a known
-    /// operation.
-    pub(super) fn read_verb(&self, mut json: Json<'_>) -> ParseResult<Option<Verb>> {
-        let start = json.at;
-        let name = match json.peek() {
+    /// Returns the operation that a value names, if it is a known one.
+    #[inline]
+    pub(super) fn read_verb(&self, node: &Node<'_>) -> ParseResult<Option<Verb>> {
+        match node.text() {
+            Some(name) => Ok(Verb::from_alias(self.naming.operation(name))),
             // A number or boolean can name an operation only through a user mapping such as `read=0`.
-            Some(b'-' | b'0'..=b'9' | b't' | b'f') if self.has_naming() => {
-                json.skip()?;
-                json.text_since(start).into()
+            None if self.has_naming() && (node.is_number() || node.flag().is_some()) => {
+                Ok(Verb::from_alias(self.naming.operation(&node.word())))
             }
-            Some(b'-' | b'0'..=b'9') => return Err(Verb::unknown_code_error(start)),
-            _ => json.string("an operation name as a string")?,
-        };
-        Ok(Verb::from_alias(self.naming.operation(&name)))
+            None if node.is_number() => Err(Verb::unknown_code_error(node.at)),
+            None => Err(RawError::expected(node.at, "an operation name as a string")),
+        }
     }
 
     /// Returns the outcome that a word denotes, after applying the user's mappings.
     pub(super) fn outcome(&self, name: &str) -> Option<ReportedOutcome> {
         parse_outcome_word(self.naming.outcome(name))
+    }
+
+    pub(super) fn other_outcome(&mut self, word: &str) -> Option<ReportedOutcome> {
+        self.inferred.other_outcome(&self.naming, word)
     }
 
     /// Returns whether the outcome word `name`, such as `ErrNoKey`, means that `verb` found no value.

@@ -97,14 +97,15 @@ fn resolve_echoes(records: &mut [Record], is_selected: fn(&Operation) -> bool) {
     }
 }
 
-/// Interprets the ambiguous results of an entire history.
-pub(super) fn disambiguate_results(history: &mut History, naming: &Naming) -> Vec<Note> {
+/// Interprets the ambiguous results of an entire history. With `has_tokens`, an acquire's 0 or 1 is never a boolean.
+pub(super) fn disambiguate_results(history: &mut History, naming: &Naming, has_tokens: bool) -> Vec<Note> {
     let records = &mut history.records;
     let mut notes = Vec::new();
     let (mut rejected, mut has_numeric_booleans) = (Vec::new(), false);
-    for is_selected in [is_acquire, is_release] {
+    for (is_selected, has_tokens) in [is_acquire, is_release].into_iter().zip([has_tokens, false]) {
         resolve_echoes(records, is_selected);
-        let convention = LockConvention::infer(records, is_selected);
+        let mut convention = LockConvention::infer(records, is_selected);
+        convention.numeric_booleans &= !has_tokens;
         has_numeric_booleans |= convention.numeric_booleans;
         rejected.extend(resolve_lock_results(records, is_selected, &convention));
     }
@@ -258,7 +259,10 @@ fn resolve_empty_markers(records: &mut [Record]) -> Option<Note> {
 
 /// Interprets the results of a stream one at a time, based only on earlier results.
 #[derive(Default, Debug)]
+#[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub(super) struct StreamDisambiguator {
+    /// Whether the numbers that acquires return are known to be fencing tokens.
+    pub(super) requires_tokens: bool,
     /// Whether an acquire that returned nothing, or repeated its argument, was interpreted as a grant before
     /// any explicit grant.
     has_implicit_grants: bool,
@@ -315,8 +319,9 @@ impl StreamDisambiguator {
             Outcome::Ok(Reply::Value(Value::Integer(number))) if acquires => {
                 self.record_explicit_grant(at)?;
                 self.has_tokens = true;
-                if let Some(seen) =
-                    usize::try_from(number).ok().and_then(|number| self.seen_tokens.get_mut(number))
+                if !self.requires_tokens
+                    && let Some(seen) =
+                        usize::try_from(number).ok().and_then(|number| self.seen_tokens.get_mut(number))
                     && (std::mem::replace(seen, true) || number == 0 && self.seen_tokens[1])
                 {
                     return Err(RawError::expected(at, "a fencing token greater than the earlier ones")

@@ -29,7 +29,6 @@ use super::canonical::{self, Entry, NESTING_LIMIT};
 use super::edn_atom;
 use super::error::{ParseResult, RawError};
 use super::json::Json;
-use super::json_fields::for_each_member;
 pub(super) use pool::Pool;
 
 /// A cursor over EDN text.
@@ -41,7 +40,7 @@ pub(super) struct Edn<'a> {
 
 /// The kind of a collection, as determined by its brackets.
 #[derive(Clone, Copy)]
-enum Bracket {
+pub(super) enum Bracket {
     List,
     Vector,
     Map,
@@ -49,7 +48,7 @@ enum Bracket {
 }
 
 impl Bracket {
-    fn closing(self) -> char {
+    pub(super) fn closing(self) -> char {
         match self {
             Self::List => ')',
             Self::Vector => ']',
@@ -231,7 +230,8 @@ impl<'a> Edn<'a> {
     }
 
     /// Reads a symbol, keyword, number or tag. Returns an empty string if none starts here.
-    #[inline]
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // the call costs as much as a short keyword
     pub(super) fn token(&mut self) -> &'a str {
         let rest = &self.text[self.at..];
         let mut length = rest.bytes().take_while(|&byte| CONSTITUENTS[usize::from(byte)]).count();
@@ -475,7 +475,7 @@ impl<'a> Edn<'a> {
     /// closing bracket.
     #[inline(always)]
     #[allow(clippy::inline_always)] // called for every element
-    fn has_more(&mut self, bracket: Bracket, open: usize, depth: usize) -> ParseResult<bool> {
+    pub(super) fn has_more(&mut self, bracket: Bracket, open: usize, depth: usize) -> ParseResult<bool> {
         self.skip_blank_at_depth(depth)?;
         let closing = bracket.closing();
         match self.peek() {
@@ -494,9 +494,8 @@ pub(super) fn map_entries(map: &Value) -> Option<Vec<(Value, Value)>> {
     let Value::Literal(text) = map else { return None };
     text.starts_with('{').then_some(())?;
     let mut entries = Vec::new();
-    let mut json = Json::new(text, 0);
-    let json_result = for_each_member(&mut json, |_, name, at| {
-        entries.push((Value::from(&*name), Json::new(text, at).value()?));
+    let json_result = Json::new(text, 0).members(|_, name, json| {
+        entries.push((Value::from(&*name), json.value()?));
         Ok(())
     });
     if json_result.is_ok() {

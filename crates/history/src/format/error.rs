@@ -75,18 +75,6 @@ impl RawError {
         self
     }
 
-    /// Sets what was found to the token in `text`, unless it is already set.
-    pub(super) fn describe_in(self, text: &str) -> Self {
-        let found = text.is_char_boundary(self.at()).then(|| describe(text, self.at()));
-        found.into_iter().fold(self, Self::or_found)
-    }
-
-    /// Rewrites the description of what was expected.
-    pub(super) fn map_expected(mut self, rewrite: impl FnOnce(&str) -> String) -> Self {
-        self.0.expected = rewrite(&self.0.expected);
-        self
-    }
-
     /// Adds a note.
     pub(super) fn note(mut self, note: impl Into<String>) -> Self {
         self.0.note = Some((note.into(), None));
@@ -99,13 +87,31 @@ impl RawError {
         self
     }
 
-    /// Translates the error's offsets from a derived text back to the original input.
+    /// Translates the error's offsets from a part of the input to the whole.
     pub(super) fn map_offsets(mut self, translate: impl Fn(usize) -> usize) -> Self {
         self.0.at = translate(self.0.at);
         if let Some((_, Some(at))) = &mut self.0.note {
             *at = translate(*at);
         }
         self
+    }
+
+    /// Like [`Self::locate`] for several texts, each with the offset at which it starts. Also returns the index of the text.
+    pub(super) fn locate_among(mut self, texts: &[(usize, &str)]) -> (usize, ParseError) {
+        let index_of = |at| texts.partition_point(|&(start, _)| start <= at) - 1;
+        let index = index_of(self.at());
+        if let Some((note, Some(at))) =
+            self.0.note.take_if(|(_, at)| at.is_some_and(|at| index_of(at) != index))
+        {
+            let (start, text) = texts[index_of(at)];
+            self = self.note(format!(
+                "{note} on line {} of file {}",
+                line_number(text, at - start),
+                index_of(at) + 1
+            ));
+        }
+        let (start, text) = texts[index];
+        (index, self.map_offsets(|at| at - start).locate(text))
     }
 
     /// Converts the offset to a line and column in `text`, and extracts an excerpt of that line.
@@ -167,7 +173,7 @@ pub(super) fn not_utf8(bytes: &[u8], valid: usize) -> ParseError {
 
 /// Returns the line number of an offset, starting at 1.
 fn line_number(text: &str, at: usize) -> usize {
-    count_newlines(&text[..at.min(text.len())]) + 1
+    count_newlines(&text[..text.floor_char_boundary(at)]) + 1
 }
 
 /// Counts the newlines in `text`.

@@ -14,35 +14,28 @@ use anachron_vocabulary::{ClientId, Key, OperationId, Outcome, Value};
 pub use api::{Body, Condition, Entry, Range, Rejection, Request, Response, Rows, Step, WatchEvent};
 
 use super::error::ParseResult;
-use super::json::Json;
-use super::json_fields::find;
-use super::json_lines::{JsonFile, reassign_clients};
-use super::json_objects::{Layout, for_each};
-use super::pairing::PairedHistory;
+use super::json_lines::reassign_clients;
+use super::node::{Node, Row};
 use super::raw::object::Object;
-use super::raw::{InvalidRaw, RawModel, RawOperation, succeeded, to_json};
+use super::raw::{InvalidRaw, RawModel, RawOperation, succeeded};
+use super::source::Source;
 use super::watch::{Batch, Watch};
-use super::{Naming, ReadOptions};
+use super::{Naming, ReadOptions, Reading};
 use crate::{History, Record, Servers, TimeUnit, Timestamp};
 
 /// The name of the raw operation for a response to a watch.
 const WATCH: &str = "watch";
 
 /// Returns whether the first object of a file is one of etcd's operations or watches.
-pub(super) fn is_etcd(json: &Json<'_>) -> bool {
+pub(super) fn is_etcd(row: &Row<'_>) -> bool {
     const REQUESTS: [&str; 6] = ["range", "txn", "leaseGrant", "leaseRevoke", "defragment", "compact"];
-    let field = |path| find(json.clone(), path).ok().flatten().map(|at| json.moved_to(at));
-    let request = field("Input.Type").and_then(|mut name| name.string("a type").ok());
-    request.is_some_and(|name| REQUESTS.contains(&&*name))
-        || field("Request").is_some()
-            && (field("Responses").is_some() || field("Request.WithPrefix").is_some())
+    let inner = |outer, name: &str| row.get(outer)?.children().iter().find(|member| member.name == name);
+    inner("Input", "Type").and_then(Node::text).is_some_and(|name| REQUESTS.contains(&name))
+        || row.get("Request").and(row.get("Responses")).or(inner("Request", "WithPrefix")).is_some()
 }
 
-/// Reads an entire file whose objects are arranged in the given [`Layout`].
-pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseResult<JsonFile> {
-    // Concatenated files may mix single-line and indented objects.
-    let joined = (layout == Layout::Lines).then(|| text.trim_end().replace('\n', "\r"));
-    let (text, layout) = joined.as_deref().map_or((text, layout), |text| (text, Layout::Concatenated));
+/// Reads all the records of `source`.
+pub(super) fn parse(source: Source<'_>, options: &ReadOptions) -> ParseResult<Reading> {
     let mut reader = Reader {
         names: &options.names,
         history: History { time_unit: TimeUnit::Nanoseconds, ..History::default() },
@@ -50,13 +43,13 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseR
         watches: Vec::new(),
     };
     reader.history.keys.intern("");
-    let truncated = for_each(text, layout, |json| {
-        Object::read(json, Some(&options.names), |object| {
+    let notes = source.for_each(&mut |row| {
+        Object::read(row.take(), Some(&options.names), |object| {
             object.skip_metadata();
             // A copy of the response, for Porcupine's visualization.
             object.take("Metadata");
             match object.take("Request") {
-                Some(request) => reader.add_watch(request, object),
+                Some(request) => reader.add_watch(&request, object),
                 None => reader.add_operation(object),
             }
         })
@@ -74,8 +67,9 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseR
             history.records.push(Record { client, call, end: Some(call), ..record });
         }
     }
-    let paired = PairedHistory { history, faults: Vec::new(), notes: Vec::new(), initial_hint: None };
-    Ok(JsonFile { paired, servers, truncated })
+    let mut reading = Reading::new(history, notes, None);
+    reading.parsed.servers = servers;
+    Ok(reading)
 }
 
 struct Reader<'a> {
@@ -86,15 +80,15 @@ struct Reader<'a> {
     watches: Vec<Vec<Record>>,
 }
 
-impl<'a> Reader<'a> {
-    fn add_operation(&mut self, object: &mut Object<'a>) -> ParseResult<()> {
-        let mut input =
+impl Reader<'_> {
+    fn add_operation(&mut self, object: &mut Object<'_>) -> ParseResult<()> {
+        let input =
             object.take("Input").ok_or_else(|| object.expected("an object with `Input` or `Request`"))?;
-        let request = Object::read(&mut input.clone(), Some(self.names), decode::request)?;
+        let request = Object::read(input.clone(), Some(self.names), decode::request)?;
         let (mut response, mut ret) = (None, Value::Null);
-        if let Some(mut output) = object.take("Output") {
+        if let Some(output) = object.take("Output") {
             let member;
-            (response, member) = Object::read(&mut output.clone(), Some(self.names), decode::response)?;
+            (response, member) = Object::read(output.clone(), Some(self.names), decode::response)?;
             ret = output.value()?;
             if !member.is_empty() {
                 self.servers.set(OperationId::from_index(self.history.records.len()), &member);
@@ -133,35 +127,31 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn add_watch(&mut self, mut request: Json<'a>, object: &mut Object<'a>) -> ParseResult<()> {
-        let watch = Object::read(&mut request.clone(), Some(self.names), decode::watch)?;
+    fn add_watch(&mut self, request: &Node<'_>, object: &mut Object<'_>) -> ParseResult<()> {
+        let watch = Object::read(request.clone(), Some(self.names), decode::watch)?;
         let from = watch.from.map(|revision| format!(", from {revision}")).unwrap_or_default();
         let label = format!("watch({}{}{from})", watch.key, if watch.is_prefix { "*" } else { "" });
         let (arg, mut records) = (request.value()?, Vec::new());
-        if let Some(mut responses) = object.take("Responses") {
-            responses.elements("an array", |json| {
-                let (response, time) =
-                    Object::read(&mut json.clone(), Some(self.names), decode::watch_response)?;
-                let raw = RawOperation {
-                    model: RawModel::Etcd,
-                    f: WATCH,
-                    arg: &arg,
-                    ret: &json.value()?,
-                    client: &Value::Null,
-                    key: &Value::Null,
-                    fields: &[],
-                };
-                records.push(Record {
-                    client: ClientId(0),
-                    key: Key(0),
-                    operation: raw.pack(&label, true),
-                    call: Timestamp(time),
-                    end: (time != 0).then_some(Timestamp(time)),
-                    outcome: response
-                        .map_or(Outcome::Failed, |response| succeeded(&response.describe(&Request::Watch))),
-                });
-                Ok(())
-            })?;
+        for node in object.elements("Responses")? {
+            let (response, time) = Object::read(node.clone(), Some(self.names), decode::watch_response)?;
+            let raw = RawOperation {
+                model: RawModel::Etcd,
+                f: WATCH,
+                arg: &arg,
+                ret: &node.value()?,
+                client: &Value::Null,
+                key: &Value::Null,
+                fields: &[],
+            };
+            records.push(Record {
+                client: ClientId(0),
+                key: Key(0),
+                operation: raw.pack(&label, true),
+                call: Timestamp(time),
+                end: (time != 0).then_some(Timestamp(time)),
+                outcome: response
+                    .map_or(Outcome::Failed, |response| succeeded(&response.describe(&Request::Watch))),
+            });
         }
         self.watches.push(records);
         Ok(())
@@ -185,8 +175,7 @@ impl EtcdHistory {
         let (mut operations, mut watches) = (Vec::new(), BTreeMap::new());
         for (id, record) in history.iter() {
             let raw = RawOperation::get(history, id, RawModel::Etcd)?;
-            let (arg, ret) = (to_json(raw.arg), to_json(raw.ret));
-            let (arg, ret) = (&mut Json::new(&arg, 0), &mut Json::new(&ret, 0));
+            let [arg, ret] = [raw.arg, raw.ret].map(Node::view);
             let invalid = |_| InvalidRaw { id, message: "not an etcd request".to_owned() };
             let is_ok = matches!(record.outcome, Outcome::Ok(_));
             if raw.f != WATCH {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::details::MAX_NAMES;
 use super::error::{ParseResult, RawError, quoted};
-use super::naming::{Naming, is_inside, quote_path};
+use super::naming::{Naming, is_inside, names_option, quote_path};
 use super::note::{Note, format_list};
 
 /// The start of the path of a field that stands beside the array of operations, rather than in one of them.
@@ -74,11 +74,24 @@ pub(super) fn add_ignored(notes: &mut Vec<Note>, note: Option<Note>) {
     }
 }
 
-/// Returns the note on the fields that stand beside the array of operations.
-pub(super) fn wrapper_note(names: &[String], naming: &Naming) -> Option<Note> {
-    let paths: Vec<String> = names.iter().map(|name| format!("{WRAPPER}{name}")).collect();
-    let ledger = Ledger::default();
-    ledger.note(paths.iter().map(String::as_str), naming)
+/// Adds a path to a bounded list of ignored fields.
+pub(super) fn note_ignored(ignored: &mut Vec<String>, path: String) {
+    if ignored.len() < MAX_NAMES && !ignored.contains(&path) {
+        ignored.push(path);
+    }
+}
+
+/// Joins the notes on ignored fields into one, without the fields that the mapping declares as ignored.
+pub(super) fn consolidate(notes: &mut Vec<Note>, naming: &Naming) {
+    for mut note in std::mem::take(notes) {
+        if let Note::NotRead(paths) = &mut note {
+            paths.retain(|path| !naming.ignores(path));
+            paths.truncate(MAX_NAMES);
+        }
+        if note != Note::NotRead(Vec::new()) {
+            add_ignored(notes, Some(note));
+        }
+    }
 }
 
 /// Returns the rule that ignores the fields at `paths`.
@@ -90,9 +103,9 @@ fn ignore_rule(paths: &[String]) -> String {
 pub fn strict_hint(paths: &[String]) -> String {
     const MAX_SHOWN: usize = 12;
     let rule = ignore_rule(&paths[..paths.len().min(MAX_SHOWN)]);
-    let rule = if rule.contains(['`', '[', '?', '*', '$']) { format!("'{rule}'") } else { rule };
+    let option = names_option(&rule);
     format!(
-        "if a field holds a key, a condition, a result or an outcome, map it; otherwise pass `--names {rule}`, or save the \
+        "if a field holds a key, a condition, a result or an outcome, map it; otherwise pass {option}, or save the \
          output of `--print-mapping` and pass it with `--mapping`"
     )
 }

@@ -35,9 +35,9 @@ use std::borrow::Cow;
 use super::edn::Edn;
 use super::error::{ParseResult, RawError, count_newlines};
 use super::naming::Naming;
-use super::pairing::{Event, EventCollector, EventType, Extras, PairedHistory, Process};
+use super::pairing::{Event, EventCollector, EventType, Extras, Process};
 use super::verb::{ArgumentShape, ResultShape, Verb, is_auxiliary};
-use super::{Note, ReadOptions, bank};
+use super::{Format, Note, ReadOptions, Reading};
 use line::{Line, classify, skip_blank, trim_end};
 use runs::RunTracker;
 
@@ -47,7 +47,12 @@ pub(super) fn is_log(text: &str) -> bool {
 }
 
 /// Reads an entire file.
-pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHistory> {
+pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<Reading> {
+    if options.raw || options.names.needs_translation() {
+        let reason = if options.raw { "a custom model reads" } else { "the mapping refers to" };
+        let error = RawError::expected(0, format!("JSON, EDN or a table, because {reason} fields"));
+        return Err(error.found("a Jepsen log").note("check the test's `history.edn`"));
+    }
     let mut events = EventCollector::default();
     // If any event has a logger prefix, events without one belong to a report.
     let has_logger =
@@ -93,7 +98,9 @@ pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHist
     if has_report {
         events.notes.push(Note::Report);
     }
-    events.finish(&[], options)
+    let mut reading = events.finish(&[], options)?;
+    reading.parsed.format = Format::JepsenLog;
+    Ok(reading)
 }
 
 /// Returns the offset of the last word of `text`.
@@ -123,6 +130,7 @@ fn parse_event<'a>(text: &'a str, at: usize, names: &Naming) -> ParseResult<Even
         at,
         process,
         kind,
+        verb: Verb::from_alias(&f),
         f,
         f_at,
         key: None,
@@ -138,10 +146,10 @@ fn parse_event<'a>(text: &'a str, at: usize, names: &Naming) -> ParseResult<Even
         event.value = Some(Edn::new(text, value_at).value().unwrap_or_else(|_| text[value_at..].into()));
         return Ok(event);
     }
-    if is_auxiliary(&event.f) || bank::is_transfer(&event.f) {
+    if is_auxiliary(&event.f) || event.verb.map_or(kind == EventType::Info, |verb| verb == Verb::Transfer) {
         return Ok(event);
     }
-    let verb = Verb::from_alias(&event.f).ok_or_else(|| Verb::unknown_name_error(f_at))?;
+    let verb = event.verb.ok_or_else(|| Verb::unknown_name_error(f_at))?;
     let should_parse_value = match kind {
         EventType::Invoke | EventType::Ok => true,
         // The value is either a reason or the repeated argument.

@@ -60,11 +60,6 @@ impl<'a> Json<'a> {
         Self { text, at }
     }
 
-    /// Returns a parser for the same text at offset `at`.
-    pub(super) fn moved_to(&self, at: usize) -> Self {
-        Self { text: self.text, at }
-    }
-
     /// Returns the text from `start` to the current position.
     pub(super) fn text_since(&self, start: usize) -> &'a str {
         &self.text[start..self.at]
@@ -360,6 +355,32 @@ impl<'a> Json<'a> {
             self.skip_space();
             if !self.token(",") {
                 return self.expect_byte(b']', "`,` or `]`");
+            }
+        }
+    }
+
+    /// Reads an object by calling `member` with the offset of each name and the name. It must consume the value.
+    #[inline]
+    pub(super) fn members(
+        &mut self,
+        mut member: impl FnMut(usize, Cow<'a, str>, &mut Self) -> ParseResult<()>,
+    ) -> ParseResult<()> {
+        self.at += 1;
+        self.skip_space();
+        if self.token("}") {
+            return Ok(());
+        }
+        loop {
+            self.skip_space();
+            let name_at = self.at;
+            let name = self.string("a quoted field name")?;
+            self.skip_space();
+            self.expect_byte(b':', "`:`")?;
+            self.skip_space();
+            member(name_at, name, self)?;
+            self.skip_space();
+            if !self.token(",") {
+                return self.expect_byte(b'}', "`,` or `}`");
             }
         }
     }

@@ -27,33 +27,30 @@
 //! unknown outcome. A line with both `call` and `return` is a complete operation, even if its `event` is
 //! `call` or `return`.
 //!
-//! If no operation has `call` or `return`, the history has no clock: see [`clockless`].
+//! If no operation has `call` or `return`, the history has no clock: see [`clockless`](super::clockless).
 //!
 //! Blank lines and metadata are ignored. Duplicate fields are errors. A missing `return` is also an
 //! error, unless the line states that the operation did not succeed. If it were accepted, a misspelled
 //! `return` would make the outcome unknown and could turn a violation into a pass.
-//!
-//! The reader makes one pass and builds no JSON tree. It records the offsets of a line's fields before
-//! parsing them, because `f` determines the meaning of `arg` and may come last.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::BinaryHeap;
 
 use anachron_vocabulary::command::{Command, Guard, Returns};
 use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Value};
 
+use super::bank::Span;
 use super::dialect::{Dialect, Timing};
-use super::disambiguate::{disambiguate_results, has_ambiguous_result};
-use super::error::{ParseResult, RawError, count_newlines, quoted};
-use super::json::Json;
-use super::json_objects::{Layout, for_each};
-use super::json_operation::{Invocation, Line, parse_line, parse_name};
+use super::error::{ParseResult, RawError, count_newlines};
+use super::interpreter::{Interpreter, TIMESTAMPS};
+use super::json_operation::{Calls, Invocation, Line, Response, parse_line, rescale};
 use super::nemesis::FaultEvent;
-use super::pairing::PairedHistory;
-use super::rewrite::Rewriter;
-use super::updates::{Updates, empty_strings_to_null};
+use super::node::Row;
+use super::pairer::Caller;
+use super::source::Source;
+use super::updates::empty_strings_to_null;
 use super::verb::Verb;
-use super::{Note, ReadOptions, clockless};
+use super::{Note, Parsed, ReadOptions, Reading};
 use crate::record::{ClientOrder, OrderCheck};
 use crate::{History, Malformed, Names, Record, Servers, TimeUnit, Timestamp};
 
@@ -61,50 +58,30 @@ use crate::{History, Malformed, Names, Record, Servers, TimeUnit, Timestamp};
 /// preallocated memory proportional to the file size.
 const MIN_LINE_LENGTH: usize = 45;
 
-/// The contents of a JSON file.
-pub(super) struct JsonFile {
-    pub(super) paired: PairedHistory,
-    pub(super) servers: Servers,
-    /// Whether the last object was truncated and ignored.
-    pub(super) truncated: bool,
-}
-
-/// Reads an entire file. `text` and `layout` come from [`Layout::detect`].
-pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseResult<JsonFile> {
-    let lines = count_newlines(text) + 1;
-    let mut reader = Reader {
-        text,
-        history: History {
-            records: Vec::with_capacity(lines.min(text.len() / MIN_LINE_LENGTH + 1)),
-            time_unit: TimeUnit::Unstated,
-            ..History::default()
-        },
-        dialect: Dialect::new(options),
-        order: ClientOrder::default(),
-        needs_validation: false,
-        line_starts: Vec::new(),
-        pending: BTreeMap::new(),
-        first_annotation: None,
-        has_ambiguous_results: false,
-        rewriter: Rewriter::default(),
-        updates: Updates::default(),
-        faults: Vec::new(),
-        servers: Servers::default(),
-        omitted_answers: Vec::new(),
-    };
+/// Reads all the records of `source`, which come from `texts`.
+pub(super) fn parse(
+    source: Source<'_>,
+    texts: &[(usize, &str)],
+    options: &ReadOptions,
+) -> ParseResult<Reading> {
+    let mut reader = Reader { dialect: Dialect::new(options), ..Reader::default() };
+    let lines = texts.iter().map(|(_, text)| count_newlines(text).min(text.len() / MIN_LINE_LENGTH) + 1);
+    reader.out.history.records.reserve_exact(lines.sum());
     reader.dialect.timing = Timing::Undetermined;
     reader.dialect.takes_details = true;
-    let truncated = for_each(text, layout, |json| reader.read_object(json))?;
-    if reader.history.records.is_empty() {
-        let no_operation = || RawError::expected(text.len(), "at least one operation");
+    let notes = source.for_each(&mut |row| reader.read_row(row))?;
+    if reader.out.history.records.is_empty() && reader.transfers.is_empty() {
+        let no_operation = || RawError::expected(texts[0].1.len(), "at least one operation");
         return Err(reader.first_annotation.unwrap_or_else(no_operation));
     }
-    reader.finish(truncated)
+    let mut reading = reader.finish(options)?;
+    reading.parsed.notes.extend(notes);
+    Ok(reading)
 }
 
-struct Reader<'a> {
-    text: &'a str,
-    history: History,
+#[derive(Default)]
+struct Reader {
+    out: Interpreter,
     dialect: Dialect,
     /// The incremental check that no client has overlapping operations. It identifies operations by their
     /// offsets in the text.
@@ -112,99 +89,75 @@ struct Reader<'a> {
     /// Whether the incremental order check was inconclusive, so that the entire history must be validated at
     /// the end.
     needs_validation: bool,
-    /// The offset of each record's line.
-    line_starts: Vec<usize>,
-    /// The verb and record index of each client's pending call.
-    pending: BTreeMap<ClientId, (Verb, usize)>,
+    calls: Calls,
     /// The error for the first line that is not an operation. It is reported if the file has no operations.
     first_annotation: Option<RawError>,
-    /// Whether any result can be interpreted only together with other results.
-    has_ambiguous_results: bool,
-    rewriter: Rewriter,
-    updates: Updates,
+    /// The times at which transfers were called or returned, and whether each is a return.
+    transfers: Vec<(i64, bool)>,
     faults: Vec<FaultEvent>,
     servers: Servers,
     /// The records that lack their boolean result, each with an error unless another field implies the result.
     omitted_answers: Vec<(usize, ParseResult<()>)>,
 }
 
-impl<'a> Reader<'a> {
-    fn read_object(&mut self, json: &mut Json<'a>) -> ParseResult<()> {
-        let (start, previous_format) = (json.at, self.dialect.time_format);
-        (self.dialect.node, self.dialect.omitted_answer) = (None, None);
-        let mut parsed = parse_line(self.text, json, &mut self.dialect);
-        if self.dialect.time_format.scale() != previous_format.scale() {
-            self.rescale_times(start)?;
-            json.at = start;
-            parsed = parse_line(self.text, json, &mut self.dialect);
+impl Reader {
+    fn read_row(&mut self, row: &Row<'_>) -> ParseResult<()> {
+        let format = self.dialect.time_format;
+        let index = self.out.history.records.len();
+        let line = parse_line(row, index, &mut self.dialect, &mut self.calls)?;
+        if self.dialect.time_format != format && self.dialect.time_format.scale() != format.scale() {
+            self.rescale_times(row.at)?;
         }
-        match parsed? {
-            Line::Complete { client, invocation, end, outcome, version } => {
-                if let Some(version) = version {
-                    self.rewriter.record_version(self.history.records.len(), version);
-                }
+        match line {
+            Line::Operation {
+                invocation: Invocation { verb: Verb::Transfer, call, .. }, response, ..
+            } => {
+                self.transfers.push((call, false));
+                self.transfers.extend(response.and_then(|response| response.end).map(|end| (end, true)));
+            }
+            Line::Return { invocation: Invocation { verb: Verb::Transfer, .. }, response, .. } => {
+                self.transfers.extend(response.end.map(|end| (end, true)));
+            }
+            Line::Operation {
+                client,
+                invocation: Invocation { key, verb, operation, call, call_offset },
+                response,
+            } => {
                 // If the file has no clients, each operation gets a separate one.
-                let synthetic_client =
-                    (self.dialect.has_clients == Some(false)).then(|| self.history.records.len() + 1);
-                let client = synthetic_client.map_or(client, |number| number.to_string().into());
-                let client = ClientId(self.history.clients.intern(&client));
-                self.push(client, invocation, end.map(Timestamp), outcome, start)?;
-                self.record_completion(self.history.records.len() - 1);
-                Ok(())
-            }
-            Line::Call { client, invocation } => {
-                let client = ClientId(self.history.clients.intern(&client));
-                let (verb, id) = (invocation.verb, self.history.records.len());
-                if let Some(&(_, earlier)) = self.pending.get(&client) {
-                    let name = self.history.client_name(client);
-                    return Err(overlap_error(invocation.call_offset, name, self.line_starts[earlier]));
-                }
-                self.push(client, invocation, None, Outcome::Unknown, start)?;
-                self.pending.insert(client, (verb, id));
-                Ok(())
-            }
-            Line::Return { client, completion } => {
-                let client = ClientId(self.history.clients.intern(&client));
-                let Some((verb, id)) = self.pending.remove(&client) else {
-                    return Err(unmatched_return_error(completion.start, self.history.client_name(client)));
+                let name = if self.dialect.has_clients == Some(false) && response.is_some() {
+                    (index + 1).to_string().into()
+                } else {
+                    client
                 };
-                let record = &mut self.history.records[id];
-                let (end, outcome) = completion.read(
-                    self.text,
-                    self.history.keys.name(record.key.0),
-                    verb,
-                    &record.operation,
-                    record.call.0,
-                    &mut self.dialect,
-                )?;
-                if self.dialect.time_format.scale() != previous_format.scale() {
-                    // The return time is the first fractional timestamp. Read the line again in the new unit.
-                    self.rescale_times(start)?;
-                    self.pending.insert(client, (verb, id));
-                    json.at = start;
-                    return self.read_object(json);
+                let client = ClientId(self.out.history.clients.intern(&name));
+                let key = Key(self.out.history.keys.intern(&key));
+                let (end, outcome) =
+                    response.map_or((None, Outcome::Unknown), |response| self.complete(index, response));
+                let record = Record { client, key, operation, call: Timestamp(call), end, outcome };
+                match self.order.push(&record, row.at) {
+                    OrderCheck::InOrder => {}
+                    OrderCheck::Overlaps(earlier) if !self.dialect.is_porcupine => {
+                        return Err(Caller::Client(&name).overlap(call_offset, earlier));
+                    }
+                    OrderCheck::OutOfOrder | OrderCheck::Overlaps(_) => self.needs_validation = true,
                 }
-                record.end = end.map(Timestamp);
-                record.outcome = outcome;
-                self.updates.record(id, verb, start, &mut self.dialect.details);
-                if let Some(version) = completion.version(self.text, verb) {
-                    self.rewriter.record_version(id, version);
-                }
-                self.record_completion(id);
+                self.out.push(record, verb, row.at, &mut self.dialect.details);
+            }
+            Line::Return { mark, invocation, response } => {
+                let completion = self.complete(mark, response);
+                let record = &mut self.out.history.records[mark];
+                (record.end, record.outcome) = completion;
+                self.out.updates.record(mark, invocation.verb, row.at, &mut self.dialect.details);
                 // The incremental order check has not seen this return.
                 self.needs_validation = true;
-                Ok(())
             }
-            Line::Fault(fault) => {
-                self.faults.push(fault);
-                Ok(())
-            }
+            Line::Fault(fault) => self.faults.push(fault),
             Line::Annotation(error) => {
                 self.dialect.annotation_count += 1;
                 self.first_annotation.get_or_insert(error);
-                Ok(())
             }
         }
+        Ok(())
     }
 
     /// Reads omitted boolean results as `false` if the file has a field for them that is never `false`, as Go's `omitempty` does.
@@ -213,7 +166,7 @@ impl<'a> Reader<'a> {
         if omitted.is_empty() {
             return Ok(());
         }
-        let records = &mut self.history.records;
+        let records = &mut self.out.history.records;
         let count = |answer| {
             records.iter().filter(|record| record.outcome == Outcome::Ok(Reply::Answer(answer))).count()
         };
@@ -235,48 +188,19 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Records whether the current line omits the result of operation `id`, and the server that it names.
-    fn record_completion(&mut self, id: usize) {
+    /// Records what the response to operation `id` says besides its return time and outcome, and returns those.
+    #[inline]
+    fn complete(&mut self, id: usize, response: Response<'_>) -> (Option<Timestamp>, Outcome) {
         if let Some(omitted) = self.dialect.omitted_answer.take() {
             self.omitted_answers.push((id, omitted));
         }
-        let server = self.dialect.node.and_then(|offset| parse_name(self.text, offset, "a server").ok());
-        if let Some(server) = server {
+        if let Some(version) = response.version {
+            self.out.rewriter.record_version(id, version);
+        }
+        if let Some(Ok(server)) = response.server.map(|node| node.identifier("a server")) {
             self.servers.set(OperationId::from_index(id), &server);
         }
-    }
-
-    fn push(
-        &mut self,
-        client: ClientId,
-        invocation: Invocation<'a>,
-        end: Option<Timestamp>,
-        outcome: Outcome,
-        start: usize,
-    ) -> ParseResult<()> {
-        let key = Key(self.history.keys.intern(&invocation.key));
-        self.has_ambiguous_results |= has_ambiguous_result(&invocation.operation);
-        self.rewriter.record_call(self.history.records.len(), invocation.verb, &invocation.operation, start);
-        self.updates.record(self.history.records.len(), invocation.verb, start, &mut self.dialect.details);
-        let record = Record {
-            client,
-            key,
-            operation: invocation.operation,
-            call: Timestamp(invocation.call),
-            end,
-            outcome,
-        };
-        match self.order.push(&record, start) {
-            OrderCheck::InOrder => {}
-            OrderCheck::OutOfOrder => self.needs_validation = true,
-            OrderCheck::Overlaps(_) if self.dialect.is_porcupine => self.needs_validation = true,
-            OrderCheck::Overlaps(earlier) => {
-                return Err(overlap_error(invocation.call_offset, self.history.client_name(client), earlier));
-            }
-        }
-        self.history.records.push(record);
-        self.line_starts.push(start);
-        Ok(())
+        (response.end.map(Timestamp), response.outcome)
     }
 
     /// Converts all earlier timestamps to the finer unit required by the first fractional timestamp, which is
@@ -284,88 +208,79 @@ impl<'a> Reader<'a> {
     #[cold]
     fn rescale_times(&mut self, offset: usize) -> ParseResult<()> {
         let scale = self.dialect.time_format.scale();
-        let rescale = |time: &mut Timestamp| {
-            time.0 = time.0.checked_mul(scale)?;
-            Some(())
-        };
-        for record in &mut self.history.records {
-            let rescaled =
-                rescale(&mut record.call).and_then(|()| record.end.as_mut().map_or(Some(()), rescale));
-            rescaled.ok_or_else(|| {
-                RawError::expected(offset, "timestamps in a single unit")
-                    .found("fractional timestamps after much larger integer ones")
-            })?;
+        let times = self
+            .out
+            .history
+            .records
+            .iter_mut()
+            .flat_map(|record| std::iter::once(&mut record.call).chain(&mut record.end));
+        for time in times.map(|time| &mut time.0).chain(self.transfers.iter_mut().map(|(time, _)| time)) {
+            rescale(time, scale, offset)?;
         }
-        self.faults.iter_mut().for_each(|fault| _ = rescale(&mut fault.at));
+        self.faults.iter_mut().for_each(|fault| _ = rescale(&mut fault.at.0, scale, offset));
         self.order = ClientOrder::default();
         self.needs_validation = true;
         Ok(())
     }
 
-    /// Converts a history without timestamps to transactions, or returns an error if that is not possible.
-    fn convert_clockless(&mut self, notes: &mut Vec<Note>) -> ParseResult<()> {
-        const MISSING: &str = "`call` and `return` timestamps";
-        self.rewriter.require_no_rewrites(&self.line_starts, MISSING)?;
-        let converted = clockless::make_transactional(&mut self.history, &self.line_starts, MISSING)?;
-        if converted.is_some()
-            && let Some(ignored) = notes.iter().find(|note| matches!(note, Note::NotRead(_)))
-        {
-            // Register tests almost always have timestamps, so the ignored fields probably contain them.
-            return Err(RawError::expected(self.line_starts[0], MISSING).found("neither").note(format!(
-                "{ignored}; if these are the timestamps, pass `--names call=FIELD,return=FIELD`"
-            )));
-        }
-        notes.extend(converted);
-        clockless::erase_times(&mut self.history);
-        self.faults.clear();
-        Ok(())
-    }
-
-    fn finish(mut self, truncated: bool) -> ParseResult<JsonFile> {
+    fn finish(mut self, options: &ReadOptions) -> ParseResult<Reading> {
         self.resolve_omitted_answers()?;
-        self.dialect.survey.require_metadata()?;
+        self.dialect.require_metadata()?;
         if self.needs_validation {
-            match self.history.validate() {
+            match self.out.history.validate() {
                 Ok(()) => {}
                 Err(Malformed::OverlapWithinClient(..)) if self.dialect.is_porcupine => {
-                    reassign_clients(&mut self.history);
+                    reassign_clients(&mut self.out.history);
                 }
                 Err(Malformed::OverlapWithinClient(earlier, later)) => {
-                    let line = |id: OperationId| self.line_starts[id.index()];
-                    let client = self.history.client_name(self.history.record(later).client);
-                    return Err(overlap_error(line(later), client, line(earlier)));
+                    let line = |id: OperationId| self.out.starts[id.index()];
+                    let client = self.out.history.client_name(self.out.history.record(later).client);
+                    return Err(Caller::Client(client).overlap(line(later), line(earlier)));
                 }
                 Err(Malformed::EndsBeforeCall(id) | Malformed::OkWithoutReturn(id)) => {
                     unreachable!("operation {} was checked when it was read", id.0)
                 }
             }
         }
-        if self.dialect.is_in_nanoseconds && self.dialect.time_format.scale() == 1 {
-            self.history.time_unit = TimeUnit::Nanoseconds;
+        let Self { mut out, dialect, mut transfers, .. } = self;
+        let scale = dialect.time_format.scale();
+        out.history.time_unit =
+            if dialect.is_in_nanoseconds && scale == 1 { TimeUnit::Nanoseconds } else { TimeUnit::Unstated };
+        out.history.set_time_scale(scale);
+        out.has_tokens = dialect.has_tokens;
+        if !transfers.is_empty() {
+            transfers.sort_unstable();
+            for (time, is_return) in transfers {
+                out.transfers.push(time, is_return);
+            }
+            let span = |(record, &at): (&Record, _)| Span {
+                call: record.call.0,
+                end: record.end.unwrap_or(record.call).0,
+                at,
+            };
+            out.spans = out.history.records.iter().zip(&out.starts).map(span).collect();
         }
-        self.history.set_time_scale(self.dialect.time_format.scale());
-        let mut notes = self.dialect.notes();
-        notes.extend(std::mem::take(&mut self.updates).finish(&mut self.history)?);
-        let is_clockless = self.dialect.timing == Timing::Clockless;
-        if is_clockless {
-            self.convert_clockless(&mut notes)?;
-        } else {
-            notes.extend(self.rewriter.finish(&mut self.history, self.dialect.naming(), "ret")?);
+        let first = out.starts.first().copied().unwrap_or(0);
+        let is_clockless = dialect.timing == Timing::Clockless;
+        let mut reading = out.finish(dialect.notes(), is_clockless, options)?;
+        let Parsed { history, notes, initial_hint, .. } = &mut reading.parsed;
+        if notes.contains(&Note::SingleStepTransactions)
+            && let Some(ignored) = notes.iter().find(|note| matches!(note, Note::NotRead(_)))
+        {
+            // Register tests almost always have timestamps, so the ignored fields probably contain them.
+            return Err(RawError::expected(first, TIMESTAMPS).found("neither").note(format!(
+                "{ignored}; if these are the timestamps, pass `--names call=FIELD,return=FIELD`"
+            )));
         }
-        if is_clockless || clockless::has_only_zero_times(&self.history) {
-            notes.push(Note::NoClock);
+        if dialect.is_porcupine && is_key_value(history) {
+            *initial_hint = Some(Value::from(""));
+        } else if dialect.is_porcupine {
+            empty_strings_to_null(history);
         }
-        if self.has_ambiguous_results {
-            notes.extend(disambiguate_results(&mut self.history, self.dialect.naming()));
-        }
-        anachron_sorted::by_key(&mut self.faults, |fault| fault.at);
-        let initial_hint =
-            (self.dialect.is_porcupine && is_key_value(&self.history)).then(|| Value::from(""));
-        if self.dialect.is_porcupine && initial_hint.is_none() {
-            empty_strings_to_null(&mut self.history);
-        }
-        let paired = PairedHistory { history: self.history, faults: self.faults, notes, initial_hint };
-        Ok(JsonFile { paired, servers: self.servers, truncated })
+        reading.parsed.faults = if is_clockless { Vec::new() } else { self.faults };
+        reading.parsed.servers = self.servers;
+        reading.inferred = dialect.inferred;
+        Ok(reading)
     }
 }
 
@@ -413,19 +328,4 @@ pub(super) fn reassign_clients(history: &mut History) {
             idle.push(Reverse((returned, client)));
         }
     }
-}
-
-#[cold]
-fn overlap_error(at: usize, client: &str, earlier: usize) -> RawError {
-    let client = quoted(client);
-    RawError::expected(at, format!("at most one pending operation for client {client}"))
-        .found("a call before the previous operation returned")
-        .note_line("concurrent operations need different clients; the pending operation is", earlier)
-}
-
-#[cold]
-pub(super) fn unmatched_return_error(at: usize, client: &str) -> RawError {
-    let client = quoted(client);
-    RawError::expected(at, format!("a call by client {client} before this return"))
-        .found("no pending operation")
 }

@@ -1,4 +1,4 @@
-//! Iterates over the top-level objects of a JSON file.
+//! Yields the records of a JSON file.
 //!
 //! Objects may be one per line, elements of one array, or concatenated and pretty-printed as by `jq`:
 //!
@@ -11,11 +11,18 @@
 //! syntax error to its line. An unclosed object at the end of the file is treated as truncated and ignored.
 
 use std::borrow::Cow;
+use std::ops::Range;
+
+use anachron_vocabulary::Value;
 
 use super::aliases::normalize_name;
-use super::error::{ParseResult, RawError};
+use super::error::{ParseResult, RawError, count_newlines};
+use super::ignored::WRAPPER;
 use super::json::Json;
-use super::json_fields::{for_each_member, read_members};
+use super::json_steps::StepReader;
+use super::node::{Data, Node, OPEN_DEPTH, Row, read_children};
+use super::source::Visit;
+use super::{Naming, Note};
 
 /// How the objects are laid out.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -49,68 +56,202 @@ impl Layout {
     }
 }
 
-/// Extracts the history from a wrapper object such as `{"model":"register","history":[…]}`. The array is
-/// padded with leading spaces to preserve offsets.
-pub(super) fn unwrap_history(text: &str, layout: Layout) -> Option<String> {
-    const NAMES: [&str; 6] = ["history", "operations", "ops", "events", "entries", "records"];
-    let mut json = first(text, layout)?;
-    let mut array_at = None;
-    let wrapper = json.clone();
-    for_each_member(&mut json, |_, name, at| {
-        let mut array = wrapper.moved_to(at);
-        if array_at.is_none()
-            && NAMES.contains(&&*normalize_name(&name))
-            && array.expect_byte(b'[', "`[`").is_ok()
-        {
-            array.skip_space();
-            array_at = (array.peek() == Some(b'{')).then_some(at);
-        }
-        Ok(())
-    })
-    .ok()?;
-    let mut array = wrapper.moved_to(array_at?);
-    let is_only_object = text[json.at..].trim().is_empty();
-    array.skip().ok().filter(|()| is_only_object)?;
-    Some(format!("{}{}", " ".repeat(array_at?), array.text_since(array_at?)))
-}
-
-/// Returns the names of the wrapper's other members, given the `array` that [`unwrap_history`] has extracted from it.
-pub(super) fn wrapper_fields(text: &str, layout: Layout, array: &str) -> Vec<String> {
-    let (start, mut names) = (array.len() - array.trim_start().len(), Vec::new());
-    if let Some(mut json) = first(text, layout) {
-        // The wrapper is known to be valid, so the array need not be scanned again.
-        let _ = read_members(&mut json, |name, json| {
-            if json.at == start {
-                json.at = array.len();
-                return Ok(());
-            }
-            names.push(name.to_owned());
-            json.skip()
-        });
-    }
-    names
-}
-
-/// Calls `visit` at the start of each object, which it must consume. Returns whether the last object was
-/// truncated.
-#[inline]
-pub(super) fn for_each<'a>(
-    text: &'a str,
+/// A JSON file, and the places of its records.
+pub(super) struct JsonFile<'a> {
+    original: &'a str,
+    text: Cow<'a, str>,
     layout: Layout,
-    visit: impl FnMut(&mut Json<'a>) -> ParseResult<()>,
-) -> ParseResult<bool> {
-    for_each_record(text, layout, false, visit)
-}
-
-/// Like [`for_each`], but a record may also be an array if `accepts_arrays` is set.
-#[inline]
-pub(super) fn for_each_record<'a>(
-    text: &'a str,
-    layout: Layout,
+    /// The ranges that hold records, each with its client if there are several.
+    pub(super) arrays: Vec<(Range<usize>, Option<String>)>,
+    /// The paths of the fields that stand beside the records.
+    others: Vec<String>,
     accepts_arrays: bool,
+}
+
+impl<'a> JsonFile<'a> {
+    /// Finds the records, which may be inside a wrapper such as `{"model":"register","history":[…]}`.
+    pub(super) fn new(original: &'a str, naming: &Naming) -> ParseResult<Self> {
+        let accepts_arrays = naming.is_positional();
+        let after_bracket = original.trim_start().strip_prefix('[').map(str::trim_start);
+        let path = naming.operations_path();
+        let (mut layout, text) = match after_bracket {
+            Some(rest) if accepts_arrays && !rest.starts_with(['[', '{']) => (Layout::Lines, original.into()),
+            _ if path.is_some() => (Layout::Array, original.replace('\n', "\r").into()),
+            _ => Layout::detect(original),
+        };
+        let mut search = Search::default();
+        let start = text.len() - text.trim_start().len();
+        let mut json = Json::new(&text, start);
+        if let Some(path) = path {
+            let root = Node::new(start, Data::List(read_children(&mut json, 0)?));
+            if let Some(length) = text[json.at..].find(|c: char| !c.is_whitespace()) {
+                return Err(RawError::expected(
+                    json.at + length,
+                    "the end of the file after the object that holds the operations",
+                ));
+            }
+            if !search.descend(root, path, WRAPPER, None)? {
+                return Err(
+                    RawError::expected(start, format!("an array of operations in `{path}`")).found("none")
+                );
+            }
+        } else if json.peek() == Some(b'{')
+            && let Ok(members) = read_children(&mut json, 0)
+            && text[json.at..].trim().is_empty()
+        {
+            const NAMES: [&str; 6] = ["history", "operations", "ops", "events", "entries", "records"];
+            let has_objects =
+                |node: &Node<'_>| node.is_list() && node.source[1..].trim_start().starts_with('{');
+            if let Some(array) =
+                members.iter().find(|node| has_objects(node) && NAMES.contains(&&*normalize_name(&node.name)))
+            {
+                let name = array.name.clone();
+                search.descend(Node::new(start, Data::Map(members)), &name, WRAPPER, None)?;
+                layout = Layout::Array;
+            } else if members.len() > 1 && members.iter().all(has_objects) {
+                return Err(RawError::expected(start, "an operation")
+                    .found("several arrays")
+                    .note("if each array holds one client's operations, pass `--names 'operations=*'`"));
+            }
+        }
+        let Search { mut arrays, others } = search;
+        if arrays.is_empty() {
+            arrays.push((0..text.len(), None));
+        }
+        Ok(Self { original, text, layout, arrays, others, accepts_arrays })
+    }
+
+    /// Lets objects span lines.
+    pub(super) fn join_lines(&mut self) {
+        if self.layout == Layout::Lines {
+            self.text = self.text.replace('\n', "\r").into();
+            self.layout = Layout::Concatenated;
+        }
+    }
+
+    /// Visits every record, and returns notes on what was left out.
+    pub(super) fn for_each(&self, owner: Option<&str>, visit: Visit<'_>) -> ParseResult<Vec<Note>> {
+        let mut row = Row::default();
+        let mut steps = StepReader::default();
+        let mut notes = Vec::from_iter((!self.others.is_empty()).then(|| Note::NotRead(self.others.clone())));
+        for (range, client) in &self.arrays {
+            let objects = Objects {
+                accepts_arrays: self.accepts_arrays,
+                ..Objects::new(&self.text, range.clone(), self.layout)
+            };
+            let is_idle = client.is_some() && self.text[range.clone()][1..].trim_start() == "]";
+            row.owner = client.as_deref().or(owner);
+            let read = |json: &mut _| read_row(json, &mut row, &mut steps).and_then(|()| visit(&mut row));
+            if !is_idle && for_each(objects, read)? {
+                notes.push(Note::LastLineCut { line: count_newlines(self.original.trim_end()) + 1 });
+            }
+        }
+        Ok(notes)
+    }
+}
+
+/// What has been found along the path to the operations.
+#[derive(Default)]
+struct Search {
+    arrays: Vec<(Range<usize>, Option<String>)>,
+    others: Vec<String>,
+}
+
+impl Search {
+    /// Follows `path` from `node`, whose own path is `prefix`, and returns whether it leads to an array. A `*` stands for each
+    /// member or element, whose name or position is then the client.
+    fn descend(
+        &mut self,
+        mut node: Node<'_>,
+        path: &str,
+        prefix: &str,
+        client: Option<&str>,
+    ) -> ParseResult<bool> {
+        if path.is_empty() {
+            self.arrays.extend(
+                node.is_list().then(|| (node.at..node.at + node.source.len(), client.map(str::to_owned))),
+            );
+            return Ok(node.is_list());
+        }
+        node.open(1)?;
+        let count = self.arrays.len();
+        for (index, child) in node.children().iter().enumerate() {
+            let name = if child.name.is_empty() { format!("[{index}]") } else { child.name.to_string() };
+            let rest = path
+                .strip_prefix(&name)
+                .or(path.strip_prefix('*'))
+                .filter(|rest| rest.is_empty() || rest.starts_with(['.', '[']));
+            let own = (path.starts_with('*') && node.children().len() > 1).then(|| {
+                client.map_or_else(String::new, |outer| format!("{outer}.")) + name.trim_matches(['[', ']'])
+            });
+            let is_found = match rest {
+                Some(rest) => self.descend(
+                    child.clone(),
+                    rest.trim_start_matches('.'),
+                    &format!("{prefix}{name}."),
+                    own.as_deref().or(client),
+                )?,
+                None => false,
+            };
+            self.others.extend((!is_found).then(|| format!("{prefix}{name}")));
+        }
+        Ok(self.arrays.len() > count)
+    }
+}
+
+/// Consumes an object or an array into `row`.
+#[inline]
+pub(super) fn read_row<'a>(
+    json: &mut Json<'a>,
+    row: &mut Row<'a>,
+    steps: &mut StepReader,
+) -> ParseResult<()> {
+    row.at = json.at;
+    row.is_list = json.peek() == Some(b'[');
+    row.members.clear();
+    if row.is_list {
+        row.members = read_children(json, 0)?;
+    } else {
+        json.members(|name_at, name, json| {
+            let at = json.at;
+            let data = if json.peek() == Some(b'[') {
+                read_array(json, &name, row, steps)?
+            } else {
+                Data::read(json, OPEN_DEPTH)?
+            };
+            row.members.push(Node { name, name_at, at, source: json.text_since(at), data });
+            Ok(())
+        })?;
+    }
+    row.end = json.at - 1;
+    Ok(())
+}
+
+/// Consumes an array. An argument or a result is parsed at once, which saves a second pass over it.
+fn read_array<'a>(
+    json: &mut Json<'a>,
+    name: &str,
+    row: &Row<'a>,
+    steps: &mut StepReader,
+) -> ParseResult<Data<'a>> {
+    let start = json.at;
+    let parsed = match name {
+        "arg" if row.get("f").and_then(Node::text) == Some("txn") => steps.steps(json).map(Data::Steps),
+        "arg" | "ret" | "value" => steps.results(json).map(|values| Data::Json(Some(Value::List(values)))),
+        _ => return Data::read(json, 0),
+    };
+    parsed.or_else(|_| {
+        json.at = start;
+        Data::read(json, 0)
+    })
+}
+
+/// Calls `visit` at the start of each object. Returns whether the last one was truncated.
+#[inline]
+fn for_each<'a>(
+    mut objects: Objects<'a>,
     mut visit: impl FnMut(&mut Json<'a>) -> ParseResult<()>,
 ) -> ParseResult<bool> {
-    let mut objects = Objects { accepts_arrays, ..Objects::new(text, layout) };
     let mut has_objects = false;
     loop {
         let start = objects.json.at;
@@ -127,12 +268,6 @@ pub(super) fn for_each_record<'a>(
     }
 }
 
-/// Returns a parser positioned at the first object.
-pub(super) fn first(text: &str, layout: Layout) -> Option<Json<'_>> {
-    let mut objects = Objects::new(text, layout);
-    objects.next().is_ok_and(|has_next| has_next).then_some(objects.json)
-}
-
 /// A cursor over the top-level objects.
 struct Objects<'a> {
     /// The parser, which is positioned at an object after [`Self::next`]. The caller must consume that
@@ -145,8 +280,9 @@ struct Objects<'a> {
 }
 
 impl<'a> Objects<'a> {
-    fn new(text: &'a str, layout: Layout) -> Self {
-        Self { json: Json::new(text, 0), text, layout, count: 0, accepts_arrays: false }
+    fn new(text: &'a str, range: Range<usize>, layout: Layout) -> Self {
+        let text = &text[..range.end];
+        Self { json: Json::new(text, range.start), text, layout, count: 0, accepts_arrays: false }
     }
 
     /// Advances to the next object. Returns `false` at the end of the input.
@@ -241,7 +377,7 @@ mod tests {
     fn objects(text: &str) -> Result<(String, bool), String> {
         let (layout, prepared) = Layout::detect(text);
         let mut names = String::new();
-        let truncated = for_each(&prepared, layout, |json| {
+        let truncated = for_each(Objects::new(&prepared, 0..text.len(), layout), |json| {
             let start = json.at;
             json.skip()?;
             names.extend(text[start..].split('"').nth(1));
@@ -267,11 +403,10 @@ mod tests {
     #[test]
     fn unwraps_history_from_wrapper_object() {
         let text = r#"{"model":"register","tags":[1],"history":[{"a":1},{"b":2}],"seed":7}"#;
-        let array = unwrap_history(text, Layout::Lines).expect("an array");
-        assert_eq!(array.trim_start(), r#"[{"a":1},{"b":2}]"#);
-        assert_eq!(array.find('['), text.find("[{"));
+        let records = |text| JsonFile::new(text, &Naming::default()).expect("a file").arrays[0].0.clone();
+        assert_eq!(&text[records(text)], r#"[{"a":1},{"b":2}]"#);
         for text in [r#"{"f":"read"}"#, r#"{"history":[1]}"#, "{\"history\":[{}]}\n{}", r#"{"history":[{}"#] {
-            assert_eq!(unwrap_history(text, Layout::Lines), None, "{text}");
+            assert_eq!(records(text), 0..text.len(), "{text}");
         }
     }
 

@@ -1,4 +1,4 @@
-//! Parses an operation, a call, a return or a fault from a JSON object.
+//! Parses an operation, a call, a return or a fault from a record, for files and streams.
 //!
 //! For example, `{"client":0,"key":"x","f":"write","arg":1,"ret":null,"call":120,"return":180}` is a complete
 //! operation. See [`json_lines`](super::json_lines) for the fields.
@@ -8,34 +8,27 @@ use std::borrow::Cow;
 use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
 use super::conditions::Condition;
-use super::details::{Role, is_zero_value};
+use super::details::{Role, is_zero_value, word};
 use super::dialect::{Dialect, Timing};
 use super::error::{ParseResult, RawError, quoted};
-use super::json::Json;
 use super::json_argument::parse_operation;
-use super::json_fields::{Field, Fields, ReportedOutcome, for_each_member};
-use super::json_result::{add_write_results, missing_result_error, parse_outcome};
+use super::json_fields::{Field, Fields, ReportedOutcome};
 use super::keys::key_name;
+use super::naming::{names_option, quote_value};
 use super::nemesis::FaultEvent;
+use super::node::{Node, Row};
+use super::operands;
+use super::pairer::{Caller, Pairer};
 use super::timestamp::TimeFormat;
 use super::verb::{ArgumentShape, ResultShape, Verb};
 use crate::Timestamp;
 
 /// A parsed line.
 pub(super) enum Line<'a> {
-    /// A complete operation.
-    Complete {
-        client: Cow<'a, str>,
-        invocation: Invocation<'a>,
-        end: Option<i64>,
-        outcome: Outcome,
-        /// The version that a read returned, if it is a separate field.
-        version: Option<i64>,
-    },
-    /// A call whose return is on a later line.
-    Call { client: Cow<'a, str>, invocation: Invocation<'a> },
-    /// The return of the client's pending operation.
-    Return { client: Cow<'a, str>, completion: Completion },
+    /// An operation, without a response if its return is on a later line.
+    Operation { client: Cow<'a, str>, invocation: Invocation<'a>, response: Option<Response<'a>> },
+    /// The return of the pending operation that was read with this `mark`.
+    Return { mark: usize, invocation: Invocation<'a>, response: Response<'a> },
     /// An injected fault.
     Fault(FaultEvent),
     /// A line that is not an operation, such as a marker for a test phase. Holds the error to report if the
@@ -44,6 +37,7 @@ pub(super) enum Line<'a> {
 }
 
 /// An operation and its call time.
+#[derive(Debug)]
 pub(super) struct Invocation<'a> {
     pub(super) key: Cow<'a, str>,
     pub(super) verb: Verb,
@@ -52,56 +46,57 @@ pub(super) struct Invocation<'a> {
     pub(super) call_offset: usize,
 }
 
-/// The unparsed completion of an operation. Its fields can be parsed only once the operation is known.
-pub(super) struct Completion {
-    fields: Fields,
-    /// The offset of the object's closing brace.
-    end: usize,
-    /// The offset of the object's opening brace.
-    pub(super) start: usize,
+/// What the return of an operation says.
+pub(super) struct Response<'a> {
+    pub(super) end: Option<i64>,
+    pub(super) outcome: Outcome,
+    /// The version that a read returned, if it is a separate field.
+    pub(super) version: Option<i64>,
+    pub(super) server: Option<&'a Node<'a>>,
 }
 
-#[cold]
-fn missing_field_error(end: usize, field: &str) -> RawError {
-    RawError::expected(end, format!("a field `{field}` before the end of the object"))
+/// The pending calls, each with its mark and the scale of its time.
+pub(super) type Calls = Pairer<(usize, i64, Invocation<'static>)>;
+
+/// The fields of a return, which can be parsed only once the operation is known.
+struct Completion<'f, 'r> {
+    row: &'r Row<'r>,
+    fields: &'f Fields<'r>,
 }
 
-/// Parses the object at the position of `json`.
-pub(super) fn parse_line<'a>(
-    text: &'a str,
-    json: &mut Json<'a>,
+/// Parses a record. If it is a call, its return will have the same `mark`. All its times have the scale that the dialect has
+/// afterwards.
+#[inline]
+pub(super) fn parse_line<'r>(
+    row: &'r Row<'r>,
+    mark: usize,
     dialect: &mut Dialect,
-) -> ParseResult<Line<'a>> {
-    let start = json.at;
-    let mut fields = Fields::read(text, json, dialect)?;
-    let end = json.at - 1;
+    calls: &mut Calls,
+) -> ParseResult<Line<'r>> {
+    let mut fields = Fields::default();
+    fields.locate(row, dialect)?;
     if fields.is_fault {
-        return parse_fault(text, start, dialect).map(Line::Fault);
+        return parse_fault(row, dialect).map(Line::Fault);
     }
-    let parser_at = |offset: usize| Json::new(text, offset);
-
-    let event = fields.at(Field::Event).filter(|&offset| parser_at(offset).peek() == Some(b'"'));
-    let event = event.map(|offset| parser_at(offset).string("an event")).transpose()?;
-    let is_event = |name: &str| event.as_deref().is_some_and(|event| event.eq_ignore_ascii_case(name));
+    let event = fields.at(Field::Event).and_then(Node::text);
+    let is_event = |name: &str| event.is_some_and(|event| event.eq_ignore_ascii_case(name));
     let is_missing = |field| fields.at(field).is_none();
+    let is_call = is_event("call") && is_missing(Field::Return);
+    let is_return = is_event("return") && is_missing(Field::Call);
     let client = match fields.at(Field::Client) {
-        Some(offset) => parse_name(text, offset, "a client")?,
+        Some(node) => node.identifier("a client")?,
         // Porcupine does not require client IDs.
-        None if fields.has_nested_input => Cow::Borrowed(""),
+        None if fields.has_nested_input => row.owner.unwrap_or_default().into(),
         None if [Field::F, Field::Call, Field::Return].into_iter().all(is_missing) => {
-            return Ok(Line::Annotation(missing_field_error(end, "client")));
+            return Ok(Line::Annotation(row.missing("client", "")));
         }
-        None if is_event("call") && is_missing(Field::Return)
-            || is_event("return") && is_missing(Field::Call) =>
-        {
-            return Err(missing_field_error(end, "client"));
-        }
-        None => Cow::Borrowed(""),
+        None if row.owner.is_none() && (is_call || is_return) => return Err(row.missing("client", "")),
+        None => row.owner.unwrap_or_default().into(),
     };
     if !fields.has_nested_input && !is_event("return") {
-        let has_client = fields.at(Field::Client).is_some();
+        let has_client = fields.at(Field::Client).is_some() || row.owner.is_some();
         if *dialect.has_clients.get_or_insert(has_client) != has_client {
-            let offset = fields.at(Field::Client).unwrap_or(end);
+            let offset = fields.at(Field::Client).map_or(row.end, |node| node.at);
             let expected = if has_client {
                 "no client, because earlier operations have none"
             } else {
@@ -110,67 +105,81 @@ pub(super) fn parse_line<'a>(
             return Err(RawError::expected(offset, expected));
         }
     }
-    dialect.collect_details(text, &fields)?;
-    if is_event("return") && fields.at(Field::Call).is_none() {
-        return Ok(Line::Return { client, completion: Completion { fields, end, start } });
+    if !fields.remaining.is_empty() {
+        dialect.collect_details(&fields)?;
     }
-    let key = match fields.at(Field::Key) {
-        Some(offset) if parser_at(offset).token("null") => Cow::Borrowed(""),
-        Some(offset) => parse_name(text, offset, "a key")?,
-        None => Cow::Borrowed(""),
-    };
-    let verb_at = fields.at(Field::F).ok_or_else(|| missing_field_error(end, "f"))?;
-    let verb = dialect.read_verb(parser_at(verb_at))?;
-    let verb = verb.ok_or_else(|| Verb::unknown_name_error(verb_at))?.refine(&fields);
-    let verb = refine_key_operation(text, verb, &key, &fields, dialect)?;
+    let completion = Completion { row, fields: &fields };
+    if is_return {
+        let (mark, scale, mut invocation) = calls.complete(Caller::Client(&client), row.at)?;
+        let response = completion.read(&mut invocation, scale, dialect)?;
+        return Ok(Line::Return { mark, invocation, response });
+    }
+    let key = fields
+        .at(Field::Key)
+        .filter(|node| !node.is_null())
+        .map_or(Ok("".into()), |node| node.identifier("a key"))?;
+    let name = fields.at(Field::F).ok_or_else(|| row.missing("f", ""))?;
+    let verb = dialect.read_verb(name)?.ok_or_else(|| Verb::unknown_name_error(name.at))?.refine(&fields);
+    let verb = refine_key_operation(verb, &key, &fields, dialect)?;
     dialect.has_versions |= verb == Verb::WriteIfVersion;
-    if let Some(at) = fields.at(Field::Arg).filter(|&at| text.as_bytes()[at] != b'n') {
-        dialect.stores_empty_maps |= text.as_bytes()[at..].starts_with(b"{}");
+    if let Some(arg) = fields.at(Field::Arg).filter(|arg| !arg.is_null()) {
+        dialect.stores_empty_maps |= arg.is_map() && arg.children().is_empty();
         if verb.argument_shape() == ArgumentShape::Ignored {
-            dialect.check_lost_argument(text, verb, &fields, at, None)?;
-        } else if matches!(text.as_bytes()[at], b'[' | b'{') && verb.argument_shape() == ArgumentShape::Value
-        {
+            dialect.check_lost_argument(verb, &fields, arg, None)?;
+        } else if arg.is_container() && verb.argument_shape() == ArgumentShape::Value {
             dialect.has_compound_arguments |= !matches!(verb, Verb::Send | Verb::CommitOffsets);
         }
     }
-    let operation = parse_operation(text, verb, &mut fields, end, &mut dialect.step_reader)?;
-    let (call, call_offset) = match call_time_offset(&fields, event.is_some(), end, dialect)? {
-        Some(offset) => {
-            let expected = "a number or an RFC 3339 date as the call time";
-            (dialect.time_format.read(&mut parser_at(offset), expected)?, offset)
+    let operation = parse_operation(row, verb, &fields, &mut dialect.step_reader)?;
+    let (call, call_offset) = match call_time(row, &fields, event.is_some(), dialect)? {
+        Some(node) => {
+            (dialect.time_format.read(node, "a number or an RFC 3339 date as the call time")?, node.at)
         }
-        None => (0, start),
+        None => (0, row.at),
     };
-    let invocation = Invocation { key, verb, operation, call, call_offset };
-    if is_event("call") && fields.at(Field::Return).is_none() && fields.at(Field::Outcome).is_none() {
-        dialect.screen(&invocation.key, verb, &invocation.operation, &mut Outcome::Unknown)?;
-        return Ok(Line::Call { client, invocation });
+    let scale = dialect.time_format.scale();
+    if is_call && is_missing(Field::Outcome) {
+        dialect.screen(&key, verb, &operation, &mut Outcome::Unknown)?;
+        let pending =
+            Invocation { key: key.to_string().into(), verb, operation: operation.clone(), call, call_offset };
+        calls.call(Caller::Client(&client), call_offset, (mark, scale, pending))?;
+        return Ok(Line::Operation {
+            client,
+            invocation: Invocation { key, verb, operation, call, call_offset },
+            response: None,
+        });
     }
-    let completion = Completion { fields, end, start };
-    let (return_time, outcome) =
-        completion.read(text, &invocation.key, verb, &invocation.operation, call, dialect)?;
-    let version = completion.version(text, verb);
-    Ok(Line::Complete { client, invocation, end: return_time, outcome, version })
+    let mut invocation = Invocation { key, verb, operation, call, call_offset };
+    let response = Some(completion.read(&mut invocation, scale, dialect)?);
+    Ok(Line::Operation { client, invocation, response })
+}
+
+/// Converts an integer time to the `scale` that the fractional one at offset `at` requires.
+pub(super) fn rescale(time: &mut i64, scale: i64, at: usize) -> ParseResult<()> {
+    *time = time.checked_mul(scale).ok_or_else(|| {
+        RawError::expected(at, "timestamps in a single unit")
+            .found("fractional timestamps after much larger integer ones")
+    })?;
+    Ok(())
 }
 
 /// Recognizes a map's `remove` and `contains`, which take only a key, and a delete that also takes a value.
 #[inline]
 fn refine_key_operation(
-    text: &str,
     verb: Verb,
     key: &str,
-    fields: &Fields,
+    fields: &Fields<'_>,
     dialect: &mut Dialect,
 ) -> ParseResult<Verb> {
     Ok(match (verb, fields.at(Field::Arg)) {
         (Verb::Remove, None) if !key.is_empty() => Verb::Delete,
         (Verb::Contains, None) if !key.is_empty() => Verb::Exists,
-        (Verb::Delete, Some(at)) => {
-            let (value, naming) = (Json::new(text, at).value()?, dialect.naming());
+        (Verb::Delete, Some(node)) => {
+            let (value, naming) = (node.value()?, dialect.naming());
             let path = naming.field("arg").unwrap_or("arg").to_owned();
             if !is_zero_value(&value) && key_name(&value) != key && !naming.ignores(&path) {
                 let role = naming.role(&path).unwrap_or(Role::Unsupported(Condition::Value));
-                dialect.details.push(&path, role, value, at);
+                dialect.details.push(&path, role, value, node.at);
             }
             verb
         }
@@ -178,22 +187,22 @@ fn refine_key_operation(
     })
 }
 
-/// Returns the offset of the call time, or `None` if the history has no timestamps.
+/// Returns the call time, or `None` if the history has no timestamps.
 #[inline]
-fn call_time_offset(
-    fields: &Fields,
+fn call_time<'r>(
+    row: &Row<'_>,
+    fields: &Fields<'r>,
     is_event: bool,
-    end: usize,
     dialect: &mut Dialect,
-) -> ParseResult<Option<usize>> {
+) -> ParseResult<Option<&'r Node<'r>>> {
     match (fields.at(Field::Call), dialect.timing) {
-        (Some(offset), Timing::Clockless) => {
-            Err(RawError::expected(offset, "timestamps on every operation or on none")
+        (Some(node), Timing::Clockless) => {
+            Err(RawError::expected(node.at, "timestamps on every operation or on none")
                 .note("earlier operations have no timestamps"))
         }
-        (Some(offset), _) => {
+        (Some(node), _) => {
             dialect.timing = Timing::Required;
-            Ok(Some(offset))
+            Ok(Some(node))
         }
         (None, Timing::Undetermined | Timing::Clockless)
             if !is_event && fields.at(Field::Return).is_none() && fields.invalid_times == [None; 2] =>
@@ -202,20 +211,17 @@ fn call_time_offset(
             Ok(None)
         }
         (None, _) => Err(fields.invalid_times[0]
-            .map_or_else(|| missing_field_error(end, "call"), |at| invalid_time_error(at, "call"))),
+            .map_or_else(|| row.missing("call", ""), |at| invalid_time_error(at, "call"))),
     }
 }
 
 #[cold]
 pub(super) fn unknown_outcome_error(at: usize, word: &str) -> RawError {
-    let word = if word.len() <= 64 && word.chars().all(|c| c.is_alphanumeric() || "_-.".contains(c)) {
-        word
-    } else {
-        "WORD"
-    };
+    let word = quote_value(if word.len() <= 64 { word } else { "WORD" });
+    let [fail, unknown, ok] =
+        ["fail", "unknown", "ok"].map(|outcome| names_option(&format!("{outcome}={word}")));
     RawError::expected(at, "an outcome (`ok`, `fail` or `unknown`)").note(format!(
-        "pass `--names fail={word}` if the operation certainly had no effect, `--names unknown={word}` if it may have had \
-         one, or `--names ok={word}` if it succeeded"
+        "pass {fail} if the operation certainly had no effect, {unknown} if it may have had one, or {ok} if it succeeded"
     ))
 }
 
@@ -224,58 +230,43 @@ fn invalid_time_error(at: usize, field: &str) -> RawError {
     RawError::expected(at, format!("a number or an RFC 3339 date as the {field} time"))
 }
 
-/// Parses the fault at offset `start`, such as `{"event":"fault","name":"start-pause n1","at":5}`.
+/// Parses a fault such as `{"event":"fault","name":"start-pause n1","at":5}`.
 #[cold]
-fn parse_fault(text: &str, start: usize, dialect: &mut Dialect) -> ParseResult<FaultEvent> {
-    let mut json = Json::new(text, start);
-    let (mut name, mut value, mut time) = (None, Value::Null, None);
-    for_each_member(&mut json, |_, field, at| {
-        let mut json = Json::new(text, at);
-        match &*field {
-            "name" => name = Some(json.string("a fault name")?.into_owned()),
-            "value" => value = json.value()?,
-            "at" => time = Some(dialect.time_format.read(&mut json, "a fault time")?),
-            _ => {}
-        }
-        Ok(())
-    })?;
-    let end = json.at - 1;
-    let at = Timestamp(time.ok_or_else(|| missing_field_error(end, "at"))?);
-    Ok(FaultEvent { at, name: name.ok_or_else(|| missing_field_error(end, "name"))?, value })
+fn parse_fault(row: &Row<'_>, dialect: &mut Dialect) -> ParseResult<FaultEvent> {
+    let field = |name| row.get(name).ok_or_else(|| row.missing(name, ""));
+    let at = Timestamp(dialect.time_format.read(field("at")?, "a fault time")?);
+    let name = field("name")?;
+    let name = name.text().ok_or_else(|| RawError::expected(name.at, "a fault name"))?.to_owned();
+    Ok(FaultEvent { at, name, value: row.get("value").map_or(Ok(Value::Null), Node::value)? })
 }
 
-impl Completion {
-    /// Returns the version that a read returned, if it is a separate field.
-    pub(super) fn version(&self, text: &str, verb: Verb) -> Option<i64> {
-        let offset = self.fields.versions[1].filter(|_| verb == Verb::Read)?;
-        Json::new(text, offset).integer("a version").ok()
-    }
-
-    /// Parses the return time and outcome of `operation`, which was called at time `call`.
-    pub(super) fn read(
+impl<'r> Completion<'_, 'r> {
+    /// Parses the response to an invocation, whose time has the given `scale`.
+    #[inline]
+    fn read(
         &self,
-        text: &str,
-        key: &str,
-        verb: Verb,
-        operation: &Operation,
-        call: i64,
+        invocation: &mut Invocation<'_>,
+        scale: i64,
         dialect: &mut Dialect,
-    ) -> ParseResult<(Option<i64>, Outcome)> {
-        let Self { fields, end, .. } = self;
-        let end = *end;
-        let parser_at = |offset: usize| Json::new(text, offset);
-        let stated = self.stated_outcome(text, dialect)?;
+    ) -> ParseResult<Response<'r>> {
+        let Self { row, fields } = self;
+        let Invocation { ref key, verb, ref operation, ref mut call, .. } = *invocation;
+        let stated = self.stated_outcome(dialect)?;
         let returned = match fields.at(Field::Return) {
-            Some(offset) if parser_at(offset).token("null") => None,
-            Some(offset) => {
-                let expected = "a number, an RFC 3339 date or `null` as the return time";
-                let time = dialect.time_format.read(&mut parser_at(offset), expected)?;
-                if time < call {
+            Some(node) if node.is_null() => None,
+            Some(node) => {
+                let time = dialect
+                    .time_format
+                    .read(node, "a number, an RFC 3339 date or `null` as the return time")?;
+                if dialect.time_format.scale() != scale {
+                    rescale(call, dialect.time_format.scale(), row.at)?;
+                }
+                if time < *call {
                     // Decimals and dates are stored in units that do not appear in the file.
                     let is_verbatim = dialect.time_format == TimeFormat::Integers;
                     let shown = if is_verbatim { format!(" ({call})") } else { String::new() };
                     let error = RawError::expected(
-                        offset,
+                        node.at,
                         format!("a return time no earlier than the call time{shown}"),
                     );
                     return Err(error);
@@ -288,50 +279,62 @@ impl Completion {
                 if let Some(offset) = fields.invalid_times[1] {
                     return Err(invalid_time_error(offset, "return"));
                 }
-                return Err(missing_field_error(end, "return")
+                return Err(row
+                    .missing("return", "")
                     .note("write `\"return\":null` if the outcome is unknown"));
             }
         };
-        let mut outcome = self.outcome(text, verb, operation, (stated, returned), dialect)?;
+        let mut outcome = self.outcome(verb, operation, (stated, returned), dialect)?;
         if matches!(stated, Some(ReportedOutcome::NotOk | ReportedOutcome::Mismatch))
             && verb.takes_conditions()
         {
-            dialect.details.push("outcome", Role::Rejected, Value::Null, self.start);
+            dialect.details.push("outcome", Role::Rejected, Value::Null, self.row.at);
         }
-        add_write_results(operation, &outcome, fields.at(Field::Ret).unwrap_or(end), dialect);
+        add_write_results(
+            operation,
+            &outcome,
+            fields.at(Field::Ret).map_or(row.end, |node| node.at),
+            dialect,
+        );
         dialect.screen(key, verb, operation, &mut outcome)?;
-        Ok((returned, outcome))
+        let version = if verb == Verb::Read { fields.versions[1].and_then(Node::integer) } else { None };
+        Ok(Response { end: returned, outcome, version, server: fields.server })
     }
 
     /// Determines the outcome from the stated outcome, the return time and the result.
     #[inline]
     fn outcome(
         &self,
-        text: &str,
+
         verb: Verb,
         operation: &Operation,
         (stated, returned): (Option<ReportedOutcome>, Option<i64>),
         dialect: &mut Dialect,
     ) -> ParseResult<Outcome> {
-        let (fields, end) = (&self.fields, self.end);
-        let parser_at = |offset: usize| Json::new(text, offset);
-        let ret = fields.at(Field::Ret);
+        let Self { row, fields } = self;
+        let mut ret = fields.at(Field::Ret);
+        if verb == Verb::CompareAndSet
+            && dialect.naming().role(dialect.result_path()).is_some_and(Role::is_stored_value)
+            && let Some(stored) = ret.take_if(|ret| ret.flag().is_none())
+        {
+            dialect.add_result(stored.value()?, stored.at);
+        }
         Ok(match (stated, returned) {
+            _ if verb == Verb::Transfer => Outcome::Unknown,
             // For an operation with a boolean result, `"ok":false` or a mismatch is the result `false`.
             (Some(ReportedOutcome::NotOk | ReportedOutcome::Mismatch), Some(_))
-                if verb.result_shape() == ResultShape::Bool
-                    && !ret.is_some_and(|ret| parser_at(ret).token("true")) =>
+                if verb.result_shape() == ResultShape::Bool && ret.and_then(Node::flag) != Some(true) =>
             {
                 Outcome::Ok(Reply::Answer(false))
             }
             (Some(ReportedOutcome::Fail | ReportedOutcome::Mismatch), _) => Outcome::Failed,
             (Some(ReportedOutcome::Unknown), Some(_))
-                if let Some(offset) = fields.at(Field::Outcome)
-                    && parser_at(offset)
-                        .string("a string")
-                        .is_ok_and(|word| dialect.is_not_found(&word, verb)) =>
+                if fields
+                    .at(Field::Outcome)
+                    .and_then(Node::text)
+                    .is_some_and(|word| dialect.is_not_found(word, verb)) =>
             {
-                self.not_found_outcome(text)?
+                self.not_found_outcome()?
             }
             (Some(ReportedOutcome::Maybe), Some(_)) if verb == Verb::WriteIfVersion => {
                 Outcome::Ok(Reply::Done)
@@ -347,23 +350,31 @@ impl Completion {
             )
             | (None, None) => Outcome::Unknown,
             (Some(ReportedOutcome::Ok), None) => {
-                let offset = fields.at(Field::Return).unwrap_or(end);
+                let offset = fields.at(Field::Return).map_or(row.end, |node| node.at);
                 return Err(RawError::expected(offset, "a return time for a successful operation"));
             }
             (Some(ReportedOutcome::Ok) | None, Some(_))
                 if verb.result_shape() == ResultShape::Bool
-                    && ret.is_none_or(|ret| parser_at(ret).token("null"))
+                    && ret.is_none_or(Node::is_null)
                     && let Some(answer) = dialect.details.answer(verb) =>
             {
                 dialect.has_answer_field = true;
                 Outcome::Ok(Reply::Answer(answer))
+            }
+            // The stored value implies the answer.
+            (Some(ReportedOutcome::Ok) | None, Some(_))
+                if verb == Verb::CompareAndSet
+                    && ret.is_none_or(Node::is_null)
+                    && dialect.details.has_stored_value(dialect.naming()) =>
+            {
+                Outcome::Ok(Reply::Done)
             }
             // Like any other put, a versioned put that reports nothing has succeeded.
             (Some(ReportedOutcome::Ok) | None, Some(_))
                 if verb == Verb::WriteIfVersion
                     && fields.found.is_none()
                     && (fields.versions[0].is_some() || fields.at(Field::F).is_none())
-                    && ret.is_none_or(|ret| parser_at(ret).token("null")) =>
+                    && ret.is_none_or(Node::is_null) =>
             {
                 Outcome::Ok(Reply::Answer(true))
             }
@@ -374,9 +385,9 @@ impl Completion {
             }
             (Some(ReportedOutcome::Ok) | None, Some(_)) => match (fields.found, verb.result_shape(), ret) {
                 (Some(true), _, None) if verb == Verb::Exists => Outcome::Ok(Reply::Answer(true)),
-                (Some(false), ResultShape::Value, _) => self.not_found_outcome(text)?,
+                (Some(false), ResultShape::Value, _) => self.not_found_outcome()?,
                 (Some(true), ResultShape::Value, None) => {
-                    return Err(missing_result_error(end, verb).note(format!(
+                    return Err(self.missing_result(verb).note(format!(
                         "if the file omits a stored zero value, such as 0 or \"\", pass `--names '{verb}.ret=FIELD or 0,{verb}.ret=null if not FOUND'` \
                          with the fields of the value and of the flag"
                     )));
@@ -384,12 +395,22 @@ impl Completion {
                 (None, _, None) if fields.is_response_empty && verb.is_lookup() => {
                     Outcome::Ok(Reply::Value(Value::Null))
                 }
-                _ => match self.transaction_results(text, operation, dialect)? {
-                    Some(results) => Outcome::Ok(Reply::Value(results)),
-                    None => parse_outcome(text, verb, operation, ret, end, dialect)?,
-                },
+                _ if let Some(results) = self.inline_results(operation, dialect)? => {
+                    Outcome::Ok(Reply::Value(results))
+                }
+                (.., Some(ret)) => parse_result(verb, operation, ret, dialect)?,
+                (_, ResultShape::Value | ResultShape::Values, None) => return Err(self.missing_result(verb)),
+                (.., None) => Outcome::Ok(Reply::Done),
             },
         })
+    }
+
+    #[cold]
+    fn missing_result(&self, verb: Verb) -> RawError {
+        let default = if verb.result_shape() == ResultShape::Bool { "false" } else { "null" };
+        self.row.missing("ret", &format!(" for `{verb}`")).note(format!(
+            "name the field and the value that it has if omitted, as in `--names '{verb}.ret=FIELD or {default}'`"
+        ))
     }
 
     /// Returns the boolean result of an operation that has no field for it.
@@ -412,21 +433,16 @@ impl Completion {
             }
             // Only the rest of the file can show whether it omits `false`.
             _ if dialect.takes_details => {
-                dialect.omitted_answer = Some(Err(missing_result_error(self.end, verb)));
+                dialect.omitted_answer = Some(Err(self.missing_result(verb)));
                 Ok(false)
             }
-            _ => Err(missing_result_error(self.end, verb)),
+            _ => Err(self.missing_result(verb)),
         }
     }
 
-    /// Returns the results of a transaction if they have already been parsed or are part of its steps.
+    /// Returns the results of a transaction if they are part of its steps.
     #[inline]
-    fn transaction_results(
-        &self,
-        text: &str,
-        operation: &Operation,
-        dialect: &mut Dialect,
-    ) -> ParseResult<Option<Value>> {
+    fn inline_results(&self, operation: &Operation, dialect: &mut Dialect) -> ParseResult<Option<Value>> {
         let Operation::Transaction(steps) = operation else { return Ok(None) };
         if dialect.timing == Timing::Clockless
             && let Some(arg) = self.fields.at(Field::Arg)
@@ -438,29 +454,29 @@ impl Completion {
             let has_reads = steps.iter().any(|step| matches!(step, Step::Read(_)));
             if has_reads && *dialect.has_inline_results.get_or_insert(is_inline) != is_inline {
                 let error = RawError::expected(
-                    self.start,
+                    self.row.at,
                     "a field `ret` in every transaction that reads, or in none",
                 );
                 return Err(error.found("a mixture"));
             }
             if is_inline {
-                return dialect.step_reader.inline_results(&mut Json::new(text, arg)).map(Some);
+                return dialect.step_reader.inline_results(arg).map(Some);
             }
         }
-        Ok(self.fields.results.clone().filter(|results| results.len() == steps.len()).map(Value::List))
+        Ok(None)
     }
 
     /// Returns the outcome of a read for which another field indicates that nothing was found.
-    fn not_found_outcome(&self, text: &str) -> ParseResult<Outcome> {
-        let Some(offset) = self.fields.at(Field::Ret) else {
+    fn not_found_outcome(&self) -> ParseResult<Outcome> {
+        let Some(node) = self.fields.at(Field::Ret) else {
             return Ok(Outcome::Ok(Reply::Value(Value::Null)));
         };
-        match Json::new(text, offset).value()? {
+        match node.value()? {
             // Go and some other languages write a zero value when there is no value.
             Value::Null | Value::Integer(0) => Ok(Outcome::Ok(Reply::Value(Value::Null))),
             Value::Text(empty) if empty.is_empty() => Ok(Outcome::Ok(Reply::Value(Value::Null))),
             _ => Err(RawError::expected(
-                offset,
+                node.at,
                 "no value, because another field indicates that nothing was found",
             )
             .note("to use this value and ignore the other field, pass `--names outcome=`")),
@@ -468,28 +484,21 @@ impl Completion {
     }
 
     /// Returns the outcome that the line states, in `outcome` or in other fields.
-    fn stated_outcome(&self, text: &str, dialect: &Dialect) -> ParseResult<Option<ReportedOutcome>> {
-        let Some(offset) = self.fields.at(Field::Outcome).filter(|_| !self.fields.is_outcome_implied) else {
+    fn stated_outcome(&self, dialect: &mut Dialect) -> ParseResult<Option<ReportedOutcome>> {
+        let Some(node) = self.fields.at(Field::Outcome).filter(|_| !self.fields.is_outcome_implied) else {
             return Ok(self.fields.implied_outcome);
         };
-        let mut json = Json::new(text, offset);
-        if json.token("null") {
+        if node.is_null() {
             return Ok(self.fields.implied_outcome);
         }
-        let expected = "an outcome (`ok`, `fail` or `unknown`)";
-        let word = if dialect.has_naming() && json.peek() != Some(b'"') {
-            json.skip()?;
-            json.text_since(offset).into()
-        } else {
-            json.string(expected)?
-        };
+        let word = node.word();
         let outcome = dialect
             .outcome(&word)
-            .or_else(|| dialect.naming().other_outcome())
-            .ok_or_else(|| unknown_outcome_error(offset, &word))?;
+            .or_else(|| dialect.other_outcome(&word))
+            .ok_or_else(|| unknown_outcome_error(node.at, &word))?;
         match self.fields.implied_outcome {
             Some(implied) if (implied == ReportedOutcome::Ok) != (outcome == ReportedOutcome::Ok) => {
-                Err(RawError::expected(offset, "a single outcome")
+                Err(RawError::expected(node.at, "a single outcome")
                     .found(format!("{} and another field that contradicts it", quoted(&word)))
                     .note("select the outcome field with `--names outcome=FIELD`"))
             }
@@ -498,16 +507,46 @@ impl Completion {
     }
 }
 
-/// Parses the name of a client, key or server. `description` is used in the error message.
-pub(super) fn parse_name<'a>(text: &'a str, offset: usize, description: &str) -> ParseResult<Cow<'a, str>> {
-    let mut json = Json::new(text, offset);
-    match json.peek() {
-        Some(b'"') => json.string("a string"),
-        Some(b'-' | b'0'..=b'9') => {
-            let number = json.integer_text()?;
-            number
-                .ok_or_else(|| RawError::expected(offset, format!("{description} (an integer or a string)")))
+#[inline]
+fn parse_result(
+    verb: Verb,
+    operation: &Operation,
+    ret: &Node<'_>,
+    dialect: &mut Dialect,
+) -> ParseResult<Outcome> {
+    match (verb.result_shape(), ret.flag()) {
+        // A boolean is the result, even if the element is a boolean too.
+        (ResultShape::Bool | ResultShape::OptionalBool, Some(flag)) => Ok(Outcome::Ok(Reply::Answer(flag))),
+        (ResultShape::Ack, _) => {
+            dialect.add_result(ret.value()?, ret.at);
+            Ok(Outcome::Ok(Reply::Done))
         }
-        _ => Err(RawError::expected(offset, format!("{description} (an integer or a string)"))),
+        (shape, _) => operands::outcome(verb, operation, ret.value()?, ret.at, &|word| dialect.outcome(word))
+            .map_err(|error| {
+                if shape == ResultShape::Lock {
+                    error.note("map other results with `--names ok=WORD,fail=WORD`")
+                } else {
+                    error
+                }
+            }),
+    }
+}
+
+/// Records the results of a transaction's writes that are more than acknowledgements. No model checks them.
+#[inline]
+fn add_write_results(operation: &Operation, outcome: &Outcome, at: usize, dialect: &mut Dialect) {
+    let (Operation::Transaction(steps), Outcome::Ok(Reply::Value(Value::List(results)))) =
+        (operation, outcome)
+    else {
+        return;
+    };
+    for (step, result) in steps.iter().zip(results.iter()) {
+        if let Step::Write(_, value) | Step::Append(_, value) = step
+            && *result != Value::Null
+            && result != value
+            && word(result) != Some("true")
+        {
+            dialect.add_result(result.clone(), at);
+        }
     }
 }

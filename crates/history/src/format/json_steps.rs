@@ -6,7 +6,9 @@ use anachron_vocabulary::{Step, Value};
 
 use super::error::{ParseResult, RawError};
 use super::json::Json;
+use super::node::{Data, Node};
 use super::registers::Registers;
+use super::steps;
 
 /// The description of valid steps in error messages.
 const STEPS: &str = "transaction steps such as `[[\"r\",\"x\",null],[\"w\",\"y\",1],[\"append\",\"z\",2]]`";
@@ -20,6 +22,19 @@ pub(super) struct StepReader {
 }
 
 impl StepReader {
+    /// Returns the steps in a field of any syntax.
+    pub(super) fn steps_of(&mut self, node: &Node<'_>) -> ParseResult<Arc<[Step]>> {
+        match &node.data {
+            Data::Steps(steps) => Ok(Arc::clone(steps)),
+            _ if !node.source.is_empty() => node.parse(|json| self.steps(json)),
+            _ => {
+                let value = node.value()?;
+                let raw = steps::parse(&value).ok_or_else(|| RawError::expected(node.at, STEPS))?;
+                Ok(steps::convert(&raw, None, &mut self.registers))
+            }
+        }
+    }
+
     /// Reads an array of steps.
     pub(super) fn steps(&mut self, json: &mut Json<'_>) -> ParseResult<Arc<[Step]>> {
         self.steps.clear();
@@ -42,15 +57,23 @@ impl StepReader {
     }
 
     /// Reads the results from an array of steps in which each read includes its value: `["r","x",7]`.
-    pub(super) fn inline_results(&mut self, json: &mut Json<'_>) -> ParseResult<Value> {
+    pub(super) fn inline_results(&mut self, node: &Node<'_>) -> ParseResult<Value> {
+        let missing =
+            |at| RawError::expected(at, "a read with its result, or a field `ret`").found("neither");
+        if node.source.is_empty() {
+            if let Some(step) = node.children().iter().find(|step| step.children().len() == 2) {
+                return Err(missing(step.at));
+            }
+            return Ok(Value::List(steps::results(&steps::parse(&node.value()?).unwrap_or_default()).values));
+        }
         self.values.clear();
-        json.elements(STEPS, |json| {
-            let start = json.at;
-            let (_, result) = self.step(json)?;
-            let missing =
-                || RawError::expected(start, "a read with its result, or a field `ret`").found("neither");
-            self.values.push(result.ok_or_else(missing)?);
-            Ok(())
+        node.parse(|json| {
+            json.elements(STEPS, |json| {
+                let start = json.at;
+                let (_, result) = self.step(json)?;
+                self.values.push(result.ok_or_else(|| missing(start))?);
+                Ok(())
+            })
         })?;
         Ok(self.values.drain(..).collect())
     }

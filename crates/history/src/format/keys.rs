@@ -25,6 +25,7 @@ use std::str::FromStr;
 
 use anachron_vocabulary::Value;
 
+use super::arguments::is_keyword_transaction;
 use super::error::{ParseResult, RawError};
 use super::offsets::is_log_transaction;
 use super::pairing::{ClientEvent, EventType, Payload};
@@ -154,6 +155,11 @@ fn evidence(event: &ClientEvent) -> Evidence {
     let keys_if = |has_keys: bool| if has_keys { Evidence::Keys } else { Evidence::NoKeys };
     match event.verb.argument_shape() {
         _ if is_transaction(parts) || is_log_transaction(parts) => Evidence::NoKeys,
+        _ if matches!(event.verb, Verb::Read | Verb::Write)
+            && matches!(value, Value::List(steps) if is_keyword_transaction(steps)) =>
+        {
+            Evidence::Keys
+        }
         ArgumentShape::Steps => keys_if(matches!(value, Value::List(steps) if is_transaction(steps))),
         ArgumentShape::Amount => keys_if(matches!(value, Value::Integer(_) | Value::Null)),
         ArgumentShape::Ignored | ArgumentShape::Token => match value {

@@ -1,18 +1,16 @@
 //! Reads histories in the native format and in those of other tools, and writes the native format.
 //!
-//! The format is detected from the content:
+//! The format is detected from the content. Reading has four stages:
 //!
-//! | input | module |
+//! | stage | modules |
 //! |---|---|
-//! | native JSON Lines and Go's `porcupine.Operation` | `json_lines`; written by [`write_json_lines`] |
-//! | Jepsen's and Knossos's events in EDN; Porcupine's key-value data | `edn_history` |
-//! | Jepsen's console log and `history.txt` | `jepsen_log` |
-//! | Jepsen's events in JSON | `json_events` |
-//! | Porcupine's events in JSON | `porcupine_events` |
-//! | etcd's robustness tests | `etcd` |
-//! | CSV and other tables | `table` |
-//! | `r(key,value,session,transaction)` lines | `plume` |
-//! | dbcop's JSON | `dbcop` |
+//! | A syntax yields records with positions (`node`, `source`) | `json_objects`, `edn_history`, `table` |
+//! | The mapping and inference find each record's fields | `naming`; `dialect` for operations, `events` for Jepsen's events |
+//! | Returns are paired with their calls | `pairer` |
+//! | Arguments and results get their meaning, which yields a [`Reading`] | `operands`, `interpreter` |
+//!
+//! Jepsen's logs (`jepsen_log`) have no field names, and enter at the third stage. `raw` omits the last one, for custom models.
+//! The formats of `etcd`, `plume` and `dbcop` have fixed layouts and their own decoders.
 //!
 //! For any input, the result is either a history that passes [`History::validate`] or an error with a line
 //! and column. Time and memory grow with the length of the input, and the stack depth is bounded. Nothing
@@ -37,41 +35,47 @@ mod dialect;
 mod disambiguate;
 mod edn;
 mod edn_atom;
-mod edn_field;
 mod edn_history;
 mod encoding;
 mod error;
 #[doc(hidden)]
 pub mod etcd;
+mod events;
 mod gzip;
 mod ignored;
+mod interpreter;
 mod jepsen_log;
 mod json;
 mod json_argument;
-mod json_events;
 mod json_fields;
 mod json_lines;
 mod json_objects;
 mod json_operation;
-mod json_result;
 mod json_steps;
 mod json_write;
 mod keys;
 mod naming;
 mod nemesis;
+mod node;
 mod note;
 mod offsets;
+mod operands;
 mod order;
+mod pairer;
 mod pairing;
 mod plume;
 mod porcupine_events;
 #[doc(hidden)]
 pub mod raw;
+mod reading;
 mod registers;
 mod results;
 mod rewrite;
+mod second_results;
+mod source;
 mod steps;
 mod stream;
+mod successes;
 mod table;
 mod timestamp;
 mod unmodelled;
@@ -81,7 +85,6 @@ mod versions;
 #[doc(hidden)]
 pub mod watch;
 
-use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
@@ -93,19 +96,21 @@ pub use error::ParseError;
 pub use ignored::strict_hint;
 pub use json_write::{write_json_lines, write_operations};
 pub use keys::{Keys, UnknownKeys};
-pub use naming::{Alternative, AlternativeKind, Naming, NamingError, alternatives, propose_mapping};
+pub use naming::{
+    Alternative, AlternativeKind, Naming, NamingError, alternatives, names_option, option, propose_mapping,
+};
 pub use nemesis::{FaultBand, FaultEvent, fault_bands};
 pub use note::{Note, observe_failed_cas};
 pub use pairing::FailedCas;
+pub use reading::Reading;
 pub use stream::{LineReader, ParsedLine};
+pub use successes::Successes;
 
 pub use crate::renamed::format::*;
 use crate::{History, Servers, TimeUnit};
 use error::{ParseResult, RawError};
-use json_lines::JsonFile;
-use json_objects::Layout;
-use naming::translate::Translation;
-use pairing::PairedHistory;
+use json_objects::JsonFile;
+use source::{Source, Syntax};
 use table::Table;
 
 /// A text format of histories.
@@ -208,8 +213,14 @@ pub struct ReadOptions {
     pub negative_balances: bool,
     /// Whether a field that is neither used nor declared as ignored is an error.
     pub strict: bool,
-    /// Whether to add [`Note::InferredRules`].
-    records_inference: bool,
+    /// Whether a rule that matches nothing is an error, even without `strict`.
+    rejects_unmatched_rules: bool,
+    /// Whether the model requires the numbers that acquires return to be fencing tokens.
+    #[doc(hidden)]
+    pub has_tokens: bool,
+    /// Whether the model requires appends to extend a string.
+    #[doc(hidden)]
+    pub has_strings: bool,
 }
 
 /// Parses a history. If `format` is `None`, it is detected from the content.
@@ -225,40 +236,92 @@ pub fn parse(bytes: &[u8], format: Option<Format>) -> Result<Parsed, ParseError>
 /// # Errors
 /// See [`parse`].
 pub fn parse_with(bytes: &[u8], options: &ReadOptions) -> Result<Parsed, ParseError> {
-    let decoded = encoding::decode_file(bytes)?;
-    let text = &*decoded.text;
-    let mut parsed = parse_text(text, options).map_err(|mut error| {
-        let unmatched = naming::unmatched_rule(&options.names, text, &[]);
-        error.note = unmatched
+    read(bytes, options).map(|reading| reading.parsed)
+}
+
+/// Reads a history, and records how it was interpreted.
+///
+/// # Errors
+/// See [`parse`].
+pub fn read(bytes: &[u8], options: &ReadOptions) -> Result<Reading, ParseError> {
+    read_merged(&[bytes], options).map_err(|(_, error)| error)
+}
+
+/// Reads one history from one or more files whose timestamps come from the same clock.
+///
+/// # Errors
+/// Returns the first error, with the index of its file.
+#[doc(hidden)]
+#[allow(clippy::result_large_err)] // returned once per history
+pub fn read_merged(files: &[&[u8]], options: &ReadOptions) -> Result<Reading, (usize, ParseError)> {
+    let decode = |(index, bytes)| encoding::decode_file(bytes).map_err(|error| (index, error));
+    let mut decoded = files.iter().copied().enumerate().map(decode).collect::<Result<Vec<_>, _>>()?;
+    let mut notes = Vec::new();
+    let mut options = options.clone();
+    if let [file] = &mut *decoded
+        && matches!(options.format, None | Some(Format::JepsenLog))
+        && let Some((log, truncation)) = jepsen_log::json::unwrap_log(&file.text)
+    {
+        file.text = log.into();
+        options.format = Some(Format::JepsenLog);
+        notes.extend(truncation);
+    }
+    notes.extend(decoded.iter().any(|file| file.truncated).then_some(Note::PackedFileCut));
+    let mut texts: Vec<(usize, &str)> = Vec::new();
+    for file in &decoded {
+        texts.push((texts.last().map_or(0, |(start, text)| start + text.len() + 1), &file.text));
+    }
+    let unmatched_rule = |notes: &[Note]| {
+        texts
+            .iter()
+            .map(|(_, text)| naming::unmatched_rule(&options.names, text, notes))
+            .reduce(Option::and)?
+    };
+    let mut reading = read_texts(&texts, &options).map_err(|error| {
+        let (index, mut error) = error.locate_among(&texts);
+        error.note = unmatched_rule(&[])
             .into_iter()
-            .chain(error.note.take())
+            .chain(error.note)
             .reduce(|first, second| first + "\nhint: " + &second);
-        error
+        (index, error)
     })?;
-    match naming::unmatched_rule(&options.names, text, &parsed.notes) {
-        Some(problem) if options.strict || options.records_inference => {
-            let error = RawError::expected(0, "every rule of the mapping to match the file")
-                .found("one that does not");
-            return Err(error.note(problem).locate(text));
-        }
-        problem => parsed.notes.extend(problem.map(Note::UnmatchedRule)),
+    ignored::consolidate(&mut reading.parsed.notes, &options.names);
+    notes.extend(unmatched_rule(&reading.parsed.notes).map(Note::UnmatchedRule));
+    reading.parsed.notes.append(&mut notes);
+    conclude(reading, texts[0].1, options).map_err(|error| error.locate_among(&texts))
+}
+
+/// Adds the assumptions that do not depend on the format, and rejects those that the options forbid.
+fn conclude(mut reading: Reading, text: &str, options: ReadOptions) -> ParseResult<Reading> {
+    let Parsed { history, notes, initial_hint, faults, .. } = &mut reading.parsed;
+    if let Some(Note::UnmatchedRule(problem)) = notes.last()
+        && (options.strict || options.rejects_unmatched_rules)
+    {
+        let error = RawError::expected(0, "every rule of the mapping to match the file");
+        return Err(error.found("one that does not").note(problem));
     }
-    ignored::require_declared(&parsed.notes, options.strict, text).map_err(|error| error.locate(text))?;
-    parsed
-        .notes
-        .extend(Some(options.names.ignored()).filter(|paths| !paths.is_empty()).map(Note::DeclaredIgnored));
-    if decoded.truncated {
-        // A Plume file stores its sessions one after another, so the surviving reads may have observed writes
-        // that were lost in the truncation.
-        if parsed.notes.contains(&Note::Plume) {
-            let error = RawError::expected(decoded.text.len(), "the rest of the compressed file");
-            return Err(error
-                .note("a history without timestamps must be complete to be checked")
-                .locate(&decoded.text));
-        }
-        parsed.notes.push(Note::PackedFileCut);
+    ignored::require_declared(notes, options.strict, text)?;
+    // A Plume file stores its sessions one after another, so the surviving reads may have observed writes
+    // that were lost in the truncation.
+    if notes.contains(&Note::Plume) && notes.contains(&Note::PackedFileCut) {
+        let error = RawError::expected(text.len(), "the rest of the compressed file");
+        return Err(error.note("a history without timestamps must be complete to be checked"));
     }
-    Ok(parsed)
+    notes.extend(Some(options.names.ignored()).filter(|paths| !paths.is_empty()).map(Note::DeclaredIgnored));
+    if let Some(Note::OtherOutcomes(words)) = reading.inferred.note() {
+        let discarded = Successes::of(history).discarded_reads(&words);
+        notes.extend(discarded.map(|(problem, hint)| Note::Unchecked(format!("{problem}\nhint: {hint}"))));
+        notes.push(Note::OtherOutcomes(words));
+    }
+    if initial_hint.is_none() {
+        // A log with offsets starts empty, so no other initial value should be suggested for the register
+        // that represents it.
+        *initial_hint =
+            if notes.contains(&Note::Log) { Some(Value::Null) } else { updates::implied_zero(history) };
+    }
+    anachron_sorted::by_key(faults, |fault| fault.at);
+    reading.declared = options.names;
+    Ok(reading)
 }
 
 /// Returns the names and values of a JSON object or an EDN map, or `None` for any other value.
@@ -267,123 +330,119 @@ pub fn members(map: &Value) -> Option<Vec<(String, Value)>> {
     Some(edn::map_entries(map)?.into_iter().map(|(name, value)| (keys::key_name(&name), value)).collect())
 }
 
-/// Parses decoded text with the appropriate reader. Plume files, dbcop files and tables have no [`Format`] of
-/// their own, so they can only be detected from the content.
-fn parse_text(text: &str, options: &ReadOptions) -> Result<Parsed, ParseError> {
-    let locate = |error: RawError| error.locate(text);
+/// The syntax of a file. Plume files, dbcop files and tables have no [`Format`] of their own.
+enum Detected<'a> {
+    Records(Syntax<'a>),
+    JepsenLog,
+    Plume,
+    Dbcop,
+}
+
+fn detect<'a>(text: &'a str, options: &ReadOptions) -> ParseResult<Detected<'a>> {
     let start = text.trim_start();
-    if matches!(options.format, None | Some(Format::JsonLines))
-        && options.names.is_positional()
-        && start.starts_with('[')
-    {
-        return parse_as(Format::JsonLines, text, options).map_err(locate);
-    }
-    if options.format.is_none() && plume::is_plume(start) {
-        return plume::parse(text).map(|paired| paired.into_parsed(Format::JsonLines)).map_err(locate);
-    }
-    if matches!(options.format, None | Some(Format::JsonLines)) && dbcop::is_dbcop(text) {
-        return dbcop::parse(text).map(|paired| paired.into_parsed(Format::JsonLines)).map_err(locate);
-    }
-    if matches!(options.format, None | Some(Format::JepsenLog))
-        && start.starts_with('{')
-        && let Some((log, truncation)) = jepsen_log::json::unwrap_log(text)
-    {
-        let mut parsed = parse_as(Format::JepsenLog, &log, options).map_err(|error| error.locate(&log))?;
-        parsed.notes.extend(truncation);
-        return Ok(parsed);
-    }
+    let names = &options.names;
     // `# ` starts a comment in a table, and `;` is either an EDN comment or an empty first cell.
     let is_edn = start.starts_with('#') && !start.starts_with("# ")
         || start.starts_with(';') && [":type", ":invoke"].iter().any(|keyword| text.contains(keyword));
     let format = match options.format {
-        Some(format) => format,
-        None if is_edn || start.is_empty() || start.starts_with(['{', '[', '(']) => {
-            detect_format(text).map_err(locate)?
+        None | Some(Format::JsonLines)
+            if start.starts_with('[') && (names.is_positional() || names.operations_path().is_some()) =>
+        {
+            Format::JsonLines
         }
+        None if plume::is_plume(start) => return Ok(Detected::Plume),
+        None | Some(Format::JsonLines) if dbcop::is_dbcop(text) => return Ok(Detected::Dbcop),
+        Some(format) => format,
+        None if is_edn || start.is_empty() || start.starts_with(['{', '[', '(']) => detect_format(text)?,
         None if jepsen_log::is_log(text) => Format::JepsenLog,
-        None => match Table::read(text, &options.names).map_err(locate)? {
-            Some(table) => {
-                let parsed = parse_as(Format::JsonLines, &table.json, options);
-                let mut parsed = parsed.map_err(|error| locate(table.translate(error)))?;
-                parsed.notes.extend(table.notes());
-                return Ok(parsed);
-            }
-            None => detect_format(text).map_err(locate)?,
+        None => match Table::read(text, names)? {
+            Some(table) => return Ok(Detected::Records(Syntax::Table(table))),
+            None => detect_format(text)?,
         },
     };
-    parse_as(format, text, options).map_err(locate)
-}
-
-fn parse_as(format: Format, text: &str, options: &ReadOptions) -> ParseResult<Parsed> {
-    let Some(translation) = Translation::of(format, text, options)? else {
-        return raw::reader::parse_or(format, text, options, || parse_built_in(format, text, options));
-    };
-    let parsed = parse_as(Format::JsonLines, &translation.text, &translation.options);
-    let mut parsed = Parsed { format, ..parsed.map_err(|error| translation.locate(error))? };
-    translation.add_notes(&mut parsed.notes);
-    if translation.is_positional() {
-        parsed.history.time_unit = TimeUnit::EventIndex;
-    }
-    Ok(parsed)
-}
-
-fn parse_built_in(format: Format, text: &str, options: &ReadOptions) -> ParseResult<Parsed> {
     Ok(match format {
-        Format::JsonLines => {
-            let JsonFile { mut paired, servers, truncated } = read_json(text, options)?;
-            paired.notes.extend(
-                truncated.then(|| Note::LastLineCut { line: error::count_newlines(text.trim_end()) + 1 }),
-            );
-            Parsed { servers, ..paired.into_parsed(format) }
-        }
-        Format::JepsenLog => jepsen_log::parse(text, options)?.into_parsed(format),
-        Format::Edn => edn_history::parse(text, options)?.into_parsed(format),
+        Format::JsonLines => Detected::Records(Syntax::Json(JsonFile::new(text, names)?)),
+        Format::Edn => Detected::Records(Syntax::Edn(text)),
+        Format::JepsenLog => Detected::JepsenLog,
     })
 }
 
-impl PairedHistory {
-    fn into_parsed(self, format: Format) -> Parsed {
-        let Self { history, faults, notes, initial_hint } = self;
-        // A log with offsets starts empty, so no other initial value should be suggested for the register
-        // that represents it.
-        let initial_hint = initial_hint.or_else(|| notes.contains(&Note::Log).then_some(Value::Null));
-        let initial_hint = initial_hint.or_else(|| updates::implied_zero(&history));
-        Parsed { history, format, initial_hint, notes, faults, servers: Servers::default() }
+/// Reads decoded files, each with the offset at which its positions start.
+fn read_texts(texts: &[(usize, &str)], options: &ReadOptions) -> ParseResult<Reading> {
+    let mut files = Vec::new();
+    // A client that did nothing leaves an empty file.
+    let has_content = texts.iter().any(|(_, text)| !text.trim_start().is_empty());
+    for &(start, text) in texts.iter().filter(|(_, text)| !has_content || !text.trim_start().is_empty()) {
+        match detect(text, options).map_err(|error| error.map_offsets(|at| start + at))? {
+            Detected::Records(syntax) => files.push((start, syntax)),
+            _ if texts.len() > 1 => {
+                return Err(RawError::expected(start, "JSON, EDN or a table, because the files are merged"));
+            }
+            Detected::JepsenLog => return jepsen_log::parse(text, options),
+            Detected::Plume => return plume::parse(text),
+            Detected::Dbcop => return dbcop::parse(text),
+        }
     }
+    let is_etcd = Source { files: &files, ..Source::default() }.starts_with(etcd::is_etcd);
+    // The concatenated files of a report may mix single-line and indented objects.
+    if is_etcd && let [(_, Syntax::Json(file))] = &mut *files {
+        file.join_lines();
+    }
+    let mut reading = read_records(&files, texts, options).map_err(|error| {
+        match files.iter().rfind(|(start, _)| *start <= error.at()) {
+            Some((start, Syntax::Table(table))) => {
+                let found = table.describe(error.at() - start);
+                error.or_found(found)
+            }
+            _ => error,
+        }
+    })?;
+    if let Syntax::Edn(_) = files[0].1 {
+        reading.parsed.format = Format::Edn;
+    }
+    Ok(reading)
 }
 
-/// Parses a JSON file with the reader that matches its first objects.
-fn read_json(text: &str, options: &ReadOptions) -> ParseResult<JsonFile> {
-    let (layout, text) = Layout::detect(text);
-    let (others, layout, text) = match json_objects::unwrap_history(&text, layout) {
-        Some(array) => {
-            (json_objects::wrapper_fields(&text, layout, &array), Layout::Array, Cow::Owned(array))
+/// Applies the mapping, and reads the records as what the first of them describe.
+fn read_records(
+    files: &[(usize, Syntax<'_>)],
+    texts: &[(usize, &str)],
+    options: &ReadOptions,
+) -> ParseResult<Reading> {
+    let names = &options.names;
+    let is_plain = options.raw || files.iter().any(|(_, syntax)| !matches!(syntax, Syntax::Edn(_)));
+    let mut source = Source { files, is_plain, ..Source::default() };
+    source.has_porcupine_events = !options.raw
+        && !names.declares_events()
+        && source.starts_with(|row| porcupine_events::is_return(row).is_some());
+    let mut is_positional = source.has_porcupine_events;
+    let mut options = options.clone();
+    if names.needs_translation() || names.has_operation_fields() && events::are_events(source, names) {
+        source.is_plain = true;
+        let translator = source.sample(names);
+        is_positional |= translator.is_positional();
+        options.names = translator.reader_naming();
+        source.mapping = Some(names);
+    }
+    if is_positional && source.is_split() {
+        return Err(order::missing_time_error(0));
+    }
+    let mut reading = raw::reader::parse_or(source, texts, &options, || {
+        if source.starts_with(etcd::is_etcd) {
+            etcd::parse(source, &options)
+        } else if events::are_events(source, &options.names) {
+            events::parse(source, &options)
+        } else {
+            json_lines::parse(source, texts, &options)
         }
-        None => (Vec::new(), layout, text),
-    };
-    let mut file = match json_objects::first(&text, layout) {
-        Some(json) if porcupine_events::is_event(&json) => porcupine_events::parse(&text, layout, options),
-        Some(json) if etcd::is_etcd(&json) => etcd::parse(&text, layout, options),
-        _ if contains_events(&text, layout, options) => json_events::parse(&text, layout, options),
-        _ => json_lines::parse(&text, layout, options),
-    }?;
-    ignored::add_ignored(&mut file.paired.notes, ignored::wrapper_note(&others, &options.names));
-    Ok(file)
-}
-
-/// Returns whether the file contains events rather than operations. Leading objects that are neither are
-/// skipped.
-fn contains_events(text: &str, layout: Layout, options: &ReadOptions) -> bool {
-    let mut is_event = None;
-    // Return a dummy error to stop at the first object that is either an event or an operation.
-    let _ = json_objects::for_each(text, layout, |json| {
-        is_event = json_events::is_event(text, json.clone(), &options.names);
-        match is_event {
-            Some(_) => Err(RawError::expected(json.at, "nothing more")),
-            None => json.skip(),
-        }
-    });
-    is_event == Some(true)
+    })?;
+    if source.has_porcupine_events {
+        json_lines::reassign_clients(&mut reading.parsed.history);
+    }
+    if is_positional {
+        reading.parsed.history.time_unit = TimeUnit::EventIndex;
+    }
+    Ok(reading)
 }
 
 /// Detects the format from the first characters, or from an event line of a Jepsen log.

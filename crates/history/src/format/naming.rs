@@ -24,13 +24,14 @@ use super::aliases::parse_outcome_word;
 use super::details::{ROLES, Role};
 use super::json_fields::ReportedOutcome;
 
-pub(super) use propose::Inferred;
 pub use propose::propose_mapping;
+pub(super) use propose::{Form, Inferred};
 use rule::{FIELDS, IGNORE, Rule, Source, Statement, Word};
 pub(super) use rule::{IF_VERSION, is_inside};
 pub use suggest::{Alternative, AlternativeKind, alternatives};
 pub(super) use suggest::{suggest_process, unmatched_rule};
-pub(super) use syntax::quote_path;
+pub use syntax::{names_option, option};
+pub(super) use syntax::{quote_path, quote_value};
 
 /// A mapping from a file's fields and values to those of a history.
 ///
@@ -171,6 +172,16 @@ impl Naming {
             .any(|path| rule::position(path).is_some())
     }
 
+    /// Returns the declared path of the array of operations.
+    pub(super) fn operations_path(&self) -> Option<&str> {
+        self.rules.iter().filter(|rule| rule.target == "operations").flat_map(Rule::source_paths).next()
+    }
+
+    /// Returns whether a rule says which records are calls.
+    pub(super) fn declares_events(&self) -> bool {
+        self.rules.iter().any(|rule| rule.target == "event")
+    }
+
     fn look_up(&self, is_outcome: bool, value: &str) -> Option<&str> {
         let word = self.words.iter().find(|word| word.is_outcome == is_outcome && word.value == value);
         word.map(|word| &*word.meaning)
@@ -233,11 +244,11 @@ impl Naming {
     /// Returns whether only a translation can apply the rules.
     #[doc(hidden)]
     pub fn needs_translation(&self) -> bool {
-        self.rules.iter().any(|rule| rule.renames().is_none())
+        self.rules.iter().any(|rule| rule.renames().is_none() && rule.target != "operations")
     }
 
     /// Returns whether a rule names a field that Jepsen's events do not have.
-    fn has_operation_fields(&self) -> bool {
+    pub(super) fn has_operation_fields(&self) -> bool {
         let is_set = |rule: &&Rule| matches!(rule.sources.first(), Some(Source::Path(_)));
         let targets = ["client", "arg", "ret", "call", "return", "outcome"];
         self.rules.iter().filter(is_set).any(|rule| targets.contains(&rule.target))

@@ -5,7 +5,7 @@ use std::fmt;
 use anachron_vocabulary::{OperationId, Outcome, Reply};
 
 use super::error::quoted;
-use crate::{History, Record};
+use crate::History;
 
 /// Something that was inferred, ignored, rewritten or detected while reading a history.
 ///
@@ -111,15 +111,10 @@ pub enum Note {
     UnmatchedRule(String),
     /// Generated IDs were rewritten as insertions into a set.
     UniqueIds,
-    /// The `:index` of each client event, if it differs from the event's time in the history.
-    #[doc(hidden)]
-    EventIndices(Vec<i64>),
-    /// The history with each register replaced by a counter of its versions. It explains a [`Self::Unchecked`] version.
-    #[doc(hidden)]
-    VersionCounters(Vec<Record>),
-    /// The two sides of each rule that the reader inferred.
-    #[doc(hidden)]
-    InferredRules(Vec<(String, String)>),
+    /// The words that a rule such as `unknown = *` matched.
+    OtherOutcomes(Vec<String>),
+    /// The kinds of operation that were called but never succeeded, so that a pass says nothing about them.
+    NeverSucceeded(Vec<String>),
 }
 
 impl fmt::Display for Note {
@@ -133,10 +128,7 @@ impl fmt::Display for Note {
                     names.iter().map(|(name, known)| format!("{} as `{known}`", quoted(name))).collect();
                 write!(f, "interpreted {}", format_list(&names))
             }
-            Self::NotRead(names) => {
-                let names: Vec<String> = names.iter().map(|name| quoted(name)).collect();
-                write!(f, "ignored fields: {}", format_list(&names))
-            }
+            Self::NotRead(names) => write!(f, "ignored fields: {}", quote_list(names)),
             Self::LastLineCut { line } => write!(f, "ignored the truncated last line (line {line})"),
             Self::LeftOut { count, what } => write!(f, "ignored {what}: {count}"),
             Self::ResultsAsOutcomes(1) => {
@@ -196,16 +188,10 @@ impl fmt::Display for Note {
             ),
             Self::ResultsAs { operation, meaning } => write!(f, "the result of `{operation}` is read as {meaning}"),
             Self::PollAnomaly(description) | Self::Unchecked(description) | Self::UnmatchedRule(description) => f.write_str(description),
-            Self::DeclaredIgnored(names) => {
-                let names: Vec<String> = names.iter().map(|name| quoted(name)).collect();
-                write!(f, "fields declared as ignored: {}", format_list(&names))
-            }
+            Self::DeclaredIgnored(names) => write!(f, "fields declared as ignored: {}", quote_list(names)),
             Self::UniqueIds => f.write_str("generating an ID is checked as adding it to a set that must not contain it"),
-            Self::EventIndices(_) => f.write_str("events are numbered by their `:index`"),
-            Self::VersionCounters(_) => f.write_str(
-                "versions are checked as a counter: each update increments it, and each read returns it",
-            ),
-            Self::InferredRules(rules) => write!(f, "inferred {} rules", rules.len()),
+            Self::OtherOutcomes(words) => write!(f, "`*` in the mapping matched {}", quote_list(words)),
+            Self::NeverSucceeded(kinds) => write!(f, "no `{}` succeeded", kinds.join("` or `")),
         }
     }
 }
@@ -221,6 +207,11 @@ pub fn observe_failed_cas(history: &mut History, notes: &[Note]) -> bool {
         changed = true;
     }
     changed
+}
+
+/// Like [`format_list`], but quotes the names.
+pub(super) fn quote_list(names: &[String]) -> String {
+    format_list(&names.iter().map(|name| quoted(name)).collect::<Vec<_>>())
 }
 
 /// Joins names with commas, and abbreviates a long list.

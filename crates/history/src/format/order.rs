@@ -11,10 +11,10 @@
 //! before operation B begins in one, and B completes before A begins in the other. It is an error if `:time`
 //! contradicts `:index`, or if it decreases between two events of one process.
 
-use anachron_vocabulary::ClientId;
-
 use super::error::{ParseResult, RawError};
+use super::pairer::{Caller, Pairer};
 use super::pairing::{ClientEvent, EventType};
+use crate::Names;
 
 /// The order of the events of a test run.
 #[derive(PartialEq, Eq, Debug)]
@@ -32,11 +32,11 @@ pub(super) enum Order {
 /// # Errors
 /// Fails if `:index` is duplicated or contradicts `:time`, if it is both out of file order and missing from
 /// some events, or if a process goes back in time.
-pub(super) fn determine_order(events: &[ClientEvent]) -> ParseResult<Order> {
+pub(super) fn determine_order(events: &[ClientEvent], names: &Names) -> ParseResult<Order> {
     let mut indices = events.iter().filter_map(|event| event.index);
-    let Some(mut last) = indices.next() else { return order_by_time(events) };
+    let Some(mut last) = indices.next() else { return order_by_time(events, names) };
     if indices.all(|index| std::mem::replace(&mut last, index) < index) {
-        return validate_times(events.iter()).map(|()| Order::File);
+        return validate_times(events.iter(), names).map(|()| Order::File);
     }
     let mut sorted = Vec::with_capacity(events.len());
     for (position, event) in events.iter().enumerate() {
@@ -54,31 +54,46 @@ pub(super) fn determine_order(events: &[ClientEvent]) -> ParseResult<Order> {
                 event_offset(0),
             ));
     }
-    validate_times(sorted.iter().map(|&(_, position)| &events[position]))?;
+    validate_times(sorted.iter().map(|&(_, position)| &events[position]), names)?;
     Ok(Order::Index(dense_ranks(&sorted)))
 }
 
 /// Determines the order of events that have no `:index`.
-fn order_by_time(events: &[ClientEvent]) -> ParseResult<Order> {
-    match find_contradiction(events.iter()) {
+fn order_by_time(events: &[ClientEvent], names: &Names) -> ParseResult<Order> {
+    match find_contradiction(events.iter(), names) {
         None => Ok(Order::File),
         Some(Contradiction::WithinProcess { later, earlier }) => {
             Err(RawError::expected(later, "each process's events in `:time` order")
                 .found("an event that is earlier than the process's previous event")
                 .note_line("if the file contains two histories, split it; the previous event is", earlier))
         }
-        Some(Contradiction::BetweenOperations { .. }) => {
-            let times = events.iter().filter_map(|event| event.time);
-            let mut sorted: Vec<(i64, usize)> = times.zip(0..).collect();
-            sorted.sort_unstable();
-            Ok(Order::Time(dense_ranks(&sorted)))
-        }
+        Some(Contradiction::BetweenOperations { .. }) => interleave(events),
     }
 }
 
+/// Orders events by their times alone.
+pub(super) fn interleave(events: &[ClientEvent]) -> ParseResult<Order> {
+    let timed = |(event, position): (&ClientEvent, usize)| {
+        Ok((event.time.ok_or_else(|| missing_time_error(event.offsets.event))?, position))
+    };
+    let mut sorted = events.iter().zip(0..).map(timed).collect::<ParseResult<Vec<_>>>()?;
+    sorted.sort_unstable();
+    Ok(Order::Time(dense_ranks(&sorted)))
+}
+
+#[cold]
+pub(super) fn missing_time_error(at: usize) -> RawError {
+    RawError::expected(at, "a time on every event, in one format")
+        .found("an event without one")
+        .note("only a common clock can order the events of several files or arrays")
+}
+
 /// Rejects events whose `:time` contradicts their `:index`. `events` must be sorted by `:index`.
-fn validate_times<'a>(events: impl Iterator<Item = &'a ClientEvent> + Clone) -> ParseResult<()> {
-    let (later, earlier) = match find_contradiction(events) {
+fn validate_times<'a>(
+    events: impl Iterator<Item = &'a ClientEvent> + Clone,
+    names: &Names,
+) -> ParseResult<()> {
+    let (later, earlier) = match find_contradiction(events, names) {
         None => return Ok(()),
         Some(Contradiction::WithinProcess { later, earlier }) => (later, earlier),
         Some(Contradiction::BetweenOperations { ended, began }) => (ended, began),
@@ -109,63 +124,32 @@ enum Contradiction {
 }
 
 fn find_contradiction<'a>(
-    mut events: impl Iterator<Item = &'a ClientEvent> + Clone,
+    events: impl Iterator<Item = &'a ClientEvent> + Clone,
+    names: &Names,
 ) -> Option<Contradiction> {
-    if events.clone().any(|event| event.time.is_none()) {
-        return None;
-    }
-    let mut tracker = TimeTracker::default();
-    events.find_map(|event| tracker.advance(event.client, event.kind, event.time?, event.offsets.event))
-}
-
-/// The time of an event and its byte offset.
-type TimedEvent = (i64, usize);
-
-/// The state for comparing timestamps with the order in which events are visited.
-#[derive(Default)]
-struct TimeTracker {
-    processes: Vec<ProcessTimes>,
-    /// The latest call among the operations that have completed.
-    latest_call: Option<TimedEvent>,
-}
-
-#[derive(Clone, Default)]
-struct ProcessTimes {
-    last: Option<TimedEvent>,
-    /// The call of the pending operation, and the value of `latest_call` at that point.
-    pending: Option<(TimedEvent, Option<TimedEvent>)>,
-}
-
-impl TimeTracker {
-    /// Records the next event, and returns a contradiction with an earlier one if there is any.
-    fn advance(
-        &mut self,
-        client: ClientId,
-        kind: EventType,
-        time: i64,
-        offset: usize,
-    ) -> Option<Contradiction> {
-        let now = (time, offset);
-        if self.processes.len() <= client.index() {
-            self.processes.resize(client.index() + 1, ProcessTimes::default());
+    let all = events.clone();
+    let confirm = |found| all.clone().all(|event| event.time.is_some()).then_some(found);
+    // The time and offset of each process's last event, and of the latest call among the completed operations.
+    let mut last = vec![(i64::MIN, 0); names.len()];
+    let mut latest_call = (i64::MIN, 0);
+    let mut calls = Pairer::default();
+    for event in events {
+        let now @ (time, offset) = (event.time?, event.offsets.event);
+        let previous = std::mem::replace(&mut last[event.client.index()], now);
+        if previous.0 > time {
+            return confirm(Contradiction::WithinProcess { later: offset, earlier: previous.1 });
         }
-        let process = &mut self.processes[client.index()];
-        if let Some((_, earlier)) = process.last.replace(now).filter(|(last, _)| *last > time) {
-            return Some(Contradiction::WithinProcess { later: offset, earlier });
-        }
-        match kind {
-            EventType::Invoke => process.pending = Some((now, self.latest_call)),
-            EventType::Info => process.pending = None,
-            EventType::Ok | EventType::Fail => {
-                let (call, preceding_call) = process.pending.take()?;
-                if let Some((_, began)) = preceding_call.filter(|(began, _)| *began > time) {
-                    return Some(Contradiction::BetweenOperations { ended: offset, began });
-                }
-                if self.latest_call.is_none_or(|(latest, _)| latest < call.0) {
-                    self.latest_call = Some(call);
-                }
+        let caller = Caller::Process(event.client, names);
+        match (event.kind, calls.take(caller)) {
+            (EventType::Invoke, _) => calls.call(caller, offset, latest_call).ok()?,
+            (EventType::Ok | EventType::Fail, Some((preceding, began))) if preceding > time => {
+                return confirm(Contradiction::BetweenOperations { ended: offset, began });
             }
+            (EventType::Ok | EventType::Fail, Some(_)) if latest_call.0 < previous.0 => {
+                latest_call = previous;
+            }
+            _ => {}
         }
-        None
     }
+    None
 }

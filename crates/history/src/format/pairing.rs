@@ -6,7 +6,7 @@
 //! 0  :ok      :write  3        between the two events
 //! ```
 //!
-//! The EDN, log and JSON event parsers all pass their [`Event`]s to this module.
+//! The readers of event records and of logs pass their [`Event`]s to this module.
 //!
 //! Pairing follows Jepsen's rules (<https://github.com/jepsen-io/history>). A process has at most one pending
 //! operation. `:ok` means that it took effect, `:fail` that it certainly did not, and `:info` or a missing
@@ -42,12 +42,13 @@ use super::keys::{extract_key, uses_key_tuples};
 use super::naming::Naming;
 use super::nemesis::{EventPositions, FaultEvent, PendingFault};
 use super::offsets::Consumer;
-use super::order::{Order, determine_order};
+use super::order::{Order, determine_order, interleave};
+use super::pairer::{Caller, Pairer};
 use super::registers::Registers;
 use super::steps::{self, RawStep, Results, is_transaction};
 use super::verb::{Verb, is_auxiliary};
-use super::{Note, ReadOptions, bank, completions};
-use crate::{History, Names, Timestamp};
+use super::{Note, ReadOptions, Reading, completions};
+use crate::{Names, Timestamp};
 use builder::{HistoryBuilder, ObjectNames};
 
 /// The `:type` of an event.
@@ -132,6 +133,8 @@ pub(super) struct Event<'a> {
     pub(super) kind: EventType,
     /// The operation name without its colon, or empty if the event has none.
     pub(super) f: Cow<'a, str>,
+    /// The operation that `f` names, if it is a known one.
+    pub(super) verb: Option<Verb>,
     /// The offset of the operation name.
     pub(super) f_at: usize,
     /// The object's name, if it is a separate field.
@@ -149,11 +152,27 @@ pub(super) struct Event<'a> {
     pub(super) extras: Extras,
 }
 
+impl Event<'_> {
+    /// Makes a field named `token` the value of a grant or a release that has none. Returns whether it did.
+    pub(super) fn take_token(&mut self, token: i64) -> bool {
+        let has_token = matches!(
+            (self.verb, self.kind),
+            (Some(Verb::Acquire), EventType::Ok) | (Some(Verb::Release), EventType::Invoke)
+        );
+        self.extras.has_token = has_token && matches!(self.value, None | Some(Value::Null));
+        if self.extras.has_token {
+            self.value = Some(token.into());
+        }
+        self.extras.has_token
+    }
+}
+
 /// Rarely used fields of an event: Kafka's rebalance log, conditions and additional results.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Extras {
     /// Whether a consumer group was rebalanced during the operation.
     was_rebalanced: bool,
+    has_token: bool,
     details: Details,
 }
 
@@ -185,13 +204,6 @@ impl Extras {
             self.details.add(name, side, value, at, naming);
         }
     }
-}
-
-/// The byte offsets of an operation's invocation and completion.
-#[derive(Clone, Copy)]
-pub(super) struct Span {
-    pub(super) call: usize,
-    pub(super) end: usize,
 }
 
 /// The meaning of a compare-and-set's `:fail` event that repeats the argument and gives no reason.
@@ -260,18 +272,12 @@ impl Payload {
     }
 }
 
-/// The output of a format's parser: the history and its metadata.
-#[derive(Debug)]
-pub(super) struct PairedHistory {
-    pub(super) history: History,
-    pub(super) faults: Vec<FaultEvent>,
-    pub(super) notes: Vec<Note>,
-    /// The initial value of every object, if the file implies one.
-    pub(super) initial_hint: Option<Value>,
-}
+/// The verb of an invocation, and its steps if it is a transaction.
+type Invoked = (Verb, Option<Arc<[Step]>>);
 
 /// A collector for the events of a file, which pairs them once all have been read.
 #[derive(Default)]
+#[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub(super) struct EventCollector {
     keys: Names,
     clients: Names,
@@ -283,10 +289,13 @@ pub(super) struct EventCollector {
     first_without_process: Option<usize>,
     /// The offset of the first event with a client process.
     first_with_process: Option<usize>,
-    /// The verb that each process last invoked, in file order.
-    last_invoked: Vec<Option<Verb>>,
-    /// The steps that each process last invoked, in file order.
-    last_steps: Vec<Option<Arc<[Step]>>>,
+    /// The pending invocations in file order, which may not be the true order.
+    invoked: Pairer<Invoked>,
+    /// Whether the events are stored by client, so that only their times order them.
+    pub(super) is_split: bool,
+    has_tokens: bool,
+    /// The greatest `:index` of a client's event.
+    last_index: Option<i64>,
     registers: Registers,
     /// The number of events that are not operations.
     annotation_count: usize,
@@ -339,17 +348,14 @@ impl EventCollector {
         self.push_with_steps(event, &[])
     }
 
-    /// Returns whether an event's steps can be passed to [`Self::push_with_steps`] in place of its value.
-    pub(super) fn accepts_steps(&self, process: &Process<'_>, f: &str) -> bool {
-        // Without invocations, the values are needed to infer them.
-        self.has_invocations && *process != Process::Nemesis && Verb::from_alias(f) == Some(Verb::Transaction)
-    }
-
-    /// Like [`Self::push`]. Unless `steps` is empty, it replaces the event's value, and the event must be one that
-    /// [`Self::accepts_steps`].
+    /// Like [`Self::push`]. Unless `steps` is empty, it replaces the event's value, and the event must be a
+    /// client's transaction in a file with invocations.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // an event is expensive to move
     pub(super) fn push_with_steps(&mut self, event: Event<'_>, steps: &[RawStep]) -> ParseResult<()> {
         let (index, time) = (event.index, event.time);
-        let parsed_verb = Verb::from_alias(&event.f);
+        let parsed_verb = event.verb;
+        self.has_tokens |= event.extras.has_token;
         self.has_invocations |= event.kind == EventType::Invoke && event.process != Process::Nemesis;
         let process = match event.process {
             // An event without a process is an annotation, such as a fault or a marker for a test phase, if
@@ -363,7 +369,10 @@ impl EventCollector {
                 ));
                 return Ok(());
             }
-            Process::Client(process) if is_auxiliary(&event.f) => {
+            Process::Client(process)
+                if parsed_verb.is_none()
+                    && (is_auxiliary(&event.f) || event.kind == EventType::Info && !event.f.is_empty()) =>
+            {
                 if matches!(&*event.f, "assign" | "subscribe" | "crash")
                     && matches!(event.kind, EventType::Ok | EventType::Info)
                 {
@@ -375,8 +384,8 @@ impl EventCollector {
                 self.skip_annotation(Verb::unknown_name_error(event.f_at));
                 return Ok(());
             }
-            Process::Client(_) if bank::is_transfer(&event.f) => {
-                self.transfers.push(event.at, event.kind);
+            Process::Client(_) if parsed_verb == Some(Verb::Transfer) => {
+                self.transfers.push(position(event.at), event.kind != EventType::Invoke);
                 return Ok(());
             }
             Process::Client(process) => {
@@ -400,22 +409,18 @@ impl EventCollector {
             }
         };
         let client = ClientId(self.clients.intern(&process));
-        if client.index() >= self.last_invoked.len() {
-            self.last_invoked.resize(client.index() + 1, None);
-            self.last_steps.resize(client.index() + 1, None);
+        let (invoked_verb, invoked_steps) = self.invoked.take(Caller::Process(client, &self.clients)).unzip();
+        let verb =
+            if event.f.is_empty() && event.kind != EventType::Invoke { invoked_verb } else { parsed_verb };
+        if verb.is_none() && event.kind == EventType::Info {
+            self.skip_annotation(Verb::unknown_name_error(event.f_at));
+            return Ok(());
         }
-        let last_invoked = &mut self.last_invoked[client.index()];
-        let verb = match (parsed_verb, event.kind, &*event.f) {
-            (None, EventType::Ok | EventType::Fail | EventType::Info, "") => *last_invoked,
-            (parsed_verb, ..) => parsed_verb,
-        };
         let verb = verb.ok_or_else(|| match &*event.f {
             "" => RawError::expected(event.at, "an operation name (`f`)").found("an event without one"),
             _ => Verb::unknown_name_error(event.f_at),
         })?;
-        if event.kind == EventType::Invoke {
-            *last_invoked = Some(verb);
-        }
+
         if !event.extras.details.is_empty() {
             self.details.insert(event.at, event.extras.details);
         }
@@ -424,9 +429,15 @@ impl EventCollector {
             || !["get", "put", "append"].iter().any(|name| event.f.eq_ignore_ascii_case(name));
         let may_have_steps = verb == Verb::Transaction && self.has_invocations;
         let transaction = match event.value.as_ref().filter(|_| may_have_steps).and_then(steps::parse) {
-            Some(parsed) => self.transaction_payload(client, event.kind, &parsed),
-            None => self.transaction_payload(client, event.kind, steps),
+            Some(parsed) => self.transaction_payload(invoked_steps.flatten(), event.kind, &parsed),
+            None => self.transaction_payload(invoked_steps.flatten(), event.kind, steps),
         };
+        if event.kind == EventType::Invoke {
+            let steps =
+                if let Some(Payload::Steps(steps)) = &transaction { Some(Arc::clone(steps)) } else { None };
+            self.invoked.call(Caller::Process(client, &self.clients), event.at, (verb, steps))?;
+        }
+        self.last_index = self.last_index.max(index);
         self.client_events.push(ClientEvent {
             client,
             key: event.key.map(|key| Key(self.keys.intern(&key))),
@@ -445,19 +456,19 @@ impl EventCollector {
     /// Returns the payload of a transaction's invocation or successful completion, or `None` for any other event.
     fn transaction_payload<V: Borrow<Value>>(
         &mut self,
-        client: ClientId,
+        invoked: Option<Arc<[Step]>>,
         kind: EventType,
         raw: &[RawStep<V>],
     ) -> Option<Payload> {
         if raw.is_empty() || !matches!(kind, EventType::Invoke | EventType::Ok) {
             return None;
         }
-        let invoked = &mut self.last_steps[client.index()];
-        let steps = steps::convert(raw, invoked.take(), &mut self.registers);
+
+        let steps = steps::convert(raw, invoked, &mut self.registers);
         if kind == EventType::Ok {
             return Some(Payload::Results(steps, steps::results(raw)));
         }
-        *invoked = Some(Arc::clone(&steps));
+
         Some(Payload::Steps(steps))
     }
 
@@ -485,9 +496,10 @@ impl EventCollector {
     }
 
     /// Returns the `:index` of each client event in order, if the file has other events between them.
-    fn event_indices(&self) -> Option<Note> {
-        let last = self.client_events.iter().filter_map(|event| event.index).max()?;
+    fn event_indices(&self) -> Option<Vec<i64>> {
+        let last = self.last_index?;
         if !self.has_invocations
+            || self.is_split
             || !self.run_starts.is_empty()
             || usize::try_from(last) == Ok(self.client_events.len() - 1)
         {
@@ -496,13 +508,13 @@ impl EventCollector {
         let mut indices: Vec<i64> =
             self.client_events.iter().map(|event| event.index).collect::<Option<_>>()?;
         indices.sort_unstable();
-        Some(Note::EventIndices(indices))
+        Some(indices)
     }
 
     /// Pairs the events. Operations that are still pending have an unknown outcome. `unused` lists the names of the fields
     /// that are not standard fields.
-    pub(super) fn finish(mut self, unused: &[String], options: &ReadOptions) -> ParseResult<PairedHistory> {
-        self.notes.extend(self.event_indices());
+    pub(super) fn finish(mut self, unused: &[String], options: &ReadOptions) -> ParseResult<Reading> {
+        let event_indices = self.event_indices().unwrap_or_default();
         if let (Some(without_process), Some(with_process)) =
             (self.first_without_process, self.first_with_process)
         {
@@ -534,6 +546,8 @@ impl EventCollector {
         }
         let mut builder =
             HistoryBuilder::new(self.clients, options, self.details, !self.consumers.is_empty());
+        builder.out.transfers = self.transfers;
+        builder.out.has_tokens = self.has_tokens;
         let mut faults = Vec::new();
         let mut has_keys = false;
         // Split the runs off from last to first, so that each event is moved only once.
@@ -545,7 +559,11 @@ impl EventCollector {
         let mut pending_faults = self.faults.into_iter().peekable();
         let (mut start, mut start_time) = (0, 0);
         for (number, mut events) in runs.into_iter().rev().enumerate() {
-            let mut order = determine_order(&events)?;
+            let mut order = match (self.is_split, is_clockless) {
+                (true, false) => interleave(&events)?,
+                (true, true) => Order::File,
+                _ => determine_order(&events, &builder.out.history.clients)?,
+            };
             let end = if number + 1 == run_count { usize::MAX } else { start + events.len() };
             let positions = EventPositions::new(start, &order, &events);
             while let Some(fault) = pending_faults.next_if(|fault| fault.events_before < end) {
@@ -560,7 +578,7 @@ impl EventCollector {
                 has_keys = true;
                 events.iter_mut().try_for_each(|event| extract_key(event, &mut self.keys))?;
             }
-            builder.workload = Workload::infer(&events);
+            builder.workload = Workload::infer(&events, &builder.out.history.clients);
             if builder.workload.has_versions && !self.notes.contains(&Note::Versions) {
                 self.notes.push(Note::Versions);
             }
@@ -571,17 +589,21 @@ impl EventCollector {
         if has_keys {
             self.notes.push(Note::IndependentKeys);
         }
-        anachron_sorted::by_key(&mut faults, |fault| fault.at);
-        let mut paired =
-            PairedHistory { history: History::default(), faults, notes: self.notes, initial_hint: None };
-        let bank = (!self.transfers.is_empty()).then_some((&self.transfers, options.negative_balances));
-        builder.finish(&mut paired, is_clockless, bank, unused)?;
+        let mut reading = builder.finish(self.notes, is_clockless, unused, options)?;
+        let parsed = &mut reading.parsed;
         if !self.has_non_key_value_event
-            && !paired.history.records.is_empty()
-            && is_key_value(&paired.history)
+            && !parsed.history.records.is_empty()
+            && is_key_value(&parsed.history)
         {
-            paired.initial_hint = Some(Value::from(""));
+            parsed.initial_hint = Some(Value::from(""));
         }
-        Ok(paired)
+        parsed.faults = if parsed.notes.contains(&Note::NoClock) { Vec::new() } else { faults };
+        reading.event_indices = event_indices;
+        Ok(reading)
     }
+}
+
+/// Returns the position of the event at offset `at` among a bank's transfers.
+fn position(at: usize) -> i64 {
+    i64::try_from(at).unwrap_or(i64::MAX)
 }

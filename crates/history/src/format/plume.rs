@@ -20,10 +20,10 @@ use anachron_sorted::SortedSet;
 use anachron_vocabulary::{ClientId, Operation, Outcome, Step, Value};
 
 use super::Note;
+use super::Reading;
 use super::clockless::{self, TransactionBuilder};
 use super::error::{ParseResult, RawError, count_newlines};
 use super::json::Json;
-use super::pairing::PairedHistory;
 use super::registers::{IntegerIds, Registers};
 use crate::History;
 
@@ -39,7 +39,7 @@ pub(super) fn is_plume(text: &str) -> bool {
 }
 
 /// Reads an entire file.
-pub(super) fn parse(text: &str) -> ParseResult<PairedHistory> {
+pub(super) fn parse(text: &str) -> ParseResult<Reading> {
     let mut cursor = Cursor { text, json: Json::new(text, 0) };
     let mut reader = Reader::default();
     reader.history.records.reserve(count_newlines(text).min(text.len() / "r(0,0,0,0)".len()) / 2);
@@ -237,7 +237,7 @@ impl Reader {
         }))
     }
 
-    fn finish(mut self) -> PairedHistory {
+    fn finish(mut self) -> Reading {
         self.flush();
         for (index, mut builder) in std::mem::take(&mut self.resumed) {
             let record = &mut self.history.records[index];

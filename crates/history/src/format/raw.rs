@@ -12,8 +12,8 @@ mod translate;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 pub use object::{declaration_hint, is_metadata, null_means_absent};
-pub(super) use translate::edn_to_lines;
 pub use translate::to_json;
+pub(super) use translate::{name_of, object_json};
 
 use crate::History;
 

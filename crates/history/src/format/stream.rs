@@ -9,8 +9,6 @@
 
 mod flat;
 
-use std::collections::BTreeMap;
-
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
@@ -18,12 +16,12 @@ use super::dialect::Dialect;
 use super::disambiguate::{StreamDisambiguator, inserted_element, returns_element};
 use super::error::{ParseResult, RawError, not_utf8};
 use super::json::Json;
-use super::json_lines::unmatched_return_error;
-use super::json_objects::is_unclosed;
-use super::json_operation::{Invocation, Line, parse_line};
-use super::naming::translate::{Output, Translator};
+use super::json_objects::{is_unclosed, read_row};
+use super::json_operation::{Calls, Invocation, Line, Response, parse_line};
+use super::naming::translate::Translator;
+use super::node::Row;
 use super::verb::Verb;
-use super::{Note, ReadOptions, ignored, json_events};
+use super::{Note, ReadOptions, Successes, events, ignored};
 use crate::ParseError;
 
 /// The number of lines after which a stream's unfamiliar fields are classified again.
@@ -75,22 +73,15 @@ pub enum ParsedLine {
     },
 }
 
-#[derive(Debug)]
-struct PendingCall {
-    line: u64,
-    key: String,
-    verb: Verb,
-    operation: Operation,
-    call: i64,
-}
-
 /// A reader that parses a stream line by line.
 #[derive(Debug, Default)]
 pub struct LineReader {
     /// The number of lines read.
     lines: u64,
-    /// The pending call of each client.
-    pending: BTreeMap<String, PendingCall>,
+    calls: Calls,
+    successes: Successes,
+    /// The number of lines that were parsed elsewhere.
+    skipped: u64,
     dialect: Dialect,
     disambiguator: StreamDisambiguator,
     /// Results such as `-1` that were interpreted as "the collection is empty".
@@ -108,11 +99,12 @@ pub struct LineReader {
 impl LineReader {
     /// Creates a reader with the given options.
     pub fn with_options(options: &ReadOptions) -> Self {
-        let translator = Translator::if_needed(&options.names).map(Box::new);
+        let translator = options.names.needs_translation().then(|| Box::new(Translator::new(&options.names)));
         let names = translator
             .as_ref()
             .map_or_else(|| options.names.clone(), |translator| translator.reader_naming());
-        let dialect = Dialect::new(&ReadOptions { names, ..options.clone() });
+        let mut dialect = Dialect::new(&ReadOptions { names, ..options.clone() });
+        dialect.has_tokens = options.has_tokens;
         Self {
             dialect,
             translator,
@@ -125,6 +117,10 @@ impl LineReader {
     /// Returns notes on how the lines so far were interpreted.
     pub fn notes(&self) -> Vec<Note> {
         let mut notes = self.dialect.notes();
+        notes.extend(self.dialect.inferred.note());
+        if self.skipped == 0 {
+            notes.extend(self.successes.note());
+        }
         self.translator.iter().for_each(|translator| translator.add_notes(&mut notes));
         notes.extend((!self.declared.is_empty()).then(|| Note::DeclaredIgnored(self.declared.clone())));
         let line = usize::try_from(self.lines).unwrap_or(usize::MAX);
@@ -174,7 +170,14 @@ impl LineReader {
     /// If the values of an ignored field suggest that it is a condition or a result, or if the options are strict and the
     /// field is not declared as ignored.
     pub fn require_metadata(&self) -> Result<(), ParseError> {
-        self.locate_late(self.dialect.survey.require_metadata())?;
+        self.locate_late(self.dialect.require_metadata())?;
+        if let Some(Note::OtherOutcomes(words)) = self.dialect.inferred.note()
+            && let Some((problem, hint)) = self.successes.discarded_reads(&words)
+        {
+            return self.locate_late(Err(RawError::expected(0, "a result to check")
+                .found(format!("that {problem}"))
+                .note(hint)));
+        }
         if self.is_strict {
             self.locate_late(ignored::require_declared(&self.notes(), true, ""))
         } else {
@@ -195,91 +198,78 @@ impl LineReader {
 
     /// Sets the number of lines read to `line`, after some lines were parsed elsewhere.
     pub fn resume_after(&mut self, line: u64) {
+        self.skipped += line.saturating_sub(self.lines);
         self.lines = line;
     }
 
     fn translate_and_read(&mut self, text: &str) -> ParseResult<ParsedLine> {
         let mut json = Json::new(text, 0);
-        let Some(translator) = self.translator.as_mut().filter(|_| text.trim_start().starts_with(['{', '[']))
-        else {
-            return self.read_text(text);
-        };
-        let mut out = Output::traced();
         json.skip_space();
-        translator.translate(text, &mut json, &mut out)?;
+        match (json.peek(), &self.translator) {
+            (None, _) => return Ok(ParsedLine::Nothing),
+            (Some(b'{'), _) | (Some(b'['), Some(_)) => {}
+            _ => return Err(RawError::expected(json.at, "a JSON object")),
+        }
+        let mut row = Row { members: Vec::with_capacity(8), ..Row::default() };
+        read_row(&mut json, &mut row, &mut self.dialect.step_reader)?;
         expect_end_of_line(&mut json)?;
-        self.read_text(out.text.trim_end()).map_err(|error| out.locate(error))
+        let line = usize::try_from(self.lines).unwrap_or(usize::MAX);
+        let Some(mut translator) = self.translator.take() else { return self.interpret(&row, line) };
+        let mut parsed = ParsedLine::Nothing;
+        translator.set_line(line);
+        let result = translator
+            .translate(&mut row, &mut |row| self.interpret(row, line).map(|content| parsed = content));
+        self.translator = Some(translator);
+        result.map(|()| parsed)
     }
 
-    fn read_text(&mut self, text: &str) -> ParseResult<ParsedLine> {
-        let mut json = Json::new(text, 0);
-        json.skip_space();
-        match json.peek() {
-            None => return Ok(ParsedLine::Nothing),
-            Some(b'{') => {}
-            Some(_) => return Err(RawError::expected(json.at, "a JSON object")),
-        }
-        if !self.has_operations
-            && json_events::is_event(text, json.clone(), self.dialect.naming()) == Some(true)
-        {
-            return Err(RawError::expected(json.at, "one operation per line")
+    fn interpret(&mut self, row: &Row<'_>, line: usize) -> ParseResult<ParsedLine> {
+        if !self.has_operations && events::is_event(row, self.dialect.naming()) == Some(true) {
+            return Err(RawError::expected(row.at, "one operation per line")
                 .found("a Jepsen-style event")
                 .note(
                     "events cannot be checked as a stream; save the history to a file and check the file",
                 ));
         }
-        let (start, previous_format) = (json.at, self.dialect.time_format);
-        let mut parsed = parse_line(text, &mut json, &mut self.dialect);
-        if self.dialect.time_format.scale() != previous_format.scale() {
-            if self.has_operations {
-                return Err(late_fraction_error(start));
-            }
-            json.at = start;
-            parsed = parse_line(text, &mut json, &mut self.dialect);
+        let scale = self.dialect.time_format.scale();
+        self.calls.line = Some(line);
+        let parsed = parse_line(row, line, &mut self.dialect, &mut self.calls)?;
+        if self.has_operations && self.dialect.time_format.scale() != scale {
+            return Err(late_fraction_error(row.at));
         }
-        let parsed = parsed?;
-        expect_end_of_line(&mut json)?;
         self.has_operations |= !matches!(parsed, Line::Annotation(_) | Line::Fault(_));
         match parsed {
-            Line::Complete { client, invocation, end, outcome, .. } => {
-                require_streamable(invocation.verb, start)?;
-                let outcome = self.resolve_outcome(&invocation.operation, outcome, start)?;
-                let has_clients = self.dialect.has_clients != Some(false);
-                Ok(ParsedLine::Operation {
-                    client: if has_clients { client.into_owned() } else { self.lines.to_string() },
-                    key: invocation.key.into_owned(),
-                    operation: invocation.operation,
-                    call: invocation.call,
-                    end,
-                    outcome,
-                })
-            }
-            Line::Call { client, invocation } => {
-                require_streamable(invocation.verb, start)?;
-                let Invocation { key, verb, operation, call, .. } = invocation;
-                // An element can be removed before its insertion returns, so record the insertion at the
-                // call. Otherwise, the removal of a value such as `-1` would be interpreted as "the
-                // collection is empty".
-                self.resolve_outcome(&operation, Outcome::Unknown, start)?;
-                self.record_call(client.into_owned(), key.into_owned(), verb, operation, call)
-            }
-            Line::Return { client, completion } => {
-                let Some(pending) = self.pending.remove(&*client) else {
-                    return Err(unmatched_return_error(completion.start, &client));
+            Line::Operation {
+                client,
+                invocation: Invocation { key, verb, operation, call, .. },
+                response,
+            } => {
+                require_streamable(verb, row.at)?;
+                let key = key.into_owned();
+                let Some(Response { end, outcome, .. }) = response else {
+                    // An element can be removed before its insertion returns, so record the insertion at the
+                    // call. Otherwise, the removal of a value such as `-1` would be interpreted as "the
+                    // collection is empty".
+                    self.resolve_outcome(&operation, Outcome::Unknown, row.at)?;
+                    return Ok(ParsedLine::Called {
+                        mark: self.lines,
+                        client: client.into_owned(),
+                        key,
+                        operation,
+                        call,
+                    });
                 };
-                let (end, outcome) = completion.read(
-                    text,
-                    &pending.key,
-                    pending.verb,
-                    &pending.operation,
-                    pending.call,
-                    &mut self.dialect,
-                )?;
-                if self.dialect.time_format.scale() != previous_format.scale() {
-                    return Err(late_fraction_error(start));
-                }
-                let outcome = self.resolve_outcome(&pending.operation, outcome, start)?;
-                Ok(ParsedLine::Ended { mark: pending.line, key: pending.key, end, outcome })
+                let outcome = self.resolve_outcome(&operation, outcome, row.at)?;
+                let client = if self.dialect.has_clients == Some(false) {
+                    self.lines.to_string()
+                } else {
+                    client.into_owned()
+                };
+                Ok(ParsedLine::Operation { client, key, operation, call, end, outcome })
+            }
+            Line::Return { mark, invocation, response: Response { end, outcome, .. } } => {
+                let outcome = self.resolve_outcome(&invocation.operation, outcome, row.at)?;
+                Ok(ParsedLine::Ended { mark: mark as u64, key: invocation.key.into_owned(), end, outcome })
             }
             Line::Fault(_) => Ok(ParsedLine::Nothing),
             Line::Annotation(_) => {
@@ -297,6 +287,8 @@ impl LineReader {
         outcome: Outcome,
         at: usize,
     ) -> ParseResult<Outcome> {
+        self.successes.add(operation, &outcome);
+        self.disambiguator.requires_tokens = self.dialect.has_tokens;
         if let Some(element) =
             inserted_element(operation).filter(|element| self.empty_markers.contains(element))
         {
@@ -315,25 +307,6 @@ impl LineReader {
             }
             (_, outcome) => self.disambiguator.resolve(operation, outcome, at),
         }
-    }
-
-    fn record_call(
-        &mut self,
-        client: String,
-        key: String,
-        verb: Verb,
-        operation: Operation,
-        call: i64,
-    ) -> ParseResult<ParsedLine> {
-        if let Some(pending) = self.pending.get(&client) {
-            return Err(RawError::expected(0, "at most one pending operation per client")
-                .found("a call before the previous operation returned")
-                .note(format!("the pending operation was called on line {}", pending.line)));
-        }
-        let line = self.lines;
-        let pending = PendingCall { line, key: key.clone(), verb, operation: operation.clone(), call };
-        self.pending.insert(client.clone(), pending);
-        Ok(ParsedLine::Called { mark: line, client, key, operation, call })
     }
 }
 

@@ -2,21 +2,20 @@
 //!
 //! ```text
 //! client,op,value,start,end
-//! 0,write,7,10,20    becomes    {"client":0,"op":"write","value":7,"start":10,"end":20}
+//! 0,write,7,10,20
 //! ```
 //!
-//! Each row is translated to a JSON object, so a column may have any name that a field may have. Errors in
-//! the JSON are mapped back to the cell that caused them.
+//! Each row is a record, so a column may have any name that a field may have.
 
 mod numbers;
 mod rows;
 
 use super::aliases::{is_call_or_return, ranks, timestamp_rank};
-use super::canonical::quote;
 use super::error::{ParseResult, RawError, quoted};
-use super::json::Json;
 use super::json_fields::Field;
+use super::node::{Data, Node, Notation, Row};
 use super::pairing::EventType;
+use super::source::Visit;
 use super::verb::Verb;
 use super::{Naming, Note};
 use numbers::{DecimalMark, Evidence};
@@ -28,14 +27,11 @@ const MAX_HEADER_LENGTH: usize = 10_000;
 /// The maximum number of title lines above the header.
 const MAX_TITLE_LINES: usize = 10;
 
-/// A table and its translation to JSON Lines.
+/// A table whose header has been read.
 pub(super) struct Table<'a> {
     text: &'a str,
     header: Header,
     decimal_mark: DecimalMark,
-    pub(super) json: String,
-    /// The start of each row in `json` and in `text`.
-    rows: Vec<(usize, usize)>,
 }
 
 struct Header {
@@ -68,60 +64,44 @@ impl<'a> Table<'a> {
         let default_mark =
             if header.separator == Separator::SEMICOLON { DecimalMark::Comma } else { DecimalMark::Point };
         let decimal_mark = evidence.decimal_mark(default_mark)?;
-        let (mut json, mut rows) = (String::new(), Vec::new());
-        header.for_each_row(text, |start, cells| {
-            rows.push((json.len(), start));
-            header.write_row(cells, decimal_mark, &mut json, |_, _| {});
-            Ok(())
+        Ok(Some(Self { text, header, decimal_mark }))
+    }
+
+    /// Visits every row, and returns notes on the header.
+    pub(super) fn for_each(&self, owner: Option<&str>, visit: Visit<'_>) -> ParseResult<Vec<Note>> {
+        let Header { columns, title_lines: count, .. } = &self.header;
+        self.header.for_each_row(self.text, |at, cells| {
+            let mut members = Vec::with_capacity(cells.len());
+            for (number, (column, cell)) in (1..).zip(columns.iter().zip(cells)) {
+                let node = column.read_cell(cell, self.decimal_mark);
+                if !column.name.is_empty() {
+                    members.push(node.named(&column.name));
+                } else if !cell.text.is_empty() {
+                    members.push(node.named(format!("column {number}")));
+                }
+            }
+            visit(&mut Row { notation: Notation::Table, at, end: at, members, owner, ..Row::default() })
         })?;
-        Ok(Some(Self { text, header, decimal_mark, json, rows }))
+        let names = columns.iter().map(|column| column.name.clone()).filter(|name| !name.is_empty());
+        let titles = (*count > 0).then_some(Note::LeftOut { count: *count, what: "lines above the header" });
+        Ok(std::iter::once(Note::Table(names.collect())).chain(titles).collect())
     }
 
-    pub(super) fn notes(&self) -> impl Iterator<Item = Note> {
-        let names =
-            self.header.columns.iter().map(|column| column.name.clone()).filter(|name| !name.is_empty());
-        let count = self.header.title_lines;
-        let description = "lines above the header";
-        std::iter::once(Note::Table(names.collect()))
-            .chain((count > 0).then_some(Note::LeftOut { count, what: description }))
-    }
-
-    /// Converts an error in the JSON to an error in the table.
+    /// Describes the cell at an offset, for an error message.
     #[cold]
-    pub(super) fn translate(&self, error: RawError) -> RawError {
-        let found = match self.source(error.at()) {
-            (_, Some((column, cell))) if cell.text.is_empty() => {
-                format!("an empty cell in column {}", quoted(column))
+    pub(super) fn describe(&self, at: usize) -> String {
+        let mut found = "a table without rows".to_owned();
+        let _ = self.header.for_each_row(self.text, |_, cells| {
+            if let Some((column, cell)) =
+                self.header.columns.iter().zip(cells).rfind(|(_, cell)| cell.at <= at)
+            {
+                let content =
+                    if cell.text.is_empty() { "an empty cell".to_owned() } else { quoted(&cell.text) };
+                found = format!("{content} in column {}", quoted(&column.name));
             }
-            (_, Some((column, cell))) => format!("{} in column {}", quoted(&cell.text), quoted(column)),
-            _ if self.rows.is_empty() => "a table without rows".to_owned(),
-            _ => "a row without it".to_owned(),
-        };
-        let reword = |expected: &str| {
-            let expected = expected
-                .replace(" before the end of the object", "")
-                .replace(" before the end of the event", "");
-            expected.replace("a field `", "a column `").replace("unique field names", "unique column names")
-        };
-        error.or_found(found).map_expected(reword).map_offsets(|at| self.source(at).0)
-    }
-
-    /// Maps an offset in the JSON to an offset in the table. If it lies in a cell, also returns the column
-    /// name and the cell.
-    fn source(&self, at: usize) -> (usize, Option<(&str, Cell<'a>)>) {
-        let row = self.rows[..self.rows.partition_point(|&(json, _)| json <= at)].last();
-        let Some(&(json_start, start)) = row else { return (self.text.len(), None) };
-        let Ok((mut cells, _)) = self.header.separator.row(self.text, start) else { return (start, None) };
-        let (mut json, mut cell_index) = (String::new(), None);
-        self.header.write_row(&cells, self.decimal_mark, &mut json, |index, member| {
-            cell_index = cell_index.or(member.contains(&(at - json_start)).then_some(index));
+            Ok(())
         });
-        match cell_index {
-            Some(index) => {
-                (cells[index].at, Some((&self.header.columns[index].name, cells.swap_remove(index))))
-            }
-            None => (start, None),
-        }
+        found
     }
 }
 
@@ -221,36 +201,6 @@ impl Header {
         }
         Ok(())
     }
-
-    /// Appends a row as a line of JSON, and passes the index of each cell and its range in `json` to
-    /// `on_cell`.
-    fn write_row(
-        &self,
-        cells: &[Cell<'_>],
-        decimal_mark: DecimalMark,
-        json: &mut String,
-        mut on_cell: impl FnMut(usize, std::ops::Range<usize>),
-    ) {
-        json.push('{');
-        for (index, (column, cell)) in self.columns.iter().zip(cells).enumerate() {
-            if column.name.is_empty() && cell.text.is_empty() {
-                continue;
-            }
-            if !json.ends_with('{') {
-                json.push(',');
-            }
-            let start = json.len();
-            if column.name.is_empty() {
-                quote(&format!("column {}", index + 1), json);
-            } else {
-                quote(&column.name, json);
-            }
-            json.push(':');
-            column.write_cell(&cell.text, decimal_mark, json);
-            on_cell(index, start..json.len());
-        }
-        json.push_str("}\n");
-    }
 }
 
 impl Column {
@@ -265,19 +215,19 @@ impl Column {
         }
     }
 
-    fn write_cell(&self, cell: &str, decimal_mark: DecimalMark, json: &mut String) {
+    fn read_cell<'c>(&self, &Cell { ref text, at }: &'c Cell<'_>, decimal_mark: DecimalMark) -> Node<'c> {
+        let cell = &**text;
         if matches!(cell, "" | "nil" | "None" | "NULL" | "NaN" | "nan") {
-            return json.push_str("null");
+            return Node::new(at, Data::Null);
         }
         let may_be_formatted = self.is_time && !cell.bytes().all(|byte| byte.is_ascii_digit());
         let has_decimal_comma = self.is_value && decimal_mark == DecimalMark::Comma && cell.contains(',');
         let number = (may_be_formatted || has_decimal_comma).then(|| decimal_mark.normalize(cell)).flatten();
-        let candidate = number.as_deref().unwrap_or(cell);
-        let mut parser = Json::new(candidate, 0);
-        if parser.skip().is_ok() && parser.peek().is_none() {
-            json.push_str(candidate);
-        } else {
-            quote(cell, json);
+        match number {
+            Some(number) if Node::from_json(at, &number).is_some() => {
+                Node::new(at, Data::Number(number.into()))
+            }
+            _ => Node::from_json(at, cell).unwrap_or_else(|| Node::string(at, cell)),
         }
     }
 }

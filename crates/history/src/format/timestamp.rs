@@ -11,6 +11,7 @@
 
 use super::error::{ParseResult, RawError};
 use super::json::Json;
+use super::node::{Data, Node};
 
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
@@ -32,13 +33,13 @@ impl TimeFormat {
     /// The first decimal after a series of integers changes the format. The caller must then multiply all
     /// earlier timestamps by [`Self::scale`].
     #[inline]
-    pub(super) fn read(&mut self, json: &mut Json<'_>, expected: &'static str) -> ParseResult<i64> {
+    pub(super) fn read(&mut self, node: &Node<'_>, expected: &'static str) -> ParseResult<i64> {
         if *self == Self::Integers
-            && let Some(number) = json.short_integer()
+            && let Data::Integer(number) = node.data
         {
             return Ok(number);
         }
-        self.read_slow(json, expected)
+        self.read_slow(node, expected)
     }
 
     /// Returns the fixed-point scale factor, or 1 if timestamps are not decimals.
@@ -46,15 +47,11 @@ impl TimeFormat {
         if let Self::Decimals(decimals) = self { 10_i64.pow(decimals) } else { 1 }
     }
 
-    fn read_slow(&mut self, json: &mut Json<'_>, expected: &'static str) -> ParseResult<i64> {
-        let at = json.at;
-        let invalid = || RawError::expected(at, expected);
-        if json.peek() == Some(b'"') {
-            let time = json.string(expected)?;
-            // Some writers quote numbers, for example when they convert a table to JSON.
-            if is_number(&time) {
-                return self.read_slow(&mut Json::new(&time, 0), expected).map_err(|_| invalid());
-            }
+    fn read_slow(&mut self, node: &Node<'_>, expected: &'static str) -> ParseResult<i64> {
+        let invalid = || RawError::expected(node.at, expected);
+        let time = node.word();
+        // Some writers quote numbers, for example when they convert a table to JSON.
+        if !node.is_number() && !is_number(&time) {
             let time = parse_date(&time).ok_or_else(invalid)?;
             if !matches!(self, Self::Unknown | Self::Dates) {
                 return Err(invalid().note("earlier timestamps are numbers; use one format throughout"));
@@ -62,13 +59,10 @@ impl TimeFormat {
             *self = Self::Dates;
             return Ok(time);
         }
-        if !matches!(json.peek(), Some(b'-' | b'0'..=b'9')) {
-            return Err(invalid());
-        }
         if *self == Self::Dates {
             return Err(invalid().note("earlier timestamps are dates; use one format throughout"));
         }
-        let number = Decimal::new(json.number()?.text).ok_or_else(invalid)?;
+        let number = Decimal::new(&time).ok_or_else(invalid)?;
         let overflow_note = if self.scale() == 1 {
             "the number does not fit in 64 bits"
         } else {
@@ -87,9 +81,9 @@ impl TimeFormat {
     }
 }
 
-/// Returns whether the contents of a string are a timestamp: a date or a number.
-pub(super) fn is_time(text: &str) -> bool {
-    is_number(text) || parse_date(text).is_some()
+/// Returns whether a value is a timestamp: a date, or a number that may be quoted.
+pub(super) fn is_time(node: &Node<'_>) -> bool {
+    node.is_number() || node.text().is_some_and(|text| is_number(text) || parse_date(text).is_some())
 }
 
 fn is_number(text: &str) -> bool {
@@ -199,7 +193,7 @@ mod tests {
     use super::*;
 
     fn read(format: &mut TimeFormat, text: &str) -> Option<i64> {
-        format.read(&mut Json::new(text, 0), "a time").ok()
+        format.read(&Node::from_json(0, text).expect("JSON"), "a time").ok()
     }
 
     #[test]

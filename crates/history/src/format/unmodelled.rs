@@ -12,6 +12,7 @@ use super::Note;
 use super::details::Detail;
 use super::disambiguate::{is_acquire, is_release};
 use super::error::quoted;
+use super::naming::option;
 use super::verb::Verb;
 use crate::{History, Record, Timestamp};
 
@@ -28,12 +29,12 @@ fn written(record: &Record) -> Option<&Value> {
 type Versions<'a> = BTreeMap<(Key, i64, bool, Timestamp, usize), (Verb, &'a Detail)>;
 
 /// Checks the versions that operations returned. Each item has a record index, its verb and its version. With `is_counted`,
-/// each update must add exactly 1.
+/// each update must add exactly 1, and wrong versions also yield the history as counters.
 pub(super) fn check_versions<'a>(
     history: &History,
     operations: impl Iterator<Item = (usize, Verb, Option<&'a Detail>)>,
     is_counted: bool,
-) -> Vec<Note> {
+) -> Option<(Note, Vec<Record>)> {
     let mut sorted = Versions::new();
     for (index, verb, detail) in operations {
         if let Some(detail @ Detail { value: Value::Integer(version), .. }) = detail {
@@ -44,25 +45,23 @@ pub(super) fn check_versions<'a>(
             );
         }
     }
-    let Some(index) =
-        find_misordered(history, &sorted).or_else(|| find_skipped(history, &sorted).filter(|_| is_counted))
-    else {
-        return Vec::new();
-    };
+    let index = find_misordered(history, &sorted)
+        .or_else(|| find_skipped(history, &sorted).filter(|_| is_counted))?;
     let (&(_, version, ..), &(verb, detail)) =
         sorted.iter().find(|((.., other), _)| *other == index).expect("the operation has a version");
     let (client, path) = (quoted(history.client_name(history.records[index].client)), &detail.path);
     let unchecked = Note::Unchecked(format!(
         "the version {version} in the field {} of client {client}'s `{verb}` (operation {index}) contradicts the other \
          versions of its key\nhint: this is a bug in the store if every write must increase the version; otherwise pass \
-         `--names ignore={path}`",
-        quoted(path)
+         {}",
+        quoted(path),
+        option("ignore", path)
     ));
-    [unchecked].into_iter().chain(is_counted.then(|| version_counters(history, &sorted)).flatten()).collect()
+    Some((unchecked, is_counted.then(|| version_counters(history, &sorted)).flatten().unwrap_or_default()))
 }
 
 /// Returns the history with each update as an increment of the version, and each read as a read of it.
-fn version_counters(history: &History, sorted: &Versions<'_>) -> Option<Note> {
+fn version_counters(history: &History, sorted: &Versions<'_>) -> Option<Vec<Record>> {
     let versions: BTreeMap<usize, i64> =
         sorted.keys().map(|&(_, version, .., index)| (index, version)).collect();
     let convert = |(index, record): (usize, &Record)| {
@@ -89,7 +88,7 @@ fn version_counters(history: &History, sorted: &Versions<'_>) -> Option<Note> {
         };
         Some(Record { operation, outcome, ..*record })
     };
-    history.records.iter().enumerate().map(convert).collect::<Option<_>>().map(Note::VersionCounters)
+    history.records.iter().enumerate().map(convert).collect()
 }
 
 /// Returns whether a read found no value, which is version 0.

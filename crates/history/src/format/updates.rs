@@ -21,7 +21,7 @@ use anachron_vocabulary::{Operation, Outcome, Value};
 use super::details::{Detail, Details, Flag, Role, Side, boolean, is_zero_value};
 use super::error::ParseResult;
 use super::verb::Verb;
-use super::{Note, unmodelled};
+use super::{Note, Parsed, ReadOptions, Reading, unmodelled};
 use crate::History;
 pub(super) use store::{empty_strings_to_null, implied_zero};
 
@@ -63,7 +63,9 @@ impl Updates {
     /// Takes the screened details of the call or the return, at offset `at`, of the record at `index`.
     #[inline]
     pub(super) fn record(&mut self, index: usize, verb: Verb, at: usize, details: &mut Details) {
-        self.acks.extend(details.ack.take().map(|ack| (index, verb, ack)));
+        if let Some(ack) = details.ack.take() {
+            self.acks.push((index, verb, ack));
+        }
         if !details.fields.is_empty() || verb.is_command() {
             self.entry(index, verb, at).details.fields.append(&mut details.fields);
         }
@@ -82,18 +84,25 @@ impl Updates {
     ///
     /// # Errors
     /// If a condition or a result cannot be checked.
-    pub(super) fn finish(mut self, history: &mut History) -> ParseResult<Vec<Note>> {
+    pub(super) fn finish(mut self, reading: &mut Reading, options: &ReadOptions) -> ParseResult<()> {
+        let Parsed { history, notes, .. } = &mut reading.parsed;
         self.drop_unset_fields();
         let has_batches = store::has_batches(history);
-        let mut notes = Vec::from_iter(self.fill_omitted_flags(history));
+        notes.extend(self.fill_omitted_flags(history));
         if let Some(at) = self.entries.values().next().map(|entry| entry.at) {
             for (index, verb, ack) in std::mem::take(&mut self.acks) {
                 self.entry(index, verb, at).details.ack = Some(ack);
             }
-            let meanings = meaning::infer_all(history, &mut self.entries, has_batches, &mut notes)?;
+            let meanings =
+                meaning::infer_all(history, &mut self.entries, has_batches, options.has_strings, notes)?;
             let versions =
                 self.entries.iter().map(|(&index, entry)| (index, entry.verb, entry.find(Role::Version)));
-            notes.extend(unmodelled::check_versions(history, versions, self.counts_versions));
+            if let Some((note, counters)) =
+                unmodelled::check_versions(history, versions, self.counts_versions)
+            {
+                notes.push(note);
+                reading.version_counters = counters;
+            }
             let has_tags = self.entries.values().any(|entry| entry.find(Role::IfMatch).is_some());
             for (index, entry) in &self.entries {
                 let meaning = meanings.get(&meaning::group(entry)).copied().unwrap_or_default();
@@ -107,7 +116,7 @@ impl Updates {
             store::mark_batches(history);
         }
         store::combine_writes_and_increments(history);
-        Ok(notes)
+        Ok(())
     }
 
     /// Reads an omitted flag as `false`, as Go's `omitempty` requires, if deletes or conditional updates of the same kind have

@@ -74,61 +74,84 @@ pub(super) enum Verb {
     Size,
     /// Returns whether a key has a value.
     Exists,
+    /// Moves money between a bank's accounts.
+    Transfer,
 }
 
-/// The standard names of each verb. The first is the canonical one.
-const NAMES: [(Verb, &[&str]); 51] = [
-    (Verb::Read, &["read", "get"]),
-    (Verb::Write, &["write", "put"]),
-    (Verb::CompareAndSet, &["cas", "compare-and-set"]),
-    (Verb::Append, &["append"]),
-    (Verb::Delete, &["delete"]),
-    (Verb::MultiRead, &["multi-read"]),
-    (Verb::MultiWrite, &["multi-write"]),
-    (Verb::Acquire, &["acquire", "lock"]),
-    (Verb::Release, &["release", "unlock"]),
-    (Verb::Claim, &["claim"]),
-    (Verb::Resign, &["resign"]),
-    (Verb::Enqueue, &["enqueue", "offer"]),
-    (Verb::Dequeue, &["dequeue", "poll"]),
-    (Verb::Push, &["push"]),
-    (Verb::Pop, &["pop"]),
-    (Verb::Add, &["add"]),
-    (Verb::Remove, &["remove"]),
-    (Verb::Contains, &["contains"]),
-    (Verb::Increment, &["increment", "inc"]),
-    (Verb::Decrement, &["decrement", "dec"]),
-    (Verb::Insert, &["insert"]),
-    (Verb::ExtractMin, &["extract-min"]),
-    (Verb::Drain, &["drain"]),
-    (Verb::Transaction, &["txn", "transaction"]),
-    (Verb::AcquireAs, &["acquire-as"]),
-    (Verb::ReleaseAs, &["release-as"]),
-    (Verb::AcquirePermits, &["acquire-permits"]),
-    (Verb::ReleasePermits, &["release-permits"]),
-    (Verb::Peek, &["peek"]),
-    (Verb::PushFront, &["push-front", "push-left"]),
-    (Verb::PushBack, &["push-back", "push-right"]),
-    (Verb::PopFront, &["pop-front", "pop-left"]),
-    (Verb::PopBack, &["pop-back", "pop-right"]),
-    (Verb::PeekFront, &["peek-front", "peek-left"]),
-    (Verb::PeekBack, &["peek-back", "peek-right"]),
-    (Verb::AddAndGet, &["add-and-get", "increment-and-get"]),
-    (Verb::SubtractAndGet, &["subtract-and-get", "decrement-and-get"]),
-    (Verb::GetAndAdd, &["get-and-add", "get-and-increment"]),
-    (Verb::GetAndSubtract, &["get-and-subtract", "get-and-decrement"]),
-    (Verb::Generate, &["generate"]),
-    (Verb::WriteIfVersion, &["write-if-version", "put-if-version"]),
-    (Verb::Send, &["send"]),
-    (Verb::CommitOffsets, &["commit-offsets"]),
-    (Verb::ListCommittedOffsets, &["list-committed-offsets"]),
-    (Verb::GetAndSet, &["get-and-set"]),
-    (Verb::GetAndDelete, &["get-and-delete"]),
-    (Verb::GetAndAppend, &["get-and-append"]),
-    (Verb::PutIfAbsent, &["put-if-absent"]),
-    (Verb::AppendAll, &["append-all"]),
-    (Verb::Size, &["size"]),
-    (Verb::Exists, &["exists"]),
+/// The shapes and the standard names of each verb, in the order of their declaration. The first name is the canonical one.
+const VERBS: [(Verb, ArgumentShape, ResultShape, &[&str]); 52] = [
+    (Verb::Read, ArgumentShape::Ignored, ResultShape::Value, &["read", "get"]),
+    (Verb::Write, ArgumentShape::Value, ResultShape::Ack, &["write", "put"]),
+    (Verb::CompareAndSet, ArgumentShape::Pair, ResultShape::Bool, &["cas", "compare-and-set"]),
+    (Verb::Append, ArgumentShape::Value, ResultShape::Ack, &["append"]),
+    (Verb::Delete, ArgumentShape::Ignored, ResultShape::Ack, &["delete"]),
+    (Verb::MultiRead, ArgumentShape::Names, ResultShape::Values, &["multi-read"]),
+    (Verb::MultiWrite, ArgumentShape::Assignments, ResultShape::Ack, &["multi-write"]),
+    (Verb::Acquire, ArgumentShape::Ignored, ResultShape::Lock, &["acquire", "lock"]),
+    (Verb::Release, ArgumentShape::Token, ResultShape::Lock, &["release", "unlock"]),
+    (Verb::Claim, ArgumentShape::Value, ResultShape::Bool, &["claim"]),
+    (Verb::Resign, ArgumentShape::Value, ResultShape::Bool, &["resign"]),
+    (Verb::Enqueue, ArgumentShape::Value, ResultShape::Ack, &["enqueue", "offer"]),
+    (Verb::Dequeue, ArgumentShape::Ignored, ResultShape::Value, &["dequeue", "poll"]),
+    (Verb::Push, ArgumentShape::Value, ResultShape::Ack, &["push"]),
+    (Verb::Pop, ArgumentShape::Ignored, ResultShape::Value, &["pop"]),
+    (Verb::Add, ArgumentShape::Value, ResultShape::OptionalBool, &["add"]),
+    (Verb::Remove, ArgumentShape::Value, ResultShape::OptionalBool, &["remove"]),
+    (Verb::Contains, ArgumentShape::Value, ResultShape::Bool, &["contains"]),
+    (Verb::Increment, ArgumentShape::Amount, ResultShape::OptionalInteger, &["increment", "inc"]),
+    (Verb::Decrement, ArgumentShape::Amount, ResultShape::OptionalInteger, &["decrement", "dec"]),
+    (Verb::Insert, ArgumentShape::Value, ResultShape::Ack, &["insert"]),
+    (Verb::ExtractMin, ArgumentShape::Ignored, ResultShape::Value, &["extract-min"]),
+    (Verb::Drain, ArgumentShape::Ignored, ResultShape::Value, &["drain"]),
+    (Verb::Transaction, ArgumentShape::Steps, ResultShape::Values, &["txn", "transaction"]),
+    (Verb::AcquireAs, ArgumentShape::Value, ResultShape::Lock, &["acquire-as"]),
+    (Verb::ReleaseAs, ArgumentShape::Value, ResultShape::Lock, &["release-as"]),
+    (Verb::AcquirePermits, ArgumentShape::Amount, ResultShape::Lock, &["acquire-permits"]),
+    (Verb::ReleasePermits, ArgumentShape::Amount, ResultShape::Lock, &["release-permits"]),
+    (Verb::Peek, ArgumentShape::Ignored, ResultShape::Value, &["peek"]),
+    (Verb::PushFront, ArgumentShape::Value, ResultShape::Ack, &["push-front", "push-left"]),
+    (Verb::PushBack, ArgumentShape::Value, ResultShape::Ack, &["push-back", "push-right"]),
+    (Verb::PopFront, ArgumentShape::Ignored, ResultShape::Value, &["pop-front", "pop-left"]),
+    (Verb::PopBack, ArgumentShape::Ignored, ResultShape::Value, &["pop-back", "pop-right"]),
+    (Verb::PeekFront, ArgumentShape::Ignored, ResultShape::Value, &["peek-front", "peek-left"]),
+    (Verb::PeekBack, ArgumentShape::Ignored, ResultShape::Value, &["peek-back", "peek-right"]),
+    (
+        Verb::AddAndGet,
+        ArgumentShape::Amount,
+        ResultShape::OptionalInteger,
+        &["add-and-get", "increment-and-get"],
+    ),
+    (
+        Verb::SubtractAndGet,
+        ArgumentShape::Amount,
+        ResultShape::OptionalInteger,
+        &["subtract-and-get", "decrement-and-get"],
+    ),
+    (
+        Verb::GetAndAdd,
+        ArgumentShape::Amount,
+        ResultShape::OptionalInteger,
+        &["get-and-add", "get-and-increment"],
+    ),
+    (
+        Verb::GetAndSubtract,
+        ArgumentShape::Amount,
+        ResultShape::OptionalInteger,
+        &["get-and-subtract", "get-and-decrement"],
+    ),
+    (Verb::Generate, ArgumentShape::Ignored, ResultShape::Value, &["generate"]),
+    (Verb::WriteIfVersion, ArgumentShape::Pair, ResultShape::Bool, &["write-if-version", "put-if-version"]),
+    (Verb::Send, ArgumentShape::Value, ResultShape::Value, &["send"]),
+    (Verb::CommitOffsets, ArgumentShape::Value, ResultShape::Ack, &["commit-offsets"]),
+    (Verb::ListCommittedOffsets, ArgumentShape::Ignored, ResultShape::Value, &["list-committed-offsets"]),
+    (Verb::GetAndSet, ArgumentShape::Value, ResultShape::Ack, &["get-and-set"]),
+    (Verb::GetAndDelete, ArgumentShape::Ignored, ResultShape::Ack, &["get-and-delete"]),
+    (Verb::GetAndAppend, ArgumentShape::Value, ResultShape::Ack, &["get-and-append"]),
+    (Verb::PutIfAbsent, ArgumentShape::Value, ResultShape::Ack, &["put-if-absent"]),
+    (Verb::AppendAll, ArgumentShape::Value, ResultShape::Ack, &["append-all"]),
+    (Verb::Size, ArgumentShape::Ignored, ResultShape::Value, &["size"]),
+    (Verb::Exists, ArgumentShape::Ignored, ResultShape::Value, &["exists"]),
+    (Verb::Transfer, ArgumentShape::Ignored, ResultShape::Ack, &["transfer"]),
 ];
 
 /// Abbreviations and other aliases, which only [`Verb::from_alias`] accepts.
@@ -236,14 +259,14 @@ impl Verb {
     pub(super) fn from_name(name: &str) -> Option<Self> {
         // Fast path for the most common names.
         match name {
-            "read" => return Some(Self::Read),
-            "write" => return Some(Self::Write),
+            "read" | "get" => return Some(Self::Read),
+            "write" | "put" => return Some(Self::Write),
             "cas" => return Some(Self::CompareAndSet),
             "txn" => return Some(Self::Transaction),
             _ => {}
         }
         let name = name.to_ascii_lowercase().replace('_', "-");
-        NAMES.iter().find(|(_, names)| names.contains(&name.as_str())).map(|(verb, _)| *verb)
+        VERBS.iter().find(|(.., names)| names.contains(&name.as_str())).map(|(verb, ..)| *verb)
     }
 
     /// Like [`Self::from_name`], but also accepts aliases such as `ENQ` and any word separator, as in
@@ -252,19 +275,14 @@ impl Verb {
         Self::from_name(name).or_else(|| {
             let name = normalize_name(name);
             let is_name = |known: &&str| normalize_name(known) == name;
-            let all = NAMES.iter().chain(&ALIASES);
-            all.into_iter().find(|(_, names)| names.iter().any(is_name)).map(|(verb, _)| *verb)
+            let mut all = VERBS.iter().map(|&(verb, .., names)| (verb, names)).chain(ALIASES);
+            all.find(|(_, names)| names.iter().any(is_name)).map(|(verb, _)| verb)
         })
     }
 
     /// Returns the standard names of all verbs.
     pub(super) fn names<'a>() -> impl Iterator<Item = &'a str> {
-        NAMES.iter().flat_map(|(_, names)| names.iter().copied())
-    }
-
-    fn name(self) -> &'static str {
-        let entry = NAMES.iter().find(|(verb, _)| *verb == self);
-        entry.expect("every verb has names").1[0]
+        VERBS.iter().flat_map(|(.., names)| names.iter().copied())
     }
 
     /// Returns whether the operation returns a stored value, so that "not found" is a result and not an error.
@@ -278,7 +296,8 @@ impl Verb {
     pub(super) fn unknown_name_error(at: usize) -> RawError {
         RawError::expected(at, "an operation name such as `read`, `write` or `cas`")
             .note("if it behaves exactly like a supported operation, map it with `--names`, as in `--names write=upsert`; \
-                   a conditional write is a `cas`, `put-if-absent` or `put-if-version`, not a `write`")
+                   a conditional write is a `cas`, `put-if-absent` or `put-if-version`, not a `write`; to leave it out, pass \
+                   `--names 'skip if FIELD is NAME'`")
     }
 
     /// Returns the error for an operation that is identified by a number.
@@ -319,7 +338,7 @@ impl Verb {
     }
 
     /// Turns a write into a conditional write if `fields` has an expected version.
-    pub(super) fn refine(self, fields: &Fields) -> Self {
+    pub(super) fn refine(self, fields: &Fields<'_>) -> Self {
         if self == Self::Write && fields.versions[0].is_some() { Self::WriteIfVersion } else { self }
     }
 
@@ -354,6 +373,7 @@ impl Verb {
                     | Self::CommitOffsets
                     | Self::ListCommittedOffsets
                     | Self::Generate
+                    | Self::Transfer
             )
     }
 
@@ -385,7 +405,7 @@ impl Verb {
     /// placeholders, which `rewrite` replaces later.
     pub(super) fn nullary_operation(self) -> Operation {
         match self {
-            Self::Read | Self::Generate | Self::Size | Self::Exists => Operation::Read,
+            Self::Read | Self::Generate | Self::Size | Self::Exists | Self::Transfer => Operation::Read,
             Self::Delete | Self::GetAndDelete => Operation::Delete,
             Self::Acquire => Operation::Acquire,
             Self::Dequeue => Operation::Dequeue,
@@ -403,115 +423,24 @@ impl Verb {
     }
 
     pub(super) fn argument_shape(self) -> ArgumentShape {
-        match self {
-            Self::Read
-            | Self::Delete
-            | Self::Acquire
-            | Self::Dequeue
-            | Self::Pop
-            | Self::ExtractMin
-            | Self::Drain
-            | Self::Peek
-            | Self::PopFront
-            | Self::PopBack
-            | Self::PeekFront
-            | Self::PeekBack
-            | Self::Generate
-            | Self::ListCommittedOffsets
-            | Self::GetAndDelete
-            | Self::Size
-            | Self::Exists => ArgumentShape::Ignored,
-            Self::Write
-            | Self::Append
-            | Self::Claim
-            | Self::Resign
-            | Self::Enqueue
-            | Self::Push
-            | Self::Add
-            | Self::Remove
-            | Self::Contains
-            | Self::Insert
-            | Self::AcquireAs
-            | Self::ReleaseAs
-            | Self::PushFront
-            | Self::PushBack
-            | Self::Send
-            | Self::CommitOffsets
-            | Self::GetAndSet
-            | Self::GetAndAppend
-            | Self::PutIfAbsent
-            | Self::AppendAll => ArgumentShape::Value,
-            Self::CompareAndSet | Self::WriteIfVersion => ArgumentShape::Pair,
-            Self::MultiRead => ArgumentShape::Names,
-            Self::MultiWrite => ArgumentShape::Assignments,
-            Self::Increment
-            | Self::Decrement
-            | Self::AddAndGet
-            | Self::SubtractAndGet
-            | Self::GetAndAdd
-            | Self::GetAndSubtract
-            | Self::AcquirePermits
-            | Self::ReleasePermits => ArgumentShape::Amount,
-            Self::Transaction => ArgumentShape::Steps,
-            Self::Release => ArgumentShape::Token,
-        }
+        VERBS[self as usize].1
     }
 
     pub(super) fn result_shape(self) -> ResultShape {
-        match self {
-            Self::Read
-            | Self::Dequeue
-            | Self::Pop
-            | Self::ExtractMin
-            | Self::Drain
-            | Self::Peek
-            | Self::PopFront
-            | Self::PopBack
-            | Self::PeekFront
-            | Self::PeekBack
-            | Self::Send
-            | Self::Generate
-            | Self::ListCommittedOffsets
-            | Self::Size
-            | Self::Exists => ResultShape::Value,
-            Self::CompareAndSet | Self::WriteIfVersion | Self::Claim | Self::Resign | Self::Contains => {
-                ResultShape::Bool
-            }
-            Self::Add | Self::Remove => ResultShape::OptionalBool,
-            Self::Increment
-            | Self::Decrement
-            | Self::AddAndGet
-            | Self::SubtractAndGet
-            | Self::GetAndAdd
-            | Self::GetAndSubtract => ResultShape::OptionalInteger,
-            Self::Acquire
-            | Self::AcquireAs
-            | Self::AcquirePermits
-            | Self::Release
-            | Self::ReleaseAs
-            | Self::ReleasePermits => ResultShape::Lock,
-            Self::MultiRead | Self::Transaction => ResultShape::Values,
-            Self::Write
-            | Self::Append
-            | Self::CommitOffsets
-            | Self::Delete
-            | Self::MultiWrite
-            | Self::Enqueue
-            | Self::Push
-            | Self::PushFront
-            | Self::PushBack
-            | Self::Insert
-            | Self::GetAndSet
-            | Self::GetAndDelete
-            | Self::GetAndAppend
-            | Self::PutIfAbsent
-            | Self::AppendAll => ResultShape::Ack,
-        }
+        VERBS[self as usize].2
     }
 }
 
 impl fmt::Display for Verb {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
+        f.write_str(VERBS[*self as usize].3[0])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn table_is_indexed_by_verb() {
+        assert!(super::VERBS.iter().enumerate().all(|(index, row)| row.0 as usize == index));
     }
 }

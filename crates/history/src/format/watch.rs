@@ -11,9 +11,8 @@ use std::fmt;
 use anachron_vocabulary::{ClientId, OperationId, Outcome, Value};
 
 use super::Naming;
-use super::error::{ParseResult, RawError, describe, quoted};
-use super::json::Json;
-use super::json_operation::parse_name;
+use super::error::{ParseResult, RawError, quoted};
+use super::node::{Data, Node};
 use super::raw::object::Object;
 use super::raw::{InvalidRaw, RawModel, RawOperation, to_json};
 use super::verb::Verb;
@@ -121,20 +120,17 @@ fn decode(history: &History, names: Option<&Naming>) -> Result<WatchHistory, (Op
     for id in ids {
         let raw = RawOperation::get(history, id, RawModel::Watch)
             .map_err(|_| (id, RawError::expected(0, "a raw operation")))?;
-        let text = format!(
-            r#"{{"arg":{},"ret":{},"fields":{}}}"#,
-            to_json(raw.arg),
-            to_json(raw.ret),
-            raw.fields_json()
-        );
-        let result = Object::read(&mut Json::new(&text, 0), names, |object| match raw.f {
-            "watch" | "watch-next" => decoder.add_batch(id, raw, object, &text),
+        let fields = raw.named_fields().map(|(name, value)| Node::view(value).named(name)).collect();
+        let parts = vec![
+            Node::view(raw.arg).named("arg"),
+            Node::view(raw.ret).named("ret"),
+            Node::new(0, Data::Map(fields)).named("fields"),
+        ];
+        let result = Object::read(Node::new(0, Data::Map(parts)), names, |object| match raw.f {
+            "watch" | "watch-next" => decoder.add_batch(id, raw, object),
             _ => decoder.add_access(id, raw, object),
         });
-        if let Err(error) = result {
-            let found = describe(&text, error.at());
-            return Err((id, error.or_found(found)));
-        }
+        result.map_err(|error| (id, error))?;
     }
     let is_resumed = |watch: &&Watch| watch.from.is_some_and(|from| from > 1) && !watch.batches.is_empty();
     match decoder.decoded.watches.iter().find(is_resumed) {
@@ -294,7 +290,6 @@ impl Decoder<'_> {
         id: OperationId,
         raw: RawOperation<'_>,
         object: &mut Object<'_>,
-        text: &str,
     ) -> ParseResult<()> {
         let is_ok = matches!(self.history.record(id).outcome, Outcome::Ok(_));
         let index = self.resolve_watch(id, raw.f == "watch", object)?;
@@ -323,8 +318,9 @@ impl Decoder<'_> {
             batch.progress = revision(event, "progress")?;
             let mut has_revision = true;
             if batch.progress.is_none() {
-                let key = event.take("key").map(|json| parse_name(text, json.at, "a key")).transpose()?;
-                let key = key.map_or_else(|| watch.key.clone(), String::from);
+                let key =
+                    event.take("key").map(|node| node.identifier("a key").map(String::from)).transpose()?;
+                let key = key.unwrap_or_else(|| watch.key.clone());
                 let change = Change { key, value: event.value("value")?, revision: position(event)? };
                 match (&*event.text("type")?.to_ascii_lowercase(), change.value == Value::Null) {
                     ("", _) | ("put" | "write", false) | ("delete", true) => {}

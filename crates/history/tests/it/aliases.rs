@@ -168,7 +168,7 @@ fn pairs_porcupine_events_by_id() {
     assert_eq!(native(text), expected);
     assert_eq!(native(&format!("[{}]", text.trim().replace('\n', ",\n"))), expected);
     let error = parse_error(&text.replace("\"get\"", "\"gte\""));
-    assert!(error.starts_with("line 3, column 1: expected an operation name"), "{error}");
+    assert!(error.starts_with("line 3, column 42: expected an operation name"), "{error}");
 }
 
 /// Porcupine does not use client IDs for checking, so many programs omit them or leave them at 0.

@@ -227,7 +227,7 @@ fn log_cases() -> Vec<(&'static str, Vec<u8>)> {
         ("a process beyond 64 bits", lines(&["99999999999999999999\t:invoke\t:write\t1"])),
         ("an unknown operation", lines(&["0\t:invoke\t:teleport\t1"])),
         ("a response without a call", lines(&["0\t:ok\t:read\t1", "1\t:invoke\t:read\tnil"])),
-        ("a second response", lines(&["0\t:invoke\t:read\tnil", "0\t:ok\t:read\t1", "0\t:info\t:read\t:x"])),
+        ("a second response", lines(&["0\t:invoke\t:read\tnil", "0\t:ok\t:read\t1", "0\t:fail\t:read\t:x"])),
         ("two pending operations", lines(&["0\t:invoke\t:read\tnil", "noise", "0\t:invoke\t:cas\t[1 2]"])),
         ("mismatched operation", lines(&["0\t:invoke\t:read\tnil", "0\t:ok\t:write\t1"])),
         ("a read without value", lines(&["0\t:invoke\t:read\tnil", "0\t:ok\t:read"])),

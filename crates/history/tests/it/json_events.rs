@@ -1,6 +1,6 @@
 //! Tests that Jepsen events in JSON give the same history as in EDN.
 
-use anachron_history::{Note, Parsed, parse, write_json_lines};
+use anachron_history::{Note, Parsed, ReadOptions, parse, write_json_lines};
 use anachron_vocabulary::OperationId;
 
 const EDN: &str = "{:process 0, :type :invoke, :f :write, :value 4}
@@ -56,19 +56,18 @@ fn json_events_match_edn() {
         assert_eq!(parsed.history.time_unit, edn.history.time_unit);
     }
     let failed = Note::FailedCas(vec![OperationId(2)]);
-    let indices = Note::EventIndices(vec![0, 1, 3, 4, 5, 6, 7, 8]);
-    assert_eq!(
-        read(&scientific).notes,
-        [indices.clone(), failed.clone(), Note::NotRead(vec!["node".to_owned()])]
-    );
-    assert_eq!(read(LINES).notes, [indices, failed]);
+    let mut reading = anachron_history::read(LINES.as_bytes(), &ReadOptions::default()).expect("a history");
+    reading.number_events();
+    assert!(reading.history().records.iter().map(|record| record.call.0).eq([0, 1, 5, 7]));
+    assert_eq!(read(&scientific).notes, [failed.clone(), Note::NotRead(vec!["node".to_owned()])]);
+    assert_eq!(read(LINES).notes, [failed]);
 }
 
 #[test]
 fn truncated_last_event_is_ignored() {
     let truncated = &LINES[..LINES.len() - 20];
     let parsed = read(truncated);
-    assert_eq!(parsed.notes[1..], [Note::FailedCas(vec![OperationId(2)]), Note::LastLineCut { line: 9 }]);
+    assert_eq!(parsed.notes, [Note::FailedCas(vec![OperationId(2)]), Note::LastLineCut { line: 9 }]);
     assert_eq!(parsed.history.records.len(), 4);
     assert_eq!(parsed.history.records[3].end, None, "the last operation is still pending");
     let error = parse(truncated.replacen("\"f\":\"read\"", "\"f\"", 1).as_bytes(), None)
@@ -79,7 +78,7 @@ fn truncated_last_event_is_ignored() {
 #[test]
 fn malformed_events_are_rejected() {
     for (text, message) in [
-        (r#"{"process":0,"type":"invoke","value":4}"#, "expected a field `f` before the end of the event"),
+        (r#"{"process":0,"type":"invoke","value":4}"#, "expected a field `f` before the end of the object"),
         (r#"{"type":"invoke","process":3}"#, "expected a field `f`"),
         (
             r#"{"process":0,"type":"invoke","f":"teleport"}"#,

@@ -64,7 +64,7 @@ fn stream_matches_file() {
 fn inconsistent_events_are_rejected_with_line_number() {
     let call = r#"{"event":"call","client":0,"f":"write","arg":1,"call":10}"#;
     for (second, message) in [
-        (r#"{"event":"return","client":1,"return":20}"#, "expected a call by client `1` before this return"),
+        (r#"{"event":"return","client":1,"return":20}"#, "expected a preceding call by client `1`"),
         (r#"{"event":"call","client":0,"f":"read","call":11}"#, "before the previous operation returned"),
         (r#"{"event":"return","client":0,"return":9}"#, "a return time no earlier than the call time (10)"),
         (r#"{"event":"return","client":0}"#, "a field `return`"),

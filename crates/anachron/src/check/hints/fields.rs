@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use anachron_history::format::{Alternative, AlternativeKind, alternatives};
+use anachron_history::format::{Alternative, AlternativeKind, alternatives, names_option};
 use anachron_history::{History, Parsed, Record, parse_with};
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
@@ -48,9 +48,7 @@ impl Hints<'_> {
             AlternativeKind::Outcome => format!("the ignored field `{field}` reports errors"),
             AlternativeKind::Absence => format!("a zero value in `{field}` means that the key is absent"),
         };
-        let is_word = rule.chars().all(|c| c.is_ascii_alphanumeric() || "=._-".contains(c));
-        let rule = if is_word { rule } else { format!("'{}'", rule.replace('\'', r"'\''")) };
-        Some(format!("`--names {rule}` makes the history linearizable; pass it if {premise}"))
+        Some(format!("{} makes the history linearizable; pass it if {premise}", names_option(&rule)))
     }
 }
 

@@ -7,6 +7,7 @@ use std::path::Path;
 use anachron_checker::stores::{Anomaly, Diagnose, event_of};
 use anachron_checker::{Budget, Event, Limit, Progress, Specification, Verdict};
 use anachron_history::Record;
+use anachron_history::format::option;
 use anachron_history::format::raw::{
     RawModel, RawOperation, declaration_hint, is_metadata, null_means_absent, to_json,
 };
@@ -224,15 +225,16 @@ fn require_read(history: &History, objects: &[Checked], unread: &BTreeSet<String
         for (name, value) in raw.named_fields().filter(|(name, _)| unread.contains(*name)) {
             if let Some((meaning, rule)) = declaration_hint(&raw, name, value) {
                 return Err(Error::Model(format!(
-                    "the model never read the field {name:?}\nhint: if it is the {meaning}, pass `--names {rule}`; otherwise use \
-                     `op.fields[{name:?}]`, or pass `--names ignore={name}`"
+                    "the model never read the field {name:?}\nhint: if it is the {meaning}, pass {rule}; otherwise use \
+                     `op.fields[{name:?}]`, or pass {}",
+                    option("ignore", name)
                 )));
             }
         }
     }
     unread.iter().find(|name| is_pass && !is_metadata(name)).map_or(Ok(()), |name| {
         Err(Error::Model(format!(
-            "the model never read the field {name:?}\nhint: use `op.fields[{name:?}]`, or pass `--names ignore={name}` if it is neither a condition nor a result"
+            "the model never read the field {name:?}\nhint: use `op.fields[{name:?}]`, or pass {} if it is neither a condition nor a result", option("ignore", name)
         )))
     })
 }

@@ -51,6 +51,14 @@ impl Report {
     /// Returns the verdict that an HTML report shows in place of the one on linearizability.
     #[cfg(feature = "html")]
     pub(crate) fn guarantee_ruling(&self) -> Option<anachron_page::PropertyVerdict> {
+        if self.has_constant_total() {
+            return Some(anachron_page::PropertyVerdict {
+                is_right: Some(true),
+                headline: "Constant total".to_owned(),
+                sentences: vec![self.total_summary()],
+                operations: Vec::new(),
+            });
+        }
         let (title, result) = self.described_guarantee()?;
         let (is_right, word) = match result.state {
             State::Holds => (Some(true), "Holds"),

@@ -101,8 +101,8 @@ impl Report {
         // Checking an edited excerpt would say nothing about the entire input.
         let is_editable = editable && !self.task.is_excerpt && history.records.len() <= MAX_EDITABLE;
         // The embedded checker decides only linearizability.
-        let source =
-            (is_editable && self.guarantee().is_none()).then_some(Source::History { history, options });
+        let source = (is_editable && self.guarantee_ruling().is_none())
+            .then_some(Source::History { history, options });
         let size = (history.records.len() as u64, history.clients.len());
         self.with_report_input(verdict, shown_operations, |input| write(input, size, self.coverage(), source))
     }

@@ -26,7 +26,9 @@ impl Report {
             (self.history(), &self.task.checker, self.wording(Style::default()));
         let message = |kind, text: &str| jsonl::line(kind, json!({ "file": file, "said": text }));
         let mut records = Vec::new();
-        if let Some(verdict) = &self.findings.verdict {
+        if let Some(verdict) = &self.findings.verdict
+            && !self.has_constant_total()
+        {
             let operations = verdict
                 .first_violation(history)
                 .map_or(&[][..], |(_, counterexample)| &counterexample.operations);
@@ -66,7 +68,13 @@ impl Report {
                 .large_file_totals
                 .as_ref()
                 .map_or(history.records.len(), |file| usize::try_from(file.operations).unwrap_or(usize::MAX)),
-            verdict: if self.is_empty { "nothing-observed" } else { self.linearizability().name() },
+            verdict: if self.is_empty {
+                "nothing-observed"
+            } else if self.has_constant_total() {
+                "constant-total"
+            } else {
+                self.linearizability().name()
+            },
             check_ms: self.elapsed.as_secs_f64() * 1e3,
         });
         self.ignored.add_to(&mut verdict);

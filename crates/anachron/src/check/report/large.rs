@@ -23,7 +23,7 @@ impl Report {
             report.elapsed += file.elapsed;
             return report;
         }
-        let Input(parsed, _) = Input::new(History::default()).expect("an empty history is well-formed");
+        let parsed = Input::new(History::default()).expect("an empty history is well-formed").0.parsed;
         let (options, deadline) =
             (CheckOptions::new(file.model), Deadline::start(checker.limits, checker.interrupt));
         let task =

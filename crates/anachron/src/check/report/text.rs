@@ -47,6 +47,7 @@ impl Report {
         };
         match self.guarantee_text(style) {
             Some(text) => out = text + "\n",
+            None if self.has_constant_total() => out = self.total_text(style),
             None => out += &self.evidence(verdict, isolation.is_none(), cause, style),
         }
         if let Some(assumption) = self.assumed_initial_values(verdict, style) {
@@ -86,7 +87,8 @@ impl Report {
                 format_elapsed(self.elapsed)
             );
         }
-        let (kind, wording) = (self.linearizability(), self.wording(style));
+        let wording = self.wording(style);
+        let kind = if self.has_constant_total() { VerdictKind::Linearizable } else { self.linearizability() };
         let sign = match kind {
             VerdictKind::Undecided => "?",
             decided => style.verdict(decided == VerdictKind::Linearizable),
@@ -94,7 +96,7 @@ impl Report {
         let line = format!(
             "{} {:<16}  {}  {:>16}  {:>9}",
             text::pad(sign, if style.ascii { 2 } else { 1 }),
-            kind.to_string(),
+            if self.has_constant_total() { "constant total".to_owned() } else { kind.to_string() },
             text::pad(&self.name, name_width),
             count(self.history().records.len() as u64, "operation"),
             format_elapsed(self.elapsed)
@@ -246,6 +248,12 @@ impl Report {
         let Self { task, findings, .. } = self;
         if self.is_empty || findings.isolation.is_some() || findings.levels.is_some() {
             return None;
+        }
+        if self.has_constant_total() {
+            return task
+                .checker
+                .all_levels
+                .then(|| "The weaker levels are not checked for a bank.".to_owned());
         }
         let stopped = || self.wording(Style::default()).stopped_by(Limit::Stopped);
         if self.model() != Model::Transactions {

@@ -1,14 +1,13 @@
 //! Reads a history from a file or standard input, and prints the parser's notes and errors.
 
 use std::io::{self, ErrorKind, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use anachron::check::{Checker, Error, Input};
+use anachron::check::{Checker, Error, Input, ReadOptions};
 use anachron_report::{Style, jsonl, text};
 use serde_json::json;
 
 use super::{is_stdin, print_note};
-use crate::args::InputArgs;
 use crate::diagnostic::history_error;
 use crate::exit::{CliError, describe_io_error};
 use crate::interrupt::exit_on_signal;
@@ -20,16 +19,16 @@ use crate::source::quote_path;
 pub(crate) fn read_history(
     path: &Path,
     buffered: Option<Vec<u8>>,
-    args: &InputArgs,
+    options: &ReadOptions,
     output: &mut Output,
 ) -> Result<Input, CliError> {
     let name = quote_path(path, output.style);
-    let options = args.options(args.input_format.format());
+
     let progress = Progress::start(&format!("reading {name}"), output.style);
     let input = exit_on_signal(|| match buffered {
-        Some(bytes) => Input::parse(&bytes, &options),
-        None if is_stdin(path) => Input::parse(&read_stdin()?, &options),
-        None => Input::read(path, &options),
+        Some(bytes) => Input::parse(&bytes, options),
+        None if is_stdin(path) => Input::parse(&read_stdin()?, options),
+        None => Input::read(path, options),
     });
     drop(progress);
     let input = input.or_else(|error| report_error(path, error, output))?;
@@ -37,16 +36,35 @@ pub(crate) fn read_history(
     Ok(input)
 }
 
+/// Reads several files as one history, whose notes are printed under the name of the first.
+#[allow(clippy::result_large_err)] // returned once per history
+pub(super) fn read_merged(
+    paths: &[PathBuf],
+    options: &ReadOptions,
+    output: &mut Output,
+) -> Result<Input, CliError> {
+    let input = exit_on_signal(|| {
+        let files =
+            paths.iter().enumerate().map(|(index, path)| read_bytes(path).map_err(|error| (index, error)));
+        let files = files.collect::<Result<Vec<_>, _>>()?;
+        Input::merge(&files.iter().map(Vec::as_slice).collect::<Vec<_>>(), options)
+    });
+    let input = input.or_else(|(index, error)| report_error(&paths[index], error, output))?;
+    input.notes().iter().try_for_each(|note| print_note(&paths[0], note, output))?;
+    Ok(input)
+}
+
+fn read_bytes(path: &Path) -> Result<Vec<u8>, Error> {
+    if is_stdin(path) {
+        read_stdin()
+    } else {
+        std::fs::read(path).map_err(|source| Error::Read { path: path.to_owned(), source })
+    }
+}
+
 /// Prints the mapping with which `checker` reads a history.
 pub(super) fn print_mapping(path: &Path, checker: &Checker, output: &mut Output) -> Result<(), CliError> {
-    let mapping = exit_on_signal(|| {
-        let bytes = if is_stdin(path) {
-            read_stdin()?
-        } else {
-            std::fs::read(path).map_err(|source| Error::Read { path: path.to_owned(), source })?
-        };
-        checker.infer_mapping(&bytes)
-    });
+    let mapping = exit_on_signal(|| checker.infer_mapping(&read_bytes(path)?));
     let mapping = mapping.or_else(|error| report_error(path, error, output))?;
     output.json_line(|| {
         jsonl::line("mapping", json!({ "file": path.display().to_string(), "text": mapping }))

@@ -3,13 +3,14 @@
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::role::{
-    names_error, names_index, names_number, names_status, names_unchecked_data, names_value_size,
-    states_condition,
+    names_error, names_index, names_number, names_status, names_test_part, names_unchecked_data,
+    names_value_size, states_condition,
 };
 use super::{is_zero_value, word};
 use crate::format::aliases::parse_outcome_word;
 use crate::format::disambiguate::{is_acquire, returns_element};
 use crate::format::json_fields::ReportedOutcome;
+use crate::format::naming::{names_option, option, quote_path};
 use crate::format::verb::Verb;
 
 /// Larger integers are timestamps or IDs rather than counts.
@@ -29,6 +30,8 @@ pub(super) enum Suggestion {
     /// The number of a request, or one that it returned.
     Number,
     Status,
+    /// A part of the test, such as its phase.
+    TestPart,
 }
 
 impl Suggestion {
@@ -40,6 +43,7 @@ impl Suggestion {
             _ if names_value_size(path) => Self::ValueSize,
             _ if names_number(path) => Self::Number,
             _ if names_status(path) => Self::Status,
+            _ if names_test_part(path) => Self::TestPart,
             _ => Self::Nothing,
         }
     }
@@ -48,7 +52,7 @@ impl Suggestion {
         match self {
             Self::Index => verb.adds_elements(),
             Self::ValueSize => matches!(verb, Verb::Append | Verb::AppendAll),
-            Self::Nothing | Self::Error | Self::Data | Self::Number | Self::Status => true,
+            Self::Nothing | Self::Error | Self::Data | Self::Number | Self::Status | Self::TestPart => true,
         }
     }
 }
@@ -166,16 +170,18 @@ fn may_have_no_effect(verb: Verb) -> bool {
 }
 
 /// Returns whether an operation's standard result already shows what it found.
-pub(super) fn is_observer(operation: &Operation) -> bool {
+pub(in crate::format) fn is_observer(operation: &Operation) -> bool {
     operation.is_read() || returns_element(operation)
 }
 
 /// Returns how to have the field checked. `flags_beside_values` is whether it has been `false` and `true` next to a
 /// value that was observed.
 pub(super) fn advice(kind: Resemblance, verb: Verb, path: &str, flags_beside_values: [bool; 2]) -> String {
-    let option = |meaning: &str, role: &str| format!("if it {meaning}, pass `--names {role}={path}`");
-    let failure =
-        format!("if it means that the operation may have failed, pass `--names 'unknown if {path}'`");
+    let option = |meaning: &str, role: &str| format!("if it {meaning}, pass {}", option(role, path));
+    let failure = format!(
+        "if it means that the operation may have failed, pass {}",
+        names_option(&format!("unknown if {}", quote_path(path)))
+    );
     let success = option("says whether the operation completed", "outcome");
     // An operation that observed a value has completed.
     let completion = match flags_beside_values {

@@ -226,6 +226,10 @@ impl Role {
         }
     }
 
+    pub(in crate::format) fn is_stored_value(self) -> bool {
+        matches!(self, Self::Previous | Self::Current)
+    }
+
     pub(in crate::format) fn is_condition(self) -> bool {
         matches!(self, Self::Unsupported(_)) || CONDITIONS.iter().any(|(role, _)| *role == self)
     }
@@ -276,6 +280,13 @@ pub(super) fn names_status(path: &str) -> bool {
     words(path)
         .last()
         .is_some_and(|word| word == "code" || matches!(result_role(word), Some(Role::Status | Role::Result)))
+}
+
+/// Returns whether a field is named like a part of the test, which words such as `crash` then describe.
+pub(super) fn names_test_part(path: &str) -> bool {
+    words(path).last().is_some_and(|word| {
+        is_one_of(word, "phase stage step round run test scenario workload nemesis fault faults")
+    })
 }
 
 /// Returns whether a value, or one of its words, says that an operation did not succeed.

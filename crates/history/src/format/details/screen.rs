@@ -64,6 +64,11 @@ impl Details {
             self.usage.push((detail.path.clone(), if has_effect { Usage::Used } else { Usage::Unset }));
             let is_kept = if detail.role.is_condition() {
                 screen.condition(&detail)?
+            } else if verb == Verb::CompareAndSet
+                && detail.role.is_stored_value()
+                && screen.is_declared(&detail)
+            {
+                true
             } else if !matches!(screen.outcome, Outcome::Ok(_)) {
                 // Without a response, a version or a tag can only be a condition.
                 if detail.role == Role::Version && detail.side == Side::Line {

@@ -24,6 +24,7 @@ use crate::format::aliases::{means_not_found, parse_outcome_word};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::ignored::{Ledger, Usage};
 use crate::format::json_fields::ReportedOutcome;
+use crate::format::naming::option;
 use crate::format::verb::Verb;
 
 /// The number of field names that are classified. A history has more only if it uses data as names.
@@ -247,8 +248,9 @@ impl Survey {
                 return Err(RawError::expected(*at, "only metadata in the fields that are not checked")
                     .found(format!("{value} in the field {} of `{verb}`", quoted(path)))
                     .note(format!(
-                        "{}; if it depends on neither the stored data nor the outcome, pass `--names ignore={path}`",
-                        advice(kind, *verb, path, profile.flags_beside_values)
+                        "{}; if it depends on neither the stored data nor the outcome, pass {}",
+                        advice(kind, *verb, path, profile.flags_beside_values),
+                        option("ignore", path)
                     )));
             }
         }
@@ -264,6 +266,7 @@ impl Survey {
             {
                 false
             }
+            Resemblance::Failure if profile.suggestion == Suggestion::TestPart => false,
             Resemblance::Failure if profile.has_success_word() => true,
             // Some harnesses record a status only if it is not success.
             Resemblance::Failure => {

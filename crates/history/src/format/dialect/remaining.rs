@@ -4,20 +4,20 @@ use anachron_vocabulary::{Operation, Outcome, Value};
 
 use super::Dialect;
 use crate::format::aliases::ranks;
-use crate::format::details::{Detail, MAX_WRITTEN, ROLES, Role, Side, is_container, is_zero_value};
+use crate::format::details::{Detail, MAX_WRITTEN, ROLES, Role, Side, is_zero_value};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::ignored::Usage;
-use crate::format::json::Json;
 use crate::format::json_fields::{Field, Fields};
 use crate::format::keys::key_name;
 use crate::format::members;
+use crate::format::naming::{Form, names_option, option, quote_path};
+use crate::format::node::Node;
 use crate::format::verb::{ArgumentShape, Verb};
 
 impl Dialect {
     /// Forgets the fields of the previous line.
     #[inline]
     pub(in crate::format) fn start_line(&mut self) {
-        self.remaining.clear();
         self.details.fields.clear();
         self.details.unfamiliar.clear();
         self.details.usage.clear();
@@ -25,21 +25,19 @@ impl Dialect {
     }
 
     /// Collects the conditions and results among the fields that were not mapped to `fields`.
-    pub(in crate::format) fn collect_details(&mut self, text: &str, fields: &Fields) -> ParseResult<()> {
-        if self.remaining.is_empty() {
-            return Ok(());
-        }
-        for start in Field::ALL.into_iter().filter_map(|field| fields.at(field)) {
-            let mut json = Json::new(text, start);
-            json.skip()?;
-            self.remaining.retain(|field| !(start..json.at).contains(&field.at));
-        }
-        for field in self.remaining.drain(..) {
+    pub(in crate::format) fn collect_details(&mut self, fields: &Fields<'_>) -> ParseResult<()> {
+        for field in &fields.remaining {
+            let holds = |node: &Node<'_>| {
+                std::iter::once(node).chain(node.children()).any(|node| node.is(Some(field.node)))
+            };
+            if Field::ALL.into_iter().filter_map(|field| fields.at(field)).any(holds) {
+                continue;
+            }
             let (path, info) = (self.names.name(field.name), &mut self.name_info[field.name as usize]);
             if self.naming.ignores(path) {
                 continue;
             }
-            let (side, value) = (info.scope.side(), Json::new(text, field.at).value()?);
+            let (side, value) = (info.scope.side(), field.node.value()?);
 
             match info.role {
                 // Go writes every field of a struct, with 0 for those that are unset.
@@ -59,20 +57,30 @@ impl Dialect {
                         role,
                         side,
                         value,
-                        at: field.name_at,
+                        at: field.node.name_at,
                     });
                 }
-                None if !info.is_relevant && !is_container(text.as_bytes().get(field.at).copied()) => {
+                None if !info.is_relevant && !field.node.is_container() => {
                     info.surveyed += 1;
                     if info.is_typical && info.surveyed % MAX_WRITTEN == 0 && self.survey.is_settled(path) {
                         info.is_surveyed = false;
                     }
-                    self.details.add_unfamiliar(path, value, field.name_at, info.is_typical && !info.is_time);
+                    self.details.add_unfamiliar(
+                        path,
+                        value,
+                        field.node.name_at,
+                        info.is_typical && !info.is_time,
+                    );
                 }
-                _ => self.details.add(path, side, value, field.name_at, &self.naming),
+                _ => self.details.add(path, side, value, field.node.name_at, &self.naming),
             }
         }
         Ok(())
+    }
+
+    /// Returns the path of the current line's result.
+    pub(in crate::format) fn result_path(&self) -> &str {
+        self.result_name.map(|name| self.names.name(name)).or(self.naming.field("ret")).unwrap_or("ret")
     }
 
     /// Records the result of an update, which is at offset `at`.
@@ -81,13 +89,8 @@ impl Dialect {
         if value == Value::Null && !self.has_naming() {
             self.details.ack = Some(value);
         } else {
-            let alias = self.result_name.map(|name| self.names.name(name));
-            self.details.add_result(
-                alias.or(self.naming.field("ret")).unwrap_or("ret"),
-                value,
-                at,
-                &self.naming,
-            );
+            let path = self.result_path().to_owned();
+            self.details.add_result(&path, value, at, &self.naming);
         }
     }
 
@@ -101,9 +104,7 @@ impl Dialect {
         outcome: &mut Outcome,
     ) -> ParseResult<()> {
         if !self.details.fields.is_empty() {
-            if self.inferred.is_recording() {
-                self.record_roles(verb);
-            }
+            self.record_roles(verb);
             self.details.screen(verb, operation, outcome, &self.naming, true)?;
             if !self.takes_details {
                 self.details.require_streamable(verb)?;
@@ -114,7 +115,6 @@ impl Dialect {
     }
 
     /// Records the roles that the names of the current line's fields imply.
-    #[cold]
     fn record_roles(&mut self, verb: Verb) {
         for detail in self
             .details
@@ -128,38 +128,34 @@ impl Dialect {
                 role => ROLES.iter().find(|(_, known)| *known == role).map(|(name, _)| *name),
             };
             if let Some(name) = name.filter(|name| *name != "status" && !verb.is_lookup()) {
-                self.inferred.field(None, name, &detail.path);
+                self.inferred.add(None, Form::Field(name), &detail.path);
             }
         }
     }
 
-    /// Accounts for the value at offset `at`, which is in the place of an argument although `verb` takes none. `name` is the
+    /// Accounts for a value that is in the place of an argument although `verb` takes none. `name` is the
     /// index of its field's name, unless that is `arg`.
     ///
     /// # Errors
     /// If the value may be the key of an operation that has none.
     pub(in crate::format) fn check_lost_argument(
         &mut self,
-        text: &str,
         verb: Verb,
-        fields: &Fields,
-        at: usize,
+        fields: &Fields<'_>,
+        node: &Node<'_>,
         name: Option<u32>,
     ) -> ParseResult<()> {
-        let takes_none = verb.argument_shape() == ArgumentShape::Ignored && !matches!(verb, Verb::Acquire | Verb::ListCommittedOffsets)
-// In `arg`, a delete's argument is a condition.
-&& (verb != Verb::Delete || name.is_some());
-        if !takes_none || text.as_bytes()[at] == b'n' {
+        // In `arg`, a delete's argument is a condition.
+        let takes_none = verb.argument_shape() == ArgumentShape::Ignored
+            && !matches!(verb, Verb::Acquire | Verb::ListCommittedOffsets | Verb::Transfer)
+            && (verb != Verb::Delete || name.is_some());
+        if !takes_none || node.is_null() {
             return Ok(());
         }
-        let value = Json::new(text, at).value()?;
+        let value = node.value()?;
         let parts = if let Value::List(parts) = &value { &**parts } else { std::slice::from_ref(&value) };
-        let other = |field| {
-            fields
-                .at(field)
-                .and_then(|at| Json::new(text, at).value().ok())
-                .filter(|value| *value != Value::Null)
-        };
+        let other =
+            |field| fields.at(field).and_then(|node| node.value().ok()).filter(|value| *value != Value::Null);
         let key = other(Field::Key).map(|key| key_name(&key));
         let path = name.map_or("arg", |name| self.names.name(name));
         // `[0]` beside updates such as `[0,5]` is the key 0.
@@ -173,22 +169,29 @@ impl Dialect {
             return Ok(());
         }
         let is_key = |name: &String| ranks(name).is_some_and(|ranks| ranks[Field::Key as usize].is_some());
+        let inner = |step: &str| quote_path(&format!("{path}{step}"));
         let rules = match members(&value) {
             Some(members) => members
                 .into_iter()
                 .map(|(name, _)| name)
                 .find(is_key)
-                .map(|name| format!("key={path}.{name},arg={path}.value")),
-            None => matches!(value, Value::List(_)).then(|| format!("key={path}[0],arg={path}[1]")),
+                .map(|name| format!("key={},arg={}", inner(&format!(".{name}")), inner(".value"))),
+            None => {
+                matches!(value, Value::List(_)).then(|| format!("key={},arg={}", inner("[0]"), inner("[1]")))
+            }
         };
         // The native format allows anything in an unused `arg`, so that field needs more evidence.
         let may_be_key = key.is_none()
             && self.naming.field("key").is_none()
             && (name.is_some() || self.has_compound_arguments);
         if let Some(rules) = rules.filter(|_| may_be_key) {
-            return Err(RawError::expected(at, format!("no argument for `{verb}`")).found(quoted(&value.to_string())).note(format!(
-                "if the arguments include the key, pass `--names '{rules}'`; otherwise pass `--names ignore={path}`"
-            )));
+            return Err(RawError::expected(node.at, format!("no argument for `{verb}`"))
+                .found(quoted(&value.to_string()))
+                .note(format!(
+                    "if the arguments include the key, pass {}; otherwise pass {}",
+                    names_option(&rules),
+                    option("ignore", path)
+                )));
         }
         match name {
             Some(name) => self.name_info[name as usize].has_lost_argument = true,

@@ -9,54 +9,55 @@ use crate::format::aliases::{
 };
 use crate::format::details::{Detail, Flag, Role, Side, boolean, is_zero_value, word};
 use crate::format::error::{ParseResult, RawError, quoted};
-use crate::format::json::Json;
-use crate::format::json_fields::{Field, Fields, ReportedOutcome, find, for_each_member};
-use crate::format::naming::{IF_VERSION, is_inside};
+use crate::format::json_fields::{Field, Fields, ReportedOutcome};
+use crate::format::naming::option;
+use crate::format::naming::{Form, IF_VERSION, is_inside};
+use crate::format::node::{Node, Row};
+use crate::format::raw::to_json;
 use crate::format::results;
 use crate::format::timestamp::is_time;
 use crate::format::verb::{ArgumentShape, ResultShape, Verb};
 
 impl Dialect {
-    /// Fills in missing standard fields from `extras`, and rejects the line if it is ambiguous. `start` is
-    /// the offset of the line's object.
-    #[cold]
+    /// Fills in missing standard fields from `extras`, and rejects the line if it is ambiguous.
     #[inline(never)]
-    pub(in crate::format) fn resolve(
+    pub(in crate::format) fn resolve<'r>(
         &mut self,
-        text: &str,
-        start: usize,
-        fields: &mut Fields,
-        extras: Vec<ExtraField>,
+        row: &'r Row<'r>,
+        fields: &mut Fields<'r>,
+        extras: Vec<ExtraField<'r>>,
     ) -> ParseResult<()> {
         let declared = Field::ALL.map(|field| {
             self.naming.field(field.name()).is_some()
                 || self.naming.is_partial(field.name()) && fields.at(field).is_some()
         });
-        let mut line = Line { text, dialect: self, fields, extras, declared, verb: None };
-        line.apply_naming(start)?;
-        line.flatten_objects()?;
+        let mut line = Line { row, dialect: self, fields, extras, declared, verb: None };
+        line.apply_naming();
+        line.flatten_objects();
         for field in [Field::Client, Field::Key, Field::Event, Field::Call, Field::Return, Field::F] {
             line.map_field(field);
         }
         if line.dialect.had_nested_input && line.fields.at(Field::F).is_some() {
             (line.fields.has_nested_input, line.dialect.is_porcupine) = (true, true);
         }
-        line.find_versions(start)?;
+        line.find_versions();
         line.find_invalid_times();
         let verb = match line.fields.at(Field::F) {
-            Some(offset) => {
-                line.dialect.read_verb(Json::new(text, offset))?.map(|verb| verb.refine(line.fields))
-            }
+            Some(node) => line.dialect.read_verb(node)?.map(|verb| verb.refine(line.fields)),
             None => None,
         };
         line.verb = verb;
-        if line.dialect.inferred.is_recording() {
-            line.record_operation();
+        line.record_operation();
+        // A bank is checked by its reads alone.
+        if verb == Some(Verb::Transfer) {
+            line.fields.remaining.clear();
+            return line.find_outcome(verb);
         }
         line.find_argument(verb);
         line.find_result(verb);
         line.find_outcome(verb)?;
 
+        line.record_second_results()?;
         line.select_remaining(verb)?;
         line.reject_contradictions(verb)
     }
@@ -64,26 +65,22 @@ impl Dialect {
 
 /// The state for resolving the fields of one line.
 struct Line<'a, 'd> {
-    text: &'a str,
+    row: &'a Row<'a>,
     dialect: &'d mut Dialect,
-    fields: &'d mut Fields,
-    extras: Vec<ExtraField>,
+    fields: &'d mut Fields<'a>,
+    extras: Vec<ExtraField<'a>>,
     /// Whether the mapping declares each field for this line.
     declared: [bool; Field::COUNT],
     /// The operation, once it is known.
     verb: Option<Verb>,
 }
 
-impl<'a> Line<'a, '_> {
-    fn json(&self, offset: usize) -> Json<'a> {
-        Json::new(self.text, offset)
-    }
-
-    fn rank(&self, extra: &ExtraField, field: Field) -> Option<Rank> {
+impl Line<'_, '_> {
+    fn rank(&self, extra: &ExtraField<'_>, field: Field) -> Option<Rank> {
         self.dialect.name_info[extra.name as usize].ranks?[field as usize]
     }
 
-    fn scope(&self, extra: &ExtraField) -> Scope {
+    fn scope(&self, extra: &ExtraField<'_>) -> Scope {
         self.dialect.name_info[extra.name as usize].scope
     }
 
@@ -92,58 +89,83 @@ impl<'a> Line<'a, '_> {
         self.declared[field as usize]
     }
 
-    #[cold]
     fn record_operation(&mut self) {
-        let word = self.fields.at(Field::F).and_then(|at| self.json(at).string("a name").ok());
-        if let Some(word) = word.filter(|word| self.dialect.naming.operation(word) == word)
-            && let Some(verb) = Verb::from_alias(&word)
+        if let (Some(word), Some(verb)) = (self.fields.at(Field::F).and_then(Node::text), self.verb)
+            && self.dialect.naming.operation(word) == word
+            && let Some(verb) = if verb == Verb::WriteIfVersion { Verb::from_alias(word) } else { Some(verb) }
         {
-            self.dialect.inferred.operation(verb, &word);
+            self.dialect.inferred.add(None, Form::Operation(verb), word);
         }
     }
 
+    /// Records the fields that are named like a result and unlike an argument.
+    fn record_second_results(&mut self) -> ParseResult<()> {
+        let shape = self.verb.map_or(ResultShape::Value, Verb::result_shape);
+        let is_unanswered = self.fields.implied_outcome > Some(ReportedOutcome::Ok)
+            || self.fields.at(Field::Return).is_some_and(Node::is_null);
+        if self.verb == Some(Verb::Write) || is_unanswered {
+            return Ok(());
+        }
+        let result = if shape == ResultShape::Ack { None } else { self.fields.at(Field::Ret) };
+        let is_guessed_read = shape == ResultShape::Value && self.dialect.result_name.is_some();
+        let Dialect { names, name_info, naming, second_results, .. } = &mut *self.dialect;
+        for field in self.extras.iter().chain(&self.fields.remaining) {
+            let info = &name_info[field.name as usize];
+            let has_rank = |field: Field| info.ranks.is_some_and(|ranks| ranks[field as usize].is_some());
+            let path = names.name(field.name);
+            if (info.role == Some(Role::Result) || has_rank(Field::Ret))
+                && !has_rank(Field::Arg)
+                && info.scope == Scope::Line
+                && field.node.children().is_empty()
+                && !naming.ignores(path)
+                && naming.role(path).is_none()
+            {
+                second_results.add(path, field.node, result, is_guessed_read)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Resolves the fields whose names the user specified.
-    fn apply_naming(&mut self, start: usize) -> ParseResult<()> {
+    fn apply_naming(&mut self) {
         for field in Field::ALL.into_iter().filter(|field| !matches!(field, Field::Expected | Field::New)) {
             let Dialect { naming, replaced, .. } = &mut *self.dialect;
             let Some(path) = naming.field(field.name()).filter(|path| *path != field.name()) else {
                 continue;
             };
-            if self.fields.at(field).is_some_and(|at| !self.text[at..].starts_with("null"))
-                && !replaced.contains(&field.name())
+            if self.fields.at(field).is_some_and(|node| !node.is_null()) && !replaced.contains(&field.name())
             {
                 replaced.push(field.name());
             }
-            let offset = find(Json::new(self.text, start), path)?;
-            self.fields.set(field, offset);
-            self.extras.retain(|extra| Some(extra.at) != offset);
+            let node = self.row.get(path);
+            self.fields.set(field, node);
+            self.extras.retain(|extra| !extra.node.is(node));
         }
-        Ok(())
     }
 
     /// Adds the candidate fields inside `Input` and `Output` objects to `extras`.
-    fn flatten_objects(&mut self) -> ParseResult<()> {
+    fn flatten_objects(&mut self) {
         for index in 0..self.extras.len() {
-            let ExtraField { name, at, .. } = self.extras[index];
+            let ExtraField { name, node, .. } = self.extras[index];
             let Some(scope) = self.dialect.name_info[name as usize].nested_scope else { continue };
-            let mut json = self.json(at);
-            if json.peek() != Some(b'{') {
+            if !node.is_map() {
                 continue;
             }
             let parent = self.dialect.names.name(name).to_owned();
             let mut inner = Vec::new();
-            let (text, dialect) = (self.text, &mut *self.dialect);
-            dialect.remaining.retain(|field| field.at != at);
-            for_each_member(&mut json, |name_at, name, at| {
-                let path = format!("{parent}.{name}");
-                inner.extend(dialect.record_field_in(text, scope, &path, &name, name_at, at));
-                Ok(())
-            })?;
+            self.fields.remaining.retain(|field| !field.node.is(Some(node)));
+            for member in node.children() {
+                inner.extend(self.dialect.record_field_in(
+                    scope,
+                    &format!("{parent}.{}", member.name),
+                    member,
+                    self.fields,
+                ));
+            }
             self.fields.has_nested_input |= scope == Scope::Input;
             self.dialect.is_porcupine |= scope == Scope::Input;
             // Go omits every field of the response to a read that found nothing.
-            let is_empty = json.text_since(at)[1..].trim_start() == "}";
-            let is_empty_response = is_empty
+            let is_empty_response = node.children().is_empty()
                 && scope == Scope::Output
                 && !self.dialect.stores_empty_maps
                 && self.rank(&self.extras[index], Field::Outcome).is_none();
@@ -154,25 +176,22 @@ impl<'a> Line<'a, '_> {
                 self.extras.extend(inner);
             }
         }
-        Ok(())
     }
 
     /// Resolves the fields that hold a key's expected or returned version.
-    fn find_versions(&mut self, start: usize) -> ParseResult<()> {
+    fn find_versions(&mut self) {
         for index in 0..self.extras.len() {
             let extra = &self.extras[index];
             let Some(version) = self.dialect.name_info[extra.name as usize].version else { continue };
-            if matches!(self.json(extra.at).peek(), Some(b'0'..=b'9')) {
-                self.fields.versions[version as usize] = Some(extra.at);
+            if extra.node.is_number() && !extra.node.word().starts_with('-') {
+                self.fields.versions[version as usize] = Some(extra.node);
             }
             self.extras[index].is_used = true;
         }
         if let Some(path) = self.dialect.naming.field(IF_VERSION) {
-            let offset = find(self.json(start), path)?;
             self.fields.versions[Version::Expected as usize] =
-                offset.filter(|&offset| !self.json(offset).token("null"));
+                self.row.get(path).filter(|node| !node.is_null());
         }
-        Ok(())
     }
 
     /// If the call or return time is missing, records the first field that has a matching name but does not
@@ -182,7 +201,7 @@ impl<'a> Line<'a, '_> {
             if self.fields.at(field).is_none() && !self.is_explicit(field) {
                 let invalid =
                     self.extras.iter().find(|extra| !extra.is_used && self.rank(extra, field).is_some());
-                self.fields.invalid_times[index] = invalid.map(|extra| extra.at);
+                self.fields.invalid_times[index] = invalid.map(|extra| extra.node.at);
             }
         }
     }
@@ -194,8 +213,9 @@ impl<'a> Line<'a, '_> {
         let has_result =
             self.is_explicit(Field::Ret) && (self.dialect.naming.field("ret") == Some("") || !is_update);
         let version = self.fields.versions[0].filter(|_| verb == Some(Verb::WriteIfVersion));
-        let Dialect { remaining, name_info, naming, names, .. } = &mut *self.dialect;
-        remaining.retain(|field| {
+        let Dialect { name_info, naming, names, second_results, .. } = &mut *self.dialect;
+        let standard = Field::ALL.map(|field| self.fields.at(field));
+        self.fields.remaining.retain(|field| {
             let info = &name_info[field.name as usize];
             let is_outcome = info.ranks.is_some_and(|ranks| ranks[Field::Outcome as usize].is_some());
             // By naming the result or the outcome, the user has dismissed its aliases.
@@ -204,7 +224,18 @@ impl<'a> Line<'a, '_> {
             } else {
                 has_outcome && is_outcome && naming.role(names.name(field.name)).is_none()
             };
-            !is_dismissed && Some(field.at) != version
+            let path = names.name(field.name);
+            if is_dismissed
+                && info.role == Some(Role::Result)
+                && !standard.into_iter().any(|node| field.node.is(node))
+                && field.node.value().is_ok_and(|value| {
+                    !is_zero_value(&value)
+                        && standard[Field::Ret as usize].and_then(|ret| ret.value().ok()) != Some(value)
+                })
+            {
+                second_results.ignore(path);
+            }
+            !is_dismissed && !field.node.is(version)
         });
         // A delete has no argument, so its `value` is what it returned.
         if matches!(verb, Some(Verb::Delete | Verb::GetAndDelete)) && !self.fields.has_nested_input {
@@ -212,7 +243,7 @@ impl<'a> Line<'a, '_> {
                 let Dialect { names, details, naming, .. } = &mut *self.dialect;
                 let path = names.name(extra.name);
                 if path.eq_ignore_ascii_case("value") && naming.role(path).is_none() {
-                    details.add_result(path, Json::new(self.text, extra.at).value()?, extra.at, naming);
+                    details.add_result(path, extra.node.value()?, extra.node.at, naming);
                 }
             }
         }
@@ -221,11 +252,10 @@ impl<'a> Line<'a, '_> {
 
     /// Records a field that says whether the key of an update existed, or that the update failed because it did not.
     fn record_found(&mut self, index: usize, found: bool) {
-        let ExtraField { name, at, .. } = self.extras[index];
+        let ExtraField { name, node, .. } = self.extras[index];
         let Dialect { names, name_info, details, naming, .. } = &mut *self.dialect;
         let (path, info) = (names.name(name), &name_info[name as usize]);
-        let is_flag =
-            matches!(info.role, Some(Role::Flag(Flag::Existed))) || self.text[at..].starts_with(['t', 'f']);
+        let is_flag = matches!(info.role, Some(Role::Flag(Flag::Existed))) || node.flag().is_some();
         let (role, value) = if is_flag {
             (Role::Flag(Flag::Existed), boolean(found))
         } else {
@@ -233,7 +263,7 @@ impl<'a> Line<'a, '_> {
         };
         if !naming.ignores(path) {
             let side = info.scope.side();
-            details.fields.push(Detail { path: path.to_owned(), role, side, value, at });
+            details.fields.push(Detail { path: path.to_owned(), role, side, value, at: node.at });
         }
     }
 
@@ -243,7 +273,7 @@ impl<'a> Line<'a, '_> {
         self.map_field_where(field, |_, _| true)
     }
 
-    fn map_field_where(&mut self, field: Field, predicate: impl Fn(&Self, &ExtraField) -> bool) -> bool {
+    fn map_field_where(&mut self, field: Field, predicate: impl Fn(&Self, &ExtraField<'_>) -> bool) -> bool {
         if self.fields.at(field).is_some() || self.is_explicit(field) {
             return false;
         }
@@ -252,16 +282,17 @@ impl<'a> Line<'a, '_> {
             !extra.is_used
                 && self.rank(extra, field).is_some()
                 && self.has_valid_type(field, extra)
-                && !(matches!(field, Field::Client | Field::Key)
+                && !((matches!(field, Field::Client | Field::Key)
+                    || field == Field::Ret && self.has_other_result(extra))
                     && self.dialect.naming.ignores(self.dialect.names.name(extra.name)))
                 && predicate(self, extra)
         });
         // For the result, prefer a field in the response object. Then prefer a non-null key, argument or
         // result, and finally the best-ranked name.
         let is_value = matches!(field, Field::Key | Field::Arg | Field::Ret);
-        let is_null = |extra: &ExtraField| is_value && self.json(extra.at).token("null");
+        let is_null = |extra: &ExtraField<'_>| is_value && extra.node.is_null();
         let is_outside_output =
-            |extra: &ExtraField| field == Field::Ret && self.scope(extra) != Scope::Output;
+            |extra: &ExtraField<'_>| field == Field::Ret && self.scope(extra) != Scope::Output;
         let priority = |&index: &usize| {
             let extra = &self.extras[index];
             (
@@ -282,24 +313,31 @@ impl<'a> Line<'a, '_> {
         }
         let extra = &mut self.extras[index];
         extra.is_used = true;
-        self.fields.set(field, Some(extra.at));
+        self.fields.set(field, Some(extra.node));
         self.dialect.name_info[extra.name as usize].mapped_to = Some(field);
         if field == Field::Ret {
             self.dialect.result_name = Some(extra.name);
+            self.dialect.has_tokens |= extra.node.name.eq_ignore_ascii_case("token");
         }
         let target = match field {
             Field::Expected => "expected",
             Field::New => "new",
             _ => field.name(),
         };
-        self.dialect.inferred.field(self.verb, target, self.dialect.names.name(extra.name));
+        self.dialect.inferred.add(self.verb, Form::Field(target), self.dialect.names.name(extra.name));
         true
     }
 
+    fn has_other_result(&self, extra: &ExtraField<'_>) -> bool {
+        self.extras
+            .iter()
+            .any(|other| other.name != extra.name && !other.is_used && self.rank(other, Field::Ret).is_some())
+    }
+
     /// Returns whether a field such as `value` is a zero-filled argument, because another one holds the result.
-    fn is_unset_argument(&self, extra: &ExtraField) -> bool {
-        let value = |extra: &ExtraField| self.json(extra.at).value().ok();
-        let is_result = |other: &ExtraField| {
+    fn is_unset_argument(&self, extra: &ExtraField<'_>) -> bool {
+        let value = |extra: &ExtraField<'_>| extra.node.value().ok();
+        let is_result = |other: &ExtraField<'_>| {
             self.dialect.name_info[other.name as usize].role == Some(Role::Result)
                 && self.rank(other, Field::Ret).is_some()
                 && !other.is_used
@@ -318,22 +356,18 @@ impl<'a> Line<'a, '_> {
                     && value(extra).is_some_and(|value| is_zero_value(&value)))
     }
 
-    fn has_valid_type(&self, field: Field, extra: &ExtraField) -> bool {
-        let json = self.json(extra.at);
-        let first = json.peek();
-        let is_number = matches!(first, Some(b'-' | b'0'..=b'9'));
+    fn has_valid_type(&self, field: Field, extra: &ExtraField<'_>) -> bool {
+        let node = extra.node;
+        let is_text = node.text().is_some();
         match field {
-            Field::Client => is_number || first == Some(b'"'),
+            Field::Client => node.is_number() || is_text,
             // A weak alias must have a string value: `"queue":3` may be the queue's length.
-            Field::Key if self.rank(extra, field).is_some_and(|rank| rank.is_weak) => first == Some(b'"'),
-            Field::Key => is_number || matches!(first, Some(b'"' | b'n')),
-            Field::Call | Field::Return if first == Some(b'"') => {
-                json.clone().string("a date").is_ok_and(|text| is_time(&text))
-            }
-            Field::Call => is_number,
-            Field::Return => is_number || first == Some(b'n'),
-            Field::F => self.dialect.read_verb(json).is_ok_and(|verb| verb.is_some()),
-            Field::Event => first == Some(b'"'),
+            Field::Key if self.rank(extra, field).is_some_and(|rank| rank.is_weak) => is_text,
+            Field::Key => node.is_number() || is_text || node.is_null(),
+            Field::Call => is_time(node),
+            Field::Return => is_time(node) || node.is_null(),
+            Field::F => self.dialect.read_verb(node).is_ok_and(|verb| verb.is_some()),
+            Field::Event => is_text,
             Field::Arg | Field::Ret | Field::Outcome | Field::Expected | Field::New => true,
         }
     }
@@ -342,11 +376,11 @@ impl<'a> Line<'a, '_> {
         if verb == Some(Verb::Acquire) {
             // A `value` names the owner if it cannot be the result.
             self.map_field_where(Field::Arg, |line, extra| {
-                let is_result = |other: &ExtraField| {
+                let is_result = |other: &ExtraField<'_>| {
                     line.rank(other, Field::Ret).is_some() && line.rank(other, Field::Arg).is_none()
                 };
                 line.rank(extra, Field::Arg).is_some_and(|rank| !rank.is_weak)
-                    && line.json(extra.at).string("an owner").is_ok_and(|owner| !owner.is_empty())
+                    && extra.node.text().is_some_and(|owner| !owner.is_empty())
                     && (line.scope(extra) == Scope::Input || line.extras.iter().any(is_result))
             });
         }
@@ -365,14 +399,16 @@ impl<'a> Line<'a, '_> {
         let result_shape = verb.map_or(ResultShape::Value, Verb::result_shape);
         if result_shape == ResultShape::Ack {
             // In `"result":false`, the boolean is the outcome, unless the update has something else to report.
-            let has_role = |field: &ExtraField| self.dialect.name_info[field.name as usize].role;
-            let is_conditional = self.dialect.remaining.iter().any(|field| {
-                has_role(field).is_some_and(Role::is_condition) && !self.json(field.at).token("null")
-            });
+            let has_role = |field: &ExtraField<'_>| self.dialect.name_info[field.name as usize].role;
+            let is_conditional = self
+                .fields
+                .remaining
+                .iter()
+                .any(|field| has_role(field).is_some_and(Role::is_condition) && !field.node.is_null());
             if is_conditional || verb.is_some_and(|verb| verb == Verb::Delete || verb.is_command()) {
                 self.map_field_where(Field::Ret, |line, extra| {
                     line.rank(extra, Field::Outcome).is_some()
-                        && (line.json(extra.at).peek() != Some(b'"')
+                        && (extra.node.text().is_none()
                             || matches!(
                                 line.outcome_hint(extra),
                                 None | Some(OutcomeHint::Outcome(ReportedOutcome::Ok))
@@ -382,24 +418,21 @@ impl<'a> Line<'a, '_> {
             return;
         }
         self.map_field_where(Field::Ret, |line, extra| {
-            let json = line.json(extra.at);
-            let first = json.peek();
-            let is_bool_or_null = matches!(first, Some(b't' | b'f' | b'n'));
+            let node = extra.node;
+            let is_bool_or_null = node.flag().is_some() || node.is_null();
             match result_shape {
                 ResultShape::Bool | ResultShape::OptionalBool => {
-                    let value = || json.clone().value().ok();
+                    let value = || node.value().ok();
                     is_bool_or_null
                         || value()
                             .is_some_and(|value| results::parse_bool(&value, &parse_outcome_word).is_some())
                 }
                 ResultShape::Lock => true,
-                ResultShape::OptionalInteger => {
-                    is_bool_or_null || matches!(first, Some(b'-' | b'0'..=b'9' | b'['))
-                }
+                ResultShape::OptionalInteger => is_bool_or_null || node.is_number() || node.is_list(),
                 // In `"result":"timeout"`, the string is an outcome and not a value that was read.
                 _ => {
                     line.rank(extra, Field::Outcome).is_none()
-                        || first != Some(b'"')
+                        || node.text().is_none()
                         || !matches!(
                             line.outcome_hint(extra),
                             Some(OutcomeHint::Outcome(_) | OutcomeHint::Found(_))
@@ -410,10 +443,10 @@ impl<'a> Line<'a, '_> {
     }
 
     /// Returns what a field indicates about the outcome, or `None` if it is not an outcome field.
-    fn outcome_hint(&self, extra: &ExtraField) -> Option<OutcomeHint> {
+    fn outcome_hint(&self, extra: &ExtraField<'_>) -> Option<OutcomeHint> {
         let path = self.dialect.names.name(extra.name);
         let name = path.rsplit('.').next().unwrap_or(path);
-        match parse_outcome_hint(name, self.json(extra.at), |word| self.dialect.outcome(word)) {
+        match parse_outcome_hint(name, extra.node, |word| self.dialect.outcome(word)) {
             OutcomeHint::Unrecognized => None,
             hint => Some(hint),
         }
@@ -421,37 +454,33 @@ impl<'a> Line<'a, '_> {
 
     /// Returns whether an outcome field could instead hold the value that a read returned, as in
     /// `"result":"pending"`.
-    fn may_be_stored_value(&self, extra: &ExtraField, verb: Option<Verb>) -> bool {
+    fn may_be_stored_value(&self, extra: &ExtraField<'_>, verb: Option<Verb>) -> bool {
         verb.is_some_and(|verb| verb.result_shape() == ResultShape::Value)
             && self.fields.at(Field::Ret).is_none()
-            && self.fields.at(Field::Return).is_some_and(|at| !self.json(at).token("null"))
+            && self.fields.at(Field::Return).is_some_and(|node| !node.is_null())
             && self.rank(extra, Field::Ret).is_some()
     }
 
     /// Interprets a declared outcome that is not a known word, such as `true`, 404 or `NotFound`.
     fn interpret_declared_outcome(&mut self, verb: Option<Verb>) {
-        let Some(at) = self.fields.at(Field::Outcome) else { return };
-        let (naming, mut json) = (&self.dialect.naming, self.json(at));
-        let text = if json.peek() == Some(b'"') {
-            json.string("a word").ok()
-        } else {
-            json.skip().ok().map(|()| json.text_since(at).into())
-        };
+        let Some(node) = self.fields.at(Field::Outcome) else { return };
+        let naming = &self.dialect.naming;
+        let text = node.word();
         // Python writes booleans to a table as `True` and `False`.
-        let is_flag = text.as_deref().is_some_and(|text| matches!(text, "True" | "False" | "TRUE" | "FALSE"));
-        if let Some(outcome) = text.and_then(|text| self.dialect.outcome(&text)) {
+        let is_flag = matches!(&*text, "True" | "False" | "TRUE" | "FALSE");
+        if let Some(outcome) = self.dialect.outcome(&text) {
             self.fields.implied_outcome = Some(outcome).filter(|outcome| *outcome == ReportedOutcome::Ok);
             return;
         }
         let name = declared_outcome_name(naming.outcome_path());
-        let hint = parse_outcome_hint(
-            if is_flag && name == "status" { "ok" } else { name },
-            self.json(at),
-            |word| self.dialect.outcome(word),
-        );
+        let hint = parse_outcome_hint(if is_flag && name == "status" { "ok" } else { name }, node, |word| {
+            self.dialect.outcome(word)
+        });
         self.fields.implied_outcome = match (hint, naming.other_outcome()) {
-            (OutcomeHint::Unrecognized | OutcomeHint::Outcome(ReportedOutcome::Error), Some(outcome))
-            | (OutcomeHint::Outcome(outcome), _) => Some(outcome),
+            (OutcomeHint::Unrecognized | OutcomeHint::Outcome(ReportedOutcome::Error), Some(_)) => {
+                self.dialect.inferred.other_outcome(naming, &text)
+            }
+            (OutcomeHint::Outcome(outcome), _) => Some(outcome),
             (OutcomeHint::Unrecognized, None) => return,
             (OutcomeHint::Found(found), _) => {
                 self.fields.found = Some(found);
@@ -466,7 +495,7 @@ impl<'a> Line<'a, '_> {
                         role: Role::Status,
                         side: Side::Line,
                         value: "not found".into(),
-                        at,
+                        at: node.at,
                     });
                 }
                 None
@@ -477,25 +506,21 @@ impl<'a> Line<'a, '_> {
     }
 
     /// Records the rule that an inferred outcome field follows.
-    #[cold]
     fn record_outcome_rule(&mut self, index: usize, hint: &OutcomeHint) {
-        let ExtraField { name, at, .. } = self.extras[index];
+        let ExtraField { name, node, .. } = self.extras[index];
         let Dialect { inferred, names, name_info, .. } = &mut *self.dialect;
-        let (path, value) = (names.name(name), &self.text[at..]);
+        let path = names.name(name);
         match (hint, self.verb) {
-            (OutcomeHint::Found(false), Some(verb)) if verb.is_lookup() && value.starts_with(['t', 'f']) => {
-                inferred.condition(
-                    &format!("{verb}.ret = null"),
-                    path,
-                    if value.starts_with('t') { "" } else { " is false" },
-                );
+            (OutcomeHint::Found(false), Some(verb)) if verb.is_lookup() && node.flag().is_some() => {
+                let test = if node.flag() == Some(true) { "" } else { " is false" };
+                inferred.add(Some(verb), Form::Condition("ret = null", test), path);
             }
-            (OutcomeHint::Found(_), _) if value.starts_with(['t', 'f']) => {}
+            (OutcomeHint::Found(_), _) if node.flag().is_some() => {}
             _ if names_failure(path.rsplit('.').next().unwrap_or(path)) => {
-                inferred.condition("unknown", path, "");
+                inferred.add(None, Form::Condition("unknown", ""), path);
             }
             (OutcomeHint::Outcome(_), _) if name_info[name as usize].role != Some(Role::Result) => {
-                inferred.field(None, "outcome", path);
+                inferred.add(None, Form::Field("outcome"), path);
             }
             _ => {}
         }
@@ -508,7 +533,7 @@ impl<'a> Line<'a, '_> {
         } else if is_explicit {
             self.interpret_declared_outcome(verb);
         }
-        let mut previous_at: Option<usize> = None;
+        let mut previous_node = None;
         let mut is_outcome_known = false;
         for index in 0..self.extras.len() {
             let extra = &self.extras[index];
@@ -520,29 +545,25 @@ impl<'a> Line<'a, '_> {
             {
                 continue;
             }
-            let (name, name_at) = (extra.name, extra.name_at);
+            let ExtraField { name, node, .. } = *extra;
             let Some(mut hint) = self.outcome_hint(extra) else { continue };
             if matches!(hint, OutcomeHint::Outcome(ReportedOutcome::Unknown))
-                && let (Some(verb), Ok(word)) = (verb, self.json(extra.at).string("a string"))
-                && self.dialect.is_not_found(&word, verb)
+                && let (Some(verb), Some(word)) = (verb, node.text())
+                && self.dialect.is_not_found(word, verb)
             {
                 hint = OutcomeHint::Found(false);
             }
             // A declared outcome leaves open whether a value was found.
-            if is_explicit
-                && !(matches!(hint, OutcomeHint::Found(_)) && self.text[extra.at..].starts_with(['t', 'f']))
-            {
+            if is_explicit && !(matches!(hint, OutcomeHint::Found(_)) && node.flag().is_some()) {
                 continue;
             }
-            if self.dialect.inferred.is_recording() {
-                self.record_outcome_rule(index, &hint);
-            }
+            self.record_outcome_rule(index, &hint);
             self.extras[index].is_used = true;
             // `"result":null` may still be the previous value of an absent key.
             if !matches!(hint, OutcomeHint::Empty)
                 || self.dialect.name_info[name as usize].role != Some(Role::Result)
             {
-                self.dialect.remaining.retain(|field| field.name_at != name_at);
+                self.fields.remaining.retain(|field| !field.node.is(Some(node)));
             }
             let word = match hint {
                 OutcomeHint::Outcome(word) => word,
@@ -566,15 +587,15 @@ impl<'a> Line<'a, '_> {
             self.dialect.ambiguous_results +=
                 usize::from(self.may_be_stored_value(&self.extras[index], verb));
             self.dialect.name_info[name as usize].mapped_to = Some(Field::Outcome);
-            if let (Some(previous), Some(previous_at)) = (self.fields.implied_outcome, previous_at)
+            if let (Some(previous), Some(previous_node)) = (self.fields.implied_outcome, previous_node)
                 && (previous == ReportedOutcome::Ok) != (word == ReportedOutcome::Ok)
             {
-                return Err(RawError::expected(name_at, "a single outcome")
-                    .found(format!("{} and {}", self.quote_field(previous_at), self.quote_field(name_at)))
+                return Err(RawError::expected(node.name_at, "a single outcome")
+                    .found(format!("{} and {}", quote_field(previous_node), quote_field(node)))
                     .note("select the outcome field with `--names outcome=FIELD`"));
             }
             self.fields.implied_outcome = self.fields.implied_outcome.max(Some(word));
-            previous_at = Some(name_at);
+            previous_node = Some(node);
         }
         // Go serializes `"Ok":false` for every operation, although only a compare-and-set sets the field. If
         // such a record also has `"Unknown":false`, ignore `Ok` unless the operation returns a boolean or is
@@ -594,7 +615,7 @@ impl<'a> Line<'a, '_> {
     fn reject_contradictions(&mut self, verb: Option<Verb>) -> ParseResult<()> {
         for index in 0..self.extras.len() {
             let extra = &self.extras[index];
-            let is_mapped = Field::ALL.into_iter().any(|field| self.fields.at(field) == Some(extra.at));
+            let is_mapped = Field::ALL.into_iter().any(|field| extra.node.is(self.fields.at(field)));
             if extra.is_used || is_mapped {
                 continue;
             }
@@ -606,16 +627,16 @@ impl<'a> Line<'a, '_> {
                 && self.fields.at(Field::F).is_none()
                 && self.fields.at(Field::Call).is_some()
                 && !self.is_explicit(Field::F)
-                && self.json(extra.at).integer("a number").is_ok()
+                && extra.node.integer().is_some()
             {
-                return Err(Verb::unknown_code_error(extra.at));
+                return Err(Verb::unknown_code_error(extra.node.at));
             }
             let is_argument =
                 self.rank(extra, Field::Arg).is_some() && self.rank(extra, Field::Ret).is_none();
             if let Some(verb) = verb.filter(|verb| {
                 has_no_argument && is_argument && !matches!(verb, Verb::Acquire) && normalized_name != "arg"
             }) {
-                self.dialect.check_lost_argument(self.text, verb, self.fields, extra.at, Some(extra.name))?;
+                self.dialect.check_lost_argument(verb, self.fields, extra.node, Some(extra.name))?;
                 continue;
             }
             if self.dialect.naming.ignores(path)
@@ -641,20 +662,23 @@ impl<'a> Line<'a, '_> {
                 continue;
             };
             if field == Field::F && self.fields.at(field).is_none() {
-                return Err(Verb::unknown_name_error(extra.at));
+                return Err(Verb::unknown_name_error(extra.node.at));
             }
             let (name, standard) = (quoted(path), field.name());
             return Err(if self.fields.at(field).is_some() {
-                RawError::expected(extra.name_at, format!("a single field for the {}", field.description()))
-                    .found(format!("a second one, {name}"))
-                    .note(format!(
-                        "if {name} means something else, pass `--names {standard}={standard}` to ignore it"
-                    ))
+                RawError::expected(
+                    extra.node.name_at,
+                    format!("a single field for the {}", field.description()),
+                )
+                .found(format!("a second one, {name}"))
+                .note(format!(
+                    "if {name} means something else, pass `--names {standard}={standard}` to ignore it"
+                ))
             } else if field == Field::Outcome {
-                RawError::expected(extra.at, format!("a valid outcome in {name}")).note(format!("map its values with `--names ok=WORD,fail=WORD,unknown=WORD`; if {name} is not the outcome, \
-                     pass `--names ignore={path}`"))
+                RawError::expected(extra.node.at, format!("a valid outcome in {name}")).note(format!("map its values with `--names ok=WORD,fail=WORD,unknown=WORD`; if {name} is not the outcome, \
+                     pass {}", option("ignore", path)))
             } else {
-                RawError::expected(extra.at, format!("a valid {} in {name}", field.description()))
+                RawError::expected(extra.node.at, format!("a valid {} in {name}", field.description()))
                     .note(format!("if {name} means something else, pass `--names {standard}=` to ignore it"))
             });
         }
@@ -663,12 +687,10 @@ impl<'a> Line<'a, '_> {
 
     /// Returns whether a field is empty or repeats the value of a resolved field. Go serializes every field
     /// of a struct, with `""` or 0 for those that are unset.
-    fn is_redundant(&self, extra: &ExtraField) -> bool {
-        let Ok(value) = self.json(extra.at).value() else { return false };
+    fn is_redundant(&self, extra: &ExtraField<'_>) -> bool {
+        let Ok(value) = extra.node.value() else { return false };
         let same = |field| {
-            self.fields
-                .at(field)
-                .is_some_and(|at| self.json(at).value().is_ok_and(|resolved| resolved == value))
+            self.fields.at(field).is_some_and(|node| node.value().is_ok_and(|resolved| resolved == value))
         };
         let is_filled_in = self.fields.has_nested_input
             || [Field::Arg, Field::Ret]
@@ -680,25 +702,18 @@ impl<'a> Line<'a, '_> {
 
     /// Returns whether a top-level value belongs to the request because the result is in a nested object, as
     /// in `"value":"","output":{"value":"a"}`.
-    fn is_request_value(&self, extra: &ExtraField) -> bool {
-        let result_at = self.fields.at(Field::Ret);
-        let is_nested_result =
-            |field: &ExtraField| Some(field.at) == result_at && self.scope(field) == Scope::Output;
+    fn is_request_value(&self, extra: &ExtraField<'_>) -> bool {
+        let is_nested_result = |field: &ExtraField<'_>| {
+            field.node.is(self.fields.at(Field::Ret)) && self.scope(field) == Scope::Output
+        };
         self.scope(extra) == Scope::Line
             && self.rank(extra, Field::Ret).is_some()
             && self.rank(extra, Field::Key).is_none()
             && self.extras.iter().any(is_nested_result)
     }
+}
 
-    /// Returns a field's source text in backticks, such as `"ok":true`, for an error message.
-    fn quote_field(&self, name_at: usize) -> String {
-        let mut json = self.json(name_at);
-        let _ = json.string("a name").and_then(|_| {
-            json.skip_space();
-            json.at += 1;
-            json.skip_space();
-            json.skip()
-        });
-        quoted(json.text_since(name_at))
-    }
+/// Returns a field in backticks, such as `"ok":true`, for an error message.
+fn quote_field(node: &Node<'_>) -> String {
+    quoted(&format!("{:?}:{}", node.name, to_json(&node.value().unwrap_or_default())))
 }

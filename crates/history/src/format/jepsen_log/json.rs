@@ -5,13 +5,11 @@
 //! output:  jepsen.print: 0   :invoke   :write   1
 //! ```
 
-use std::borrow::Cow;
-
 use super::super::Note;
 use super::super::aliases::normalize_name;
 use super::super::json::Json;
-use super::super::json_fields::for_each_member;
 use super::super::json_objects::is_unclosed;
+use super::super::node::read_children;
 use super::line::{Line, classify};
 
 /// Converts a JSON-wrapped Jepsen log to plain text, line for line, with a note if the last line is
@@ -55,20 +53,17 @@ fn extract_message(line: &str) -> Option<String> {
     if json.peek() != Some(b'{') {
         return None;
     }
-    let object = json.clone();
+    let members = read_children(&mut json, 0).ok()?;
     let mut logger = None;
     let mut messages = Vec::new();
-    for_each_member(&mut json, |_, name: Cow<'_, str>, at| {
-        let name = normalize_name(&name);
-        let value = || object.moved_to(at).string("a string").ok();
+    for member in &members {
+        let name = normalize_name(&member.name);
         if let Some(preference) = MESSAGE_FIELDS.iter().position(|field| *field == &*name) {
-            messages.extend(value().map(|message| (preference, message)));
+            messages.extend(member.text().map(|message| (preference, message)));
         } else if matches!(&*name, "logger" | "loggername" | "log.logger") {
-            logger = value().or(logger.take());
+            logger = member.text().or(logger.take());
         }
-        Ok(())
-    })
-    .ok()?;
+    }
     let prefix = logger.map_or_else(String::new, |logger| format!("{logger}: "));
     messages
         .into_iter()

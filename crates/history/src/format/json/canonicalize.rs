@@ -44,81 +44,36 @@ impl Json<'_> {
         }
     }
 
-    fn array(&mut self, mut out: Option<&mut String>, depth: usize) -> ParseResult<()> {
-        self.at += 1;
-        push_char(&mut out, '[');
-        self.skip_space();
-        if self.peek() == Some(b']') {
-            self.at += 1;
-            push_char(&mut out, ']');
-            return Ok(());
-        }
-        loop {
-            self.skip_space();
-            self.canonicalize(out.as_deref_mut(), depth + 1)?;
-            self.skip_space();
-            match self.peek() {
-                Some(b',') => push_char(&mut out, ','),
-                Some(b']') => break,
-                _ => return Err(RawError::expected(self.at, "`,` or `]`")),
-            }
-            self.at += 1;
-        }
-        self.at += 1;
-        push_char(&mut out, ']');
+    fn array(&mut self, out: Option<&mut String>, depth: usize) -> ParseResult<()> {
+        let Some(out) = out else { return self.elements("`[`", |json| json.canonicalize(None, depth + 1)) };
+        out.push('[');
+        self.elements("`[`", |json| {
+            out.extend((!out.ends_with('[')).then_some(','));
+            json.canonicalize(Some(out), depth + 1)
+        })?;
+        out.push(']');
         Ok(())
     }
 
-    fn object(&mut self, mut out: Option<&mut String>, depth: usize) -> ParseResult<()> {
-        self.at += 1;
-        push_char(&mut out, '{');
+    fn object(&mut self, out: Option<&mut String>, depth: usize) -> ParseResult<()> {
+        let Some(out) = out else { return self.members(|_, _, json| json.canonicalize(None, depth + 1)) };
+        out.push('{');
         let mut entries = Vec::new();
-        self.skip_space();
-        if self.peek() == Some(b'}') {
-            self.at += 1;
-            push_char(&mut out, '}');
-            return Ok(());
-        }
-        loop {
-            self.skip_space();
-            let at = self.at;
-            let name = self.string("a quoted field name")?;
-            self.skip_space();
-            self.expect_byte(b':', "`:`")?;
-            self.skip_space();
-            let key = out.as_deref_mut().map(|out| {
-                let start = out.len();
-                canonical::quote(&name, out);
-                let key = start..out.len();
-                out.push(':');
-                key
-            });
-            self.canonicalize(out.as_deref_mut(), depth + 1)?;
-            if let (Some(key), Some(out)) = (key, out.as_deref()) {
-                entries.push(Entry { key, end: out.len(), at });
-            }
-            self.skip_space();
-            match self.peek() {
-                Some(b',') => push_char(&mut out, ','),
-                Some(b'}') => break,
-                _ => return Err(RawError::expected(self.at, "`,` or `}`")),
-            }
-            self.at += 1;
-        }
-        self.at += 1;
-        if let Some(out) = out {
-            canonical::sort_entries(out, &mut entries, ",").map_err(|at| {
-                RawError::expected(at, "unique field names").note("this field appears more than once")
-            })?;
-            out.push('}');
-        }
+        self.members(|at, name, json| {
+            out.extend((!entries.is_empty()).then_some(','));
+            let start = out.len();
+            canonical::quote(&name, out);
+            let key = start..out.len();
+            out.push(':');
+            json.canonicalize(Some(out), depth + 1)?;
+            entries.push(Entry { key, end: out.len(), at });
+            Ok(())
+        })?;
+        canonical::sort_entries(out, &mut entries, ",").map_err(|at| {
+            RawError::expected(at, "unique field names").note("this field appears more than once")
+        })?;
+        out.push('}');
         Ok(())
-    }
-}
-
-fn push_char(out: &mut Option<&mut String>, c: char) {
-    if let Some(out) = out {
-        out.push(c);
     }
 }
 

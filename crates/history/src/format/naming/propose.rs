@@ -5,60 +5,82 @@
 
 use std::fmt::Write as _;
 
+use super::Naming;
 use super::syntax::{quote_path, quote_value};
+use crate::format::json_fields::ReportedOutcome;
 use crate::format::raw::RawModel;
 use crate::format::verb::Verb;
-use crate::format::{Note, ParseError, Parsed, ReadOptions, parse_with};
+use crate::format::{Note, ParseError, Parsed, ReadOptions, parse_with, read};
 
-/// The rules that a reader has inferred. They are recorded only on request.
+/// The number of rules, and of words, that are remembered.
+const MAX_RULES: usize = 256;
+
+/// The rules that a reader has inferred.
 #[derive(Clone, Default, Debug)]
-pub(in crate::format) struct Inferred(Option<Vec<(String, String)>>);
+pub(in crate::format) struct Inferred {
+    rules: Vec<Guess>,
+    /// The words that a rule such as `unknown = *` has matched.
+    others: Vec<String>,
+}
+
+/// The kind of operation that a rule is for, its form, and the path or word that it names.
+type Guess = (Option<Verb>, Form, String);
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::format) enum Form {
+    /// The standard field with this name was found at the path.
+    Field(&'static str),
+    /// The word was taken for this operation.
+    Operation(Verb),
+    /// The first text holds if the field at the path passes the test in the second.
+    Condition(&'static str, &'static str),
+}
 
 impl Inferred {
-    pub(in crate::format) fn new(options: &ReadOptions) -> Self {
-        Self(options.records_inference.then(Vec::new))
-    }
-
-    #[inline]
-    pub(in crate::format) fn is_recording(&self) -> bool {
-        self.0.is_some()
-    }
-
-    /// Records the left and the right side of a rule. An empty right side means that the left one is an entire rule.
-    #[inline]
-    fn push(&mut self, rule: impl FnOnce() -> (String, String)) {
-        if let Some(rules) = &mut self.0 {
-            let rule = rule();
-            if !rules.contains(&rule) {
-                rules.push(rule);
-            }
+    pub(in crate::format) fn add(&mut self, verb: Option<Verb>, form: Form, name: &str) {
+        if self.rules.len() < MAX_RULES
+            && !self.rules.iter().any(|rule| rule.0 == verb && rule.2 == name && rule.1 == form)
+        {
+            self.rules.push((verb, form, name.to_owned()));
         }
     }
 
-    /// Records that `target` was found at `path`, for one kind of operation or for all.
-    #[inline]
-    pub(in crate::format) fn field(&mut self, verb: Option<Verb>, target: &str, path: &str) {
-        self.push(|| {
-            (verb.map_or_else(|| target.to_owned(), |verb| format!("{verb}.{target}")), quote_path(path))
-        });
-    }
-
-    /// Records the operation that one of the file's words was taken for.
-    #[inline]
-    pub(in crate::format) fn operation(&mut self, verb: Verb, word: &str) {
-        if self.is_recording() && verb.to_string() != word {
-            self.push(|| (verb.to_string(), quote_value(word)));
+    /// Returns the outcome that the mapping gives to all words without another meaning, and records that `word` is one.
+    pub(in crate::format) fn other_outcome(
+        &mut self,
+        naming: &Naming,
+        word: &str,
+    ) -> Option<ReportedOutcome> {
+        let outcome = naming.other_outcome()?;
+        if self.others.len() < MAX_RULES && !self.others.iter().any(|other| other == word) {
+            self.others.push(word.to_owned());
         }
-    }
-
-    /// Records a rule that applies if the field at `path` passes `test`.
-    #[inline]
-    pub(in crate::format) fn condition(&mut self, rule: &str, path: &str, test: &str) {
-        self.push(|| (format!("{rule} if {}{test}", quote_path(path)), String::new()));
+        Some(outcome)
     }
 
     pub(in crate::format) fn note(&self) -> Option<Note> {
-        self.0.clone().map(Note::InferredRules)
+        (!self.others.is_empty()).then(|| Note::OtherOutcomes(self.others.clone()))
+    }
+
+    /// Returns each rule as a line of a mapping.
+    pub(in crate::format) fn rules(&self) -> Vec<String> {
+        let mut rules: Vec<(String, Vec<String>)> = Vec::new();
+        for (verb, form, name) in &self.rules {
+            let kind = verb.map_or_else(String::new, |verb| format!("{verb}."));
+            let (left, right) = match form {
+                Form::Field(target) => (format!("{kind}{target} = "), quote_path(name)),
+                Form::Operation(verb) if verb.to_string() == *name => continue,
+                Form::Operation(verb) => (format!("{verb} = "), quote_value(name)),
+                Form::Condition(rule, test) => {
+                    (format!("{kind}{rule} if {}{test}", quote_path(name)), String::new())
+                }
+            };
+            match rules.iter_mut().find(|(known, _)| *known == left) {
+                Some((_, alternatives)) => alternatives.push(right),
+                None => rules.push((left, vec![right])),
+            }
+        }
+        rules.into_iter().map(|(left, right)| left + &right.join(" or ") + "\n").collect()
     }
 }
 
@@ -89,23 +111,9 @@ fn is_equivalent(a: &Parsed, b: &Parsed) -> bool {
 #[doc(hidden)]
 pub fn propose_mapping(bytes: &[u8], options: &ReadOptions, unread: &[String]) -> Result<String, ParseError> {
     let options = ReadOptions { strict: false, ..options.clone() };
-    let original = parse_with(bytes, &ReadOptions { records_inference: true, ..options.clone() })?;
-    let mut rules: Vec<(&str, Vec<&str>)> = Vec::new();
-    for (left, right) in original
-        .notes
-        .iter()
-        .flat_map(|note| if let Note::InferredRules(rules) = note { &**rules } else { &[] })
-    {
-        match rules.iter_mut().find(|(known, _)| known == left) {
-            Some((_, alternatives)) => alternatives.push(right),
-            None => rules.push((left, vec![right])),
-        }
-    }
-    let format = |(left, right): &(&str, Vec<&str>)| {
-        if right == &[""] { format!("{left}\n") } else { format!("{left} = {}\n", right.join(" or ")) }
-    };
-    let rules: Vec<String> = rules.iter().map(format).collect();
-
+    let reading = read(bytes, &ReadOptions { rejects_unmatched_rules: true, ..options.clone() })?;
+    let rules = reading.inferred.rules();
+    let original = reading.parsed;
     let mut paths: Vec<&String> = undeclared(&original).collect();
     paths.extend(unread.iter().filter(|path| !undeclared(&original).any(|known| known == *path)));
     let ignored =

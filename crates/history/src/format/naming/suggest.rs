@@ -4,17 +4,16 @@ use std::collections::BTreeMap;
 
 use super::Naming;
 use super::rule::{IGNORE, Rule};
-use super::syntax::{quote_path, quote_value};
-use super::translate::for_each_word;
+use super::syntax::{names_option, quote_path, quote_value};
+use super::translate::word_at;
 use crate::format::aliases::{parse_outcome_word, ranks};
 use crate::format::details::{is_failure_word, is_typical_of_metadata, names_origin};
 use crate::format::error::RawError;
 use crate::format::ignored::WRAPPER;
 use crate::format::json_fields::{Field, ReportedOutcome};
-use crate::format::raw::edn_to_lines;
-use crate::format::table::Table;
+use crate::format::source::Source;
 use crate::format::verb::Verb;
-use crate::format::{Format, Note, Parsed, ReadOptions, encoding};
+use crate::format::{Detected, Note, Parsed, ReadOptions, detect, encoding};
 
 /// The number of fields, and of values of a field, that are tried in a rule.
 const MAX_TRIED: usize = 8;
@@ -116,7 +115,7 @@ pub(in crate::format) fn suggest_process(
     let rule = rules.filter(|_| options.names.field("process").is_none()).find(works);
     RawError::expected(error.at(), "a field that names the process, because operations overlap")
         .found("none in any event")
-        .note(format!("pass `--names {}`", rule.as_deref().unwrap_or("process=FIELD")))
+        .note(format!("pass {}", names_option(rule.as_deref().unwrap_or("process=FIELD"))))
 }
 
 /// A rule that gives a field another meaning, and may thereby explain a violation.
@@ -152,15 +151,8 @@ pub fn alternatives(bytes: &[u8], options: &ReadOptions, parsed: &Parsed) -> Vec
         parsed.notes.iter().flat_map(|note| if let Note::NotRead(fields) = note { &**fields } else { &[] });
     let fields: Vec<&String> =
         fields.filter(|field| !names_origin(field) && !field.starts_with(WRAPPER)).take(MAX_TRIED).collect();
-    let json = match parsed.format {
-        _ if fields.is_empty() => None,
-        Format::Edn => edn_to_lines(&decoded.text).ok().map(|(lines, _)| lines),
-        _ if parsed.format_name() == "table" => {
-            Table::read(&decoded.text, &options.names).ok().flatten().map(|table| table.json)
-        }
-        _ => None,
-    };
-    let json = json.as_deref().unwrap_or(&decoded.text);
+    let Ok(Detected::Records(syntax)) = detect(&decoded.text, options) else { return Vec::new() };
+    let source = Source { files: &[(0, syntax)], is_plain: true, ..Source::default() };
     let mut alternatives = Vec::new();
     for field in fields {
         let mut add =
@@ -183,10 +175,9 @@ pub fn alternatives(bytes: &[u8], options: &ReadOptions, parsed: &Parsed) -> Vec
             );
         }
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-        let _ = for_each_word(json, &options.names, field, |word| {
-            if counts.len() <= MAX_TRIED {
-                *counts.entry(word.to_owned()).or_default() += 1;
-            }
+        source.find_map(|row| {
+            *counts.entry(word_at(row, field)?).or_default() += 1;
+            (counts.len() > MAX_TRIED).then_some(())
         });
         if counts.len() > MAX_TRIED || ranks(field).is_some_and(|ranks| ranks[Field::Ret as usize].is_some())
         {

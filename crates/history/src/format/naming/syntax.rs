@@ -322,7 +322,7 @@ fn is_bare(text: &str) -> bool {
 }
 
 /// Formats a value so that it is parsed back unchanged.
-pub(super) fn quote_value(value: &str) -> String {
+pub(in crate::format) fn quote_value(value: &str) -> String {
     let mut text = String::new();
     if is_bare(value) {
         text.push_str(value);
@@ -335,4 +335,16 @@ pub(super) fn quote_value(value: &str) -> String {
 /// Formats a path so that it is parsed back unchanged.
 pub(in crate::format) fn quote_path(path: &str) -> String {
     if is_bare(path) && !is_scalar(path) { path.to_owned() } else { format!("`{path}`") }
+}
+
+/// Formats rules as an option in backticks, which is safe to paste into a shell.
+#[doc(hidden)]
+pub fn names_option(rules: &str) -> String {
+    format!("`--names {}`", crate::shell::quote(rules.as_ref(), false))
+}
+
+/// Formats the option that maps `target` to the field at `path`.
+#[doc(hidden)]
+pub fn option(target: &str, path: &str) -> String {
+    names_option(&format!("{target}={}", quote_path(path)))
 }

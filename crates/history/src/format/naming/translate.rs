@@ -9,26 +9,20 @@
 //! Records are translated one at a time, and only pending calls are remembered, so streams are translated too.
 
 mod events;
-mod output;
 mod record;
 mod tree;
 mod write;
 
-use std::borrow::Cow;
-
 use super::rule::{FIELDS, IGNORE, Part, Rule, SKIP, Step, UNSET};
 use super::{Naming, Original};
-use crate::format::details::MAX_NAMES;
-use crate::format::error::{ParseResult, RawError, count_newlines};
-use crate::format::ignored::{WRAPPER, add_ignored};
-use crate::format::json::Json;
+use crate::format::Note;
+use crate::format::error::{ParseResult, RawError};
+use crate::format::ignored::add_ignored;
 use crate::format::json_fields::Field;
-use crate::format::json_objects::{Layout, first, for_each_record, unwrap_history, wrapper_fields};
+use crate::format::node::{Data, Node, Row};
 use crate::format::pairing::EventType;
-use crate::format::raw::edn_to_lines;
-use crate::format::{Format, Note, ReadOptions, contains_events, porcupine_events};
+use crate::format::source::Visit;
 use events::{Events, Header, standard_kind};
-pub(in crate::format) use output::Output;
 use record::{Found, NameCache, Record};
 use tree::{Mark, Tree};
 use write::Built;
@@ -49,12 +43,7 @@ pub(in crate::format) struct Translator {
 }
 
 impl Translator {
-    /// Returns a translator if the mapping needs one for operations in JSON.
-    pub(in crate::format) fn if_needed(naming: &Naming) -> Option<Self> {
-        naming.needs_translation().then(|| Self::new(naming))
-    }
-
-    fn new(naming: &Naming) -> Self {
+    pub(in crate::format) fn new(naming: &Naming) -> Self {
         let is_renamed =
             |role: &str| naming.rules.iter().all(|rule| rule.target != role || rule.renames().is_some());
         let stays = |rule: &&Rule| {
@@ -148,19 +137,28 @@ impl Translator {
         }
     }
 
-    /// Consumes a record and appends its translation, unless the mapping skips it.
-    pub(in crate::format) fn translate<'a>(
-        &mut self,
-        text: &'a str,
-        json: &mut Json<'a>,
-        out: &mut Output,
-    ) -> ParseResult<()> {
-        let tree = Tree::read(text, json)?;
-        if tree.find(0, "event")?.is_some_and(|node| tree.source(node) == "\"fault\"") {
-            out.push(tree.nodes[0].at, tree.source(0), true);
-            out.text.push('\n');
-            return Ok(());
+    /// Returns whether a record has been a call or a return.
+    pub(in crate::format) fn has_events(&self) -> bool {
+        self.events.is_jepsen || self.events.is_positional.is_some()
+    }
+
+    /// Returns whether the times of events are their positions in the file.
+    pub(in crate::format) fn is_positional(&self) -> bool {
+        self.events.is_positional == Some(true)
+    }
+
+    /// Sets the current line of a stream.
+    pub(in crate::format) fn set_line(&mut self, line: usize) {
+        self.events.pending.line = Some(line);
+    }
+
+    /// Passes the translation of a record to `visit`, unless the mapping skips it.
+    pub(in crate::format) fn translate(&mut self, row: &mut Row<'_>, visit: Visit<'_>) -> ParseResult<()> {
+        if row.get("event").and_then(Node::text) == Some("fault") {
+            return visit(row);
         }
+        let mut root = row.take();
+        let tree = Tree::new(&mut root)?;
         let rules = &*self.rules;
         let mut record = Record {
             tree,
@@ -221,15 +219,15 @@ impl Translator {
             }
         }
         let stated = match event.filter(|_| !self.events.is_jepsen) {
-            Some(EventType::Fail) => Some(("outcome", "\"fail\"".into())),
-            Some(EventType::Info) => Some(("outcome", "\"unknown\"".into())),
-            _ => end_time(&mut record)?.map(|end| ("return", end.into())),
+            Some(EventType::Fail) => Some(("outcome", Found::text("fail"))),
+            Some(EventType::Info) => Some(("outcome", Found::text("unknown"))),
+            _ => end_time(&mut record)?.map(|end| ("return", Found::constant(end))),
         };
-        let missing =
-            stated.filter(|(name, _): &(_, Cow<'_, str>)| built.iter().all(|(taken, _)| taken != name));
-        built.extend(missing.map(|(name, text)| (name, Built::Value(Found::Constant(text)))));
-        record.write(&built, &self.general, &mut self.ignored, out);
-        Ok(())
+        let missing = stated.filter(|(name, _)| built.iter().all(|(taken, _)| taken != name));
+        built.extend(missing.map(|(name, found)| (name, Built::Value(found))));
+        let mut members = Vec::with_capacity(2 * built.len());
+        record.write(&built, &self.general, &mut self.ignored, &mut members);
+        visit(&mut Row { members, is_list: false, steps: Vec::new(), ..*row })
     }
 
     /// Adds what the translation left out to a reader's notes.
@@ -241,13 +239,6 @@ impl Translator {
             (self.skipped > 0)
                 .then_some(Note::LeftOut { count: self.skipped, what: "records that the mapping skips" }),
         );
-    }
-
-    /// Translates all the records of a JSON file. Returns whether the last one was truncated.
-    fn translate_file(&mut self, text: &str, out: &mut Output) -> ParseResult<bool> {
-        let (layout, text, others) = find_records(text, &self.naming)?;
-        self.ignored.extend(others.iter().map(|name| format!("{WRAPPER}{name}")));
-        for_each_record(&text, layout, self.naming.is_positional(), |json| self.translate(&text, json, out))
     }
 }
 
@@ -274,17 +265,17 @@ fn prepare(record: &mut Record<'_>, has_kind: bool) -> ParseResult<bool> {
     Ok(is_skipped)
 }
 
-/// Returns the sum of the call time and the declared duration, as JSON text.
-fn end_time(record: &mut Record<'_>) -> ParseResult<Option<String>> {
+/// Returns the sum of the call time and the declared duration.
+fn end_time(record: &mut Record<'_>) -> ParseResult<Option<Data<'static>>> {
     const SCALE: i128 = 1_000_000_000;
     let Some(duration) = record.get("duration")? else { return Ok(None) };
-    if record.source(&duration) == "null" {
-        return Ok(Some("null".to_owned()));
+    if record.value(&duration).is_null() {
+        return Ok(Some(Data::Null));
     }
     let mut sum = 0;
     for found in record.time(Field::Call)?.into_iter().chain([duration]) {
-        let at = record.tree.nodes[if let Found::Node(node) = found { node } else { 0 }].at;
-        let text = record.source(&record.convert("duration", found));
+        let at = record.at(&found);
+        let text = record.word(&record.convert("duration", found));
         let text = if text.contains(['e', 'E']) {
             text.parse::<f64>().map_or(text, |number| number.to_string().into())
         } else {
@@ -297,141 +288,12 @@ fn end_time(record: &mut Record<'_>) -> ParseResult<Option<String>> {
         })?;
         sum += i128::from(whole) * SCALE + i128::from(fraction);
     }
-    Ok(Some(format!("{}.{:09}", sum / SCALE, sum % SCALE)))
+    Ok(Some(Data::Number(format!("{}.{:09}", sum / SCALE, sum % SCALE).into())))
 }
 
-/// Returns the layout of a JSON file's records, their text at its original offsets, and the fields that stand beside them.
-fn find_records<'a>(text: &'a str, naming: &Naming) -> ParseResult<(Layout, Cow<'a, str>, Vec<String>)> {
-    let is_one_array =
-        text.trim_start().strip_prefix('[').is_some_and(|rest| rest.trim_start().starts_with(['[', '{']));
-    if naming.is_positional() && !is_one_array && text.trim_start().starts_with('[') {
-        return Ok((Layout::Lines, text.into(), Vec::new()));
-    }
-    let Some(path) =
-        naming.rules.iter().filter(|rule| rule.target == "operations").flat_map(Rule::source_paths).next()
-    else {
-        let (layout, text) = Layout::detect(text);
-        let Some(array) = unwrap_history(&text, layout) else { return Ok((layout, text, Vec::new())) };
-        let others = wrapper_fields(&text, layout, &array);
-        return Ok((Layout::Array, array.into(), others));
-    };
-    let text = text.replace('\n', "\r");
-    let mut json = Json::new(&text, text.len() - text.trim_start().len());
-    let tree = Tree::read(&text, &mut json)?;
-    if !text[json.at..].trim().is_empty() {
-        return Err(RawError::expected(
-            text.len() - text[json.at..].trim_start().len(),
-            "the end of the file after the object that holds the operations",
-        ));
-    }
-    let array = tree.find(0, path)?.filter(|&node| tree.is_array(node));
-    let array = array.ok_or_else(|| {
-        RawError::expected(tree.nodes[0].at, format!("an array of operations in `{path}`")).found("none")
-    })?;
-    let chain = std::iter::successors(Some(array), |&node| Some(tree.nodes[node].parent))
-        .take_while(|&node| node != 0);
-    let siblings =
-        chain.flat_map(|node| tree.children(tree.nodes[node].parent).filter(move |&other| other != node));
-    let others = siblings.take(MAX_NAMES).map(|node| tree.path(0, node)).collect();
-    Ok((Layout::Array, (" ".repeat(tree.nodes[array].at) + tree.source(array)).into(), others))
-}
-
-/// Calls `visit` with the word at `path` in each record of a JSON file that has one.
-pub(super) fn for_each_word(
-    text: &str,
-    naming: &Naming,
-    path: &str,
-    mut visit: impl FnMut(&str),
-) -> ParseResult<()> {
-    let (layout, text, _) = find_records(text, naming)?;
-    let visit_record = |json: &mut _| {
-        let tree = Tree::read(&text, json)?;
-        tree.find(0, path)?.into_iter().for_each(|node| visit(&tree.word(node)));
-        Ok(())
-    };
-    for_each_record(&text, layout, naming.is_positional(), visit_record).map(drop)
-}
-
-/// A file that has been translated to JSON Lines.
-pub(in crate::format) struct Translation<'a> {
-    pub(in crate::format) text: String,
-    /// The options with which to read `text`.
-    pub(in crate::format) options: ReadOptions,
-    /// The original, or its conversion from EDN with the offset of each line and of its map.
-    json: Cow<'a, str>,
-    edn_offsets: Vec<(usize, usize)>,
-    translator: Translator,
-    truncated_line: Option<usize>,
-}
-
-impl<'a> Translation<'a> {
-    /// Translates a file, or returns `None` if its reader can apply the mapping.
-    pub(in crate::format) fn of(
-        format: Format,
-        text: &'a str,
-        options: &ReadOptions,
-    ) -> ParseResult<Option<Self>> {
-        let naming = &options.names;
-        if !naming.needs_translation() && !naming.has_operation_fields() {
-            return Ok(None);
-        }
-        let (json, edn_offsets) = match format {
-            Format::JepsenLog if naming.needs_translation() => {
-                return Err(RawError::expected(
-                    0,
-                    "JSON, EDN or a table, because the mapping refers to fields",
-                )
-                .found("a Jepsen log")
-                .note("check the test's `history.edn`"));
-            }
-            Format::JepsenLog => return Ok(None),
-            Format::Edn => edn_to_lines(text).map(|(lines, offsets)| (lines.into(), offsets))?,
-            Format::JsonLines => {
-                let (layout, records, _) = find_records(text, naming)?;
-                // Rules refer to the `Input` and `Output` that Porcupine's events are converted to.
-                let is_porcupine = first(&records, layout)
-                    .is_some_and(|json| porcupine_events::is_event(&json))
-                    && !options.raw
-                    && naming.rules.iter().all(|rule| rule.target != "event");
-                if is_porcupine || !naming.needs_translation() && !contains_events(&records, layout, options)
-                {
-                    return Ok(None);
-                }
-                (Cow::Borrowed(text), Vec::new())
-            }
-        };
-        let (mut translator, mut out) = (Translator::new(naming), Output::default());
-        let truncated =
-            translator.translate_file(&json, &mut out).map_err(|error| locate_in_edn(&edn_offsets, error))?;
-        let truncated_line = truncated.then(|| count_newlines(text.trim_end()) + 1);
-        let options = ReadOptions { names: translator.reader_naming(), ..options.clone() };
-        Ok(Some(Self { text: out.text, options, json, edn_offsets, translator, truncated_line }))
-    }
-
-    /// Returns whether the times of events are their positions in the file.
-    pub(in crate::format) fn is_positional(&self) -> bool {
-        self.translator.events.is_positional == Some(true)
-    }
-
-    /// Adds what the translation left out to a reader's notes.
-    pub(in crate::format) fn add_notes(&self, notes: &mut Vec<Note>) {
-        self.translator.add_notes(notes);
-        notes.extend(self.truncated_line.map(|line| Note::LastLineCut { line }));
-    }
-
-    /// Converts an error in the translation to one in the file.
-    #[cold]
-    pub(in crate::format) fn locate(&self, error: RawError) -> RawError {
-        // Translating again spares a file without errors the memory for the offsets.
-        let mut out = Output::traced();
-        let _ = Translator::new(&self.translator.naming).translate_file(&self.json, &mut out);
-        let error = if self.edn_offsets.is_empty() { error } else { error.describe_in(&self.text) };
-        locate_in_edn(&self.edn_offsets, out.locate(error))
-    }
-}
-
-fn locate_in_edn(offsets: &[(usize, usize)], error: RawError) -> RawError {
-    error.map_offsets(|at| {
-        offsets[..offsets.partition_point(|&(line, _)| line <= at)].last().map_or(at, |&(_, map)| map)
-    })
+/// Returns the word at `path` in a record.
+pub(super) fn word_at(row: &mut Row<'_>, path: &str) -> Option<String> {
+    let mut root = row.take();
+    let tree = Tree::new(&mut root).ok()?;
+    Some(tree.word(tree.find(0, path).ok()??).into_owned())
 }

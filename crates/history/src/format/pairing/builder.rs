@@ -5,17 +5,16 @@ use std::collections::BTreeMap;
 
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
-use super::{ClientEvent, EventType, FailedCas, PairedHistory, Payload, Span, is_rebalance_log};
+use super::{ClientEvent, EventType, FailedCas, Payload, is_rebalance_log, position};
 use crate::format::arguments::{EventOffsets, Workload, parse_operation, parse_result, transaction_outcome};
-use crate::format::bank::{self, Transfers};
+use crate::format::bank::Span;
 use crate::format::details::{Details, Role, Survey};
-use crate::format::disambiguate::{disambiguate_results, has_ambiguous_result};
 use crate::format::error::{ParseResult, RawError, quoted};
+use crate::format::interpreter::Interpreter;
 use crate::format::order::Order;
-use crate::format::rewrite::Rewriter;
-use crate::format::updates::Updates;
+use crate::format::pairer::{Caller, Pairer, UNPAIRED};
 use crate::format::verb::{ResultShape, Verb};
-use crate::format::{Naming, Note, ReadOptions, clockless};
+use crate::format::{Naming, Note, ReadOptions, Reading};
 use crate::{History, Names, Record, TimeUnit, Timestamp};
 
 /// The mapping from keys to the object names of one test run.
@@ -36,37 +35,23 @@ impl ObjectNames<'_> {
     }
 }
 
-/// The pairing state of a process.
-#[derive(Default)]
-struct ProcessState {
-    /// The test run that this state belongs to, if there are several.
-    run: Option<usize>,
-    /// The record index, verb and invocation offset of the pending operation.
-    pending: Option<(usize, Verb, usize)>,
-    /// The offset of the process's last completion.
-    last_completion_at: Option<usize>,
-}
-
 /// A history under construction.
 #[derive(Default)]
 pub(super) struct HistoryBuilder {
-    history: History,
-    /// The position of each record in the file.
-    spans: Vec<Span>,
+    pub(super) out: Interpreter,
     /// Whether the file records how consumers are assigned to logs.
     has_consumers: bool,
     /// Whether a file with consumers had its events reordered by `:index`. This invalidates the consumer
     /// states, which were tracked in file order.
     is_reordered: bool,
-    processes: Vec<ProcessState>,
+    /// The record index and verb of each pending operation.
+    calls: Pairer<(usize, Verb)>,
+    /// The number of `:info` events that complete nothing.
+    unpaired: usize,
     pub(super) workload: Workload,
     failed_cas: FailedCas,
     /// Compare-and-sets that failed without a reason.
     cas_failures_without_reason: Vec<OperationId>,
-    /// Whether any result can be interpreted only together with other results.
-    has_ambiguous_results: bool,
-    rewriter: Rewriter,
-    updates: Updates,
     survey: Survey,
     /// The value of each pending delete that was invoked with one, which its completion may echo.
     delete_arguments: BTreeMap<usize, Value>,
@@ -82,9 +67,10 @@ impl HistoryBuilder {
         details: BTreeMap<usize, Details>,
         has_consumers: bool,
     ) -> Self {
-        let history = History { time_unit: TimeUnit::EventIndex, clients, ..History::default() };
+        let mut out = Interpreter::default();
+        out.history = History { time_unit: TimeUnit::EventIndex, clients, ..History::default() };
         Self {
-            history,
+            out,
             has_consumers,
             failed_cas: options.failed_cas,
             naming: options.names.clone(),
@@ -93,20 +79,16 @@ impl HistoryBuilder {
         }
     }
 
-    /// Moves the history into `paired`, applies the rewrites that need the entire history, and adds the
-    /// resulting notes. For the bank workload, `bank` holds the transfers and whether balances may be
-    /// negative.
+    /// Interprets the history. `unused` lists the names of the fields that are not standard fields.
     pub(super) fn finish(
         mut self,
-        paired: &mut PairedHistory,
+        mut notes: Vec<Note>,
         is_clockless: bool,
-        bank: Option<(&Transfers, bool)>,
         unused: &[String],
-    ) -> ParseResult<()> {
-        const MISSING: &str = "an `:invoke` before each completion";
-        let PairedHistory { history, faults, notes, initial_hint } = paired;
+        options: &ReadOptions,
+    ) -> ParseResult<Reading> {
         self.survey.require_metadata()?;
-        *history = self.history;
+        notes.extend((self.unpaired > 0).then_some(Note::LeftOut { count: self.unpaired, what: UNPAIRED }));
         if !self.cas_failures_without_reason.is_empty() {
             notes.push(Note::FailedCas(self.cas_failures_without_reason));
         }
@@ -115,31 +97,10 @@ impl HistoryBuilder {
                 .ledger
                 .note(unused.iter().map(String::as_str).filter(|name| !is_rebalance_log(name)), &self.naming),
         );
-        notes.extend(self.updates.finish(history)?);
-        // A bank history that consists only of reads needs no conversion, because its invariant does not
-        // depend on their order.
-        if is_clockless
-            && (bank.is_none() || history.records.iter().any(|record| record.operation != Operation::Read))
-        {
-            let offsets: Vec<usize> = self.spans.iter().map(|span| span.call).collect();
-            self.rewriter.require_no_rewrites(&offsets, MISSING)?;
-            notes.extend(clockless::make_transactional(history, &offsets, MISSING)?);
-            notes.push(Note::NoClock);
-            clockless::erase_times(history);
-            faults.clear();
-        }
         if self.is_reordered {
-            self.rewriter.consumers.clear();
+            self.out.rewriter.consumers.clear();
         }
-        notes.extend(self.rewriter.finish(history, &self.naming, "value")?);
-        if self.has_ambiguous_results {
-            notes.extend(disambiguate_results(history, &self.naming));
-        }
-        if let Some((transfers, may_be_negative)) = bank {
-            *initial_hint = bank::reduce_to_totals(history, &self.spans, transfers, may_be_negative)?;
-            notes.push(Note::Bank);
-        }
-        Ok(())
+        self.out.finish(notes, is_clockless, options)
     }
 
     /// Pairs the events of one test run, with timestamps starting at `start_time`. Returns the start time for
@@ -152,6 +113,8 @@ impl HistoryBuilder {
         objects: &ObjectNames<'_>,
     ) -> ParseResult<i64> {
         self.is_reordered |= self.has_consumers && matches!(order, Order::Index(_));
+        self.calls = Pairer::default();
+        self.out.history.records.reserve(events.len() / 2);
         let mut next = start_time;
         let mut add = |event, now| {
             next = next.max(now + 1);
@@ -175,46 +138,34 @@ impl HistoryBuilder {
         objects: &ObjectNames<'_>,
     ) -> ParseResult<()> {
         let ClientEvent { client, key, kind, verb, has_reason, offsets, consumer, .. } = event;
-        let process = client.index();
-        if self.processes.len() <= process {
-            self.processes.resize_with(process + 1, ProcessState::default);
-        }
-        let name = || quoted(self.history.clients.name(client.0));
-        let state = &mut self.processes[process];
-        if state.run != objects.run {
-            *state = ProcessState { run: objects.run, ..ProcessState::default() };
-        }
+        let caller = Caller::Process(client, &self.out.history.clients);
         if kind == EventType::Invoke {
-            if let Some((_, pending, invoked_at)) = state.pending {
-                return Err(RawError::expected(
-                    offsets.event,
-                    format!("process {} to complete its pending `{pending}`", name()),
-                )
-                .found(format!("another invocation, of `{verb}`"))
-                .note_line(format!("the pending `{pending}` was invoked"), invoked_at));
-            }
-            state.pending = Some((self.history.records.len(), verb, offsets.event));
+            self.calls.call(caller, offsets.event, (self.out.history.records.len(), verb))?;
             return self.add_call(event, now, objects);
         }
-        let Some((index, pending, invoked_at)) = state.pending.take() else {
-            let found = format!("`{kind}` for `{verb}`");
-            return Err(
-                missing_invocation_error(offsets.event, &name(), state.last_completion_at).found(found)
-            );
+        let (index, pending) = match self.calls.complete(caller, offsets.event) {
+            Ok(call) => call,
+            Err(_) if kind == EventType::Info => {
+                self.unpaired += 1;
+                return Ok(());
+            }
+            Err(error) => return Err(error.found(format!("`{kind}` for `{verb}`"))),
         };
-        state.last_completion_at = Some(offsets.event);
+        let invoked_at = self.out.starts[index];
         if verb != pending {
-            let expected = format!("process {} to complete its pending `{pending}`", name());
+            let expected = format!("{} to complete its pending `{pending}`", caller.describe());
             return Err(RawError::expected(offsets.event, expected)
                 .found(format!("`{kind}` for `{verb}`"))
                 .note_line(format!("the pending `{pending}` was invoked"), invoked_at));
         }
-        self.spans[index].end = offsets.event;
-        if consumer.was_rebalanced {
-            self.rewriter.consumers.insert(index, consumer);
+        if let Some(span) = self.out.spans.get_mut(index) {
+            *span = Span { end: position(offsets.event), at: offsets.event, ..*span };
         }
-        let record = &mut self.history.records[index];
-        let pending_key = self.history.keys.name(record.key.0);
+        if consumer.was_rebalanced {
+            self.out.rewriter.consumers.insert(index, consumer);
+        }
+        let record = &mut self.out.history.records[index];
+        let pending_key = self.out.history.keys.name(record.key.0);
         if let Some(key) = key.map(|key| objects.name(Some(key))).filter(|key| key != pending_key) {
             return Err(RawError::expected(
                 offsets.event,
@@ -227,6 +178,15 @@ impl HistoryBuilder {
         let payload = event.payload;
         record.outcome = match kind {
             EventType::Ok => return self.complete(index, verb, payload, offsets),
+            EventType::Fail
+                if verb == Verb::CompareAndSet
+                    && let Some(details) = self.details.get_mut(&offsets.event)
+                    && details.has_stored_value(&self.naming) =>
+            {
+                details.screen(verb, &record.operation, &mut Outcome::Failed, &self.naming, false)?;
+                self.out.updates.record(index, verb, offsets.event, details);
+                Outcome::Failed
+            }
             EventType::Fail
                 if verb == Verb::CompareAndSet
                     && !has_reason
@@ -245,7 +205,7 @@ impl HistoryBuilder {
             }
             // A status such as 412 says more than that the operation failed.
             EventType::Fail
-                if self.updates.contains(index)
+                if self.out.updates.contains(index)
                     && self.details.get(&offsets.event).is_some_and(Details::is_mismatch) =>
             {
                 return self.complete(index, verb, Payload::Value(None), offsets);
@@ -262,30 +222,35 @@ impl HistoryBuilder {
         if let (Verb::Delete, Payload::Value(Some(value))) = (verb, &payload)
             && *value != Value::Null
         {
-            self.delete_arguments.insert(self.history.records.len(), value.clone());
+            self.delete_arguments.insert(self.out.history.records.len(), value.clone());
         }
         let operation = match payload {
             Payload::Steps(steps) => Operation::Transaction(steps),
             other => parse_operation(verb, other.into_value(), offsets, &mut self.workload)?,
         };
-        self.has_ambiguous_results |= has_ambiguous_result(&operation);
-        self.rewriter.record_call(self.history.records.len(), verb, &operation, offsets.event);
         // A poll that is a list of steps is parsed as `Append`, and continues from its consumer's
         // position. Any other poll may have requested an offset, so it is tracked only if the file
         // records consumer assignments.
         let has_steps = matches!(operation, Operation::Append(_));
         if matches!(verb, Verb::Dequeue | Verb::Transaction) && (has_steps || self.has_consumers) {
-            self.rewriter.consumers.insert(self.history.records.len(), consumer);
+            self.out.rewriter.consumers.insert(self.out.history.records.len(), consumer);
         }
         // In a file without invocations, the completion has the same offset and needs the same fields.
         let mut details = self.details.get(&offsets.event).cloned().unwrap_or_default();
         details.screen(verb, &operation, &mut Outcome::Unknown, &self.naming, false)?;
         self.survey.record("", verb, &operation, &Outcome::Unknown, &mut details);
-        self.updates.record(self.history.records.len(), verb, offsets.event, &mut details);
-        self.spans.push(Span { call: offsets.event, end: offsets.event });
-        let key = Key(self.history.keys.intern(&objects.name(key)));
+        if !self.out.transfers.is_empty() {
+            let call = position(offsets.event);
+            self.out.spans.push(Span { call, end: call, at: offsets.event });
+        }
+        let key = Key(self.out.history.keys.intern(&objects.name(key)));
         let (end, outcome) = (None, Outcome::Unknown);
-        self.history.records.push(Record { client, key, operation, call: now, end, outcome });
+        self.out.push(
+            Record { client, key, operation, call: now, end, outcome },
+            verb,
+            offsets.event,
+            &mut details,
+        );
         Ok(())
     }
 
@@ -301,7 +266,7 @@ impl HistoryBuilder {
             Payload::Results(steps, results) => (None, Some((steps, results))),
             other => (other.into_value(), None),
         };
-        let Self { history, workload, naming, updates, survey, .. } = self;
+        let Self { out: Interpreter { history, updates, starts, .. }, workload, naming, survey, .. } = self;
         let record = &mut history.records[index];
         let mut details = self.details.remove(&offsets.event).unwrap_or_default();
         if let Some(version) = workload.version(verb, value.as_ref()).filter(|_| !naming.ignores("version")) {
@@ -319,7 +284,7 @@ impl HistoryBuilder {
                 || naming.role(path).is_some()
                 || naming.ignores(path)
         };
-        let call_at = self.spans[index].call;
+        let call_at = starts[index];
         record.outcome = if let Some((steps, results)) = transaction {
             transaction_outcome(&record.operation, (&steps, results), offsets.value, call_at, workload)?
         } else if is_update && has_result() {
@@ -327,6 +292,18 @@ impl HistoryBuilder {
             if let Some(value) = value.filter(|value| argument.as_ref() != Some(value)) {
                 details.add_result(path, value, offsets.value, naming);
             }
+            Outcome::Ok(Reply::Done)
+        } else if verb == Verb::CompareAndSet
+            && naming.role(path).is_some_and(Role::is_stored_value)
+            && let Some(stored) = &value
+            && !matches!(stored, Value::List(_) | Value::Literal(_))
+        {
+            details.add_result(path, stored.clone(), offsets.value, naming);
+            Outcome::Ok(Reply::Done)
+        } else if verb == Verb::CompareAndSet
+            && matches!(value, None | Some(Value::Null))
+            && details.has_stored_value(naming)
+        {
             Outcome::Ok(Reply::Done)
         } else if let (Verb::Contains, Some(answer)) = (verb, details.answer(verb)) {
             Outcome::Ok(Reply::Answer(answer))
@@ -343,14 +320,5 @@ impl HistoryBuilder {
         );
         updates.record(index, verb, offsets.event, &mut details);
         Ok(())
-    }
-}
-
-/// Returns the error for a completion, at offset `at`, by a process that has no pending operation.
-fn missing_invocation_error(at: usize, process: &str, last_completion_at: Option<usize>) -> RawError {
-    let error = RawError::expected(at, format!("a preceding `:invoke` by process {process}"));
-    match last_completion_at {
-        Some(completed_at) => error.note_line("the process's previous operation completed", completed_at),
-        None => error.note("the process has no operation before this line"),
     }
 }

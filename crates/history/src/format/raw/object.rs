@@ -1,17 +1,16 @@
 //! Decodes JSON objects so that no field can be overlooked: a field that the decoder leaves is an error.
 
-use std::borrow::Cow;
-
 use anachron_vocabulary::Value;
 
-use super::{RawOperation, to_json};
+use super::RawOperation;
 use crate::format::Naming;
 use crate::format::aliases::{
     OutcomeHint, names_failure, normalize_name, parse_outcome_hint, parse_outcome_word, ranks,
 };
 use crate::format::error::{ParseResult, RawError, quoted};
-use crate::format::json::Json;
-use crate::format::json_fields::{Field, ReportedOutcome, for_each_member};
+use crate::format::json_fields::{Field, ReportedOutcome};
+use crate::format::naming::{names_option, option, quote_path};
+use crate::format::node::{Data, Node};
 use crate::format::verb::{ArgumentShape, Verb};
 
 /// Returns whether a field with this name describes how an operation was run or logged, rather than what it did.
@@ -30,7 +29,7 @@ pub fn null_means_absent(name: &str) -> bool {
     ["prev", "old", "prior", "expect", "ifvalue"].iter().any(|prefix| name.starts_with(prefix))
 }
 
-/// Returns what a built-in model would take one of an operation's other fields for, and the rule that declares it.
+/// Returns what a built-in model would take one of an operation's other fields for, and the option that declares it.
 pub fn declaration_hint(
     operation: &RawOperation<'_>,
     name: &str,
@@ -39,7 +38,7 @@ pub fn declaration_hint(
     let ranks = ranks(name).filter(|_| *value != Value::Null)?;
     let is_strong = |field: Field| ranks[field as usize].is_some_and(|rank| !rank.is_weak);
     let hint = ranks[Field::Outcome as usize]
-        .map(|_| parse_outcome_hint(name, Json::new(&to_json(value), 0), parse_outcome_word));
+        .map(|_| parse_outcome_hint(name, &Node::from_value(0, value), parse_outcome_word));
     // A name such as `val` fits both an argument and a result.
     let needs_argument =
         Verb::from_alias(operation.f).is_some_and(|verb| verb.argument_shape() != ArgumentShape::Ignored);
@@ -47,17 +46,21 @@ pub fn declaration_hint(
     Some(match hint {
         Some(OutcomeHint::Outcome(outcome)) if outcome != ReportedOutcome::Ok => (
             "outcome",
-            if names_failure(name) { format!("'unknown if {name}'") } else { format!("outcome={name}") },
+            if names_failure(name) {
+                names_option(&format!("unknown if {}", quote_path(name)))
+            } else {
+                option("outcome", name)
+            },
         ),
-        _ if is_strong(Field::Key) && *operation.key == Value::Null => ("key", format!("key={name}")),
+        _ if is_strong(Field::Key) && *operation.key == Value::Null => ("key", option("key", name)),
         _ if is_strong(Field::Ret)
             && *operation.ret == Value::Null
             && value != operation.arg
             && !(may_be_argument && needs_argument) =>
         {
-            ("result", format!("{}.ret={name}", operation.f))
+            ("result", option(&format!("{}.ret", operation.f), name))
         }
-        _ if may_be_argument => ("argument", format!("{}.arg={name}", operation.f)),
+        _ if may_be_argument => ("argument", option(&format!("{}.arg", operation.f), name)),
         _ => return None,
     })
 }
@@ -66,7 +69,7 @@ pub fn declaration_hint(
 pub(in crate::format) struct Object<'a> {
     /// The offset of the object.
     pub(in crate::format) at: usize,
-    members: Vec<(Cow<'a, str>, Json<'a>)>,
+    members: Vec<Node<'a>>,
     /// The fields that the user ignores, or `None` if the object has already been validated.
     names: Option<&'a Naming>,
     /// Whether the object lacks a revision, which an unknown integer field may therefore hold.
@@ -74,25 +77,33 @@ pub(in crate::format) struct Object<'a> {
 }
 
 impl<'a> Object<'a> {
-    /// Consumes an object or `null`, and decodes it.
+    /// Decodes an object or `null`.
     pub(in crate::format) fn read<T>(
-        json: &mut Json<'a>,
+        mut node: Node<'a>,
         names: Option<&'a Naming>,
         decode: impl FnOnce(&mut Self) -> ParseResult<T>,
     ) -> ParseResult<T> {
-        let mut object = Self { at: json.at, members: Vec::new(), names, lacks_revision: false };
-        if !json.token("null") {
-            object.members = members(json)?;
+        node.open(1)?;
+        let mut members = match node.data {
+            Data::Null => Vec::new(),
+            Data::Map(members) => members,
+            _ => return Err(invalid(&node, "an object")),
+        };
+        members.sort_by(|left, right| left.name.cmp(&right.name));
+        if let Some(pair) = members.windows(2).find(|pair| pair[0].name == pair[1].name) {
+            return Err(RawError::expected(pair[1].at, "unique field names"));
         }
+        let mut object = Self { at: node.at, members, names, lacks_revision: false };
         let decoded = decode(&mut object)?;
-        object.members.retain(|(name, value)| value.peek() != Some(b'n') || null_means_absent(name));
-        match object.members.iter().find(|(name, _)| names.is_some_and(|names| !names.ignores(name))) {
+        object.members.retain(|value| !value.is_null() || null_means_absent(&value.name));
+        match object.members.iter().find(|Node { name, .. }| names.is_some_and(|names| !names.ignores(name)))
+        {
             None => Ok(decoded),
-            Some((name, value)) => {
-                let option = |role: &str| quoted(&format!("--names {role}={name}"));
+            Some(value @ Node { name, .. }) => {
+                let option = |role: &str| option(role, name);
                 let ignore =
                     format!("if this field is neither a condition nor a result, pass {}", option("ignore"));
-                let may_be_revision = object.lacks_revision && matches!(value.peek(), Some(b'0'..=b'9'));
+                let may_be_revision = object.lacks_revision && value.is_number();
                 Err(RawError::expected(value.at, "only fields that the model checks")
                     .found(format!("the field {}", quoted(name)))
                     .note(if may_be_revision {
@@ -105,13 +116,13 @@ impl<'a> Object<'a> {
     }
 
     pub(in crate::format) fn skip_metadata(&mut self) {
-        self.members.retain(|(name, _)| !is_metadata(name));
+        self.members.retain(|Node { name, .. }| !is_metadata(name));
     }
 
     /// Removes a field. As in Go, its name is case-insensitive.
-    pub(in crate::format) fn take(&mut self, name: &str) -> Option<Json<'a>> {
-        let index = self.members.iter().position(|(member, _)| member.eq_ignore_ascii_case(name))?;
-        Some(self.members.remove(index).1).filter(|value| value.peek() != Some(b'n'))
+    pub(in crate::format) fn take(&mut self, name: &str) -> Option<Node<'a>> {
+        let index = self.members.iter().position(|member| member.name.eq_ignore_ascii_case(name))?;
+        Some(self.members.remove(index)).filter(|value| !value.is_null())
     }
 
     /// Returns an error at the start of the object.
@@ -120,15 +131,16 @@ impl<'a> Object<'a> {
     }
 
     pub(in crate::format) fn value(&mut self, name: &str) -> ParseResult<Value> {
-        self.take(name).map_or(Ok(Value::Null), |mut json| json.value())
+        self.take(name).map_or(Ok(Value::Null), |node| node.value())
     }
 
     pub(in crate::format) fn text(&mut self, name: &str) -> ParseResult<String> {
-        self.take(name).map_or(Ok(String::new()), |mut json| json.string("a string").map(Cow::into_owned))
+        let Some(node) = self.take(name) else { return Ok(String::new()) };
+        node.text().map(String::from).ok_or_else(|| invalid(&node, "a string"))
     }
 
     pub(in crate::format) fn optional_integer(&mut self, name: &str) -> ParseResult<Option<i64>> {
-        self.take(name).map(|mut json| json.integer("an integer")).transpose()
+        self.take(name).map(|node| node.integer().ok_or_else(|| invalid(&node, "an integer"))).transpose()
     }
 
     pub(in crate::format) fn integer(&mut self, name: &str) -> ParseResult<i64> {
@@ -136,11 +148,8 @@ impl<'a> Object<'a> {
     }
 
     pub(in crate::format) fn boolean(&mut self, name: &str) -> ParseResult<bool> {
-        let Some(json) = self.take(name) else { return Ok(false) };
-        match json.peek() {
-            Some(first @ (b't' | b'f')) => Ok(first == b't'),
-            _ => Err(RawError::expected(json.at, "`true` or `false`")),
-        }
+        self.take(name)
+            .map_or(Ok(false), |node| node.flag().ok_or_else(|| invalid(&node, "`true` or `false`")))
     }
 
     pub(in crate::format) fn object<T>(
@@ -148,7 +157,7 @@ impl<'a> Object<'a> {
         name: &str,
         decode: impl FnOnce(&mut Self) -> ParseResult<T>,
     ) -> ParseResult<Option<T>> {
-        self.take(name).map(|mut json| Self::read(&mut json, self.names, decode)).transpose()
+        self.take(name).map(|node| Self::read(node, self.names, decode)).transpose()
     }
 
     pub(in crate::format) fn list<T>(
@@ -156,29 +165,16 @@ impl<'a> Object<'a> {
         name: &str,
         mut decode: impl FnMut(&mut Self) -> ParseResult<T>,
     ) -> ParseResult<Vec<T>> {
-        let mut list = Vec::new();
-        if let Some(mut json) = self.take(name) {
-            json.elements("an array", |json| {
-                Self::read(json, self.names, &mut decode).map(|item| list.push(item))
-            })?;
-        }
-        Ok(list)
+        self.elements(name)?.into_iter().map(|node| Self::read(node, self.names, &mut decode)).collect()
+    }
+
+    pub(in crate::format) fn elements(&mut self, name: &str) -> ParseResult<Vec<Node<'a>>> {
+        let Some(mut node) = self.take(name) else { return Ok(Vec::new()) };
+        node.open(1)?;
+        if let Data::List(elements) = node.data { Ok(elements) } else { Err(invalid(&node, "an array")) }
     }
 }
 
-/// Consumes an object, and returns the name and the value of each field.
-pub(super) fn members<'a>(json: &mut Json<'a>) -> ParseResult<Vec<(Cow<'a, str>, Json<'a>)>> {
-    if json.peek() != Some(b'{') {
-        return Err(RawError::expected(json.at, "an object"));
-    }
-    let (start, mut members) = (json.clone(), Vec::new());
-    for_each_member(json, |_, name, at| {
-        members.push((name, start.moved_to(at)));
-        Ok(())
-    })?;
-    members.sort_by(|left, right| left.0.cmp(&right.0));
-    match members.windows(2).find(|pair| pair[0].0 == pair[1].0) {
-        Some(pair) => Err(RawError::expected(pair[1].1.at, "unique field names")),
-        None => Ok(members),
-    }
+fn invalid(node: &Node<'_>, expected: &str) -> RawError {
+    RawError::expected(node.at, expected).found(quoted(&super::to_json(&node.value().unwrap_or_default())))
 }

@@ -3,104 +3,73 @@
 //! Only the client, the key, the times and the outcome of an operation have a meaning here. An object is a complete
 //! operation, as in the native format and Porcupine's, or an event of the native format, Jepsen or Porcupine.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_vocabulary::{ClientId, Key, OperationId, Outcome, Value};
 
-use super::object::{is_metadata, members};
-use super::translate::{edn_to_lines, name_of};
+use super::object::is_metadata;
+use super::translate::name_of;
 use super::{RawModel, RawOperation, succeeded};
 use crate::format::aliases::{
     OutcomeHint, declared_outcome_name, normalize_name, parse_outcome_hint, parse_outcome_word, ranks,
 };
-use crate::format::error::{ParseResult, RawError, count_newlines, quoted};
-use crate::format::ignored::{Ledger, Usage, add_ignored, wrapper_note};
-use crate::format::json::Json;
-use crate::format::json_fields::{Field, ReportedOutcome, find};
-use crate::format::json_objects::{Layout, for_each, unwrap_history, wrapper_fields};
+use crate::format::error::{ParseResult, RawError, quoted};
+use crate::format::ignored::{Ledger, Usage};
+use crate::format::json_fields::{Field, ReportedOutcome};
 use crate::format::json_operation::unknown_outcome_error;
-use crate::format::naming::Inferred;
+use crate::format::naming::{Form, Inferred};
+use crate::format::node::{Data, Node, Row};
+use crate::format::pairer::{Caller, Pairer, UNPAIRED};
+use crate::format::source::Source;
 use crate::format::timestamp::TimeFormat;
 use crate::format::verb::{ArgumentShape, Verb};
-use crate::format::{FaultEvent, Format, Naming, Note, Parsed, ReadOptions, json_lines, watch};
-use crate::{History, Malformed, Record, Servers, TimeUnit, Timestamp};
+use crate::format::{FaultEvent, Naming, Note, Parsed, ReadOptions, Reading, json_lines, watch};
+use crate::{History, Malformed, Record, TimeUnit, Timestamp};
 
 /// Reads raw operations if the options ask for them or the history has watches. Otherwise returns the result of
 /// `interpret`, which reads the operations of the built-in models.
 pub(in crate::format) fn parse_or(
-    format: Format,
-    text: &str,
+    source: Source<'_>,
+    texts: &[(usize, &str)],
     options: &ReadOptions,
-    interpret: impl FnOnce() -> ParseResult<Parsed>,
-) -> ParseResult<Parsed> {
+    interpret: impl FnOnce() -> ParseResult<Reading>,
+) -> ParseResult<Reading> {
+    let source = Source { is_plain: true, has_porcupine_events: false, ..source };
     let mut has_watch = false;
     if options.raw {
-        return parse(format, text, options, RawModel::Custom, &mut has_watch);
+        return parse(source, &options.names, RawModel::Custom, &mut has_watch);
     }
     interpret().or_else(|error| {
-        let parsed = (text.contains("watch") || options.names.to_string().contains("watch"))
-            .then(|| parse(format, text, options, RawModel::Watch, &mut has_watch));
+        let rules = source.mapping.unwrap_or(&options.names).to_string();
+        let parsed = (texts.iter().any(|(_, text)| text.contains("watch")) || rules.contains("watch"))
+            .then(|| parse(source, &options.names, RawModel::Watch, &mut has_watch));
         parsed.filter(|_| has_watch).unwrap_or(Err(error))
     })
 }
 
-fn parse(
-    format: Format,
-    text: &str,
-    options: &ReadOptions,
-    model: RawModel,
-    has_watch: &mut bool,
-) -> ParseResult<Parsed> {
-    match format {
-        Format::JsonLines => parse_json(text, options, model, has_watch),
-        Format::Edn => {
-            let (lines, offsets) = edn_to_lines(text)?;
-            let source = |at| offsets[offsets.partition_point(|&(line, _)| line <= at) - 1].1;
-            let parsed =
-                parse_json(&lines, options, model, has_watch).map_err(|error| error.map_offsets(source))?;
-            Ok(Parsed { format, ..parsed })
+fn parse(source: Source<'_>, names: &Naming, model: RawModel, has_watch: &mut bool) -> ParseResult<Reading> {
+    let mut inferred = Inferred::default();
+    let mut lines = Vec::new();
+    let notes = source.for_each(&mut |row| {
+        let mut members: Vec<&Node<'_>> = row.members.iter().collect();
+        members.sort_by(|left, right| left.name.cmp(&right.name));
+        if let Some(pair) = members.windows(2).find(|pair| pair[0].name == pair[1].name) {
+            return Err(row.duplicate(pair[1]));
         }
-        Format::JepsenLog => Err(RawError::expected(0, "JSON, EDN or a table")
-            .found("a Jepsen log")
-            .note("to use a custom model, check the test's `history.edn`")),
-    }
-}
-
-fn parse_json(
-    text: &str,
-    options: &ReadOptions,
-    model: RawModel,
-    has_watch: &mut bool,
-) -> ParseResult<Parsed> {
-    let (layout, prepared) = Layout::detect(text);
-    let (others, layout, prepared) = match unwrap_history(&prepared, layout) {
-        Some(array) => (wrapper_fields(&prepared, layout, &array), Layout::Array, Cow::Owned(array)),
-        None => (Vec::new(), layout, prepared),
-    };
-    let (names, mut inferred, mut lines) = (&options.names, Inferred::new(options), Vec::new());
-    let truncated = for_each(&prepared, layout, |json| {
-        let line = Line::read(&mut Fields {
-            object: json.clone(),
-            members: members(json)?,
-            names,
-            inferred: &mut inferred,
-        })?;
+        let line = Line::read(&mut Fields { row, members, names, inferred: &mut inferred })?;
         *has_watch |= line.f == "watch";
+        if line.is_positional && source.is_split() {
+            return Err(RawError::expected(
+                row.at,
+                "`call` and `return` times, which this model needs to merge files or arrays",
+            )
+            .found("an event"));
+        }
         lines.push(line);
         Ok(())
     })?;
     let (time_unit, time_scale) = assign_times(&mut lines)?;
-    let mut parsed = Parsed {
-        history: History { time_unit, ..History::default() },
-        format: Format::JsonLines,
-        initial_hint: None,
-        notes: Vec::from_iter(
-            truncated.then(|| Note::LastLineCut { line: count_newlines(text.trim_end()) + 1 }),
-        ),
-        faults: Vec::new(),
-        servers: Servers::default(),
-    };
+    let mut parsed = Reading::new(History { time_unit, ..History::default() }, notes, None).parsed;
     parsed.history.set_time_scale(time_scale);
     let operations = pair(lines, &mut parsed)?;
     if operations.is_empty() {
@@ -121,7 +90,9 @@ fn parse_json(
             json_lines::reassign_clients(&mut parsed.history);
         }
         Err(Malformed::OverlapWithinClient(earlier, later)) => {
-            return Err(overlap(offset(later), offset(earlier)));
+            return Err(
+                Caller::Client(&operations[later.index()].client).overlap(offset(later), offset(earlier))
+            );
         }
         Err(Malformed::EndsBeforeCall(id) | Malformed::OkWithoutReturn(id)) => {
             return Err(RawError::expected(offset(id), "a return time no earlier than the call time"));
@@ -131,13 +102,11 @@ fn parse_json(
         watch::validate(&parsed.history, names).map_err(|(id, error)| error.map_offsets(|_| offset(id)))?;
         parsed.notes.extend(skipped_metadata(&operations).note(std::iter::empty(), names));
     }
-    add_ignored(&mut parsed.notes, wrapper_note(&others, names));
-    parsed.notes.extend(inferred.note());
-    Ok(parsed)
+    Ok(Reading { inferred, ..parsed.into() })
 }
 
 /// Returns the fields that the `watch` model skips, in operations and in the events that they return.
-fn skipped_metadata(operations: &[Line<'_>]) -> Ledger {
+fn skipped_metadata(operations: &[Line]) -> Ledger {
     let mut names = BTreeSet::new();
     for operation in operations {
         let events = if let (Value::List(events), true) = (&operation.ret, operation.f.starts_with("watch")) {
@@ -157,53 +126,46 @@ fn skipped_metadata(operations: &[Line<'_>]) -> Ledger {
     ledger
 }
 
-fn overlap(at: usize, earlier: usize) -> RawError {
-    RawError::expected(at, "at most one pending operation per client")
-        .found("a call before the previous operation returned")
-        .note_line("concurrent operations need different clients; the pending operation is", earlier)
-}
-
 /// The fields of an object that have not been given a role.
 struct Fields<'a, 'i> {
     inferred: &'i mut Inferred,
-    object: Json<'a>,
-    members: Vec<(Cow<'a, str>, Json<'a>)>,
+    row: &'a Row<'a>,
+    members: Vec<&'a Node<'a>>,
     names: &'a Naming,
 }
 
 impl<'a> Fields<'a, '_> {
-    fn take_if(&mut self, accept: impl Fn(&str, &Json<'a>) -> bool) -> Option<Json<'a>> {
-        let index = self.members.iter().position(|(name, value)| accept(name, value))?;
-        Some(self.members.remove(index).1)
+    fn take_if(&mut self, accept: impl Fn(&str, &Node<'_>) -> bool) -> Option<&'a Node<'a>> {
+        let index = self.members.iter().position(|node| accept(&node.name, node))?;
+        Some(self.members.remove(index))
     }
 
     /// Removes the field that the user mapped to one of `aliases`, or else the first of them that is present.
-    fn take(&mut self, aliases: &[&str]) -> Option<Json<'a>> {
+    fn take(&mut self, aliases: &[&'static str]) -> Option<&'a Node<'a>> {
         if let Some(path) = aliases.iter().find_map(|alias| self.names.field(alias)) {
-            let nested = find(self.object.clone(), path).ok()?.map(|at| self.object.moved_to(at));
-            return self.take_if(|name, _| name == path).or(nested);
+            return self.take_if(|name, _| name == path).or(self.row.get(path));
         }
         aliases.iter().find_map(|alias| self.infer(aliases[0], |name| name.eq_ignore_ascii_case(alias)))
     }
 
     /// Removes the first field whose name may stand for `standard`.
-    fn infer(&mut self, standard: &str, accept: impl Fn(&str) -> bool) -> Option<Json<'a>> {
-        let (name, json) = self.members.remove(self.members.iter().position(|(name, _)| accept(name))?);
-        if name != standard {
-            self.inferred.field(None, standard, &name);
+    fn infer(&mut self, standard: &'static str, accept: impl Fn(&str) -> bool) -> Option<&'a Node<'a>> {
+        let node = self.members.remove(self.members.iter().position(|node| accept(&node.name))?);
+        if node.name != standard {
+            self.inferred.add(None, Form::Field(standard), &node.name);
         }
-        Some(json)
+        Some(node)
     }
 
-    fn value(&mut self, aliases: &[&str]) -> ParseResult<Value> {
-        self.take(aliases).map_or(Ok(Value::Null), |mut json| json.value())
+    fn value(&mut self, aliases: &[&'static str]) -> ParseResult<Value> {
+        self.take(aliases).map_or(Ok(Value::Null), Node::value)
     }
 
-    fn name(&mut self, aliases: &[&str]) -> ParseResult<String> {
+    fn name(&mut self, aliases: &[&'static str]) -> ParseResult<String> {
         self.value(aliases).map(|value| name_of(&value))
     }
 
-    fn time(&mut self, field: Field) -> Option<Json<'a>> {
+    fn time(&mut self, field: Field) -> Option<&'a Node<'a>> {
         let is_alias = |name: &str| ranks(name).is_some_and(|ranks| ranks[field as usize].is_some());
         self.take(&[field.name()]).or_else(|| self.infer(field.name(), is_alias))
     }
@@ -211,15 +173,14 @@ impl<'a> Fields<'a, '_> {
     /// Removes the outcome. A field such as `status` is left to the model unless it names one.
     fn outcome(&mut self) -> ParseResult<Option<ReportedOutcome>> {
         let names = self.names;
-        let parse = |json: &Json<'a>| {
-            let outcome = parse_outcome_word(names.outcome(&name_of(&json.clone().value().ok()?)))?;
+        let parse = |node: &Node<'_>| {
+            let outcome = parse_outcome_word(names.outcome(&name_of(&node.value().ok()?)))?;
             matches!(outcome, ReportedOutcome::Ok | ReportedOutcome::Fail | ReportedOutcome::Unknown)
                 .then_some(outcome)
         };
-        if let Some(json) = self.take(&["outcome"]).filter(|json| json.peek() != Some(b'n')) {
-            let hint =
-                || parse_outcome_hint(declared_outcome_name(names.outcome_path()), json.clone(), |_| None);
-            return match parse(&json).map_or_else(hint, OutcomeHint::Outcome) {
+        if let Some(node) = self.take(&["outcome"]).filter(|node| !node.is_null()) {
+            let hint = || parse_outcome_hint(declared_outcome_name(names.outcome_path()), node, |_| None);
+            return match parse(node).map_or_else(hint, OutcomeHint::Outcome) {
                 OutcomeHint::Outcome(outcome @ (ReportedOutcome::Ok | ReportedOutcome::Fail)) => {
                     Ok(Some(outcome))
                 }
@@ -227,16 +188,13 @@ impl<'a> Fields<'a, '_> {
                     ReportedOutcome::Unknown | ReportedOutcome::NotOk | ReportedOutcome::Error,
                 ) => Ok(Some(ReportedOutcome::Unknown)),
                 OutcomeHint::Empty | OutcomeHint::Known => Ok(None),
-                _ => names.other_outcome().map(Some).ok_or_else(|| {
-                    unknown_outcome_error(json.at, &name_of(&json.clone().value().unwrap_or_default()))
+                _ => self.inferred.other_outcome(names, &node.word()).map(Some).ok_or_else(|| {
+                    unknown_outcome_error(node.at, &name_of(&node.value().unwrap_or_default()))
                 }),
             };
         }
         let is_free = names.field("outcome").is_none();
-        Ok(self
-            .take_if(|name, json| is_free && name == "status" && parse(json).is_some())
-            .as_ref()
-            .and_then(parse))
+        Ok(self.take_if(|name, node| is_free && name == "status" && parse(node).is_some()).and_then(parse))
     }
 }
 
@@ -252,7 +210,7 @@ enum Kind {
 
 /// An operation or an event.
 #[derive(Default)]
-struct Line<'a> {
+struct Line {
     at: usize,
     kind: Kind,
     client: String,
@@ -265,27 +223,28 @@ struct Line<'a> {
     outcome: Option<ReportedOutcome>,
     node: String,
     fields: BTreeMap<String, Value>,
-    /// The call time and the return time, before [`assign_times`] has parsed them.
-    time_fields: [Option<Json<'a>>; 2],
+    /// The call time and the return time, before [`assign_times`] has parsed them, with their offsets. An event that is
+    /// ordered by its position has its `index` or else its `time`, if any.
+    time_fields: [Option<(usize, Value)>; 2],
     times: [Option<i64>; 2],
-    /// For an event that is ordered by its position, its `index` or else its `time`, if it has one.
-    position: Option<Json<'a>>,
     is_positional: bool,
     is_porcupine_event: bool,
     is_in_nanoseconds: bool,
 }
 
-impl<'a> Line<'a> {
-    fn read(fields: &mut Fields<'a, '_>) -> ParseResult<Self> {
+impl Line {
+    fn read(fields: &mut Fields<'_, '_>) -> ParseResult<Self> {
         let names = fields.names;
-        fields.members.retain(|(name, _)| !names.ignores(name) || names.is_standard_field(name));
-        if fields.object.rest().starts_with(b"{\"v\":1,") {
+        fields.members.retain(|node| !names.ignores(&node.name) || names.is_standard_field(&node.name));
+        if fields.row.members.first().is_some_and(|first| {
+            first.name == "v" && first.source == "1" && first.at == fields.row.at + r#"{"v":"#.len()
+        }) {
             fields.take(&["v"]);
         }
         let recorded =
             [fields.value(&["client", "clientid", "client_id", "process"])?, fields.value(&["key"])?];
         let mut line = Self {
-            at: fields.object.at,
+            at: fields.row.at,
             client: name_of(&recorded[0]),
             key: name_of(&recorded[1]),
             recorded,
@@ -294,35 +253,41 @@ impl<'a> Line<'a> {
             is_in_nanoseconds: fields.name(&["time_unit"])? == "ns",
             ..Self::default()
         };
-        let event = fields.take_if(|name, json| {
+        let event = fields.take_if(|name, node| {
             name == names.field("event").unwrap_or("event")
-                && ["\"call\"", "\"return\"", "\"fault\""].iter().any(|word| json.clone().token(word))
+                && matches!(node.text(), Some("call" | "return" | "fault"))
         });
-        line.kind = match event.map(|json| json.rest()[1]) {
-            Some(b'c') => Kind::Call,
-            Some(b'r') => Kind::Return,
+        line.kind = match event.and_then(Node::text) {
+            Some("call") => Kind::Call,
+            Some("return") => Kind::Return,
             Some(_) => Kind::Fault,
             None => Kind::Complete,
         };
         if line.kind == Kind::Fault {
             (line.f, line.arg) = (fields.name(&["name"])?, fields.value(&["value"])?);
-            line.time_fields[0] = fields.take(&["at"]);
+            line.time_fields[0] = keep(fields.take(&["at"]));
         } else if line.kind != Kind::Complete || !line.read_event(fields)? {
             line.read_operation(fields)?;
         }
-        for (name, json) in &mut fields.members {
-            line.fields.insert(name.to_string(), json.value()?);
+        if let Some(owner) = fields.row.owner
+            && line.client.is_empty()
+        {
+            owner.clone_into(&mut line.client);
+            line.recorded[0] = owner.into();
+        }
+        for node in &fields.members {
+            line.fields.insert(node.name.to_string(), node.value()?);
         }
         Ok(line)
     }
 
     /// Reads an event of Jepsen or Porcupine. Returns `false` if the object is neither.
-    fn read_event(&mut self, fields: &mut Fields<'a, '_>) -> ParseResult<bool> {
+    fn read_event(&mut self, fields: &mut Fields<'_, '_>) -> ParseResult<bool> {
         let names = fields.names;
-        if fields.members.iter().any(|(name, _)| normalize_name(name) == "call") {
+        if fields.members.iter().any(|node| normalize_name(&node.name) == "call") {
             return Ok(false);
         }
-        let event_type = |json: &Json<'a>| match names.outcome(&json.clone().string("a type").ok()?) {
+        let event_type = |node: &Node<'_>| match names.outcome(node.text()?) {
             "invoke" => Some((Kind::Call, None)),
             "ok" => Some((Kind::Return, Some(ReportedOutcome::Ok))),
             "fail" => Some((Kind::Return, Some(ReportedOutcome::Fail))),
@@ -330,14 +295,12 @@ impl<'a> Line<'a> {
             _ => None,
         };
         let type_field = names.field("type").unwrap_or("type");
-        let jepsen = fields.take_if(|name, json| name == type_field && event_type(json).is_some());
-        if let Some((kind, outcome)) = jepsen.as_ref().and_then(event_type) {
+        let jepsen = fields.take_if(|name, node| name == type_field && event_type(node).is_some());
+        if let Some((kind, outcome)) = jepsen.and_then(event_type) {
             (self.kind, self.outcome) = (if self.client == "nemesis" { Kind::Fault } else { kind }, outcome);
-            self.position = fields.take(&["index"]).or(fields.take(&["time"]));
-        } else if let Some(kind) =
-            fields.take_if(|name, json| name == "Kind" && matches!(json.peek(), Some(b't' | b'f')))
-        {
-            self.kind = if kind.peek() == Some(b't') { Kind::Return } else { Kind::Call };
+            self.time_fields[0] = keep(fields.take(&["index"]).or(fields.take(&["time"])));
+        } else if let Some(kind) = fields.take_if(|name, node| name == "Kind" && node.flag().is_some()) {
+            self.kind = if kind.flag() == Some(true) { Kind::Return } else { Kind::Call };
             (self.client, self.is_porcupine_event) = (fields.name(&["id"])?, true);
         } else {
             return Ok(false);
@@ -348,7 +311,7 @@ impl<'a> Line<'a> {
         Ok(true)
     }
 
-    fn read_operation(&mut self, fields: &mut Fields<'a, '_>) -> ParseResult<()> {
+    fn read_operation(&mut self, fields: &mut Fields<'_, '_>) -> ParseResult<()> {
         // An event has one time, so a field such as the `end` of a range is not the other.
         let call = if self.kind == Kind::Return { fields.take(&["call"]) } else { fields.time(Field::Call) };
         let end = if self.kind == Kind::Call { fields.take(&["return"]) } else { fields.time(Field::Return) };
@@ -356,13 +319,12 @@ impl<'a> Line<'a> {
         self.arg = fields.value(&["arg", "argument", "args", "input"])?;
         self.ret = fields.value(&["ret", "result", "output"])?;
         // As for a built-in model, `value` is the argument of an operation that takes one. It also remains a field.
-        if let Some((_, json)) =
-            fields.members.iter().find(|(name, _)| name == "value" && self.arg == Value::Null)
+        if let Some(node) = fields.members.iter().find(|node| node.name == "value" && self.arg == Value::Null)
             && self.kind != Kind::Return
             && fields.names.field("arg").is_none()
             && Verb::from_alias(&self.f).is_some_and(|verb| verb.argument_shape() == ArgumentShape::Value)
         {
-            self.arg = json.clone().value()?;
+            self.arg = node.value()?;
         }
         let is_blank =
             self.client.is_empty() && self.f.is_empty() && self.arg == Value::Null && self.ret == Value::Null;
@@ -378,7 +340,7 @@ impl<'a> Line<'a> {
         {
             return Err(missing("return").note("write `\"return\":null` if the outcome is unknown"));
         }
-        self.time_fields = [call, end].map(|time| time.filter(|json| json.peek() != Some(b'n')));
+        self.time_fields = [keep(call), keep(end)];
         if self.kind != Kind::Return && self.time_fields[0].is_none() {
             return Err(missing("call"));
         }
@@ -455,17 +417,27 @@ impl<'a> Line<'a> {
     }
 }
 
+/// Copies a time out of its record, at its full precision.
+fn keep(time: Option<&Node<'_>>) -> Option<(usize, Value)> {
+    let node = time.filter(|node| !node.is_null())?;
+    Some((
+        node.at,
+        if let Data::Integer(time) = node.data { time.into() } else { Value::from(&*node.word()) },
+    ))
+}
+
 /// Parses the timestamps, and returns their unit and scale. Events of Jepsen and Porcupine are instead sorted and numbered.
-fn assign_times(lines: &mut [Line<'_>]) -> ParseResult<(TimeUnit, i64)> {
+fn assign_times(lines: &mut [Line]) -> ParseResult<(TimeUnit, i64)> {
     let mut format = TimeFormat::default();
     // The first pass settles the scale, which depends on whether any timestamp has a fraction.
     for _ in 0..2 {
         for line in &mut *lines {
-            let fields =
-                if line.is_positional { [line.position.clone(), None] } else { line.time_fields.clone() };
-            for (time, field) in line.times.iter_mut().zip(fields) {
+            for (time, field) in line.times.iter_mut().zip(&line.time_fields) {
                 *time = field
-                    .map(|mut json| format.read(&mut json, "a number or an RFC 3339 date"))
+                    .as_ref()
+                    .map(|(at, value)| {
+                        format.read(&Node::from_value(*at, value), "a number or an RFC 3339 date")
+                    })
                     .transpose()?;
             }
         }
@@ -490,8 +462,9 @@ fn assign_times(lines: &mut [Line<'_>]) -> ParseResult<(TimeUnit, i64)> {
 }
 
 /// Joins calls and returns into operations, and moves the faults to `parsed`.
-fn pair<'a>(lines: Vec<Line<'a>>, parsed: &mut Parsed) -> ParseResult<Vec<Line<'a>>> {
-    let (mut operations, mut pending, mut remarks) = (Vec::<Line<'a>>::new(), BTreeMap::new(), 0);
+fn pair(lines: Vec<Line>, parsed: &mut Parsed) -> ParseResult<Vec<Line>> {
+    let (mut operations, mut pending, mut remarks) = (Vec::<Line>::new(), Pairer::default(), 0);
+    let mut unpaired = 0;
     for line in lines {
         match line.kind {
             Kind::Remark => remarks += 1,
@@ -502,19 +475,18 @@ fn pair<'a>(lines: Vec<Line<'a>>, parsed: &mut Parsed) -> ParseResult<Vec<Line<'
             }
             Kind::Complete => operations.push(line),
             Kind::Call => {
-                if let Some(earlier) = pending.insert(line.client.clone(), operations.len()) {
-                    return Err(overlap(line.at, operations[earlier].at));
-                }
+                pending.call(Caller::Client(&line.client), line.at, operations.len())?;
                 operations.push(line);
             }
-            Kind::Return => {
-                let call = pending.remove(&line.client);
-                let call = call.ok_or_else(|| json_lines::unmatched_return_error(line.at, &line.client))?;
-                operations[call].complete(line)?;
-            }
+            Kind::Return => match pending.complete(Caller::Client(&line.client), line.at) {
+                Err(_) if line.is_positional && line.outcome == Some(ReportedOutcome::Unknown) => {
+                    unpaired += 1;
+                }
+                call => operations[call?].complete(line)?,
+            },
         }
     }
-    anachron_sorted::by_key(&mut parsed.faults, |fault| fault.at);
+    parsed.notes.extend((unpaired > 0).then_some(Note::LeftOut { count: unpaired, what: UNPAIRED }));
     parsed.notes.extend((remarks > 0).then_some(Note::Remarks(remarks)));
     Ok(operations)
 }

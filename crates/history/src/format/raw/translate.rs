@@ -1,10 +1,9 @@
-//! Translates values and EDN events to JSON. A keyword becomes a string, and a set becomes an array.
+//! Translates values to JSON. A keyword becomes a string, and a set becomes an array.
 
 use anachron_vocabulary::Value;
 
 use crate::format::canonical::quote;
-use crate::format::edn::{Edn, map_entries, set_elements};
-use crate::format::error::{ParseResult, RawError};
+use crate::format::edn::{map_entries, set_elements};
 use crate::format::json::Json;
 
 /// Returns a value as JSON text.
@@ -33,7 +32,7 @@ pub fn to_json(value: &Value) -> String {
 }
 
 /// Returns the text of a value that names something, such as a client or a key.
-pub(super) fn name_of(value: &Value) -> String {
+pub(in crate::format) fn name_of(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::Text(text) => text.to_string(),
@@ -42,27 +41,7 @@ pub(super) fn name_of(value: &Value) -> String {
     }
 }
 
-pub(super) fn object_json<'a>(members: impl Iterator<Item = (&'a str, &'a Value)>) -> String {
+pub(in crate::format) fn object_json<'a>(members: impl Iterator<Item = (&'a str, &'a Value)>) -> String {
     let members = members.map(|(name, value)| format!("{}:{}", to_json(&name.into()), to_json(value)));
     format!("{{{}}}", members.collect::<Vec<_>>().join(","))
-}
-
-/// Translates a file of EDN maps to JSON Lines. Also returns the offset of each line and of its map.
-pub(in crate::format) fn edn_to_lines(text: &str) -> ParseResult<(String, Vec<(usize, usize)>)> {
-    let (mut edn, mut lines, mut offsets) = (Edn::new(text, 0), String::new(), vec![(0, 0)]);
-    loop {
-        edn.skip_blank()?;
-        match edn.peek() {
-            None => return Ok((lines, offsets)),
-            Some(b'[' | b']' | b'(' | b')') => edn.at += 1,
-            // A tag, such as `#jepsen.history.Op`.
-            Some(b'#') => edn.at += text[edn.at..].find('{').unwrap_or(1),
-            Some(b'{') => {
-                offsets.push((lines.len(), edn.at));
-                lines.push_str(&to_json(&edn.value()?));
-                lines.push('\n');
-            }
-            Some(_) => return Err(RawError::expected(edn.at, "an event as a map")),
-        }
-    }
 }

@@ -8,7 +8,7 @@ use super::{Entry, is_ok};
 use crate::Record;
 use crate::format::conditions::Condition;
 use crate::format::details::{Detail, Flag, Role, Side, as_bool, is_zero_value, word};
-use crate::format::error::{ParseResult, RawError};
+use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::verb::Verb;
 
 /// What the fields of a completed operation say.
@@ -46,6 +46,11 @@ pub(super) fn rewrite(
     if let Some(tag) = entry.find(Role::Tag).filter(|tag| tag.side == Side::Line && !has_tags) {
         return Err(Condition::Version.reject(&tag.path, tag.at, verb, false));
     }
+    if verb == Verb::CompareAndSet
+        && let Some(stored) = entry.find(Role::Previous).or(entry.find(Role::Current))
+    {
+        return rewrite_cas(record, entry, stored);
+    }
     let guard = parse_guard(entry)?;
     let mut returns = Returns::Plain;
     if guard != Guard::Always && entry.find(Role::Rejected).is_some() && record.end.is_some() {
@@ -80,6 +85,43 @@ fn unchecked(entry: &Entry) -> RawError {
         Some(detail) => detail.unchecked(entry.verb),
         None => RawError::expected(entry.at, format!("the same kind of result from every `{}`", entry.verb)),
     }
+}
+
+/// Rewrites a compare-and-set that returned the `stored` value from before or after it as a conditional write.
+fn rewrite_cas(record: &mut Record, entry: &Entry, stored: &Detail) -> ParseResult<()> {
+    let Operation::CompareAndSet { expected, new } = &record.operation else { return Ok(()) };
+    let value = &stored.value;
+    let is_previous = stored.role == Role::Previous;
+    if is_previous
+        && entry
+            .find(Role::Current)
+            .is_some_and(|current| current.value != *if value == expected { new } else { value })
+    {
+        return Err(unchecked(entry));
+    }
+    let returns = match record.outcome {
+        // Some clients report the value only if the comparison fails.
+        Outcome::Ok(Reply::Answer(true))
+            if value == if is_previous { expected } else { new } || *value == Value::Null =>
+        {
+            return Ok(());
+        }
+        Outcome::Ok(Reply::Answer(answer)) if answer || value == expected => {
+            return Err(RawError::expected(stored.at, "a stored value that agrees with the result of `cas`")
+                .found(format!("{} beside `{answer}`", quoted(&value.to_string())))
+                .note("this is a bug in the store, unless the field means something else"));
+        }
+        Outcome::Ok(Reply::Done) if !is_previous => Returns::Current,
+        Outcome::Ok(_) => Returns::Previous,
+        Outcome::Failed if record.end.is_some() && value != expected && !is_zero_value(value) => {
+            Returns::Previous
+        }
+        Outcome::Failed | Outcome::Unknown => return Ok(()),
+    };
+    let guard = Guard::Equals(expected.clone());
+    record.operation = Command { guard, returns, ..Command::new(Operation::Write(new.clone())) }.encode();
+    record.outcome = Outcome::Ok(Reply::Value(value.clone()));
+    Ok(())
 }
 
 fn rewrite_read(record: &mut Record, entry: &Entry) -> ParseResult<()> {

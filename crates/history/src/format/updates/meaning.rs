@@ -47,6 +47,7 @@ pub(super) fn infer_all(
     history: &mut History,
     entries: &mut BTreeMap<usize, Entry>,
     has_batches: bool,
+    has_strings: bool,
     notes: &mut Vec<Note>,
 ) -> ParseResult<BTreeMap<Group, Meaning>> {
     let written: SortedSet<Value> =
@@ -81,7 +82,7 @@ pub(super) fn infer_all(
     for (&(verb, is_conditional), results) in &groups {
         let mut members = entries.values().filter(|entry| group(entry) == (verb, is_conditional));
         let example = members.find_map(|entry| entry.find(Role::Result));
-        let evidence = Evidence { history, written: &written, results };
+        let evidence = Evidence { history, written: &written, results, has_strings };
         let meaning = match example {
             _ if verb.returns_previous_value() => Some(Meaning::Command(Returns::Previous)),
             _ if has_tags && matches!(verb, Verb::Write | Verb::PutIfAbsent) => {
@@ -182,6 +183,8 @@ struct Evidence<'a> {
     history: &'a History,
     written: &'a SortedSet<Value>,
     results: &'a [(&'a Record, &'a Value)],
+    /// Whether the model requires appends to extend a string.
+    has_strings: bool,
 }
 
 impl Evidence<'_> {
@@ -283,7 +286,7 @@ impl Evidence<'_> {
         let is_append = |record: &Record| matches!(record.operation, Operation::Append(_));
         let is_list = records.iter().all(|record| is_append(record) || record.operation == Operation::Read)
             && !self.reads().any(|(_, value)| matches!(value, Value::Text(_)));
-        if !is_list {
+        if !is_list || self.has_strings {
             let could_be_length = |(record, result): &(&Record, &Value)| match (&record.operation, result) {
                 (Operation::Append(Value::Text(suffix)), Value::Integer(length)) => {
                     usize::try_from(*length).is_ok_and(|length| length >= suffix.len())

@@ -1,25 +1,25 @@
-//! Classifies records as calls or returns, pairs them, and determines their kind of operation.
+//! Classifies records as calls or returns, and determines their kind of operation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::Naming;
 use super::super::rule::Source;
 use super::record::{Found, Record};
-use super::tree::{Mark, Tree};
-use crate::format::canonical::quote;
+use super::tree::Mark;
 use crate::format::details::MAX_NAMES;
 use crate::format::dialect::Scope;
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::json_fields::Field;
+use crate::format::node::Data;
+use crate::format::pairer::{Caller, Pairer};
 use crate::format::pairing::EventType;
 use crate::format::timestamp::is_time;
 use crate::format::verb::Verb;
 
 /// An operation whose return has not been read.
 #[derive(Debug)]
-struct Pending {
+pub(super) struct Pending {
     kind: String,
-    /// The operation and its client, as JSON text.
     f: Option<String>,
     client: Option<String>,
 }
@@ -31,9 +31,9 @@ pub(super) struct Events {
     pub(super) is_jepsen: bool,
     /// Whether events have no times, so that their positions stand for them. `None` before the first event.
     pub(super) is_positional: Option<bool>,
-    count: u64,
+    count: i64,
     /// The pending operations by ID or, if there are no IDs, by client.
-    pending: BTreeMap<String, Pending>,
+    pub(super) pending: Pairer<Pending>,
     /// The clients that have a pending operation with an ID.
     busy: BTreeSet<String>,
     /// The standard name of each of the file's operations.
@@ -57,12 +57,6 @@ fn event_type(naming: &Naming, word: &str) -> Option<EventType> {
     EventType::from_alias(naming.outcome(word).trim_start_matches(':'))
 }
 
-fn has_time(tree: &Tree<'_>, node: usize) -> bool {
-    let source = tree.source(node);
-    source.starts_with(|c: char| c.is_ascii_digit() || c == '-')
-        || source.starts_with('"') && is_time(&tree.word(node))
-}
-
 impl<'a> Record<'a> {
     /// Returns a declared time or, if it has no rule, the member that is named like it.
     pub(super) fn time(&mut self, field: Field) -> ParseResult<Option<Found<'a>>> {
@@ -70,13 +64,13 @@ impl<'a> Record<'a> {
             return self.get(field.name());
         }
         Ok(self
-            .infer(0, |name, tree, node| name.ranks[field as usize].filter(|_| has_time(tree, node)))
+            .infer(0, |name, tree, node| name.ranks[field as usize].filter(|_| is_time(tree.value(node))))
             .map(Found::Node))
     }
 
     /// Marks a node that was inferred rather than declared.
     fn take(&mut self, found: Option<&Found<'a>>) {
-        if let Some(&Found::Node(node)) = found.filter(|found| !self.source(found).starts_with('{')) {
+        if let Some(&Found::Node(node)) = found.filter(|found| !self.value(found).is_map()) {
             self.tree.mark(node, Mark::Used);
         }
     }
@@ -105,58 +99,52 @@ impl Events {
         let key = id
             .as_ref()
             .or(client.as_ref())
-            .map(|found| record.source(found).into_owned())
+            .map(|found| record.value(found).word().into_owned())
             .unwrap_or_default();
-        if is_native && !self.pending.contains_key(&key) && has_both_times(record)? {
+        if is_native && !self.pending.is_pending(&key) && has_both_times(record)? {
             return Ok(Header { event: None, fields });
         }
         let text =
-            |found: &Found<'a>, target| record.source(&record.convert(target, found.clone())).into_owned();
+            |found: &Found<'a>, target| record.word(&record.convert(target, found.clone())).into_owned();
+        let at = record.tree.at(0);
         let paired_client = if event == EventType::Invoke {
             // A client that has moved on without a return continues under another name.
             let client = id.as_ref().map(|id| match &client {
                 Some(client) if self.busy.insert(text(client, "client")) => text(client, "client"),
-                _ => {
-                    let (owner, mut name) = (
-                        client.as_ref().map_or_else(String::new, |client| record.word(client).into_owned()),
-                        String::new(),
-                    );
-                    quote(&format!("{owner}#{}", record.word(id)), &mut name);
-                    name
-                }
+                _ => format!(
+                    "{}#{}",
+                    client.as_ref().map(|client| record.word(client)).unwrap_or_default(),
+                    record.word(id)
+                ),
             });
             let pending = Pending {
                 kind: record.kind.clone(),
                 f: f.as_ref().map(|f| text(f, "f")),
                 client: client.clone(),
             };
-            if self.pending.insert(key.clone(), pending).is_some() && id.is_some() {
-                return Err(RawError::expected(
-                    record.tree.nodes[0].at,
-                    "an `id` that no pending operation has",
-                )
-                .found(quoted(&key)));
+            let result = self.pending.call(Caller::Id(&key), at, pending);
+            // Without IDs, the reader reports errors, once it has ordered the events.
+            if id.is_some() {
+                result?;
             }
             client
-        } else if let Some(pending) = self.pending.remove(&key) {
-            record.kind = pending.kind;
-            if f.is_none() {
-                fields.extend(pending.f.map(|f| ("f", Found::Constant(f.into()))));
-            }
-            pending.client.inspect(|client| _ = self.busy.remove(client))
-        } else if id.is_some() {
-            return Err(RawError::expected(
-                record.tree.nodes[0].at,
-                format!("a call with the `id` {} before this return", quoted(&key)),
-            )
-            .found("none"));
         } else {
-            None
+            match self.pending.complete(Caller::Id(&key), at) {
+                Ok(pending) => {
+                    record.kind = pending.kind;
+                    if f.is_none() {
+                        fields.extend(pending.f.map(|f| ("f", Found::text(f))));
+                    }
+                    pending.client.inspect(|client| _ = self.busy.remove(client))
+                }
+                Err(error) if id.is_some() => return Err(error),
+                Err(_) => None,
+            }
         };
         if let Some(paired) = paired_client {
             record.take(client.as_ref());
             fields.retain(|(name, _)| *name != "client");
-            fields.push(("client", Found::Constant(paired.into())));
+            fields.push(("client", Found::text(paired)));
         }
         self.add_time(record, event == EventType::Invoke, is_native, &mut fields)?;
         Ok(Header { event: Some(event), fields })
@@ -199,7 +187,7 @@ impl Events {
         let is_declared = rules().next().is_some();
         // After `invoke if …`, every other record is a return.
         let default = (is_declared && rules().all(|rule| matches!(&*rule.sources, [Source::Constant(_)])))
-            .then_some(Found::Constant("\"ok\"".into()));
+            .then_some(Found::text("ok"));
         let found = if is_declared {
             record.get("event")?.or(default)
         } else {
@@ -216,7 +204,7 @@ impl Events {
                     fields.push(("event", found));
                     return Ok(None);
                 }
-                let at = record.tree.nodes[if let Found::Node(node) = found { node } else { 0 }].at;
+                let at = record.at(&found);
                 return Err(RawError::expected(at, "a call or a return").found(quoted(&word)).note(format!(
                     "add the rule `invoke = {word}` if it is a call, `ok = {word}` if it is a return, or else `skip if FIELD is {word}`"
                 )));
@@ -260,7 +248,7 @@ impl Events {
         };
         if time.is_none() && !record.has_rule("time") && !record.has_rule(field.name()) {
             time = record
-                .infer(0, |name, tree, node| name.time.filter(|_| has_time(tree, node)))
+                .infer(0, |name, tree, node| name.time.filter(|_| is_time(tree.value(node))))
                 .map(Found::Node);
         }
         let is_declared = record
@@ -268,7 +256,7 @@ impl Events {
             .iter()
             .any(|rule| matches!(rule.target, "time" | "call") && !rule.sources.is_empty());
         if *self.is_positional.get_or_insert(time.is_none() && !is_declared) {
-            time = Some(Found::Constant(self.count.to_string().into()));
+            time = Some(Found::constant(Data::Integer(self.count)));
         } else if !is_call {
             // A return may repeat the time of its call.
             let repeated = record.time(Field::Call)?;
@@ -276,7 +264,7 @@ impl Events {
         }
         self.count += 1;
         record.take(time.as_ref());
-        fields.push(("event", Found::Constant(if is_call { "\"call\"" } else { "\"return\"" }.into())));
+        fields.push(("event", Found::text(field.name())));
         fields.extend(time.map(|time| (field.name(), time)));
         Ok(())
     }

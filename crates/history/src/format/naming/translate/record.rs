@@ -4,21 +4,32 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::super::rule::{Part, Rule, Source, Test};
-use super::tree::{Mark, Tree, unquote};
+use super::tree::{Mark, Tree};
 use crate::format::aliases::{Ranks, ranks, timestamp_rank};
 use crate::format::details::MAX_NAMES;
 use crate::format::dialect::Scope;
 use crate::format::error::ParseResult;
-use crate::format::json_events::type_rank;
+use crate::format::events::type_rank;
 use crate::format::json_fields::Field;
+use crate::format::node::{Data, Node};
 use crate::format::verb::{ArgumentShape, ResultShape, Verb};
 
 /// The value that a rule yields.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Found<'a> {
     Node(usize),
-    /// JSON text that is not in the record.
-    Constant(Cow<'a, str>),
+    /// A value that is not in the record.
+    Constant(Node<'a>),
+}
+
+impl<'a> Found<'a> {
+    pub(super) fn constant(data: Data<'a>) -> Self {
+        Self::Constant(Node::new(0, data))
+    }
+
+    pub(super) fn text(text: impl Into<Cow<'a, str>>) -> Self {
+        Self::constant(Data::Text(text.into()))
+    }
 }
 
 /// What the readers would infer from a field's name.
@@ -70,20 +81,25 @@ pub(super) struct Record<'a> {
 
 impl<'a> Record<'a> {
     pub(super) fn name(&mut self, node: usize) -> Name {
-        self.names.get(&self.tree.nodes[node].name)
+        self.names.get(self.tree.name(node))
     }
 
-    pub(super) fn source(&self, found: &Found<'a>) -> Cow<'a, str> {
+    pub(super) fn value<'f>(&self, found: &'f Found<'a>) -> &'f Node<'a> {
         match found {
-            Found::Node(node) => self.tree.source(*node).into(),
-            Found::Constant(text) => text.clone(),
+            Found::Node(node) => self.tree.value(*node),
+            Found::Constant(value) => value,
         }
+    }
+
+    /// Returns the offset that errors in a value point to.
+    pub(super) fn at(&self, found: &Found<'a>) -> usize {
+        self.tree.at(if let Found::Node(node) = found { *node } else { 0 })
     }
 
     pub(super) fn word(&self, found: &Found<'a>) -> Cow<'a, str> {
         match found {
             Found::Node(node) => self.tree.word(*node),
-            Found::Constant(text) => unquote(text).into_owned().into(),
+            Found::Constant(value) => value.word().into_owned().into(),
         }
     }
 
@@ -99,7 +115,7 @@ impl<'a> Record<'a> {
     ) -> Option<usize> {
         let Self { tree, names, .. } = self;
         let free = tree.children(parent).filter(|&node| tree.nodes[node].mark != Mark::Used);
-        free.filter_map(|node| Some((rank(names.get(&tree.nodes[node].name), tree, node)?, node)))
+        free.filter_map(|node| Some((rank(names.get(tree.name(node)), tree, node)?, node)))
             .min()
             .map(|(_, node)| node)
     }
@@ -109,7 +125,7 @@ impl<'a> Record<'a> {
         let (name, parent) = (self.name(node), self.tree.nodes[node].parent);
         let is_visible =
             parent == 0 || self.tree.nodes[parent].parent == 0 && self.name(parent).scope.is_some();
-        let verb = || Verb::from_name(&self.kind);
+        let verb = || Verb::from_name(&self.kind).filter(|verb| *verb != Verb::Transfer);
         // Readers check what an update returns, unless the field is also that of an argument.
         let is_result = name.ranks[Field::Arg as usize].is_none() && !self.tree.is_zero(node);
         let has_value = self.declared.contains(&"value");
@@ -158,7 +174,7 @@ impl<'a> Record<'a> {
         let matches =
             if test.values.is_empty() { !is_zero } else { test.values.iter().any(|value| *value == word) };
         // A value that the test does not account for, such as a third error code, remains for the reader.
-        if !is_zero && self.tree.source(node).starts_with(['{', '[']) {
+        if !is_zero && self.tree.value(node).is_container() {
             if !self.is_inferable(node) {
                 self.tree.mark(node, Mark::Opened);
             }
@@ -221,11 +237,13 @@ impl<'a> Record<'a> {
     /// Returns the first source of a rule that is not `null`, or else `null` if any is present.
     fn first_source(&mut self, root: usize, rule: &'a Rule) -> ParseResult<Option<Found<'a>>> {
         let mut result =
-            (rule.sources.is_empty() && !rule.is_general()).then_some(Found::Constant("null".into()));
+            (rule.sources.is_empty() && !rule.is_general()).then_some(Found::constant(Data::Null));
         for source in &rule.sources {
-            let is_open = result.as_ref().is_none_or(|found| self.source(found) == "null");
+            let is_open = result.as_ref().is_none_or(|found| self.value(found).is_null());
             let found = match source {
-                Source::Constant(text) => Found::Constant(text.into()),
+                Source::Constant(text) => {
+                    Found::Constant(Node::from_json(0, text).expect("a constant is JSON"))
+                }
                 Source::Path(path) => {
                     let Some(node) = self.find_source(root, path)? else { continue };
                     let is_tag = matches!(rule.target, "f" | "outcome" | "event" | "type")

@@ -1,11 +1,10 @@
-//! One JSON record as a tree, whose nodes remember what a mapping has done with them.
+//! One record as a tree, whose nodes remember what a mapping has done with them.
 
 use std::borrow::Cow;
 
 use super::super::rule::position;
 use crate::format::error::{ParseResult, RawError};
-use crate::format::json::Json;
-use crate::format::json_fields::read_members_with;
+use crate::format::node::{Data, Node};
 
 /// Paths cannot reach values that are nested more deeply.
 const MAX_DEPTH: usize = 32;
@@ -23,12 +22,8 @@ pub(super) enum Mark {
     Used,
 }
 
-pub(super) struct Node<'a> {
-    /// The member's name, which is empty for an element of an array.
-    pub(super) name: Cow<'a, str>,
-    pub(super) name_at: usize,
-    pub(super) at: usize,
-    pub(super) end: usize,
+pub(super) struct Entry<'a> {
+    pub(super) value: &'a Node<'a>,
     pub(super) parent: usize,
     /// The index after the node's last descendant.
     next: usize,
@@ -39,49 +34,22 @@ pub(super) struct Node<'a> {
 
 /// The nodes of a record in preorder. The root has index 0.
 pub(super) struct Tree<'a> {
-    pub(super) text: &'a str,
-    pub(super) nodes: Vec<Node<'a>>,
+    pub(super) nodes: Vec<Entry<'a>>,
 }
 
 impl<'a> Tree<'a> {
-    /// Consumes a value.
-    pub(super) fn read(text: &'a str, json: &mut Json<'a>) -> ParseResult<Self> {
-        let mut tree = Self { text, nodes: Vec::with_capacity(16) };
-        tree.push(json, (json.at, "".into()), 0, 0)?;
+    pub(super) fn new(root: &'a mut Node<'_>) -> ParseResult<Self> {
+        root.open(MAX_DEPTH)?;
+        let mut tree = Self { nodes: Vec::with_capacity(16) };
+        tree.push(root, 0);
         Ok(tree)
     }
 
-    fn push(
-        &mut self,
-        json: &mut Json<'a>,
-        (name_at, name): (usize, Cow<'a, str>),
-        parent: usize,
-        depth: usize,
-    ) -> ParseResult<()> {
-        let (index, at) = (self.nodes.len(), json.at);
-        self.nodes.push(Node {
-            name,
-            name_at,
-            at,
-            end: at,
-            parent,
-            next: index,
-            mark: Mark::Unread,
-            is_unset: false,
-        });
-        match json.peek().filter(|_| depth < MAX_DEPTH) {
-            Some(b'{') => read_members_with(
-                json,
-                |json| json.string("a quoted field name"),
-                |name_at, name, json| self.push(json, (name_at, name), index, depth + 1),
-            )?,
-            Some(b'[') => {
-                json.elements("`[`", |json| self.push(json, (json.at, "".into()), index, depth + 1))?;
-            }
-            _ => json.skip()?,
-        }
-        (self.nodes[index].end, self.nodes[index].next) = (json.at, self.nodes.len());
-        Ok(())
+    fn push(&mut self, value: &'a Node<'a>, parent: usize) {
+        let index = self.nodes.len();
+        self.nodes.push(Entry { value, parent, next: index, mark: Mark::Unread, is_unset: false });
+        value.children().iter().for_each(|child| self.push(child, index));
+        self.nodes[index].next = self.nodes.len();
     }
 
     pub(super) fn children(&self, node: usize) -> impl Iterator<Item = usize> + use<'_, 'a> {
@@ -91,14 +59,22 @@ impl<'a> Tree<'a> {
         })
     }
 
-    /// Returns the JSON text of a node.
-    pub(super) fn source(&self, node: usize) -> &'a str {
-        let Node { at, end, is_unset, .. } = self.nodes[node];
-        if is_unset { "null" } else { &self.text[at..end] }
+    pub(super) fn value(&self, node: usize) -> &'a Node<'a> {
+        static NULL: Node<'_> =
+            Node { name: Cow::Borrowed(""), name_at: 0, at: 0, source: "null", data: Data::Null };
+        if self.nodes[node].is_unset { &NULL } else { self.nodes[node].value }
+    }
+
+    pub(super) fn name(&self, node: usize) -> &'a str {
+        &self.nodes[node].value.name
+    }
+
+    pub(super) fn at(&self, node: usize) -> usize {
+        self.nodes[node].value.at
     }
 
     pub(super) fn is_array(&self, node: usize) -> bool {
-        self.source(node).starts_with('[')
+        self.value(node).is_list()
     }
 
     /// Returns the member of an object that has exactly one.
@@ -109,15 +85,18 @@ impl<'a> Tree<'a> {
 
     /// Returns the text of a string, the name of a tagged enumeration's variant, or else the JSON text.
     pub(super) fn word(&self, node: usize) -> Cow<'a, str> {
-        self.only_member(node)
-            .map_or_else(|| unquote(self.source(node)), |member| self.nodes[member].name.clone())
+        self.only_member(node).map_or_else(|| self.value(node).word(), |member| self.name(member).into())
     }
 
     /// Returns whether Go would write this value for a field that was not set.
     pub(super) fn is_zero(&self, node: usize) -> bool {
-        let source = self.source(node);
-        matches!(source, "null" | "false" | "0" | "0.0" | "\"\"" | "\"0001-01-01T00:00:00Z\"")
-            || source.starts_with(['[', '{']) && source[1..].trim().len() == 1
+        match &self.value(node).data {
+            Data::Null | Data::Bool(false) | Data::Integer(0) => true,
+            Data::Number(text) => text == "0.0",
+            Data::Text(text) => text.is_empty() || text == "0001-01-01T00:00:00Z",
+            Data::Map(children) | Data::List(children) => children.is_empty(),
+            _ => false,
+        }
     }
 
     /// Returns whether the rules have touched anything inside a node.
@@ -142,11 +121,14 @@ impl<'a> Tree<'a> {
         } else {
             let mut step: Option<(usize, &str)> = None;
             for child in self.children(node) {
-                let rest = path.strip_prefix(&*self.nodes[child].name);
+                let rest = path.strip_prefix(self.name(child));
                 match (rest.filter(|rest| rest.is_empty() || rest.starts_with(['.', '['])), step) {
                     (Some(rest), Some((_, other))) if rest.len() == other.len() => {
-                        return Err(RawError::expected(self.nodes[child].name_at, "unique field names")
-                            .note("this field appears more than once"));
+                        return Err(RawError::expected(
+                            self.nodes[child].value.name_at,
+                            "unique field names",
+                        )
+                        .note("this field appears more than once"));
                     }
                     (Some(rest), _) if step.is_none_or(|(_, other)| rest.len() < other.len()) => {
                         step = Some((child, rest));
@@ -165,7 +147,7 @@ impl<'a> Tree<'a> {
 
     /// Returns the path from `root` to one of its descendants.
     pub(super) fn path(&self, root: usize, node: usize) -> String {
-        let Node { ref name, parent, .. } = self.nodes[node];
+        let Entry { value: Node { name, .. }, parent, .. } = self.nodes[node];
         let prefix = if parent == root { String::new() } else { self.path(root, parent) };
         if self.is_array(parent) {
             format!("{prefix}[{}]", self.children(parent).take_while(|&child| child != node).count())
@@ -174,14 +156,5 @@ impl<'a> Tree<'a> {
         } else {
             format!("{prefix}.{name}")
         }
-    }
-}
-
-/// Returns the content of a JSON string, or any other JSON text unchanged.
-pub(super) fn unquote(source: &str) -> Cow<'_, str> {
-    if source.starts_with('"') {
-        Json::new(source, 0).string("a string").unwrap_or_default()
-    } else {
-        source.into()
     }
 }

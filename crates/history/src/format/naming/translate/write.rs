@@ -1,14 +1,12 @@
-//! Writes a translated record: the fields that the rules yield, and those that they have left.
+//! Builds a translated record: the fields that the rules yield, and those that they have left.
 
 use super::super::rule::{Rule, Step};
-use super::output::Output;
 use super::record::{Found, Record};
 use super::tree::Mark;
-use crate::format::canonical::quote;
-use crate::format::details::MAX_NAMES;
 use crate::format::error::ParseResult;
-use crate::format::json::Json;
+use crate::format::ignored::note_ignored;
 use crate::format::keys::key_name;
+use crate::format::node::{Data, Node};
 
 /// The value of a translated field.
 pub(super) enum Built<'a> {
@@ -16,13 +14,6 @@ pub(super) enum Built<'a> {
     /// An array or object of declared parts. An element that is rebuilt as an object keeps the other members of the node.
     Parts(Vec<(&'a Step, Found<'a>)>, Option<usize>),
     List(Vec<Self>),
-}
-
-/// Adds a path to a bounded list of ignored fields.
-fn note_ignored(ignored: &mut Vec<String>, path: String) {
-    if ignored.len() < MAX_NAMES && !ignored.contains(&path) {
-        ignored.push(path);
-    }
 }
 
 impl<'a> Record<'a> {
@@ -42,7 +33,7 @@ impl<'a> Record<'a> {
         self.tree.mark(list, Mark::Used);
         let mut elements = Vec::new();
         for element in self.tree.children(list).collect::<Vec<_>>() {
-            let is_container = self.tree.source(element).starts_with(['{', '[']);
+            let is_container = self.tree.value(element).is_container();
             elements.push(match self.build_at(element, each)?.filter(|_| is_container) {
                 None => Built::Value(Found::Node(element)),
                 Some(Built::Parts(parts, _)) if matches!(parts[0].0, Step::Name(_)) => {
@@ -71,34 +62,26 @@ impl<'a> Record<'a> {
     /// Converts a value to what the readers expect in the field `target`.
     pub(super) fn convert(&self, target: &str, found: Found<'a>) -> Found<'a> {
         let Found::Node(node) = found else { return found };
-        let string = |text: &str| {
-            let mut json = String::new();
-            quote(text, &mut json);
-            Found::Constant(json.into())
-        };
-        let source = self.tree.source(node);
+        let value = self.tree.value(node);
         match target {
-            _ if !source.starts_with(['{', '[']) => found,
+            _ if !value.is_container() => found,
             "f" | "outcome" | "type" if self.tree.only_member(node).is_some() => {
-                string(&self.tree.word(node))
+                Found::text(self.tree.word(node))
             }
-            "key" | "client" => {
-                let value = Json::new(source, 0).value();
-                value.map_or(found, |value| string(&key_name(&value)))
-            }
+            "key" | "client" => value.value().map_or(found, |value| Found::text(key_name(&value))),
             // Rust's `Duration` and `SystemTime`, and the `Timestamp` of Protocol Buffers.
             "call" | "return" | "time" | "duration" => {
                 let part = |prefix: &str| {
                     let mut members = self.tree.children(node);
                     members
-                        .find(|&member| self.tree.nodes[member].name.starts_with(prefix))
+                        .find(|&member| self.tree.name(member).starts_with(prefix))
                         .map(|member| self.tree.word(member))
                 };
                 let (seconds, nanoseconds) = (part("sec"), part("nano"));
                 let parse = |text: Option<&str>| text.unwrap_or("0").parse::<u64>().ok();
                 match parse(seconds.as_deref()).zip(parse(nanoseconds.as_deref())) {
                     Some((whole, fraction @ ..1_000_000_000)) if seconds.or(nanoseconds).is_some() => {
-                        Found::Constant(format!("{whole}.{fraction:09}").into())
+                        Found::constant(Data::Number(format!("{whole}.{fraction:09}").into()))
                     }
                     _ => found,
                 }
@@ -107,89 +90,55 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// Returns the offset that errors in a value point to.
-    fn offset(&self, built: &Built<'a>) -> usize {
-        self.tree.nodes[if let Built::Value(Found::Node(node)) = built { *node } else { 0 }].at
+    fn to_node(&self, found: &Found<'a>) -> Node<'a> {
+        let value = self.value(found);
+        Node { source: value.source, ..Node::new(self.at(found), value.data.clone()) }
     }
 
-    fn write_found(&self, found: &Found<'a>, out: &mut Output) {
-        match found {
-            Found::Node(node) => {
-                out.push(
-                    self.tree.nodes[*node].at,
-                    self.tree.source(*node),
-                    !self.tree.nodes[*node].is_unset,
-                );
-            }
-            Found::Constant(text) => out.push(self.tree.nodes[0].at, text, false),
-        }
-    }
-
-    fn write_built(&mut self, built: &Built<'a>, ignored: &mut Vec<String>, out: &mut Output) {
-        let at = self.tree.nodes[0].at;
-        match built {
-            Built::Value(found) => self.write_found(found, out),
+    fn assemble(&mut self, built: &Built<'a>, ignored: &mut Vec<String>) -> Node<'a> {
+        let at = self.tree.at(0);
+        let data = match built {
+            Built::Value(found) => return self.to_node(found),
             Built::List(elements) => {
-                out.push(at, "[", false);
-                for element in elements {
-                    out.start_member(at, None);
-                    self.write_built(element, ignored, out);
-                }
-                out.push(at, "]", false);
+                Data::List(elements.iter().map(|element| self.assemble(element, ignored)).collect())
             }
             Built::Parts(parts, _) if let Some((Step::Position(last), _)) = parts.last() => {
-                out.push(at, "[", false);
-                for position in 0..=*last {
-                    out.start_member(at, None);
+                let element = |position| {
                     let part = parts.iter().find(|(step, _)| **step == Step::Position(position));
-                    self.write_found(part.map_or(&Found::Constant("null".into()), |(_, found)| found), out);
-                }
-                out.push(at, "]", false);
+                    part.map_or(Node::new(at, Data::Null), |(_, found)| self.to_node(found))
+                };
+                Data::List((0..=*last).map(element).collect())
             }
             Built::Parts(parts, element) => {
                 let name = |step: &Step| match step {
                     Step::Name(name) => name.clone(),
                     Step::Position(position) => position.to_string(),
                 };
-                let names: Vec<String> = parts.iter().map(|(step, _)| name(step)).collect();
-                out.push(at, "{", false);
+                let mut members = Vec::new();
                 if let Some(element) = *element {
-                    self.write_rest(
-                        element,
-                        element,
-                        &|name| names.iter().any(|taken| taken == name),
-                        ignored,
-                        out,
-                    );
+                    let is_taken = |other: &str| parts.iter().any(|(step, _)| name(step) == other);
+                    self.write_rest(element, element, &is_taken, ignored, &mut members);
                 }
-                for (name, (_, found)) in names.iter().zip(parts) {
-                    out.start_member(at, Some(name));
-                    self.write_found(found, out);
-                }
-                out.push(at, "}", false);
+                members.extend(parts.iter().map(|(step, found)| self.to_node(found).named(name(step))));
+                Data::Map(members)
             }
-        }
+        };
+        Node::new(at, data)
     }
 
-    /// Writes the record as one line. `reserved` lists the names that readers would mistake for declared fields.
+    /// Appends the record's members to `out`. `reserved` lists the names that readers would mistake for declared fields.
     pub(super) fn write(
         &mut self,
         fields: &[(&'static str, Built<'a>)],
         reserved: &[&'static str],
         ignored: &mut Vec<String>,
-        out: &mut Output,
+        out: &mut Vec<Node<'a>>,
     ) {
-        out.push(self.tree.nodes[0].at, "{", true);
         self.declared = fields.iter().map(|(name, _)| *name).chain(reserved.iter().copied()).collect();
         let is_taken =
             |name: &str| reserved.contains(&name) || fields.iter().any(|(taken, _)| *taken == name);
         self.write_rest(0, 0, &is_taken, ignored, out);
-        for (name, built) in fields {
-            out.start_member(self.offset(built), Some(name));
-            self.write_built(built, ignored, out);
-        }
-        out.push(self.tree.nodes[0].end - 1, "}", false);
-        out.text.push('\n');
+        out.extend(fields.iter().map(|(name, built)| self.assemble(built, ignored).named(*name)));
         for element in std::mem::take(&mut self.dropped) {
             let unread = |&member: &usize| {
                 self.tree.nodes[member].mark == Mark::Unread && !self.tree.is_opened(member)
@@ -214,7 +163,7 @@ impl<'a> Record<'a> {
         node: usize,
         is_taken: &dyn Fn(&str) -> bool,
         ignored: &mut Vec<String>,
-        out: &mut Output,
+        out: &mut Vec<Node<'a>>,
     ) {
         for child in self.tree.children(node).collect::<Vec<_>>() {
             let mark = self.tree.nodes[child].mark;
@@ -222,7 +171,7 @@ impl<'a> Record<'a> {
                 continue;
             }
             let name = if node == root && !self.tree.is_array(node) {
-                self.tree.nodes[child].name.clone()
+                self.tree.nodes[child].value.name.clone()
             } else {
                 self.tree.path(root, child).into()
             };
@@ -236,8 +185,8 @@ impl<'a> Record<'a> {
                     note_ignored(ignored, self.tree.path(0, child));
                 }
             } else {
-                out.start_member(self.tree.nodes[child].name_at, Some(&name));
-                self.write_found(&Found::Node(child), out);
+                let name_at = self.tree.nodes[child].value.name_at;
+                out.push(Node { name, name_at, ..self.to_node(&Found::Node(child)) });
             }
         }
     }
@@ -250,7 +199,7 @@ impl<'a> Record<'a> {
         name: &str,
         is_taken: &dyn Fn(&str) -> bool,
         ignored: &mut Vec<String>,
-        out: &mut Output,
+        out: &mut Vec<Node<'a>>,
     ) {
         let info = self.name(node);
         // The remains must not pass for the field that the container's name suggests, so they are named by their paths.
@@ -264,10 +213,10 @@ impl<'a> Record<'a> {
         {
             return self.write_rest(root, node, is_taken, ignored, out);
         }
-        let (at, start) = (self.tree.nodes[node].at, out.checkpoint());
-        out.start_member(self.tree.nodes[node].name_at, Some(name));
-        out.push(at, "{", true);
-        self.write_rest(node, node, &|_| false, ignored, out);
-        if out.text.ends_with('{') { out.restore(start) } else { out.push(at, "}", false) }
+        let mut members = Vec::new();
+        self.write_rest(node, node, &|_| false, ignored, &mut members);
+        if !members.is_empty() {
+            out.push(Node::new(self.tree.at(node), Data::Map(members)).named(name.to_owned()));
+        }
     }
 }

@@ -1,0 +1,109 @@
+//! Pairs each return with its call. Every format, streams and mappings use this one implementation.
+//!
+//! A caller has at most one pending operation, and a return completes it. Memory is proportional to the number of pending
+//! operations, plus one slot for each interned process.
+
+use std::collections::BTreeMap;
+
+use anachron_vocabulary::ClientId;
+
+use super::error::{ParseResult, RawError, quoted};
+use crate::Names;
+
+/// The description of the events that are left out, as Knossos does, although they have no call.
+pub(super) const UNPAIRED: &str = "`:info` events without an invocation";
+
+/// What a call and its return have in common.
+#[derive(Clone, Copy)]
+pub(super) enum Caller<'a> {
+    /// The process of one of Jepsen's events, and the table that has its name.
+    Process(ClientId, &'a Names),
+    Client(&'a str),
+    /// The ID of the operation itself.
+    Id(&'a str),
+}
+
+/// The pending calls, each with its position and with what its reader needs at the return.
+#[derive(Debug)]
+pub(super) struct Pairer<T> {
+    interned: Vec<Option<(usize, T)>>,
+    named: BTreeMap<String, (usize, T)>,
+    /// The current line of a stream, whose offsets do not outlast their line.
+    pub(super) line: Option<usize>,
+}
+
+impl<T> Default for Pairer<T> {
+    fn default() -> Self {
+        Self { interned: Vec::new(), named: BTreeMap::new(), line: None }
+    }
+}
+
+impl<T> Pairer<T> {
+    /// Records a call at offset `at`. It replaces any pending one, which is an error.
+    #[inline]
+    pub(super) fn call(&mut self, caller: Caller<'_>, at: usize, call: T) -> ParseResult<()> {
+        let call = (self.line.unwrap_or(at), call);
+        let earlier = match caller {
+            Caller::Process(id, _) => {
+                if self.interned.len() <= id.index() {
+                    self.interned.resize_with(id.index() + 1, || None);
+                }
+                self.interned[id.index()].replace(call)
+            }
+            Caller::Client(name) | Caller::Id(name) => self.named.insert(name.to_owned(), call),
+        };
+        match earlier {
+            None => Ok(()),
+            Some((line, _)) if self.line.is_some() => {
+                Err(caller.overlap(at, at).note(format!("the pending operation was called on line {line}")))
+            }
+            Some((earlier, _)) => Err(caller.overlap(at, earlier)),
+        }
+    }
+
+    /// Removes the pending call, if there is one.
+    #[inline]
+    pub(super) fn take(&mut self, caller: Caller<'_>) -> Option<T> {
+        let (_, call) = match caller {
+            Caller::Process(id, _) => self.interned.get_mut(id.index())?.take()?,
+            Caller::Client(name) | Caller::Id(name) => self.named.remove(name)?,
+        };
+        Some(call)
+    }
+
+    /// Removes the call that the return at offset `at` completes.
+    #[inline]
+    pub(super) fn complete(&mut self, caller: Caller<'_>, at: usize) -> ParseResult<T> {
+        self.take(caller).ok_or_else(|| {
+            let call = if matches!(caller, Caller::Process(..)) { "`:invoke`" } else { "call" };
+            RawError::expected(at, format!("a preceding {call} by {}", caller.describe()))
+                .found("no pending operation")
+        })
+    }
+
+    pub(super) fn is_pending(&self, name: &str) -> bool {
+        self.named.contains_key(name)
+    }
+}
+
+impl Caller<'_> {
+    pub(super) fn describe(self) -> String {
+        match self {
+            Self::Process(id, names) => format!("process {}", quoted(names.name(id.0))),
+            Self::Client(name) => format!("client {}", quoted(name)),
+            Self::Id(id) => format!("the `id` {}", quoted(id)),
+        }
+    }
+
+    /// Returns the error for a call at offset `at` while the one at `earlier` is pending.
+    #[cold]
+    pub(super) fn overlap(self, at: usize, earlier: usize) -> RawError {
+        let callers = if matches!(self, Self::Id(_)) { "IDs" } else { "clients" };
+        RawError::expected(at, format!("at most one pending operation for {}", self.describe()))
+            .found("a call before the previous operation returned")
+            .note_line(
+                format!("concurrent operations need different {callers}; the pending operation is"),
+                earlier,
+            )
+    }
+}
