@@ -77,7 +77,7 @@ def _with_index_columns(frame: pd.DataFrame) -> pd.DataFrame:
         for level, name in enumerate(frame.index.names)
         if name is not None
         and not (
-            list(frame.columns).count(name) == 1
+            sum(column == name for column in frame.columns) == 1
             and pd.Index(frame[name]).equals(frame.index.get_level_values(level))
         )
     ]
