@@ -9,14 +9,15 @@ mod stateright;
 mod todc_utils;
 
 use std::fmt;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anachron_checker::Model;
 use anachron_checker::testing::initial;
 use anachron_history::History;
+use rustix::time::{ClockId, clock_gettime};
 
 use crate::calls::{Call, convert_history, split_by_key};
-use crate::sequential::{Lock, Queue, Register, SequentialModel, Text};
+use crate::sequential::{Lock, Queue, Register, SequentialModel, Text, ThreeRegisters};
 
 /// A linearizability checker for recorded histories.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -98,17 +99,6 @@ impl fmt::Display for Checker {
     }
 }
 
-/// Crates that appear in a search for linearizability checkers, each with the reason that it is not benchmarked.
-pub const EXCLUDED_CRATES: &[(&str, &str)] = &[
-    (
-        "porcupine 0.2.4",
-        "An unrelated wrapper around the Win32 API. Go's Porcupine is not on crates.io; separate \
-         measurements are at the end of this report.",
-    ),
-    ("linearize 0.1.8", "An unrelated crate for enumerable types and maps keyed by them."),
-    ("lincheck 0.2.1", "Tests in-memory data structures under `loom`, and cannot check a recorded history."),
-];
-
 /// The result of a check.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
@@ -151,16 +141,16 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// The resource limits of one check. The parent process enforces them, and Anachron also applies them itself.
+/// The resource limits of one check. The parent process enforces them, and Anachron also applies the memory limit itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
-    /// The maximum wall-clock time.
+    /// The maximum CPU time.
     pub time: Duration,
     /// The maximum resident memory, in bytes.
     pub memory: u64,
 }
 
-/// A check whose input has already been converted. Calling it returns the elapsed time and the verdict.
+/// A check whose input has already been converted. Calling it returns the CPU time and the verdict.
 pub type PreparedCheck = Box<dyn FnOnce() -> (Duration, Verdict)>;
 
 /// Converts a history to the checker's input format. Returns `None` if the checker does not support the history.
@@ -173,6 +163,7 @@ pub fn prepare(checker: Checker, model: Model, history: History, limits: Limits)
         Model::KeyValue => prepare_third_party::<Text>(checker, model, &history),
         Model::Queue => prepare_third_party::<Queue>(checker, model, &history),
         Model::Mutex => prepare_third_party::<Lock>(checker, model, &history),
+        Model::Transactions => prepare_third_party::<ThreeRegisters>(checker, model, &history),
         _ => None,
     }
 }
@@ -191,9 +182,14 @@ fn prepare_third_party<S: SequentialModel>(
     })
 }
 
-/// Runs a check and measures its wall-clock time.
+/// Returns the CPU time that all threads of this process have used.
+pub(crate) fn cpu_time() -> Duration {
+    clock_gettime(ClockId::ProcessCPUTime).try_into().expect("CPU time is not negative")
+}
+
+/// Runs a check and measures its CPU time.
 fn timed(check: impl FnOnce() -> Verdict) -> (Duration, Verdict) {
-    let started = Instant::now();
+    let started = cpu_time();
     let verdict = check();
-    (started.elapsed(), verdict)
+    (cpu_time().saturating_sub(started), verdict)
 }

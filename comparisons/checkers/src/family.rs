@@ -1,7 +1,9 @@
 //! Defines the families of generated histories. Each family is benchmarked at several sizes and concurrency levels.
 
+use std::sync::LazyLock;
+
 use anachron_checker::Model;
-use anachron_checker::testing::{Shape, inject_false_failure, inject_violation, linearizable};
+use anachron_checker::testing::{Shape, inject_false_failure, inject_violation, jepsen, linearizable};
 use anachron_history::History;
 
 /// The violation that is injected into a generated history.
@@ -13,6 +15,17 @@ pub enum InjectedViolation {
     StaleResults(u64),
     /// False failures: this many updates take effect but are recorded as failed. No acknowledged write is lost.
     LostWrites(u64),
+    /// Some clients read from an isolated replica for a while. Only the grid has this fault.
+    StaleReplica,
+}
+
+/// When the operations of a grid family time out.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Timeouts {
+    /// At any time.
+    Even,
+    /// During four partitions.
+    Bursts,
 }
 
 /// A family of histories.
@@ -32,6 +45,8 @@ pub struct Family {
     pub unknown_permille: u64,
     /// The injected violation.
     pub violation: InjectedViolation,
+    /// The pattern of timeouts, if the family belongs to the grid of Jepsen's workloads.
+    pub grid: Option<Timeouts>,
     /// The default numbers of concurrent clients.
     pub concurrencies: &'static [usize],
     /// The default history sizes, in operations.
@@ -54,6 +69,7 @@ impl Family {
             keys,
             unknown_permille: 0,
             violation: InjectedViolation::None,
+            grid: None,
             concurrencies: ALL_CONCURRENCIES,
             sizes: ALL_SIZES,
         }
@@ -87,7 +103,7 @@ const MUTEX: Family = Family::new("mutex", "Mutex", Model::Mutex, 0, 1);
 const QUEUE: Family = Family::new("queue", "Queue, unique values", Model::Queue, 0, 1);
 const CAS_30: Family = Family { values: 30, ..CAS };
 
-/// All families, in the order of the report.
+/// The families outside the grid, in the order of the report.
 pub const FAMILIES: &[Family] = &[
     REGISTER,
     REGISTER.with_unknown_outcomes("register-pending-1", "Register, unique values, 1% unknown outcomes", 10),
@@ -136,9 +152,47 @@ pub const FAMILIES: &[Family] = &[
     ),
 ];
 
+/// The grid of Jepsen's workloads. Families that differ only in their timeouts share a title.
+static GRID: LazyLock<Vec<Family>> = LazyLock::new(|| {
+    let mut families = Vec::new();
+    for (kind, noun, model) in
+        [("cas", "CAS register", Model::CasRegister), ("multi", "Three registers", Model::Transactions)]
+    {
+        for (values, is_stale) in [(5, false), (5, true), (30, false), (30, true)] {
+            let title =
+                &*format!("{noun}, {values} values{}", if is_stale { ", isolated replica" } else { "" })
+                    .leak();
+            for (percent, pattern) in [(0, "even"), (5, "even"), (5, "bursts"), (20, "even"), (20, "bursts")]
+            {
+                let name = format!(
+                    "jepsen-{kind}-{values}-{pattern}-{percent}{}",
+                    if is_stale { "-stale" } else { "" }
+                );
+                families.push(Family {
+                    unknown_permille: 10 * percent,
+                    violation: if is_stale {
+                        InjectedViolation::StaleReplica
+                    } else {
+                        InjectedViolation::None
+                    },
+                    grid: Some(if pattern == "even" { Timeouts::Even } else { Timeouts::Bursts }),
+                    sizes: &[2_000, 20_000],
+                    ..Family::new(name.leak(), title, model, values, 1)
+                });
+            }
+        }
+    }
+    families
+});
+
+/// Returns the grid and then the other families.
+pub fn all_families() -> impl Iterator<Item = &'static Family> {
+    GRID.iter().chain(FAMILIES)
+}
+
 /// Looks up a family by name.
 pub fn find_family(name: &str) -> Option<&'static Family> {
-    FAMILIES.iter().find(|family| family.name == name)
+    all_families().find(|family| family.name == name)
 }
 
 impl Family {
@@ -156,9 +210,17 @@ impl Family {
             unknown_permille: self.unknown_permille,
             seed,
         };
+        if let Some(timeouts) = self.grid {
+            return jepsen(
+                &shape,
+                timeouts == Timeouts::Bursts,
+                self.violation == InjectedViolation::StaleReplica,
+            );
+        }
         let mut history = linearizable(&shape);
         let injected = match self.violation {
             InjectedViolation::None => true,
+            InjectedViolation::StaleReplica => false,
             InjectedViolation::StaleResults(count) => {
                 (0..count).all(|index| inject_violation(&mut history, seed + index).is_some())
             }

@@ -7,17 +7,17 @@
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anachron_history::History;
 
-use crate::checkers::{Checker, Limits, Verdict, prepare};
+use crate::checkers::{Checker, Limits, Verdict, cpu_time, prepare};
 use crate::family::Family;
 
 /// A job that takes less than this, including setup, is repeated and reports its fastest run.
-const REPEAT_THRESHOLD: Duration = Duration::from_millis(100);
+const REPEAT_THRESHOLD: Duration = Duration::from_millis(30);
 /// The total number of runs of a repeated job.
-const RUNS: u32 = 5;
+const RUNS: u32 = 3;
 
 /// One checker and one generated history: a cell in the report's tables.
 #[derive(Clone, Debug)]
@@ -97,7 +97,6 @@ impl Job {
             writeln!(out, "{}", message.to_line())?;
             out.flush()
         };
-        let started = Instant::now();
         let history = self.history();
         let history_hash = hash_history(&history);
         let Some(mut prepared) = prepare(self.checker, self.family.model, history, limits) else {
@@ -108,7 +107,7 @@ impl Job {
         send(WorkerMessage::Ready { history_hash })?;
         let (mut fastest, verdict) = prepared();
         let peak_kib = read_status_kib("self", "VmHWM:").unwrap_or(0);
-        if started.elapsed() < REPEAT_THRESHOLD {
+        if cpu_time() < REPEAT_THRESHOLD {
             for _ in 1..RUNS {
                 prepared = prepare(self.checker, self.family.model, self.history(), limits)
                     .expect("the first run converted the same history");
@@ -126,6 +125,14 @@ pub(crate) fn read_status_kib(process: &str, field: &str) -> Option<u64> {
     let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix(field))?;
     line.split_whitespace().next()?.parse().ok()
+}
+
+/// Reads the CPU time of a process from `/proc`.
+pub(crate) fn read_cpu_time(process: &str) -> Option<Duration> {
+    let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    let user_and_system = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
+    let ticks: u64 = user_and_system.map(|field| field.parse::<u64>().ok()).sum::<Option<_>>()?;
+    Some(Duration::from_millis(1_000 * ticks / rustix::param::clock_ticks_per_second()))
 }
 
 /// Hashes a history, to confirm that all checkers received the same one. Hashes are comparable only within one build.

@@ -14,6 +14,7 @@ pub mod checkers;
 pub mod family;
 pub mod format;
 pub mod job;
+pub mod plot;
 pub mod report;
 pub mod runner;
 pub mod sequential;

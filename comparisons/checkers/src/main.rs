@@ -11,11 +11,11 @@ use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
 use checker_benchmarks::checkers::{Checker, Limits};
-use checker_benchmarks::family::{FAMILIES, Family, find_family};
-use checker_benchmarks::format;
+use checker_benchmarks::family::{Family, all_families, find_family};
 use checker_benchmarks::job::Job;
 use checker_benchmarks::report::{self, RunMetadata};
-use checker_benchmarks::runner::{Benchmark, Outcome};
+use checker_benchmarks::runner::{Benchmark, Outcome, Row};
+use checker_benchmarks::{format, plot};
 use clap::{Args, Parser, Subcommand};
 
 /// Benchmark Anachron against other linearizability checkers and write a report
@@ -27,7 +27,7 @@ struct Arguments {
     /// Report file, or `-` for standard output [default: reports/checker-benchmarks.md in the repository]
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Run a smoke test with small histories and a one-second time limit
+    /// Run a smoke test with small histories and a short time limit
     #[arg(long)]
     quick: bool,
     /// Run only this family of histories (repeatable)
@@ -42,6 +42,9 @@ struct Arguments {
     /// Comma-separated history sizes, in operations [default: depends on the family]
     #[arg(long, value_name = "N", value_delimiter = ',')]
     operations: Vec<usize>,
+    /// Omit histories with more operations
+    #[arg(long, value_name = "N")]
+    max_operations: Option<usize>,
     #[command(flatten)]
     common: CommonOptions,
 }
@@ -52,17 +55,17 @@ struct CommonOptions {
     /// Seed for generating histories
     #[arg(long, default_value_t = 1, global = true)]
     seed: u64,
-    /// Time limit per check [default: 5, or 1 with --quick]
+    /// CPU time limit per check [default: 1, or 0.2 with --quick]
     #[arg(long, value_name = "SECONDS", value_parser = parse_seconds, global = true)]
     time_limit: Option<Duration>,
     /// Resident memory limit per check, in MiB
-    #[arg(long, value_name = "MIB", default_value_t = 6144, global = true)]
+    #[arg(long, value_name = "MIB", default_value_t = 1024, global = true)]
     memory_limit: u64,
 }
 
 impl CommonOptions {
     fn limits(self, is_quick: bool) -> Limits {
-        let default_time = Duration::from_secs(if is_quick { 1 } else { 5 });
+        let default_time = Duration::from_millis(if is_quick { 200 } else { 1_000 });
         Limits { time: self.time_limit.unwrap_or(default_time), memory: self.memory_limit << 20 }
     }
 }
@@ -91,14 +94,14 @@ fn join_names<'n>(names: impl Iterator<Item = &'n str>) -> String {
 fn after_help() -> String {
     format!(
         "Families: {}.\nCheckers: {}.",
-        join_names(FAMILIES.iter().map(|family| family.name)),
+        join_names(all_families().map(|family| family.name)),
         join_names(Checker::ALL.iter().map(|checker| checker.name()))
     )
 }
 
 fn parse_family(name: &str) -> Result<&'static Family, String> {
     find_family(name)
-        .ok_or_else(|| format!("expected one of {}", join_names(FAMILIES.iter().map(|family| family.name))))
+        .ok_or_else(|| format!("expected one of {}", join_names(all_families().map(|family| family.name))))
 }
 
 fn parse_checker(name: &str) -> Result<Checker, String> {
@@ -141,7 +144,7 @@ fn run_benchmarks(arguments: &Arguments) -> Result<(), String> {
     };
     let mut families = arguments.families.clone();
     if families.is_empty() {
-        families = FAMILIES.iter().collect();
+        families = all_families().collect();
     }
     let mut checkers = arguments.checkers.clone();
     if checkers.is_empty() {
@@ -154,6 +157,7 @@ fn run_benchmarks(arguments: &Arguments) -> Result<(), String> {
         families,
         concurrencies: or_quick_default(&arguments.concurrency, &[5, 20]),
         sizes: or_quick_default(&arguments.operations, &[1_000, 10_000]),
+        max_size: arguments.max_operations.unwrap_or(usize::MAX),
         seed: arguments.common.seed,
         limits,
     };
@@ -162,7 +166,7 @@ fn run_benchmarks(arguments: &Arguments) -> Result<(), String> {
         let Job { checker, family, concurrency, operations, .. } = job;
         let size = format::count(*operations);
         eprintln!(
-            "{seconds:4} s  {:18} {concurrency:3} {size:>9}  {checker:13} {}",
+            "{seconds:4} s  {:31} {concurrency:3} {size:>9}  {checker:13} {}",
             family.name,
             format_outcome(outcome)
         );
@@ -174,7 +178,6 @@ fn run_benchmarks(arguments: &Arguments) -> Result<(), String> {
         commit: commit(),
         seed: arguments.common.seed,
         limits,
-        elapsed: started.elapsed(),
     };
     let text = report::render(&rows, &benchmark.checkers, &metadata);
     let destination = match &arguments.output {
@@ -184,16 +187,22 @@ fn run_benchmarks(arguments: &Arguments) -> Result<(), String> {
                 .map_err(|error| format!("cannot write to standard output: {error}"))?;
             "standard output".to_owned()
         }
-        Some(file) => save(file, &text)?,
-        None => save(&root().join("reports/checker-benchmarks.md"), &text)?,
+        Some(file) => save(file, &text, &rows, limits)?,
+        None => save(&root().join("reports/checker-benchmarks.md"), &text, &rows, limits)?,
     };
     eprintln!("{}; report written to {destination}", report::format_totals(&rows));
     Ok(())
 }
 
-/// Writes the report to `file`, and returns the path for display.
-fn save(file: &Path, text: &str) -> Result<String, String> {
-    fs::write(file, text).map_err(|error| format!("cannot write `{}`: {error}", file.display()))?;
+/// Writes the report to `file`, and its data and plot beside it. Returns the path for display.
+fn save(file: &Path, text: &str, rows: &[Row], limits: Limits) -> Result<String, String> {
+    for (path, contents) in [
+        (file.to_owned(), text),
+        (file.with_file_name(report::CSV_FILE), &report::csv(rows)),
+        (file.with_file_name(report::PLOT_FILE), &plot::render(rows, limits.time)),
+    ] {
+        fs::write(&path, contents).map_err(|error| format!("cannot write `{}`: {error}", path.display()))?;
+    }
     Ok(file.display().to_string())
 }
 
@@ -206,7 +215,7 @@ fn format_outcome(outcome: &Outcome) -> String {
         Outcome::Decided { verdict, time, peak_kib } => {
             format!("{verdict}, {}, {}", format::time(*time), format::memory(*peak_kib))
         }
-        other => report::format_cell(other, None),
+        other => report::describe(other),
     }
 }
 

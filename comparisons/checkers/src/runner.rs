@@ -14,14 +14,19 @@ use std::time::{Duration, Instant};
 use crate::checkers::{Checker, Limits, Verdict};
 use crate::family::{Family, InjectedViolation};
 use crate::format;
-use crate::job::{Job, WorkerMessage, read_status_kib};
+use crate::job::{Job, WorkerMessage, read_cpu_time, read_status_kib};
 
 /// The interval at which the parent polls a worker's output and memory use.
-const POLL_INTERVAL: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The time limit for generating and converting a history.
 const SETUP_TIMEOUT: Duration = Duration::from_mins(2);
-/// Extra time beyond the limit, which allows for the repeated runs of a fast check and for reporting the result.
-const GRACE_PERIOD: Duration = Duration::from_millis(250);
+/// Extra time beyond the limit, which allows for reporting the result.
+const GRACE_PERIOD: Duration = Duration::from_millis(30);
+/// On the grid's histories of up to this many operations, Anachron's time limit is [`PATIENCE`] times as long. This
+/// measures how many stay undecided.
+pub const SMALL_GRID: usize = 2_000;
+/// See [`SMALL_GRID`].
+pub const PATIENCE: u32 = 10;
 
 /// The reason that a checker produced no verdict.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -82,6 +87,18 @@ pub struct Row {
 }
 
 impl Row {
+    /// Returns Anachron's time, if it decided the history.
+    pub fn anachron_time(&self) -> Option<Duration> {
+        self.outcomes.get(&Checker::Anachron)?.time()
+    }
+
+    /// Returns the time of the fastest other checker, or `limit` if they ran out of time. Returns `None` if none ran.
+    pub fn peer_time(&self, limit: Duration) -> Option<Duration> {
+        let peers = self.outcomes.iter().filter(|(checker, _)| **checker != Checker::Anachron);
+        let bound = |outcome: &Outcome| (*outcome == Outcome::NoVerdict(NoVerdict::Timeout)).then_some(limit);
+        peers.filter_map(|(_, outcome)| outcome.time().or(bound(outcome))).min()
+    }
+
     /// Returns the verdict, if any checker produced one. All verdicts in a row agree.
     pub fn verdict(&self) -> Option<Verdict> {
         self.outcomes.values().find_map(|outcome| match outcome {
@@ -104,6 +121,8 @@ pub struct Benchmark {
     pub concurrencies: Vec<usize>,
     /// The history sizes. If empty, each family uses its defaults.
     pub sizes: Vec<usize>,
+    /// The size above which histories are omitted.
+    pub max_size: usize,
     /// The seed from which all histories are generated.
     pub seed: u64,
     /// The limits of each check.
@@ -122,7 +141,10 @@ impl Benchmark {
         for &family in &self.families {
             for concurrency in sorted_or_default(&self.concurrencies, family.concurrencies) {
                 let mut active = self.checkers.clone();
-                for operations in sorted_or_default(&self.sizes, family.sizes) {
+                for operations in sorted_or_default(&self.sizes, family.sizes)
+                    .into_iter()
+                    .filter(|&size| size <= self.max_size)
+                {
                     let row = self.run_row(family, concurrency, operations, &mut active, &mut on_result)?;
                     rows.push(row);
                 }
@@ -148,7 +170,11 @@ impl Benchmark {
                 continue;
             }
             let job = Job { checker, family, concurrency, operations, seed: self.seed };
-            let (outcome, reported_hash) = run_job(&self.executable, &job, self.limits)?;
+            let mut limits = self.limits;
+            if checker == Checker::Anachron && family.grid.is_some() && operations <= SMALL_GRID {
+                limits.time *= PATIENCE;
+            }
+            let (outcome, reported_hash) = run_job(&self.executable, &job, limits)?;
             on_result(&job, &outcome);
             if let Some(reported_hash) = reported_hash
                 && *history_hash.get_or_insert(reported_hash) != reported_hash
@@ -246,13 +272,15 @@ fn run_job(executable: &Path, job: &Job, limits: Limits) -> Result<(Outcome, Opt
     let stderr = spawn_line_reader(child.0.stderr.take().expect("stderr is piped"));
     let pid = child.0.id().to_string();
     let mut history_hash = None;
-    let mut deadline = Instant::now() + SETUP_TIMEOUT;
+    let started = Instant::now();
+    let used = || read_cpu_time(&pid).unwrap_or_else(|| started.elapsed());
+    let mut deadline = SETUP_TIMEOUT;
     loop {
         match stdout.try_recv() {
             Ok(line) => match WorkerMessage::parse(&line) {
                 Some(WorkerMessage::Ready { history_hash: reported_hash }) => {
                     history_hash = Some(reported_hash);
-                    deadline = Instant::now() + limits.time + GRACE_PERIOD;
+                    deadline = used() + limits.time + GRACE_PERIOD;
                 }
                 Some(WorkerMessage::Unsupported) => return Ok((Outcome::Unsupported, history_hash)),
                 Some(WorkerMessage::Done { verdict, time, peak_kib }) => {
@@ -266,7 +294,7 @@ fn run_job(executable: &Path, job: &Job, limits: Limits) -> Result<(Outcome, Opt
                 return Ok((outcome, history_hash));
             }
             Err(TryRecvError::Empty) => {
-                if Instant::now() >= deadline {
+                if used() >= deadline {
                     let limit =
                         if history_hash.is_some() { NoVerdict::Timeout } else { NoVerdict::SetupTimeout };
                     return Ok((Outcome::NoVerdict(limit), history_hash));

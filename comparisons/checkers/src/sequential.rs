@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use anachron_vocabulary::{Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
 /// A sequential specification, in a form that can be adapted to each third-party checker.
 pub trait SequentialModel: Debug + 'static {
@@ -56,6 +56,50 @@ impl ValueInterner {
         }
         self.0.insert(value.clone(), next);
         next
+    }
+}
+
+/// Transactions on the registers `x`, `y` and `z`.
+#[derive(Debug)]
+pub struct ThreeRegisters;
+
+impl SequentialModel for ThreeRegisters {
+    type State = [u32; 3];
+    /// The values written.
+    type Operation = [Option<u32>; 3];
+    /// The values read.
+    type Reply = [Option<u32>; 3];
+
+    fn initial() -> [u32; 3] {
+        [0; 3]
+    }
+
+    fn step(state: &[u32; 3], writes: &Self::Operation, reads: Option<&Self::Reply>) -> Option<[u32; 3]> {
+        let is_legal =
+            reads.is_none_or(|reads| (0..3).all(|key| reads[key].is_none_or(|read| read == state[key])));
+        is_legal.then(|| std::array::from_fn(|key| writes[key].unwrap_or(state[key])))
+    }
+
+    fn translate(
+        values: &mut ValueInterner,
+        operation: &Operation,
+        outcome: &Outcome,
+    ) -> Option<(Self::Operation, Option<Self::Reply>)> {
+        let Operation::Transaction(steps) = operation else { return None };
+        let results =
+            if let Outcome::Ok(Reply::Value(Value::List(list))) = outcome { Some(list) } else { None };
+        let [mut writes, mut reads] = [[None; 3]; 2];
+        for (index, step) in steps.iter().enumerate() {
+            let key = ["x", "y", "z"].iter().position(|&name| *name == **step.register())?;
+            match step {
+                Step::Write(_, value) => writes[key] = Some(values.intern(value)),
+                Step::Read(_) if writes[key].or(reads[key]).is_none() => {
+                    reads[key] = results.map(|results| values.intern(&results[index]));
+                }
+                _ => return None,
+            }
+        }
+        Some((writes, results.map(|_| reads)))
     }
 }
 

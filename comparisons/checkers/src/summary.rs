@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use crate::checkers::Checker;
 use crate::format;
-use crate::runner::{Outcome, Row};
+use crate::runner::Row;
 
-/// Lines of the form `FAMILY: reason`. Lines that start with `#` are comments.
+/// Lines of the form `PREFIX: reason`, for the families with that prefix. Lines that start with `#` are comments.
 const REASONS: &str = include_str!("../reasons.txt");
 
 /// A row in which another checker was at least as fast as Anachron, or decided a history that Anachron did not.
@@ -25,13 +25,13 @@ fn find_reason<'t>(reasons: &'t str, family: &str) -> Option<&'t str> {
     let lines = reasons.lines().filter(|line| !line.starts_with('#'));
     lines
         .filter_map(|line| line.split_once(':'))
-        .find(|(name, _)| *name == family)
+        .find(|(name, _)| family.starts_with(name))
         .map(|(_, reason)| reason.trim())
 }
 
 /// Returns a loss if the fastest other checker in the row matched or beat Anachron, and `None` otherwise.
 fn find_loss(row: &Row) -> Option<Loss<'_>> {
-    let anachron_time = row.outcomes.get(&Checker::Anachron).and_then(Outcome::time);
+    let anachron_time = row.anachron_time();
     let others = row.outcomes.iter().filter(|(checker, _)| **checker != Checker::Anachron);
     let (rival, rival_time) = others
         .filter_map(|(rival, outcome)| Some((*rival, outcome.time()?)))
@@ -50,7 +50,7 @@ pub(crate) fn render(rows: &[Row]) -> String {
 }
 
 fn render_with_reasons(rows: &[Row], reasons: &str) -> String {
-    let anachron_time = |row: &Row| row.outcomes.get(&Checker::Anachron).and_then(Outcome::time);
+    let anachron_time = Row::anachron_time;
     let decided = rows.iter().filter(|row| anachron_time(row).is_some()).count();
     let decided_only_by_anachron = rows
         .iter()
@@ -80,7 +80,7 @@ fn render_with_reasons(rows: &[Row], reasons: &str) -> String {
             let _ = writeln!(
                 text,
                 "| {} | {} | {} | {} | {rival} {} | {} |",
-                row.family.title,
+                row.family.name,
                 row.concurrency,
                 format::count(row.operations),
                 anachron_time.map_or("no verdict".to_owned(), format::time),
@@ -89,23 +89,14 @@ fn render_with_reasons(rows: &[Row], reasons: &str) -> String {
             );
         }
         text.push_str("\nReasons:\n\n");
-        let mut families: Vec<_> = losses.iter().map(|loss| loss.row.family).collect();
-        families.dedup_by_key(|family| family.name);
-        for family in families {
-            let reason = find_reason(reasons, family.name)
-                .unwrap_or("No reason recorded. Add one to `comparisons/checkers/reasons.txt`.");
-            let _ = writeln!(text, "- **{}.** {reason}", family.title);
-        }
-    }
-    if !undecided.is_empty() {
-        text.push_str("\nNo checker decided these histories within the limits:\n\n");
-        for row in undecided {
-            let operations = format::count(row.operations);
-            let _ = writeln!(
-                text,
-                "- {}, concurrency {}, {operations} operations",
-                row.family.title, row.concurrency
-            );
+        let missing = "No reason recorded. Add one to `comparisons/checkers/reasons.txt`.";
+        let mut listed = Vec::new();
+        for reason in losses.iter().map(|loss| find_reason(reasons, loss.row.family.name).unwrap_or(missing))
+        {
+            if !listed.contains(&reason) {
+                listed.push(reason);
+                let _ = writeln!(text, "- {reason}");
+            }
         }
     }
     text
@@ -117,8 +108,8 @@ mod tests {
 
     use super::*;
     use crate::checkers::Verdict;
-    use crate::family::{FAMILIES, find_family};
-    use crate::runner::NoVerdict;
+    use crate::family::{all_families, find_family};
+    use crate::runner::{NoVerdict, Outcome};
 
     fn decided(milliseconds: u64) -> Outcome {
         let time = Duration::from_millis(milliseconds);
@@ -145,9 +136,8 @@ mod tests {
         assert!(text.contains("| 5 | 2 | 4.0 ms | porcupine-rs 2.0 ms | ×2.0 |"), "{text}");
         assert!(text.contains("| 5 | 4 | no verdict | porcupine-rs 3.0 ms | – |"), "{text}");
         assert!(text.contains("No reason recorded"), "{text}");
-        assert!(text.contains("- CAS register, five values, concurrency 5, 5 operations\n"), "{text}");
         let explained = render_with_reasons(&rows, "# comment\ncas: example reason\n");
-        assert!(explained.contains("- **CAS register, five values.** example reason\n"), "{explained}");
+        assert!(explained.contains("- example reason\n"), "{explained}");
         assert!(!explained.contains("No reason recorded"));
     }
 
@@ -163,7 +153,7 @@ mod tests {
         for line in REASONS.lines().filter(|line| !line.starts_with('#') && !line.trim().is_empty()) {
             let (name, reason) =
                 line.split_once(':').unwrap_or_else(|| panic!("expected `FAMILY: reason`, found `{line}`"));
-            assert!(FAMILIES.iter().any(|family| family.name == name), "no family {name}");
+            assert!(all_families().any(|family| family.name.starts_with(name)), "no family {name}");
             assert!(!reason.trim().is_empty(), "{name} has no reason");
         }
     }

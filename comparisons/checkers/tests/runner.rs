@@ -25,6 +25,7 @@ fn benchmark(
         families: vec![find_family(name).expect("the family exists")],
         concurrencies: vec![concurrency],
         sizes: sizes.to_vec(),
+        max_size: usize::MAX,
         seed: 1,
         limits,
     }

@@ -176,6 +176,8 @@ struct AnomalyFinder {
     checked: usize,
     /// The number of configurations explored.
     explored: u64,
+    /// The relative cost of a configuration.
+    cost: u64,
 }
 
 impl AnomalyFinder {
@@ -196,7 +198,12 @@ impl AnomalyFinder {
                 _ => None,
             },
         };
-        let operations = (0..).zip(&records).map(convert).collect();
+        let operations: Vec<_> = (0..).zip(&records).map(convert).collect();
+        let lengths = operations.iter().filter_map(|operation| match &operation.answer {
+            Some((_, Reply::Value(Value::List(elements)))) => Some(elements.len()),
+            _ => None,
+        });
+        let cost = (1 + lengths.max().unwrap_or(0) / ELEMENTS_PER_CONFIGURATION) as u64;
         Self {
             key,
             options,
@@ -204,6 +211,7 @@ impl AnomalyFinder {
             ids: records.iter().map(|(id, _)| *id).collect(),
             checked: 0,
             explored: 0,
+            cost,
         }
     }
 
@@ -257,12 +265,7 @@ impl AnomalyFinder {
     fn allowance(&self) -> u64 {
         let proportional =
             (2 * self.explored).max(CONFIGURATIONS_PER_OPERATION * self.operations.len() as u64);
-        let lengths = self.operations.iter().filter_map(|operation| match &operation.answer {
-            Some((_, Reply::Value(Value::List(elements)))) => Some(elements.len()),
-            _ => None,
-        });
-        let cost = 1 + lengths.max().unwrap_or(0) / ELEMENTS_PER_CONFIGURATION;
-        (proportional + EXTRA_CONFIGURATIONS - self.explored) / cost as u64
+        (proportional + EXTRA_CONFIGURATIONS - self.explored) / self.cost
     }
 
     /// Feeds the operations `from..to` to the checker, and returns the findings that are certain by the
@@ -279,6 +282,8 @@ impl AnomalyFinder {
             Model::Queue | Model::Stack | Model::Deque | Model::PriorityQueue => {
                 MAX_COLLECTION_CONFIGURATIONS
             }
+            Model::Set => MAX_CONFIGURATIONS
+                .min(MAX_CONFIGURATIONS / self.cost + CONFIGURATIONS_PER_OPERATION * (to - from) as u64),
             _ => MAX_CONFIGURATIONS,
         });
         for operation in &self.operations[from..to] {

@@ -12,6 +12,7 @@
 //! The search's reductions (its pruning rules) access the object only through [`Machine`]. The methods marked
 //! as hints are optional: without them the search is slower but still correct.
 
+mod cells;
 mod compiled;
 mod generic;
 mod lengths;
@@ -21,6 +22,7 @@ mod text;
 use std::rc::Rc;
 
 use crate::memory::Memory;
+pub(crate) use cells::{Cells, Need};
 pub(crate) use compiled::{Compiled, compile, compile_object};
 pub(crate) use generic::GenericMachine;
 pub(crate) use lengths::LengthMachine;

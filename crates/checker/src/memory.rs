@@ -82,6 +82,11 @@ impl Memory {
         Rc::new(Self { limit, used: Cell::new(0), is_exhausted: Cell::new(false) })
     }
 
+    /// Returns the number of bytes that remain within the limit.
+    pub(crate) fn available(&self) -> usize {
+        self.limit.saturating_sub(self.used.get())
+    }
+
     /// Returns whether an allocation has failed or been denied since the last call to
     /// [`Self::clear_exhausted`].
     #[inline]

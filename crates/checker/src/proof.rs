@@ -30,6 +30,7 @@
 //! | `tokens` | Two fencing tokens are out of order | Fencing locks |
 //! | `double_grant` | A lock was granted before its holder released it | Locks with owners |
 //! | `stale_value` | A value was read after it was replaced, and nothing could have restored it | Registers, keys |
+//! | `supply` | Reads need more writes of a value than can have happened | Registers, keys, multi-registers, transactions |
 //! | `appends` | A string lost part of its value, and nothing could have overwritten it | Keys |
 //! | `lengths` | No omitted updates reconcile the lengths that appends returned with each other or with reads | Keys |
 //! | `with_others` | No behaviour of the omitted operations explains the results (older certificates only) | Registers, keys, leader registers |
@@ -52,6 +53,7 @@ mod renamed;
 mod replay;
 mod search;
 mod stale_value;
+mod supply;
 mod tokens;
 mod transactions;
 mod unobserved;
@@ -76,6 +78,7 @@ pub(crate) use lengths::{is_length_counterexample, is_length_evidence, is_length
 pub(crate) use records::ObjectRecords;
 use replay::ReplayState;
 use search::{SearchResult, find_linearization};
+pub(crate) use supply::{Shortage, find_shortage};
 pub(crate) use transactions::{TransactionVerifier, infer_initial_values};
 
 /// The work limit for verifying a counterexample, in configurations times operations.
@@ -426,6 +429,7 @@ pub(crate) fn verify_with_effort(
         Start::Any if stale_value::is_violation(object, options, operations) => Ok(()),
         Start::Any if double_grant::is_violation(object, options, operations) => Ok(()),
         Start::Any if appends::is_violation(object, options, operations) => Ok(()),
+        Start::Any if find_shortage(object, options, operations).is_some() => Ok(()),
         Start::Any => by_counting,
         // The general search below starts every key at `options.initial`. If it finds no linearization, that
         // proves nothing about other initial values, so it cannot be a fallback here.

@@ -7,10 +7,11 @@ use std::hash::Hash;
 use anachron_vocabulary::{Key, OperationId};
 
 use crate::decide::{check_without_hints, locality, prefix_counterexample};
-use crate::machine::GenericMachine;
+use crate::machine::{GenericMachine, Machine};
+use crate::schedule::Turn;
 use crate::search::instance::{Instance, TimedOperation};
-use crate::search::{Reductions, SearchResult, Strategy, search};
-use crate::{Algorithm, Budget, Counterexample, Linearization, Progress, SubhistoryVerdict, Verdict};
+use crate::search::{Reductions, SearchResult, Specialist, Strategy, search, search_with};
+use crate::{Algorithm, Budget, Counterexample, Limit, Linearization, Progress, SubhistoryVerdict, Verdict};
 
 /// The behaviour of an object when it runs one operation at a time.
 ///
@@ -74,6 +75,49 @@ pub trait Specification {
     #[doc(hidden)]
     fn step_all(&self, steps: &[StepArguments<'_, Self>]) -> Vec<Option<Self::State>> {
         steps.iter().map(|&(state, operation, reply)| self.step(state, operation, reply)).collect()
+    }
+
+    /// Guesses in which states the operations of unknown outcome took effect, in at most `tries` cheap attempts. A wrong
+    /// guess only wastes time.
+    #[doc(hidden)]
+    fn guess_unknown(&self, _tries: u64, _budget: &mut Budget<'_>) -> Option<StepFilter<'_, Self>> {
+        None
+    }
+}
+
+/// Returns whether an operation of unknown outcome is worth trying in a state.
+pub(crate) type StepFilter<'a, S> =
+    Box<dyn Fn(&<S as Specification>::State, &<S as Specification>::Operation) -> bool + 'a>;
+
+/// The number of attempts at a guess that take about as long as one configuration.
+const TRIES_PER_CONFIGURATION: u64 = 128;
+/// The longest slice that is spent on one guess.
+const MAX_GUESS_SLICE: u64 = 1 << 16;
+/// With fewer pending classes, the general search needs no guess.
+const MIN_GUESSED: usize = 3;
+
+/// A specification that allows only the guessed steps of unknown outcome.
+struct Guessed<'a, S: Specification>(&'a S, StepFilter<'a, S>);
+
+impl<S: Specification> Specification for Guessed<'_, S> {
+    type State = S::State;
+    type Operation = S::Operation;
+    type Reply = S::Reply;
+
+    fn initial(&self) -> S::State {
+        self.0.initial()
+    }
+
+    fn step(&self, state: &S::State, operation: &S::Operation, reply: Option<&S::Reply>) -> Option<S::State> {
+        (reply.is_some() || self.1(state, operation)).then(|| self.0.step(state, operation, reply))?
+    }
+
+    fn is_observer(&self, operation: &S::Operation, reply: Option<&S::Reply>) -> bool {
+        self.0.is_observer(operation, reply)
+    }
+
+    fn bytes(&self, state: &S::State) -> usize {
+        self.0.bytes(state)
     }
 }
 
@@ -286,7 +330,27 @@ fn search_events<S: Specification>(
     let mut machine = GenericMachine::new(specification);
     let operations = convert_events_at::<S>(&mut machine, events, positions);
     let instance = Instance::new(&machine, &operations);
-    let (result, explored) = search(&instance, &mut machine, Strategy::Guided, Reductions::ALL, budget);
+    let follow_guess = &mut |_: &dyn Machine, slice: u64, budget: &mut Budget<'_>| {
+        let tries = slice.min(MAX_GUESS_SLICE) * TRIES_PER_CONFIGURATION;
+        let Some(filter) = specification.guess_unknown(tries, budget) else {
+            return (Turn::Paused(Limit::Configurations), 0);
+        };
+        let mut machine = GenericMachine::new(Guessed(specification, filter));
+        // Interning the same events in the same order gives the same classes.
+        for event in operations.iter().map(|operation| &events[operation.id.index()]) {
+            machine.class(&event.operation, event.reply.as_ref());
+        }
+        match budget.limited(slice, |budget| {
+            search(&instance, &mut machine, Strategy::DepthFirst, Reductions::ALL, budget)
+        }) {
+            (found @ SearchResult::Linearizable(_), cost) => (Turn::Decided(found), cost),
+            (_, cost) => (Turn::Paused(Limit::Configurations), cost),
+        }
+    };
+    let guess = Specialist { first_slice: 4 * operations.len().max(1_000) as u64, run: follow_guess };
+    let guess = (instance.pending.len() >= MIN_GUESSED).then_some(guess);
+    let (result, explored) =
+        search_with(guess, &instance, &mut machine, Strategy::Guided, Reductions::ALL, budget);
     (result, explored, operations)
 }
 

@@ -1,7 +1,7 @@
 //! Times `anachron check` against porcupine-rs, whole process against whole process. Runs on Unix.
 //!
 //! ```text
-//! end-to-end-benchmark ANACHRON           rewrites the section of reports/checker-benchmarks.md
+//! end-to-end-benchmark ANACHRON           rewrites reports/end-to-end.md
 //! end-to-end-benchmark ANACHRON FILTER    only prints the rows that contain FILTER
 //! ```
 
@@ -24,7 +24,7 @@ use history::{FORGOTTEN, Workload};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
-const HEADING: &str = "## End-to-end time\n";
+const HEADING: &str = "# End-to-end time\n";
 /// The time that Anachron may take beyond the peer's.
 const MARGIN: Duration = Duration::from_millis(100);
 /// A process that takes less than [`MARGIN`] runs this many times, and the fastest run counts.
@@ -192,7 +192,7 @@ fn describe_machine() -> String {
     format!("{}, {cores} cores", name.map_or("an unknown processor", |(_, name)| name))
 }
 
-/// Measures the rows that contain `filter`, printing each, and returns the section of the report.
+/// Measures the rows that contain `filter`, printing each, and returns the report.
 fn benchmark(anachron: &Path, filter: &str) -> Result<String> {
     let file = std::env::temp_dir().join(format!("end-to-end-benchmark-{}.jsonl", std::process::id()));
     let (mut table, mut compared, mut within) = (String::new(), 0, 0);
@@ -237,13 +237,10 @@ fn benchmark(anachron: &Path, filter: &str) -> Result<String> {
     ))
 }
 
-fn update_report(section: &str) -> Result<()> {
-    let path = "reports/checker-benchmarks.md";
-    let report = fs::read_to_string(path)
-        .map_err(|error| format!("cannot read `{path}`: {error}\nhint: run from the repository root"))?;
-    let (before, rest) = report.split_once(HEADING).ok_or("the report has no end-to-end section")?;
-    let after = rest.find("\n## ").map_or("", |start| &rest[start..]);
-    Ok(fs::write(path, [before, section, after].concat())?)
+fn update_report(report: &str) -> Result<()> {
+    let path = "reports/end-to-end.md";
+    fs::write(path, report)
+        .map_err(|error| format!("cannot write `{path}`: {error}\nhint: run from the repository root").into())
 }
 
 fn run(arguments: &[&str]) -> Result<ExitCode> {

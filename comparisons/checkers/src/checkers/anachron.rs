@@ -14,7 +14,7 @@ pub(super) fn prepare(model: Model, history: History, limits: Limits) -> Prepare
     // The checker's memory budget covers only its search tables, but the benchmark's limit applies to the entire
     // process. Reserve a quarter of that limit for other allocations.
     let memory = usize::try_from(limits.memory / 4 * 3).expect("the limit fits in `usize`");
-    let limits = check::Limits { time: Some(limits.time), memory, threads: check::cores() };
+    let limits = check::Limits { time: None, memory, threads: check::cores() };
     Box::new(move || {
         timed(|| {
             let result = check_history(&history, &options, limits, &AtomicBool::new(false))

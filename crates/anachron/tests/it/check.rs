@@ -33,14 +33,16 @@ fn input(text: &str) -> Input {
 /// search.
 fn hard_history() -> String {
     let mut edges: Vec<(u32, u32)> =
-        (0..9).flat_map(|from| (0..9).map(move |to| (from, to))).filter(|(from, to)| from != to).collect();
+        (0..8).flat_map(|from| (0..8).map(move |to| (from, to))).filter(|(from, to)| from != to).collect();
+    // These edges are unreachable, but counting does not show it: each value is written as often as it is replaced.
+    edges.extend([(8, 9), (9, 8), (8, 9), (9, 8)]);
     let mut state = 1_u32;
     edges.sort_by_cached_key(|_| {
         state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
         state
     });
     let mut text = r#"{"client":99,"f":"write","arg":0,"call":0,"return":1}"#.to_owned();
-    for (client, (from, to)) in edges.iter().take(60).enumerate() {
+    for (client, (from, to)) in edges.iter().enumerate() {
         let call = format!(r#""client":{client},"f":"cas","arg":[{from},{to}]"#);
         write!(text, "\n{{{call},\"ret\":true,\"call\":2,\"return\":9}}").unwrap();
     }

@@ -15,7 +15,8 @@
 //! - An operation that was called later is omitted.
 //!
 //! Once certain, a violation stays certain, so binary search finds the earliest such time. The counterexample
-//! is built from the prefix at that time, and therefore depends on no later result.
+//! is built from the prefix at that time, and therefore depends on no later result. The exception is a large object whose
+//! earliest violation has no short argument. A later read that lacks an update, or a count of writes, is then preferred.
 //!
 //! # Cost
 //!
@@ -28,6 +29,7 @@ use anachron_history::{History, Record, Timestamp};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
+use super::{SMALL_OBJECT, supply};
 use crate::minimize::{pairs, proposals};
 use crate::{
     Budget, Counterexample, CounterexampleOperation, Model, OperationForm, Subhistory, SubhistoryVerdict,
@@ -37,6 +39,12 @@ use crate::{
 /// The limit on configurations for all prefixes together, as `(factor, constant)`: `factor` times the number
 /// that the full check explored, plus `constant`. If it is reached, a later violation may be reported.
 const WORK_LIMIT: (u64, u64) = (4, 200_000);
+
+/// The limit on configurations for the remaining prefixes, per operation, once counting has refuted one. Shorter prefixes
+/// have barely enough writes, which makes them the hardest to decide.
+const WORK_AFTER_COUNTING: u64 = 6;
+/// A larger counterexample from a search is replaced if counting gives one.
+const MAX_READABLE_SIZE: usize = 12;
 
 /// A collection has many copies if each element is inserted at least this many times on average.
 const MANY_COPIES_THRESHOLD: usize = 4;
@@ -60,6 +68,15 @@ pub(super) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Sub
     }
     let mut counterexample = counterexample_at(subhistory, time, budget);
     budget.max_minimized_size = original_max_size;
+    if counterexample.operations.len() > MAX_READABLE_SIZE
+        && !supply::is_source_of(subhistory, &counterexample)
+    {
+        if supply::is_source_of(subhistory, evidence) {
+            counterexample = evidence.clone();
+        } else if subhistory.ids.len() >= SMALL_OBJECT && !budget.stopped() {
+            counterexample = supply::refute_object(subhistory).unwrap_or(counterexample);
+        }
+    }
     if !budget.stopped() {
         counterexample =
             pairs::find_stale_read(subhistory, &counterexample, budget).unwrap_or(counterexample);
@@ -118,7 +135,11 @@ fn earliest_violation_time(
     // No violation is known within the first `low` returns, and there is one within the first `high`.
     let (mut low, mut high) = (0, returns.len());
     let mut hint = returns_spanned(evidence, subhistory.history);
+    let mut is_counted = supply::is_source_of(subhistory, evidence);
     for round in 0.. {
+        if is_counted {
+            work_left = work_left.min(WORK_AFTER_COUNTING * subhistory.ids.len().max(1_000) as u64);
+        }
         if low + 1 >= high || work_left == 0 || budget.stopped() {
             break;
         }
@@ -137,6 +158,7 @@ fn earliest_violation_time(
         match result.verdict {
             Verdict::NotLinearizable(evidence) => {
                 high = probe;
+                is_counted = supply::is_source_of(subhistory, &evidence);
                 hint = returns_spanned(&evidence, &prefix.history);
             }
             Verdict::Linearizable(_) | Verdict::Undecided(_) => low = probe,
@@ -155,6 +177,7 @@ fn counterexample_at(
     if !budget.stopped()
         && let Some(counterexample) = pairs::find_double_grant(subhistory, time, budget)
             .or_else(|| pairs::find_lost_append(subhistory, time, budget))
+            .or_else(|| pairs::find_missed_update(subhistory, time, budget))
     {
         return counterexample;
     }

@@ -13,17 +13,18 @@ use anachron_vocabulary::{OperationId, Outcome};
 use super::{RawVerdict, prefix_counterexample};
 use crate::machine::LengthMachine;
 use crate::proof::{ObjectRecords, is_length_counterexample, is_length_evidence, is_length_violation};
+use crate::schedule::{Turn, share};
 use crate::search::instance::Instance;
 use crate::search::{Reductions, SearchResult, Strategy, search};
 use crate::{
-    Budget, Counterexample, CounterexampleOperation, Limit, OperationForm, Start, Subhistory, Verdict,
+    Budget, Counterexample, CounterexampleOperation, OperationForm, Progress, Start, Subhistory, Verdict,
 };
 
-/// Each round's search, and its limit in configurations per operation. The first is fast, but may waste a pending
+/// Each search, and its first slice in configurations per operation. The first is fast, but may waste a pending
 /// operation that is needed much later. Only the last is good at proving a violation.
-const ROUNDS: [(Strategy, u64); 3] =
-    [(Strategy::BestFirst, 20), (Strategy::Frugal, 80), (Strategy::Guided, u64::MAX)];
-/// The number of operations that a round's limit assumes at least.
+const SEARCHES: [(Strategy, u64); 3] =
+    [(Strategy::BestFirst, 20), (Strategy::Frugal, 80), (Strategy::Guided, 1_000)];
+/// The number of operations that a slice assumes at least.
 const MIN_OPERATIONS: usize = 1_000;
 /// The numbers of operations to examine on each side of the one at which the search is stuck.
 const RADII: [usize; 3] = [8, 24, 64];
@@ -43,25 +44,19 @@ pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Opt
         object: ObjectRecords::for_key(history, subhistory.key),
         instance: &instance,
     });
-    let mut explored = 0;
-    for (strategy, factor) in ROUNDS {
-        let limit = factor.saturating_mul(operations.len().max(MIN_OPERATIONS) as u64);
-        let (result, cost) = budget.limited(limit.min(budget.configurations - explored), |budget| {
-            search(&instance, &mut machine, strategy, Reductions::ALL, budget)
-        });
-        explored += cost;
+    let searches =
+        SEARCHES.map(|(strategy, factor)| (strategy, factor * operations.len().max(MIN_OPERATIONS) as u64));
+    let mut progress = None;
+    let (verdict, explored) = share(&searches, budget, |strategy, slice, budget| {
+        let (result, cost) = budget
+            .limited(slice, |budget| search(&instance, &mut machine, strategy, Reductions::ALL, budget));
         if let SearchResult::NotLinearizable { furthest: stuck, longest }
         | SearchResult::LimitReached { linearized: stuck, longest, .. } = &result
             && let Some(counterexample) = finder.find_near(*stuck as usize, longest, budget)
         {
-            return Some((Verdict::NotLinearizable(counterexample), explored));
+            return (Turn::Decided(Verdict::NotLinearizable(counterexample)), cost);
         }
         let verdict = match result {
-            SearchResult::LimitReached { limit: Limit::Configurations | Limit::Memory, .. }
-                if strategy != Strategy::Guided && explored < budget.configurations =>
-            {
-                continue;
-            }
             SearchResult::NotLinearizable { furthest, longest } => {
                 Verdict::NotLinearizable(prefix_counterexample(&operations, furthest, longest))
             }
@@ -71,9 +66,13 @@ pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Opt
                 budget,
             ),
         };
-        return Some((verdict, explored));
-    }
-    unreachable!("the last round gives a verdict")
+        match verdict {
+            Verdict::Undecided(reached) => (Turn::Paused(progress.insert(reached).limit), cost),
+            verdict => (Turn::Decided(verdict), cost),
+        }
+    });
+    let undecided = |limit| Verdict::Undecided(Progress { limit, ..progress.expect("a search has run") });
+    Some((verdict.unwrap_or_else(undecided), explored))
 }
 
 /// Removes ever smaller chunks while `is_enough` accepts the rest, the latest first, so that the earliest violation remains.

@@ -17,8 +17,8 @@ use super::render::{self, Renderer, sequence};
 use super::sentences::transactions::{NameStyle, level_guarantee};
 use super::subject::Subject;
 use crate::transactions::counterexample::{DependencyEdge, Evidence, Lemma, Refutation, Relation};
-use crate::transactions::{DependencyKind, IsolationCounterexample, weakest_counterexample};
-use crate::{Budget, CounterexampleOperation};
+use crate::transactions::{DependencyKind, IsolationCounterexample, IsolationLevel, weakest_counterexample};
+use crate::{Budget, CounterexampleOperation, OperationForm};
 
 /// The maximum number of transactions described individually if the only evidence is a search.
 const MAX_DESCRIBED: usize = 50;
@@ -52,6 +52,14 @@ pub(super) fn explain_operations(
 pub(super) fn explain(subject: &Subject<'_>, counterexample: &IsolationCounterexample) -> Explanation {
     let mut numbered = counterexample.transactions().to_vec();
     if counterexample.evidence == Evidence::Search {
+        let unchanged = |&id| CounterexampleOperation { id, kept: OperationForm::AsItWas };
+        if counterexample.level() == IsolationLevel::STRICT_SERIALIZABLE
+            && numbered.iter().all(|&id| subject.includes(id))
+            && let Some(counted) =
+                super::supply::explain(subject, &numbered.iter().map(unchanged).collect::<Vec<_>>())
+        {
+            return Explanation { kind: counterexample.kind(), ..counted };
+        }
         numbered.truncate(MAX_DESCRIBED);
     }
     let renderer = Renderer::numbered(subject, &numbered);

@@ -17,6 +17,7 @@ use anachron_history::{Record, Timestamp};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::proposals::Proposer;
+use crate::decide::SMALL_OBJECT;
 use crate::proof::need_overwrite;
 use crate::{Budget, Counterexample, CounterexampleOperation, Model, OperationForm, Start, Subhistory};
 
@@ -24,6 +25,8 @@ use crate::{Budget, Counterexample, CounterexampleOperation, Model, OperationFor
 const MIN_DURATION_RATIO: i64 = 10;
 /// The number of earlier operations to try, latest first.
 const MAX_CANDIDATES: usize = 8;
+/// The number of recent updates to look for in a read.
+const MAX_RECENT_UPDATES: usize = 256;
 
 /// Looks for a two-operation counterexample for a register that spans much less time than `original`: the
 /// read that ends `original`, and an earlier operation that wrote or read a different value.
@@ -124,6 +127,52 @@ pub(crate) fn find_lost_append(
         }
     }
     None
+}
+
+/// Looks for an append or an add that had returned by `time`, and that is missing both from the next read to return and
+/// from the first read that follows it.
+///
+/// A read that overlaps a lost update can already be a violation, if it shows a later update. In a large object, the
+/// read that follows is much easier to find and to explain.
+pub(crate) fn find_missed_update(
+    subhistory: &Subhistory<'_>,
+    time: Timestamp,
+    budget: &mut Budget<'_>,
+) -> Option<Counterexample> {
+    if !matches!(subhistory.model, Model::KeyValue | Model::Set) || subhistory.ids.len() < SMALL_OBJECT {
+        return None;
+    }
+    let record = |id: OperationId| subhistory.history.record(id);
+    let lacks = |read, update| match (&record(update).operation, read_value(record(read))) {
+        (Operation::Append(Value::Text(suffix)), Some(Value::Text(text))) => !text.contains(&**suffix),
+        (Operation::Add(element), Some(Value::List(elements))) => !elements.contains(element),
+        _ => false,
+    };
+    let mut by_return = subhistory.ids.clone();
+    by_return.retain(|&id| record(id).returned().is_some());
+    anachron_sorted::by_key(&mut by_return, |&id| (record(id).returned(), id));
+    let (updates, mut reads): (Vec<_>, Vec<_>) =
+        by_return.into_iter().partition(|&id| read_value(record(id)).is_none());
+    reads.retain(|&id| record(id).returned() >= Some(time));
+    let next = *reads.first()?;
+    let recent = updates.into_iter().rev().skip_while(|&id| record(id).returned() > Some(time));
+    let mut pairs: Vec<(OperationId, OperationId)> = recent
+        .take(MAX_RECENT_UPDATES)
+        .filter(|&update| lacks(next, update))
+        .filter_map(|update| {
+            Some((update, *reads.iter().find(|&&read| record(update).precedes(record(read)))?))
+        })
+        .filter(|&(update, read)| lacks(read, update))
+        .collect();
+    anachron_sorted::by_key(&mut pairs, |&(_, read)| (record(read).returned(), read));
+    let start = if subhistory.model == Model::Set { Start::Initial } else { Start::Any };
+    let mut proposer = Proposer::new(subhistory, budget);
+    let pair = pairs
+        .into_iter()
+        .take(MAX_CANDIDATES)
+        .map(|(update, read)| Counterexample { start, ..pair_counterexample(update, read) })
+        .find(|candidate| proposer.accepts(candidate))?;
+    Some(if start == Start::Any { pair } else { proposer.reduce(Counterexample { minimal: false, ..pair }) })
 }
 
 /// Builds a counterexample of two unchanged operations that holds from any state.

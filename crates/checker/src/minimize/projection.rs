@@ -236,7 +236,12 @@ pub(crate) fn find_near(
 ) -> Option<Counterexample> {
     let is_sequence = matches!(subhistory.model, Model::Queue | Model::Stack | Model::Deque);
     let nearby = is_sequence.then(|| proposals::find_in_window(subhistory, stuck, budget));
-    nearby.flatten().or_else(|| find_for_one_element(subhistory, budget))
+    nearby
+        .flatten()
+        .or_else(|| {
+            super::pairs::find_missed_update(subhistory, subhistory.history.record(stuck).returned()?, budget)
+        })
+        .or_else(|| find_for_one_element(subhistory, budget))
 }
 
 /// Looks for a counterexample that involves a single element.

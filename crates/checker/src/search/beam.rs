@@ -16,7 +16,6 @@
 //! A violation is reported only by a pass that discarded nothing, so both verdicts are exact.
 
 mod counter;
-mod register;
 mod sequence;
 mod set;
 #[cfg(test)]
@@ -30,7 +29,7 @@ use anachron_vocabulary::OperationId;
 use super::SearchResult;
 use super::instance::{Instance, TimedOperation};
 use crate::budget::POLL_INTERVAL;
-use crate::machine::{Machine, RegisterMachine};
+use crate::machine::Machine;
 use crate::memory::{ALLOCATION_OVERHEAD, bytes};
 use crate::table::{mix, to_u32};
 use crate::{Budget, Limit, Model, Object, Specification, Subhistory};
@@ -79,16 +78,6 @@ pub(crate) fn search(
         }
         _ => return None,
     })
-}
-
-/// Like [`search`], for a register.
-pub(crate) fn search_register(
-    machine: &RegisterMachine,
-    instance: &Instance,
-    max_effort: u32,
-    budget: &mut Budget<'_>,
-) -> (SearchResult, u64) {
-    run(&register::Register { machine, instance }, instance, max_effort, budget)
 }
 
 /// The moves of one data type.

@@ -5,9 +5,10 @@
 //!
 //! Any request with an unknown outcome could create the next revision, which would make the search exponential. Such a
 //! request is rejected at once if some response shows that it did not create that revision. Requests that differ only
-//! in values that no response contains are treated as equal.
+//! in values that no response contains are treated as equal. For long runs of such revisions, see [`gaps`].
 
 mod evidence;
+mod gaps;
 mod store;
 
 use std::cell::Cell;
@@ -22,8 +23,9 @@ use anachron_vocabulary::{OperationId, Value};
 use super::watches::{Broken, batch_at};
 use super::{Anomaly, Diagnose, event_of};
 use crate::explain::AnomalyKind;
+use crate::specification::StepFilter;
 use crate::table::Interner;
-use crate::{Event, Specification};
+use crate::{Budget, Event, Specification};
 use evidence::{Evidence, exact_revision};
 use store::{State, Store};
 
@@ -340,6 +342,14 @@ impl Specification for Etcd<'_> {
             }
             _ => request.is_read(),
         }
+    }
+
+    fn guess_unknown(&self, tries: u64, budget: &mut Budget<'_>) -> Option<StepFilter<'_, Self>> {
+        let creators = gaps::fill(self, tries, budget)?;
+        Some(Box::new(move |before: &State, &operation: &u32| {
+            !matches!(self.unknown.get(operation), Request::Txn { .. })
+                || creators.get(&(before.revision + 1)).is_none_or(|&creator| creator == operation)
+        }))
     }
 
     fn bytes(&self, state: &State) -> usize {

@@ -17,13 +17,29 @@ use super::prove::prove;
 use super::reads::{BadRead, Reads};
 use super::results::IsolationResults;
 use super::sources::{DirtyReads, Sources};
+use super::verdict::StateSearch;
 use crate::levels::State;
+use crate::schedule::{Turn, share};
 use crate::subhistory::find_problem;
-use crate::{Budget, CheckOptions, Limit, Linearization, Model, Subhistory, Verdict};
+use crate::{Budget, CheckOptions, Limit, Linearization, Model, Start, Subhistory, Verdict};
 
 /// The search effort that [`IsolationChecker::survey`] spends on a level: a base amount, and an amount per
 /// transaction step in the history.
 const SURVEY_EFFORT: (u64, u64) = (10_000_000, 100);
+
+/// The divisor of that effort if values repeat often. The search over reads-from relations then rarely ends.
+const REPEATED_VALUES_DIVISOR: u64 = 50;
+
+/// The number of turns of the search over dependencies. It can also stop at a limit that more effort does not raise.
+const MAX_TURNS: u32 = 24;
+
+/// The two ways to decide a level.
+#[derive(Clone, Copy)]
+enum Approach {
+    Dependencies,
+    /// The linearizability search. A linearization satisfies every level.
+    States,
+}
 
 /// With more than this many sessions, prefix consistency is attempted before causal consistency, which it
 /// implies.
@@ -47,6 +63,7 @@ pub struct IsolationChecker<'h> {
     results: IsolationResults,
     /// The serial order that proves strict serializability.
     serial_order: Option<Vec<u32>>,
+    pub(super) states: StateSearch<'h>,
 }
 
 impl fmt::Debug for IsolationChecker<'_> {
@@ -81,6 +98,7 @@ impl<'h> IsolationChecker<'h> {
         ids: Vec<OperationId>,
         options: &'h CheckOptions,
     ) -> Result<Self, UnsupportedHistory> {
+        let states = StateSearch::new(history, &ids, options);
         let index = Index::new(history, ids, options)?;
         let reads = Reads::new(&index);
         Ok(Self {
@@ -89,6 +107,7 @@ impl<'h> IsolationChecker<'h> {
             resolved: Default::default(),
             results: IsolationResults::default(),
             serial_order: None,
+            states,
         })
     }
 
@@ -106,18 +125,66 @@ impl<'h> IsolationChecker<'h> {
     /// Tries to decide several levels, until the budget or a search limit stops the check. The levels take
     /// turns with growing effort, so a hard level does not starve the others.
     pub fn decide_all(&mut self, levels: &[IsolationLevel], budget: &mut Budget<'_>) {
-        let effort = &mut Effort::new(budget);
-        let mut units = self.survey_effort();
-        // Limit the number of rounds, because a search can also stop at a limit that more effort does not
-        // raise.
-        for _ in 0..12 {
-            for definition in levels.iter().flat_map(|level| [level.sufficient, level.necessary]) {
-                self.attempt_with_related(definition, units, effort);
+        let mut approaches = [(Approach::Dependencies, 1), (Approach::States, self.states.first_slice())];
+        if self.states.is_preferred && levels.iter().any(|level| level.sufficient.axioms > Axioms::Causal) {
+            approaches.reverse();
+        }
+        let max_configurations = budget.configurations;
+        let mut turns = 0;
+        let take_turn = |approach, slice: u64, budget: &mut Budget<'_>| {
+            let is_open = |checker: &Self| {
+                levels.iter().any(|&level| checker.results.state_of(level) == State::Undecided)
+            };
+            let is_finished = match approach {
+                _ if !is_open(self) => true,
+                Approach::States => {
+                    self.search_states(slice, max_configurations, budget);
+                    !is_open(self)
+                }
+                Approach::Dependencies => {
+                    let effort = &mut Effort::new(budget);
+                    let units = self.survey_effort().saturating_mul(1 << turns);
+                    for definition in levels.iter().flat_map(|level| [level.sufficient, level.necessary]) {
+                        self.attempt_with_related(definition, units, effort);
+                    }
+                    // Each turn starts again, so larger steps waste less if nothing else needs the time.
+                    turns += if self.states.is_preferred { 1 } else { 2 };
+                    turns >= MAX_TURNS
+                        || !levels
+                            .iter()
+                            .any(|&level| self.results.limit(level) == Some(Limit::Configurations))
+                }
+            };
+            (if is_finished { Turn::Decided(()) } else { Turn::Paused(Limit::Configurations) }, 0)
+        };
+        // The limit on configurations applies only to the search over states.
+        let _ = budget.limited(u64::MAX, |budget| share(&approaches, budget, take_turn));
+    }
+
+    /// Gives the search over states a turn, unless it cannot help.
+    fn search_states(&mut self, slice: u64, max_configurations: u64, budget: &mut Budget<'_>) {
+        let strict = IsolationLevel::STRICT_SERIALIZABLE.sufficient;
+        if !self.is_undecided(strict) || !(self.states.is_preferred || self.is_ambiguous()) {
+            return;
+        }
+        budget.limited(slice.min(max_configurations), |budget| self.states.run(budget));
+        self.record_states(budget);
+    }
+
+    /// Records the verdict of the search over states, if it has one.
+    pub(super) fn record_states(&mut self, budget: &mut Budget<'_>) {
+        let strict = IsolationLevel::STRICT_SERIALIZABLE.sufficient;
+        match self.states.result.as_ref().map(|result| &result.verdict) {
+            Some(Verdict::Linearizable(_)) => self.set_strictly_serializable(),
+            Some(Verdict::NotLinearizable(counterexample)) => {
+                let transactions = counterexample.operations.iter().map(|operation| operation.id).collect();
+                // A cycle explains more than an exhaustive search does.
+                if counterexample.start == Start::Initial && self.states.is_preferred {
+                    self.attempt(strict, self.survey_effort(), &mut Effort::new(budget));
+                }
+                self.set_refuted(transactions);
             }
-            if !levels.iter().any(|&level| self.results.limit(level) == Some(Limit::Configurations)) {
-                break;
-            }
-            units = units.saturating_mul(4);
+            _ => {}
         }
     }
 
@@ -125,6 +192,12 @@ impl<'h> IsolationChecker<'h> {
     ///
     /// The result is deterministic unless the budget stops the check.
     pub fn survey(&mut self, strongest: IsolationLevel, budget: &mut Budget<'_>) {
+        if strongest == IsolationLevel::STRICT_SERIALIZABLE && self.results.limit(strongest).is_none() {
+            if !self.states.is_preferred {
+                self.attempt(strongest.sufficient, self.survey_effort(), &mut Effort::new(budget));
+            }
+            self.search_states(self.states.first_slice(), budget.configurations, budget);
+        }
         let effort = &mut Effort::new(budget);
         for level in IsolationLevel::STANDARD.iter().filter(|&&level| strongest.implies(level)) {
             if self.results.limit(*level).is_none() {
@@ -142,17 +215,18 @@ impl<'h> IsolationChecker<'h> {
         let mut certificates = self
             .results
             .counterexamples()
+            .filter(|counterexample| counterexample.evidence != Evidence::Search || !self.states.is_decided())
             .map(|counterexample| super::certificate::build(subhistory, &self.index, counterexample, budget));
         certificates.find_map(|certificate| certificate).map(Verdict::NotLinearizable)
     }
 
     /// Returns whether some read has several possible writers.
-    pub(super) fn is_ambiguous(&self) -> bool {
+    fn is_ambiguous(&self) -> bool {
         self.resolved(DirtyReads::Forbidden).as_ref().is_ok_and(|(sources, _)| sources.choice_count() > 0)
     }
 
     /// Records that another algorithm found a strictly serializable order.
-    pub(super) fn set_strictly_serializable(&mut self) {
+    fn set_strictly_serializable(&mut self) {
         self.results = IsolationResults {
             satisfied: vec![IsolationLevel::STRICT_SERIALIZABLE.sufficient],
             ..IsolationResults::default()
@@ -160,7 +234,7 @@ impl<'h> IsolationChecker<'h> {
     }
 
     /// Records that another algorithm refuted strict serializability.
-    pub(super) fn set_refuted(&mut self, transactions: Vec<OperationId>) {
+    fn set_refuted(&mut self, transactions: Vec<OperationId>) {
         let level = IsolationLevel::STRICT_SERIALIZABLE;
         if self.results.state_of(level) == State::Undecided {
             self.add(IsolationCounterexample {
@@ -173,7 +247,8 @@ impl<'h> IsolationChecker<'h> {
     }
 
     fn survey_effort(&self) -> u64 {
-        SURVEY_EFFORT.0 + SURVEY_EFFORT.1 * self.index.step_keys.len() as u64
+        let divisor = if self.states.is_preferred { REPEATED_VALUES_DIVISOR } else { 1 };
+        (SURVEY_EFFORT.0 + SURVEY_EFFORT.1 * self.index.step_keys.len() as u64) / divisor
     }
 
     fn is_undecided(&self, definition: Definition) -> bool {

@@ -1,25 +1,48 @@
 //! Presents strict serializability as the linearizability verdict of an object, with a certificate.
 
 use anachron_history::History;
-use anachron_vocabulary::{Key, OperationId, Value};
+use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Step, Value};
 
 use super::checker::IsolationChecker;
 use super::counterexample::IsolationCounterexample;
 use super::index::session_key;
 use super::level::IsolationLevel;
+use crate::decide::SMALL_OBJECT;
 use crate::table::Interner;
 use crate::{
-    Algorithm, Budget, CheckOptions, FoundInitial, Limit, Linearization, Model, Progress, Subhistory,
+    Algorithm, Budget, CheckOptions, FoundInitial, Limit, Linearization, Model, Progress, Start, Subhistory,
     SubhistoryVerdict, Verdict, VerdictKind,
 };
 
 const STRICT: IsolationLevel = IsolationLevel::STRICT_SERIALIZABLE;
 
+/// The first slice of the search over states, in configurations per transaction, if it is preferred and if it is not.
+const PREFERRED_SLICE: u64 = 1_000;
+const OTHER_SLICE: u64 = 4;
+/// The number of transactions that decide whether it is preferred, and the most registers that they may access.
+const SAMPLE_SIZE: usize = 2_000;
+const FEW_REGISTERS: usize = 16;
+
 /// Decides whether the transactions of an object are strictly serializable.
 pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> SubhistoryVerdict {
     let options = options(Some(&subhistory.initial).filter(|_| !subhistory.any_initial));
+    let mut states = StateSearch::new(subhistory.history, &subhistory.ids, &options);
+    // Only the verdict is needed, so the dependencies may not have to be indexed at all.
+    if states.is_preferred {
+        budget.limited(budget.configurations.min(states.first_slice()), |budget| states.run(budget));
+    }
+    if let Some(result) = states.result.take_if(|result| match &result.verdict {
+        Verdict::Linearizable(_) => true,
+        Verdict::NotLinearizable(counterexample) => counterexample.start == Start::Any,
+        Verdict::Undecided(_) => false,
+    }) {
+        return SubhistoryVerdict { operations: subhistory.len(), ..result };
+    }
     match IsolationChecker::with_ids(subhistory.history, ids(subhistory.history, subhistory.key), &options) {
-        Ok(mut checker) => checker.check_subhistory(subhistory, budget),
+        Ok(mut checker) => {
+            checker.states = states;
+            checker.check_subhistory(subhistory, budget)
+        }
         Err(_) => search(subhistory, budget),
     }
 }
@@ -52,37 +75,114 @@ impl IsolationChecker<'_> {
         if self.results().counterexample(STRICT).is_none() {
             self.survey(STRICT, budget);
         }
-        if self.results().limit(STRICT).is_some() && !self.is_ambiguous() {
+        if self.results().limit(STRICT).is_some() {
             self.decide(STRICT, budget);
             self.survey(STRICT, budget);
         }
         if let Some(verdict) = self.verdict(subhistory, budget) {
             return subhistory_verdict(subhistory, verdict);
         }
-        if self.results().limit(STRICT).is_some_and(|limit| limit != Limit::Configurations) {
-            return undecided(subhistory, self.results().limit(STRICT).unwrap_or(Limit::Stopped));
+        let limit = self.results().limit(STRICT);
+        if !self.states.is_decided() && limit.is_none_or(|limit| limit == Limit::Configurations) {
+            // Either the dependencies cannot decide, or the verifier rejects their counterexample.
+            self.states.run(budget);
+            self.record_states(budget);
         }
-        // With many repeated values, searching over states is faster than trying every reads-from relation.
-        let result = search(subhistory, budget);
-        match &result.verdict {
-            Verdict::Linearizable(_) => self.set_strictly_serializable(),
-            Verdict::NotLinearizable(counterexample) => {
-                self.set_refuted(counterexample.operations.iter().map(|operation| operation.id).collect());
+        let violation = self.results().counterexample(STRICT).filter(|_| !self.states.is_decided());
+        match (violation, self.states.result.clone()) {
+            (Some(violation), _) => {
+                let unverified = super::certificate::build_unverified(subhistory, violation);
+                subhistory_verdict(subhistory, Verdict::NotLinearizable(unverified))
             }
-            Verdict::Undecided(_) => {
-                self.decide(STRICT, budget);
-                let unverified = self
-                    .results()
-                    .counterexample(STRICT)
-                    .map(|violation| super::certificate::build_unverified(subhistory, violation));
-                return self
-                    .verdict(subhistory, budget)
-                    .or(unverified.map(Verdict::NotLinearizable))
-                    .map_or(result, |verdict| subhistory_verdict(subhistory, verdict));
+            (None, Some(mut result)) => {
+                if let (Verdict::Undecided(progress), Some(last @ (Limit::Stopped | Limit::Memory))) =
+                    (&mut result.verdict, limit)
+                {
+                    progress.limit = last;
+                }
+                SubhistoryVerdict { operations: subhistory.len(), ..result }
             }
+            (None, None) => undecided(subhistory, limit.unwrap_or(Limit::Stopped)),
         }
-        result
     }
+}
+
+/// The linearizability search of a database. If values repeat, it is faster than trying every reads-from relation.
+pub(super) struct StateSearch<'h> {
+    /// `None` unless the transactions belong to exactly one object.
+    subhistory: Option<Subhistory<'h>>,
+    /// Whether the history is not small, has few registers and writes the same values often.
+    pub(super) is_preferred: bool,
+    pub(super) result: Option<SubhistoryVerdict>,
+    /// The limit on configurations under which `result` was found.
+    slice: u64,
+}
+
+impl<'h> StateSearch<'h> {
+    pub(super) fn new(history: &'h History, ids: &[OperationId], options: &CheckOptions) -> Self {
+        let key = ids.first().map(|&id| history.record(id).key);
+        let key = key.filter(|&key| ids.iter().all(|&id| history.record(id).key == key));
+        let subhistory = key.map(|key| Subhistory {
+            history,
+            model: Model::Transactions,
+            initial: options.initial_of(key).clone(),
+            any_initial: options.for_key(key).any_initial,
+            key,
+            ids: ids.iter().copied().filter(|&id| history.record(id).outcome != Outcome::Failed).collect(),
+            failed: 0,
+        });
+        Self {
+            is_preferred: subhistory.as_ref().is_some_and(repeats_values),
+            subhistory,
+            result: None,
+            slice: 0,
+        }
+    }
+
+    pub(super) fn first_slice(&self) -> u64 {
+        let transactions = self.subhistory.as_ref().map_or(0, |subhistory| subhistory.ids.len());
+        transactions.max(1_000) as u64 * if self.is_preferred { PREFERRED_SLICE } else { OTHER_SLICE }
+    }
+
+    pub(super) fn is_decided(&self) -> bool {
+        self.result.as_ref().is_some_and(|result| result.verdict.kind() != VerdictKind::Undecided)
+    }
+
+    /// Searches, unless an earlier search shows that this budget would give the same result.
+    pub(super) fn run(&mut self, budget: &mut Budget<'_>) {
+        let may_improve = self.result.as_ref().is_none_or(|result| match &result.verdict {
+            Verdict::Undecided(Progress { limit: Limit::Stopped, .. }) => true,
+            Verdict::Undecided(_) => {
+                result.configurations >= self.slice && budget.configurations > self.slice
+            }
+            _ => false,
+        });
+        if may_improve {
+            self.slice = budget.configurations;
+            self.result = self.subhistory.as_ref().map(|subhistory| search(subhistory, budget));
+        }
+    }
+}
+
+fn repeats_values(subhistory: &Subhistory<'_>) -> bool {
+    let mut registers = Interner::default();
+    let mut distinct = Interner::default();
+    let mut writes = 0;
+    for &id in subhistory.ids.iter().take(SAMPLE_SIZE) {
+        let Operation::Transaction(steps) = &subhistory.history.record(id).operation else { return false };
+        for step in steps.iter() {
+            let register = registers.intern(&**step.register());
+            match step {
+                Step::Read(_) => {}
+                Step::Write(_, value) => {
+                    distinct.intern((register, value));
+                    writes += 1;
+                }
+                Step::Append(..) => return false,
+            }
+        }
+    }
+    subhistory.ids.len() >= SMALL_OBJECT && registers.len() <= FEW_REGISTERS && writes > 2 * distinct.len()
 }
 
 /// Runs the general linearizability search, which treats equal timestamps as concurrent even within a session.
@@ -97,7 +197,12 @@ fn search(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> SubhistoryVer
         }
         // The search gives all keys the same initial value. If the initial values are unknown, failing to
         // find an order proves nothing.
-        Verdict::NotLinearizable(_) if subhistory.any_initial => undecided(subhistory, Limit::Configurations),
+        Verdict::NotLinearizable(found) if subhistory.any_initial && found.start != Start::Any => {
+            undecided(subhistory, Limit::Configurations)
+        }
+        Verdict::NotLinearizable(_) if subhistory.any_initial => {
+            subhistory_verdict(subhistory, result.verdict)
+        }
         _ => result,
     }
 }

@@ -3,6 +3,7 @@
 // The library must not do I/O, but these tests read the corpus and the catalogue.
 #![allow(clippy::disallowed_methods)]
 
+mod benchmarks;
 mod boundary;
 mod catalogue;
 mod corpus;

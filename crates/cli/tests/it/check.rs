@@ -24,7 +24,9 @@ const LINEARIZABLE: &str = r#"{"client":0,"key":"x","f":"write","arg":1,"call":0
 /// checker can only establish that by exhaustive search.
 pub(crate) fn hard_history() -> String {
     let mut edges: Vec<(u32, u32)> =
-        (0..9).flat_map(|from| (0..9).map(move |to| (from, to))).filter(|(from, to)| from != to).collect();
+        (0..8).flat_map(|from| (0..8).map(move |to| (from, to))).filter(|(from, to)| from != to).collect();
+    // These edges are unreachable, but counting does not show it: each value is written as often as it is replaced.
+    edges.extend([(8, 9), (9, 8), (8, 9), (9, 8)]);
     let mut state = 1_u32;
     edges.sort_by_cached_key(|_| {
         // Shuffle with the linear congruential generator from Numerical Recipes. Any shuffle would do.
@@ -32,7 +34,7 @@ pub(crate) fn hard_history() -> String {
         state
     });
     let mut out = String::from("{\"client\":99,\"f\":\"write\",\"arg\":0,\"call\":0,\"return\":1}\n");
-    for (client, (from, to)) in edges.iter().take(60).enumerate() {
+    for (client, (from, to)) in edges.iter().enumerate() {
         writeln!(
             out,
             "{{\"client\":{client},\"f\":\"cas\",\"arg\":[{from},{to}],\"ret\":true,\"call\":2,\"return\":9}}"

@@ -66,6 +66,10 @@ impl Isolation {
         let is_full_check =
             expected.is_none() || all_levels || needs_verdict || history.records.len() <= SMALL_HISTORY;
         let verdict = deadline.with_remaining(|budget| {
+            // Several databases are checked separately, so a survey of all of them would be discarded.
+            if is_full_check && partition(history, options).ok()?.len() > 1 {
+                return None;
+            }
             let is_violated = expected.is_some_and(|level| checker.decide(level, budget) == State::Violated);
             if expected.is_some() {
                 publish(partial(checker.results()));

@@ -218,3 +218,38 @@ fn a_store_that_was_not_empty_is_an_error() {
     let history = history(&[(put("b", "1", 0), done(40))]);
     assert!(check(&history[2..]).unwrap_err().to_string().contains("empty store"));
 }
+
+/// Half of the 60 writes of a partition take effect, and only the entries that remain are ever read.
+#[test]
+fn a_burst_of_unknown_writes_is_decided() {
+    for seed in 0..4 {
+        let mut rng = TestRng::new(seed);
+        let mut store = BTreeMap::from([("a", ("1".to_owned(), 2, 1))]);
+        let mut revision = 2;
+        let mut requests = Vec::new();
+        for number in 2..62 {
+            let key = rng.choose(&["a", "b", "c", "d", "e", "f", "g", "h"]);
+            let takes_effect = rng.permille(500);
+            if rng.permille(300) {
+                let step = json!({"Type": "delete-operation", "Delete": {"Key": key}});
+                requests.push((json!({"Type": "txn", "Txn": {"OperationsOnSuccess": [step]}}), timeout()));
+                revision += i64::from(takes_effect && store.remove(key).is_some());
+            } else {
+                requests.push((put(key, &number.to_string(), 0), timeout()));
+                if takes_effect {
+                    revision += 1;
+                    let version = store.get(key).map_or(0, |old| old.2) + 1;
+                    store.insert(key, (number.to_string(), revision, version));
+                }
+            }
+        }
+        let entries: Vec<Json> = store
+            .iter()
+            .map(|(key, (value, modified, version))| entry(key, value, *modified, *version))
+            .collect();
+        requests.push((list(0), rows(&entries, revision)));
+        assert_verdict(&history(&requests), Verdict::Pass);
+        requests.push((list(0), rows(&entries, revision - 1)));
+        assert_verdict(&history(&requests), Verdict::Violation);
+    }
+}

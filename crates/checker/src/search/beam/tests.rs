@@ -3,27 +3,20 @@
 use anachron_history::{History, Timestamp};
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
-use super::{Instance, SearchResult, search, search_register};
-use crate::machine::{Compiled, compile, compile_object};
+use super::{SearchResult, search};
+use crate::machine::compile_object;
 use crate::proof::verify_linearization;
 use crate::testing::{self, Shape, TestRng};
 use crate::{Budget, CheckOptions, Limit, Linearization, Model, naive, partition};
 
-const MODELS: [Model; 6] =
-    [Model::Counter, Model::Set, Model::Queue, Model::Stack, Model::Deque, Model::CasRegister];
+const MODELS: [Model; 5] = [Model::Counter, Model::Set, Model::Queue, Model::Stack, Model::Deque];
 
 /// Runs the beam search alone, and verifies any linearization that it finds.
 fn run(history: &History, model: Model, budget: &mut Budget<'_>) -> Option<SearchResult> {
     let options = CheckOptions::new(model);
     let subhistory = partition(history, &options).expect("operations of the model").pop()?;
-    let (result, _) = if let (Model::CasRegister, (Compiled::Register(machine), operations)) =
-        (model, compile(&subhistory))
-    {
-        search_register(&machine, &Instance::new(&machine, &operations), u32::MAX, budget)
-    } else {
-        let (machine, operations) = compile_object(&subhistory);
-        search(&subhistory, &machine, &operations, u32::MAX, budget)?
-    };
+    let (machine, operations) = compile_object(&subhistory);
+    let (result, _) = search(&subhistory, &machine, &operations, u32::MAX, budget)?;
     if let SearchResult::Linearizable(order) = &result {
         let verified = verify_linearization(history, &options, Key(0), &Linearization(order.clone()));
         assert_eq!(verified, Ok(()), "{model} {order:?}\n{}", testing::format_history(history));

@@ -26,7 +26,7 @@ pub(super) struct Sighting<'h> {
 #[derive(Default)]
 pub(super) struct Evidence<'h> {
     stamps: Vec<Stamp>,
-    acknowledged: Vec<(OperationId, Change)>,
+    pub(super) acknowledged: Vec<(OperationId, Change)>,
     /// The acknowledged transaction that created each revision.
     pub(super) creators: BTreeMap<i64, OperationId>,
     /// The reads of each revision that were served at a later one.

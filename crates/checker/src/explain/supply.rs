@@ -1,0 +1,74 @@
+//! Explains reads that need more writes of a value than can have happened.
+//!
+//! ```text
+//! Too few writes: 7 reads of x=3 each need a separate write of it, but at most 6 can have happened
+//! ```
+//!
+//! The numbers come from the verifier (`proof/supply.rs`).
+
+use anachron_vocabulary::OperationId;
+
+use super::explanation::{Explanation, Sentence};
+use super::fact::{Fact, OthersFact};
+use super::kind::AnomalyKind;
+use super::render::{Renderer, count_of, format_assignment, format_name, format_value};
+use super::subject::Subject;
+use crate::proof::{ObjectRecords, Shortage, find_shortage};
+use crate::{CheckOptions, Counterexample, CounterexampleOperation, Start};
+
+/// Returns `None` unless `operations` are a counterexample by that argument.
+pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperation]) -> Option<Explanation> {
+    let options = CheckOptions::new(subject.model());
+    let object = ObjectRecords::for_key(subject.history(), subject.key());
+    let Shortage { register, value, readers, writers, is_initial } =
+        find_shortage(&object, &options, operations)?;
+    let mut numbered: Vec<OperationId> = operations.iter().map(|entry| entry.id).collect();
+    anachron_sorted::by_key(&mut numbered, |&id| {
+        (subject.record(id).call, subject.record(id).returned(), id)
+    });
+    let renderer = Renderer::numbered(subject, &numbered);
+    let (name, assignment) = if register.is_empty() {
+        (renderer.object(), renderer.assignment(value))
+    } else {
+        let name = format_name(register, "key");
+        let assignment = format_assignment(&name, format_value(value));
+        (name, assignment)
+    };
+    let (reads, separators): (Vec<_>, Vec<_>) = readers.into_iter().unzip();
+    let mut separators: Vec<OperationId> = separators.into_iter().flatten().collect();
+    separators.sort_unstable();
+    separators.dedup();
+    let needed = count_of(reads.len() - usize::from(is_initial), "write");
+    let possible = if writers.is_empty() { "none".to_owned() } else { format!("at most {}", writers.len()) };
+    let step =
+        |ids: &[OperationId], text| Sentence { facts: ids.iter().copied().map(Fact::Did).collect(), text };
+    let mut sentences = vec![step(&reads, format!("{} observed {assignment}.", renderer.labels(&reads)))];
+    let replacing: Vec<_> =
+        reads.iter().copied().filter(|&id| subject.implies_other_value(id, value)).collect();
+    if !replacing.is_empty() {
+        sentences
+            .push(step(&replacing, format!("{} also replaced that value.", renderer.labels(&replacing))));
+    }
+    if !separators.is_empty() {
+        let when = if reads.len() == 1 { "Earlier" } else { "Before or between them" };
+        let text = format!("{when}, {name} had another value after {}.", renderer.labels(&separators));
+        sentences.push(step(&separators, text));
+    }
+    let unknown = writers.iter().filter(|&&id| !subject.is_ok(id)).count();
+    let outcomes =
+        if unknown == 0 { String::new() } else { format!(", including {unknown} of unknown outcome") };
+    let besides = if is_initial { " besides the initial value" } else { "" };
+    let counterexample =
+        Counterexample { operations: operations.to_vec(), start: Start::Any, ..Counterexample::default() };
+    sentences.push(Sentence {
+        facts: vec![Fact::Others(OthersFact::Verified(counterexample))],
+        text: format!(
+            "That takes {needed} of {assignment}{besides}, but {possible} can have taken effect at those times{outcomes}."
+        ),
+    });
+    let headline = format!(
+        "Too few writes: {} of {assignment} would need {needed} of that value, but {possible} can have happened in time",
+        count_of(reads.len(), "read")
+    );
+    Some(Explanation { kind: AnomalyKind::NoOrder, headline, sentences, numbered, extent: None })
+}

@@ -1,0 +1,131 @@
+//! Bounds the work of every benchmark family by counted steps, and tests the explanations of Jepsen's usual faults.
+
+#[allow(dead_code, unreachable_pub)]
+#[path = "../../../../comparisons/checkers/src/family.rs"]
+mod family;
+
+use std::fmt::Write;
+
+use anachron_checker::explain::{AnomalyKind, explain_first};
+use anachron_checker::{Budget, CheckOptions, Model, VerdictKind, check_within, proof, testing};
+use anachron_history::{History, Record, Timestamp};
+use anachron_vocabulary::{Key, Operation, Outcome, Reply};
+use expect_test::{expect, expect_file};
+
+use crate::notation::check_and_verify;
+use family::{Family, all_families, find_family};
+
+/// Returns the verdict, the configurations explored and the polls of the budget, which also count minimization.
+fn measure(family: &Family, clients: usize, operations: usize) -> (VerdictKind, u64, u64) {
+    let history = family.history(clients, operations, 1);
+    let options = CheckOptions::new(family.model).initial(testing::initial(family.model));
+    let mut polls = 0;
+    let mut stop = || {
+        polls += 1;
+        polls > 5_000
+    };
+    let budget = &mut Budget::with_stop(&mut stop).configurations(200_000);
+    let verdict = check_within(&history, &options, budget).expect("operations of the model");
+    let verifier = proof::Verifier::new(&history);
+    for part in &verdict.parts {
+        assert_eq!(verifier.verify(&options, part), Ok(()), "{}, {clients} clients", family.name);
+    }
+    (verdict.kind(), verdict.parts.iter().map(|part| part.configurations).sum(), polls)
+}
+
+/// A figure that rises in this snapshot is a regression.
+#[test]
+fn work_of_each_family() {
+    let mut table = String::from("family clients verdict configurations polls\n");
+    for family in all_families() {
+        for clients in [5, 20] {
+            let operations = if family.grid.is_some() { 500 } else { family.sizes[0] };
+            let (verdict, configurations, polls) = measure(family, clients, operations);
+            let _ = writeln!(table, "{} {clients} {verdict:?} {configurations} {polls}", family.name);
+        }
+    }
+    expect_file!["../golden/benchmark-work.txt"].assert_eq(&table);
+}
+
+#[test]
+fn many_pending_compare_and_sets_take_linear_work() {
+    let (verdict, configurations, _) = measure(find_family("cas-30-lost").expect("a family"), 20, 10_000);
+    assert!(verdict == VerdictKind::Linearizable && configurations < 30_000, "{verdict:?} {configurations}");
+}
+
+/// Returns a history in which reads alternate ten times between a new value and 3, after some writes of 3 time out.
+fn alternating_reads(timeouts: usize) -> History {
+    let mut operations: Vec<String> = (0..timeouts).map(|client| format!("T{client}: w x 3 @0-?")).collect();
+    for step in 1..=60 {
+        let action = if step % 6 == 0 { "r x 3".to_owned() } else { format!("w x {}", step % 2) };
+        operations.push(format!("A: {action} @{step}0-{step}5"));
+    }
+    crate::notation::history(&operations.join(";")).expect("register operations")
+}
+
+#[test]
+fn too_few_writes_are_counted() {
+    let options = CheckOptions::new(Model::CasRegister);
+    assert_eq!(check_and_verify(&alternating_reads(10), &options).kind(), VerdictKind::Linearizable);
+    let history = alternating_reads(9);
+    let verdict = check_and_verify(&history, &options);
+    expect![[""]].assert_eq(&explain_first(&history, &options, &verdict).expect("a violation").to_string());
+}
+
+#[test]
+fn verifier_rejects_an_altered_count() {
+    let options = CheckOptions::new(Model::CasRegister);
+    let history = alternating_reads(9);
+    let verdict = check_and_verify(&history, &options);
+    let (_, counterexample) = verdict.violation().expect("a violation");
+    assert_eq!(counterexample.operations.len(), 20);
+    for position in 0..20 {
+        let mut altered = counterexample.clone();
+        altered.operations.remove(position);
+        assert!(proof::verify_counterexample(&history, &options, Key(0), &altered).is_err(), "{position}");
+    }
+    // One more write helps if and only if it can fall between a separator and its read.
+    for (call, end, helps) in [(605, 606, true), (606, 607, false), (40, 50, true), (66, 109, false)] {
+        let mut altered = history.clone();
+        let write = Record {
+            call: Timestamp(call),
+            end: Some(Timestamp(end)),
+            outcome: Outcome::Ok(Reply::Done),
+            ..history.records[0].clone()
+        };
+        altered.records.push(write);
+        assert_eq!(
+            proof::verify_counterexample(&altered, &options, Key(0), counterexample).is_err(),
+            helps,
+            "{call}"
+        );
+    }
+}
+
+/// The first read overlaps the lost update but shows a later one, so it is already a violation.
+#[test]
+fn a_lost_update_is_shown_by_the_read_that_follows_it() {
+    for (model, kind) in [(Model::KeyValue, AnomalyKind::LostAppend), (Model::Set, AnomalyKind::Vanished)] {
+        for lost in [None, Some(159)] {
+            let kept: Vec<String> = (100..=160).filter(|&n| Some(n) != lost).map(|n| n.to_string()).collect();
+            let mut lines: Vec<String> = (100..=160).map(|n| format!("A: app x {n} @{n}0-{n}5")).collect();
+            lines.extend(
+                ["1589-1607", "1610-1615"].map(|times| format!("B: lr x {} @{times}", kept.join(","))),
+            );
+            let mut history = crate::notation::history(&lines.join(";")).expect("appends and reads");
+            if model == Model::Set {
+                for record in &mut history.records {
+                    if let Operation::Append(element) = &record.operation {
+                        record.operation = Operation::Add(element.clone());
+                    } else {
+                        let elements = kept.iter().map(|n| crate::notation::value(&format!("{n},")));
+                        record.outcome = Outcome::Ok(Reply::Value(elements.collect()));
+                    }
+                }
+            }
+            let options = CheckOptions::new(model);
+            let explanation = explain_first(&history, &options, &check_and_verify(&history, &options));
+            assert_eq!(explanation.map(|found| (found.kind, found.numbered.len())), lost.map(|_| (kind, 2)));
+        }
+    }
+}
