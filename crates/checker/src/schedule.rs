@@ -45,7 +45,7 @@ pub(crate) fn share<'b, A: Copy, T>(
                 return (Err(Limit::Configurations), explored);
             }
             Turn::Paused(Limit::Configurations) if slice < left => {
-                queue.push_back((algorithm, slice.saturating_mul(2)))
+                queue.push_back((algorithm, slice.saturating_mul(2)));
             }
             Turn::Paused(Limit::Configurations) | Turn::Retired => {}
         }

@@ -68,7 +68,7 @@ fn effect<'h>(record: &'h Record, register: &str) -> Option<Effect<'h>> {
             effect.not_found = Some(expected);
         }
         Operation::CompareAndSet { expected, new } => {
-            (effect.found, effect.written) = (Some(expected), Some(new))
+            (effect.found, effect.written) = (Some(expected), Some(new));
         }
         Operation::MultiRead(names) => {
             effect.found = names.iter().position(|name| **name == *register).and_then(|at| results.get(at));
@@ -80,7 +80,7 @@ fn effect<'h>(record: &'h Record, register: &str) -> Option<Effect<'h>> {
             for (index, step) in steps.iter().enumerate().filter(|(_, step)| **step.register() == *register) {
                 match step {
                     Step::Read(_) if effect.written.is_none() => {
-                        effect.found = results.get(index).map(canonical)
+                        effect.found = results.get(index).map(canonical);
                     }
                     Step::Read(_) => {}
                     Step::Write(_, value) => effect.written = Some(canonical(value)),

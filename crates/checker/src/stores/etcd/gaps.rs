@@ -107,8 +107,8 @@ pub(super) fn fill(etcd: &Etcd<'_>, tries: u64, budget: &mut Budget<'_>) -> Opti
     for &index in &all {
         by_key.entry(guess.candidates[index].update.key).or_default().push(index);
     }
-    let mut tried = 0;
-    while tried < tries && !budget.stopped() {
+    let mut attempts = 0;
+    while attempts < tries && !budget.stopped() {
         // Each gap to change in this round, with the candidates to choose from.
         let mut moves: Vec<(usize, &Vec<usize>)> = Vec::new();
         for (position, gap) in guess.gaps.iter_mut().enumerate().filter(|(_, gap)| gap.candidate.is_none()) {
@@ -129,7 +129,7 @@ pub(super) fn fill(etcd: &Etcd<'_>, tries: u64, budget: &mut Budget<'_>) -> Opti
         }
         // Neutral changes elsewhere free candidates for the wrong segments.
         moves.extend((0..guess.gaps.len()).map(|gap| (gap, &all)));
-        tried += moves.len() as u64;
+        attempts += moves.len() as u64;
         for (gap, choices) in moves {
             let available = choices.partition_point(|&index| index < guess.gaps[gap].available);
             let Some(scale) = available.checked_ilog2() else { continue };
