@@ -1,21 +1,34 @@
 """Distributes the shards of a sweep to the workers of an executor.
 
-Each shard is one file in a shared directory. A worker writes to a temporary file and renames it, so a shard
-file is always complete, even if the scheduler runs the shard twice. Shards whose files exist are not run
-again.
+Only the caller writes to the results directory. It saves each shard atomically when it comes back, and does not
+run shards whose files exist.
 """
 
 from __future__ import annotations
 
-from concurrent.futures import Executor, as_completed
+import os
+import zlib
+from collections import Counter
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
+from queue import Empty, SimpleQueue
+from typing import Any, Protocol
 from uuid import uuid4
 
-from . import _executable
+from . import _executable, _worker
+from ._errors import AnachronError, InputError
 from ._progress import Progress
 
+MAX_ATTEMPTS = 4
 MIN_SHARDS, MAX_SHARDS, SEEDS_PER_SHARD = 40, 10_000, 50_000
+
+
+class Executor(Protocol):
+    """An executor from `concurrent.futures`, a Dask client, or anything else with their `submit` method."""
+
+    def submit(self, function: Callable[..., bytes], /, *arguments: Any) -> Any:
+        """Returns a future with the methods `add_done_callback`, `result` and `cancel`."""
 
 
 def default_count(seeds: int) -> int:
@@ -38,26 +51,90 @@ class ShardedSweep:
 
     def run_all(self, executor: Executor, bar: Progress) -> list[str]:
         """Runs every shard on `executor` and returns the paths of the shard files."""
-        sweep_id = uuid4().hex
-        futures = [executor.submit(self.run_shard, shard, sweep_id) for shard in range(1, self.shards + 1)]
-        try:
-            for future in as_completed(futures):
-                bar.advance(future.result())
-        finally:
-            for future in futures:
-                future.cancel()
-            # Remove the temporary files of killed workers. A live worker stops when its file disappears.
-            for temporary in self.directory.glob(f"working-{sweep_id}-*"):
-                temporary.unlink(missing_ok=True)
-        return [str(self.file(shard)) for shard in range(1, self.shards + 1)]
+        shards = range(1, self.shards + 1)
+        missing = []
+        for shard in shards:
+            if self.file(shard).exists():
+                # `--resume` validates that the file is complete and belongs to this sweep.
+                _executable.call([*self._arguments(shard), "--resume", str(self.file(shard))])
+                bar.advance(self._seeds(shard))
+            else:
+                missing.append(shard)
+        if missing:
+            self._validate()
+            self._run(missing, executor, bar)
+        return [str(self.file(shard)) for shard in shards]
 
     def file(self, shard: int) -> Path:
         """Returns the path of a shard's results."""
         return self.directory / f"shard-{shard}-of-{self.shards}.jsonl"
 
-    def run_shard(self, shard: int, sweep_id: str) -> int:
-        """Runs one shard on the current worker and returns its number of seeds."""
-        arguments = [
+    def _validate(self) -> None:
+        """Runs a shard without seeds, so that an error in the input refers to the caller's files."""
+        _executable.call(
+            [*self.arguments, "--threads", "1", "--shard", f"1/{self._seeds_through(self.shards) + 1}"]
+        )
+
+    def _run(self, shards: list[int], executor: Executor, bar: Progress) -> None:
+        # Only the path of a scenario file is absolute.
+        scenario = Path(self.arguments[1])
+        files = _worker.pack(scenario) if scenario.is_absolute() else {}
+        build = _worker.Build.local()
+        running: dict[str, tuple[int, Any]] = {}
+        finished: SimpleQueue[str] = SimpleQueue()
+        failures: Counter[int] = Counter()
+
+        def submit(shard: int) -> None:
+            arguments = self._arguments(shard)
+            if files:
+                arguments[1] = scenario.name
+            # Without a unique argument, Dask would answer a retry with the failure that it has cached.
+            attempt = uuid4().hex
+            future = executor.submit(_worker.run_shard, arguments, files, build, attempt)
+            running[attempt] = (shard, future)
+            future.add_done_callback(lambda _: finished.put(attempt))
+
+        try:
+            for shard in shards:
+                submit(shard)
+            while running:
+                try:
+                    # Windows cannot interrupt a wait that has no timeout.
+                    shard, future = running.pop(finished.get(timeout=_executable.POLL_INTERVAL))
+                except Empty:
+                    continue
+                try:
+                    results = future.result()
+                except InputError:
+                    raise
+                except Exception as error:
+                    failures[shard] += 1
+                    if failures[shard] == MAX_ATTEMPTS:
+                        raise AnachronError(
+                            f"shard {shard} of {self.shards} failed {MAX_ATTEMPTS} times: {error}"
+                        ) from error
+                    submit(shard)
+                else:
+                    self._save(shard, zlib.decompress(results))
+                    bar.advance(self._seeds(shard))
+        finally:
+            _worker.abandoned.update(running)
+            for _, future in running.values():
+                future.cancel()
+
+    def _save(self, shard: int, results: bytes) -> None:
+        temporary = self.directory / f"working-{uuid4().hex}.jsonl"
+        try:
+            with temporary.open("wb") as file:
+                file.write(results)
+                file.flush()
+                os.fsync(file.fileno())
+            temporary.replace(self.file(shard))
+        finally:
+            temporary.unlink(missing_ok=True)
+
+    def _arguments(self, shard: int) -> list[str]:
+        return [
             *self.arguments,
             "--shard",
             f"{shard}/{self.shards}",
@@ -66,20 +143,9 @@ class ShardedSweep:
             "--memory",
             self.memory,
         ]
-        file = self.file(shard)
-        if file.exists():
-            # `--resume` validates that the file is complete and belongs to this sweep.
-            _executable.call([*arguments, "--resume", str(file)])
-        else:
-            temporary = self.directory / f"working-{sweep_id}-{uuid4().hex}.jsonl"
-            temporary.touch()
-            try:
-                _executable.call([*arguments, "--resume", str(temporary)], on_poll=temporary.exists)
-                temporary.replace(file)
-            finally:
-                temporary.unlink(missing_ok=True)
-        before, after = (self._seeds_through(index) for index in (shard - 1, shard))
-        return after - before
+
+    def _seeds(self, shard: int) -> int:
+        return self._seeds_through(shard) - self._seeds_through(shard - 1)
 
     def _seeds_through(self, shard: int) -> int:
         """Returns the total number of seeds in shards 1 to `shard`."""

@@ -8,7 +8,6 @@ import os
 import re
 import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from concurrent.futures import Executor
 from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -42,7 +41,7 @@ def sweep(
     inject_bug: str | Sequence[str] = (),
     every_run: bool = False,
     directory: str | os.PathLike[str] | None = None,
-    executor: Executor | None = None,
+    executor: _shards.Executor | None = None,
     shards: int | None = None,
     memory: str = "1GiB",
     progress: bool = True,
@@ -62,9 +61,9 @@ def sweep(
 
     Results are kept in `directory` if it is given, and repeating the call resumes an interrupted sweep.
 
-    With an `executor` (from `concurrent.futures`, or Dask's `client.get_executor(pure=False)`), the sweep is
-    split into `shards`. Workers need this package and access to the scenario and the directory. Each uses one
-    thread and at most `memory` for checking. The results are byte-identical to those of a single process.
+    With an `executor`, such as a Dask client or one from `concurrent.futures`, the sweep is split into `shards`.
+    Workers need the same build of this package, but no shared disk. Each uses one thread and at most `memory` for
+    checking. A shard that is killed runs again. The results are byte-identical to those of a single process.
     """
     seed_range = range(seeds) if isinstance(seeds, int) else seeds
     if seed_range.step != 1 or seed_range.start < 0 or not seed_range:
@@ -86,8 +85,6 @@ def sweep(
             arguments += [option, name]
     arguments += ["--every-run"] * every_run + list(options)
 
-    if executor is not None and directory is None:
-        raise InputError("`executor` requires a `directory` that all workers can write to")
     temporary = tempfile.TemporaryDirectory(prefix="anachron-") if directory is None else None
     output_dir = Path(temporary.name if temporary else os.fspath(directory or ".")).resolve()
     output_dir.mkdir(parents=True, exist_ok=True)
@@ -141,6 +138,10 @@ def _metric_column(name: str, taken: Sequence[str]) -> str:
     return f"metric.{name}" if name in taken else name
 
 
+def _warnings(record: dict[str, Any]) -> list[str]:
+    return [*_coverage.warnings(record), *record.get("caveats", [])]
+
+
 class Sweep(Renderable):
     """The results of a sweep. A notebook displays the summary table, with paired comparisons."""
 
@@ -168,11 +169,22 @@ class Sweep(Renderable):
         for record in self._records("sweep"):
             estimates = record.get("measures", {})
             values = {column: estimates.get(name, {}).get(field) for column, (name, field) in metrics.items()}
-            record["warnings"] = len(_coverage.warnings(record))
+            record["warnings"] = len(_warnings(record))
             rows.append({**record, "seeds": record["judged"], **record.get("point", {}), **values})
         failures = [name for name in FAILURE_COLUMNS if name not in (*fixed, *metrics)]
         columns = [*fixed, *metrics, *failures]
         return self._frame(rows, columns, [*COUNT_COLUMNS, *failures], [*RATE_COLUMNS, *metrics])
+
+    @cached_property
+    def differences(self) -> pd.DataFrame:
+        """One row per metric and row of `summary`: its paired difference from the baseline, with a 95% interval."""
+        rows = [
+            {**record, **record.get("point", {}), "metric": name, **estimate, "difference": estimate["value"]}
+            for record in self._records("sweep")
+            for name, estimate in record.get("differences", {}).items()
+        ]
+        numbers = ["difference", "low", "high"]
+        return self._frame(rows, ["variant", *self._varied, "baseline", "metric", *numbers], [], numbers)
 
     @property
     def coverage(self) -> list[dict[str, Any]]:
@@ -181,11 +193,11 @@ class Sweep(Renderable):
 
     @property
     def warnings(self) -> list[str]:
-        """The reasons to doubt that the runs have tested their scenario, each with its row and a remedy."""
+        """The reasons to doubt that the runs have tested their scenario, or to doubt a metric, each with its row."""
         found = []
         for record in self._records("sweep"):
             point = "".join(f" {path}={value}" for path, value in record.get("point", {}).items())
-            found += [f"{record['variant']}{point}: {warning}" for warning in _coverage.warnings(record)]
+            found += [f"{record['variant']}{point}: {warning}" for warning in _warnings(record)]
         return found
 
     @cached_property
@@ -251,6 +263,6 @@ class Sweep(Renderable):
         rows = []
         for record in self._records("sweep"):
             counts = {name: record.get(name, 0) for name in ("failed", "undecided")}
-            remarks = _coverage.remarks({**counts, "warnings": len(_coverage.warnings(record))})
+            remarks = _coverage.remarks({**counts, "warnings": len(_warnings(record))})
             rows.append(f"{record['variant']} {record['violations']} of {record['judged']}{remarks}")
         return f"<Sweep: {', '.join(rows)}>"

@@ -1,10 +1,10 @@
 """Sweeps in one process, in shards, on Dask and as array jobs."""
 
+import json
 import os
-import signal
 import subprocess
-import time
-from concurrent.futures import ThreadPoolExecutor
+import sys
+from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -66,29 +66,60 @@ def test_changed_scenario_is_not_resumed(tmp_path: Path, root: Path) -> None:
             an.sweep(scenario, seeds=4, executor=executor, directory=tmp_path / "out", shards=2)
 
 
-def test_dask_tolerates_a_killed_worker(tmp_path: Path) -> None:
-    distributed = pytest.importorskip("distributed")
-    single = an.sweep(SCENARIO, seeds=600, directory=tmp_path / "single")
-    cluster = distributed.LocalCluster(
-        n_workers=2, threads_per_worker=1, host="127.0.0.1", dashboard_address=None, processes=True
-    )
-    with cluster, distributed.Client(cluster) as client, client.get_executor(pure=False) as executor:
-        pids = client.run(os.getpid)
-        with ThreadPoolExecutor(1) as background:
-            sweep = background.submit(
-                an.sweep,
-                SCENARIO,
-                seeds=600,
-                executor=executor,
-                directory=tmp_path / "sharded",
-                shards=12,
-                progress=False,
-            )
-            while not list((tmp_path / "sharded").glob("shard-*")):
-                assert not sweep.done()
-                time.sleep(0.02)
-            os.kill(next(iter(pids.values())), signal.SIGKILL)
-            assert sweep.result(timeout=100).file.read_bytes() == single.file.read_bytes()
+def test_dask_needs_no_shared_disk_and_tolerates_kills(tmp_path: Path) -> None:
+    pytest.importorskip("distributed")
+    isolated = ["unshare", "--net", "--mount"]
+    if subprocess.run([*isolated, "true"], capture_output=True, check=False).returncode:
+        pytest.skip("namespaces require root")
+    script = Path(__file__).with_name("dask_sweep.py")
+    subprocess.run([*isolated, sys.executable, script, tmp_path], check=True, timeout=300)
+    local, remote = (tmp_path / "caller" / name / "all.jsonl" for name in ("local", "remote"))
+    assert remote.read_bytes() == local.read_bytes()
+
+
+class Inline:
+    """An executor that has only `submit`, and calls `before` with the number of each task."""
+
+    def __init__(self, before=lambda _: None):
+        self.before = before
+        self.tasks = 0
+
+    def submit(self, function, *arguments):
+        self.tasks += 1
+        future = Future()
+        try:
+            self.before(self.tasks)
+            future.set_result(function(*arguments))
+        except (an.AnachronError, OSError, KeyboardInterrupt) as error:
+            future.set_exception(error)
+        return future
+
+
+@pytest.mark.parametrize(
+    ("failure", "raised"), [(KeyboardInterrupt, KeyboardInterrupt), (OSError, an.AnachronError)]
+)
+def test_stopped_sweep_resumes(tmp_path: Path, failure, raised) -> None:
+    def fail(task):
+        if task > 2:
+            raise failure
+
+    with pytest.raises(raised):
+        an.sweep(SCENARIO, seeds=3, executor=Inline(fail), directory=tmp_path)
+    executor = Inline()
+    resumed = an.sweep(SCENARIO, seeds=3, executor=executor, directory=tmp_path)
+    local = an.sweep(SCENARIO, seeds=3)
+    assert (executor.tasks, resumed.file.read_bytes()) == (1, local.file.read_bytes())
+
+
+def test_worker_with_another_build_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    other = tmp_path / "anachron"
+    other.write_text(f'#!/bin/sh\nexec {json.dumps(os.environ["ANACHRON_PROGRAM"])} "$@"\n')
+    other.chmod(0o755)
+    assert an.sweep(SCENARIO, seeds=1, executor=Inline()).summary["seeds"][0] == 1
+    with pytest.raises(an.InputError, match="has another build"):
+        an.sweep(
+            SCENARIO, seeds=1, executor=Inline(lambda _: monkeypatch.setenv("ANACHRON_PROGRAM", str(other)))
+        )
 
 
 def test_array_jobs(tmp_path: Path) -> None:

@@ -42,7 +42,7 @@ pub struct Figure {
     pub measure: String,
     /// The published value.
     pub published: f64,
-    /// The unit of the published value: `%` or `ms`.
+    /// The unit of the published value: `%`, `ms` or that of a count.
     pub unit: String,
     /// The uncertainty of the published value: half a unit in its last digit, or more if it was read from a
     /// plot.
@@ -125,7 +125,12 @@ impl Figure {
     /// Returns whether both figures can be computed from the same runs.
     pub fn shares_runs(&self, other: &Self) -> bool {
         // A metric for one region or client is collected only by the runs of the figure that names it.
-        let are_global = !self.measure.contains(':') && !other.measure.contains(':');
+        let are_global = [self, other].iter().all(|figure| {
+            !figure.measure.contains(':')
+                && !built_in_metrics()
+                    .iter()
+                    .any(|metric| metric.needs_details && metric.name == figure.measure)
+        });
         // Messages are counted only by the runs of a figure that needs them.
         let counts_messages = |figure: &Self| {
             built_in_metrics()

@@ -12,11 +12,12 @@ use anachron_sim::{ClientPlan, Environment, FinalProbes, PANIC_INVARIANT, Run};
 use anachron_trace::{Activity, BoundedRecorder, Event, MAX_EVENTS, NoopObserver, Trace, TraceLimits};
 use anachron_vocabulary::{Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use anachron_watch::RunObserver;
-use anachron_watch::metrics::MetricsCollector;
+use anachron_watch::metrics::{MetricsCollector, TraceDetails};
 
 use crate::campaign::CoverageObserver;
 use crate::check::{Limits, check_history};
 use crate::coverage::{ActivityObserver, Checklist, Coverage};
+use crate::metrics::observed::{Setup, workload_end};
 use crate::metrics::{self, CustomMetric, TraceMetrics};
 use crate::run_failure::{
     RunFailure, declares_silence, response_stats, silent_since, summary_lines, unexpected_failures,
@@ -54,6 +55,7 @@ pub struct Experiment {
     /// The variant's expectations.
     expect: Expectation,
     checklist: Checklist,
+    pub(crate) measurement: Setup,
     /// The probes of a scenario without a recovery phase, unless its variant expects a stall.
     skipped_probes: Option<FinalProbes>,
 }
@@ -245,6 +247,7 @@ impl Experiment {
             keeps_commits,
             expect: variant.expect.clone(),
             checklist: Checklist::new(scenario, variant),
+            measurement: Setup::new(scenario, variant),
             skipped_probes: needs_probes
                 .then(|| scenario.final_probes(scenario.afterwards.settle.max(Recovery::default().settle))),
         };
@@ -266,9 +269,23 @@ impl Experiment {
     /// Enables message counting and sizing if any of these metrics needs it.
     pub fn prepare_for<'m>(&mut self, metric_names: impl IntoIterator<Item = &'m str>) {
         let needs_sizes = |name: &str| {
+            let name = name.rsplit(':').next().unwrap_or(name);
             metrics::built_in_metrics().iter().any(|metric| metric.needs_message_sizes && metric.name == name)
         };
         self.weighs_messages |= metric_names.into_iter().any(needs_sizes);
+    }
+
+    /// Like [`prepare_for`](Self::prepare_for), for runs of which no other metric is computed.
+    #[doc(hidden)]
+    pub fn prepare_only_for(&mut self, metric_names: &[String]) {
+        self.measurement.collector.skips_sizes = !metric_names.iter().any(|name| name.ends_with("bytes"));
+        self.prepare_for(metric_names.iter().map(String::as_str));
+    }
+
+    /// Declares that the scenario's duration is only a default, on which no metric may depend.
+    #[doc(hidden)]
+    pub fn ignore_duration(&mut self) {
+        self.measurement.collector.scripted_faults = Some(self.world.faults.len());
     }
 
     /// Returns the name of a node or client. The clients that probe for liveness have an empty name.
@@ -313,11 +330,28 @@ impl Experiment {
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> (RunResult, Coverage) {
+        let (result, coverage, _) = self.run_detailed(seed, limits, interrupted);
+        (result, coverage)
+    }
+
+    /// Simulates a seed without checking it, and returns what its result would lack for some metrics.
+    pub(crate) fn trace_details(&self, seed: u64, interrupted: &AtomicBool) -> TraceDetails {
+        let mut observer = self.observer(None);
+        let run = self.strategy.run_until(&self.environment(seed), &mut observer, interrupted);
+        observer.meter.finish_workload(workload_end(&run.history, self.world.duration)).1
+    }
+
+    pub(crate) fn run_detailed(
+        &self,
+        seed: u64,
+        limits: Limits,
+        interrupted: &AtomicBool,
+    ) -> (RunResult, Coverage, TraceDetails) {
         let needs_events = self.own.iter().any(|metric| metric.of_events);
         let trace_limits =
             needs_events.then_some(TraceLimits { events: MAX_EVENTS, bytes: usize::MAX, in_words: false });
-        let (result, trace, coverage) = self.run_recorded(seed, limits, trace_limits, interrupted);
-        (RunResult { events: trace.events, ..result }, coverage)
+        let (result, trace, coverage, details) = self.run_recorded(seed, limits, trace_limits, interrupted);
+        (RunResult { events: trace.events, ..result }, coverage, details)
     }
 
     /// Gives a saved account of this experiment's runs the scenario's current labels and `allow_idle`.
@@ -368,7 +402,7 @@ impl Experiment {
         interrupted: &AtomicBool,
     ) -> (RunResult, Vec<Event>) {
         let trace_limits = TraceLimits { events: MAX_EVENTS, bytes: usize::MAX, in_words: true };
-        let (result, trace, _) = self.run_recorded(seed, limits, Some(trace_limits), interrupted);
+        let (result, trace, ..) = self.run_recorded(seed, limits, Some(trace_limits), interrupted);
         (result, trace.events)
     }
 
@@ -397,7 +431,7 @@ impl Experiment {
         trace_limits: TraceLimits,
         interrupted: &AtomicBool,
     ) -> (RunResult, Trace, Coverage) {
-        let (result, trace, coverage) = self.run_recorded(seed, limits, Some(trace_limits), interrupted);
+        let (result, trace, coverage, _) = self.run_recorded(seed, limits, Some(trace_limits), interrupted);
         let Some((_, until)) = trace.part else { return (result, trace, coverage) };
         let history = &result.run.history;
         let relevant = match self.explain(&result) {
@@ -457,7 +491,7 @@ impl Experiment {
         limits: Limits,
         trace_limits: Option<TraceLimits>,
         interrupted: &AtomicBool,
-    ) -> (RunResult, Trace, Coverage) {
+    ) -> (RunResult, Trace, Coverage, TraceDetails) {
         let (environment, origins) = self.environment_with_origins(seed);
         let inner = self.observer(trace_limits.map(BoundedRecorder::new));
         let mut observer = ActivityObserver { inner, activity: Activity::default() };
@@ -469,11 +503,17 @@ impl Experiment {
         let result = self.check_run(seed, run, violations, limits, interrupted);
         let trace = observer.chronicle.map(BoundedRecorder::into_trace).unwrap_or_default();
         let coverage = self.checklist.account(&result, activity, &origins);
-        (RunResult { seen: observer.meter.finish(), ..result }, trace, coverage)
+        let (collected, details) =
+            observer.meter.finish_workload(workload_end(&result.run.history, self.world.duration));
+        (RunResult { seen: collected, ..result }, trace, coverage, details)
     }
 
     fn observer(&self, recorder: Option<BoundedRecorder>) -> RunObserver {
-        let collector = MetricsCollector::new(self.world.nodes, VirtualTime::ZERO + self.world.duration);
+        let collector = MetricsCollector::with_options(
+            self.world.nodes,
+            VirtualTime::ZERO + self.world.duration,
+            self.measurement.collector.clone(),
+        );
         let monitor = InvariantMonitor::with_names(self.nodes.clone());
         RunObserver {
             watch: monitor,

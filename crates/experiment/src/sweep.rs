@@ -15,6 +15,7 @@ use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_sim::Ending;
 use anachron_trace::Fingerprint;
+use anachron_watch::metrics::TraceDetails;
 
 use crate::assess::{Assessment, Checked, Kind, SeedSearch, Severity};
 use crate::check::Limits;
@@ -303,8 +304,8 @@ pub fn run_seed(
     seed: u64,
     limits: Limits,
     interrupted: &AtomicBool,
-) -> Option<(Outcome, RunResult, Assessment, Coverage)> {
-    let (result, coverage) = experiment.run_accounted(seed, limits, interrupted);
+) -> Option<(Outcome, RunResult, Assessment, Coverage, TraceDetails)> {
+    let (result, coverage, details) = experiment.run_detailed(seed, limits, interrupted);
     if result.run.ending == Ending::Interrupted {
         return None;
     }
@@ -312,7 +313,7 @@ pub fn run_seed(
     let is_doubtful =
         checked.result.verdict_kind() == VerdictKind::Undecided || experiment.requirements.is_some();
     (!is_doubtful || !interrupted.load(Ordering::Relaxed))
-        .then(|| (summarize(&checked), checked.result, assessment, coverage))
+        .then(|| (summarize(&checked), checked.result, assessment, coverage, details))
 }
 
 /// Summarizes the result of a run.

@@ -293,6 +293,14 @@ impl Observer for Tracker<'_> {
         self.inner.weighs()
     }
 
+    fn on_traffic(&mut self, time: VirtualTime, link: (NodeId, NodeId), bytes: &dyn Fn() -> u64) {
+        self.inner.on_traffic(time, link, bytes);
+    }
+
+    fn on_return(&mut self, time: VirtualTime) {
+        self.inner.on_return(time);
+    }
+
     fn weigh(&mut self, time: VirtualTime, bytes: u64) {
         self.inner.weigh(time, bytes);
     }

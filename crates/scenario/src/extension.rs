@@ -1,4 +1,4 @@
-//! The top-level fields of a scenario file that [`Scenario`] has no field for.
+//! The fields of a scenario file that [`Scenario`] has no field for.
 //!
 //! ```
 //! let scenario = anachron_scenario::Scenario::parse(
@@ -15,11 +15,13 @@
 
 use std::collections::BTreeMap;
 
-use anachron_world::SimulationSettings;
+use anachron_vocabulary::VirtualDuration;
+use anachron_world::{ClientSettings, SimulationSettings, Workload};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 
 use crate::model::FENCING_LOCK;
+use crate::quantity::DurationText;
 use crate::{Model, Scenario, SettingLists};
 
 const KEY: &str = "$extension";
@@ -35,6 +37,37 @@ pub(crate) struct Extension {
     pub(crate) model: Option<String>,
     pub(crate) simulation: Simulation,
     pub(crate) allow_idle: BTreeMap<String, String>,
+    pub(crate) measurement: Measurement,
+    /// The fields of the clients that have any, by name. A file has them in its `clients`.
+    pub(crate) clients: BTreeMap<String, ClientFields>,
+}
+
+/// The `measurement` object, which affects only metrics.
+#[derive(Serialize, Deserialize, Default)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Measurement {
+    warm_up: Option<DurationText>,
+    max_wait: Option<DurationText>,
+}
+
+/// The stored form of [`ClientSettings`].
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize, Default)]
+pub(crate) struct ClientFields {
+    pub(crate) rate: Option<f64>,
+    pub(crate) arrivals: Option<u32>,
+    pub(crate) backoff_multiplier: Option<f64>,
+    pub(crate) max_backoff: Option<DurationText>,
+}
+
+impl ClientFields {
+    fn to_settings(self) -> ClientSettings {
+        let mut settings = ClientSettings::default();
+        settings.rate = self.rate;
+        settings.arrivals = self.arrivals;
+        settings.backoff_multiplier = self.backoff_multiplier;
+        settings.max_backoff = self.max_backoff.map(|max| max.0);
+        settings
+    }
 }
 
 /// The `simulation` object, which overrides the engine's defaults.
@@ -47,12 +80,25 @@ pub(crate) struct Simulation {
     release_locks: Option<bool>,
     expire_leases: Option<bool>,
     spread_clients: Option<bool>,
+    service_time: Option<bool>,
 }
 
 impl Extension {
     pub(crate) fn of(scenario: &Scenario) -> Self {
         let decode = |json| Self::deserialize(json).expect("only this module writes the key");
-        scenario.settings.get(KEY).map(decode).unwrap_or_default()
+        let mut extension: Self = scenario.settings.get(KEY).map(decode).unwrap_or_default();
+        // Since the file was parsed, a client may have been removed or given a script.
+        let mut stored = std::mem::take(&mut extension.clients);
+        for client in &scenario.clients {
+            let Some(mut fields) = stored.remove(&client.name) else { continue };
+            if let Workload::Script(_) = client.workload {
+                fields = ClientFields { rate: None, arrivals: None, ..fields };
+            }
+            if fields != ClientFields::default() {
+                extension.clients.insert(client.name.clone(), fields);
+            }
+        }
+        extension
     }
 
     /// Returns the fields that are set, for writing them to a file.
@@ -85,7 +131,7 @@ impl Scenario {
 
     /// Returns the defaults of the scenario's engine, overridden by the file's `simulation` object.
     pub fn simulation_settings(&self) -> SimulationSettings {
-        let file = Extension::of(self).simulation;
+        let Extension { simulation: file, clients, .. } = Extension::of(self);
         let mut settings = SimulationSettings::of_engine(self.engine_version());
         settings.final_reads = file.final_reads.unwrap_or(settings.final_reads);
         settings.wait_for_leader = file.wait_for_leader.unwrap_or(settings.wait_for_leader);
@@ -95,7 +141,19 @@ impl Scenario {
         settings.expire_leases =
             file.expire_leases.unwrap_or(settings.expire_leases || self.has_fencing_tokens());
         settings.spread_clients = file.spread_clients.unwrap_or(settings.spread_clients);
+        settings.service_time = file.service_time.unwrap_or(settings.service_time);
+        settings.clients = clients.into_iter().map(|(name, fields)| (name, fields.to_settings())).collect();
         settings
+    }
+
+    /// Returns the time at the start of a run that metrics ignore.
+    pub fn warm_up(&self) -> VirtualDuration {
+        Extension::of(self).measurement.warm_up.map_or(VirtualDuration::ZERO, |time| time.0)
+    }
+
+    /// Returns the wait for a success at which the system counts as unavailable, if the file sets it.
+    pub fn max_wait(&self) -> Option<VirtualDuration> {
+        Extension::of(self).measurement.max_wait.map(|time| time.0)
     }
 
     /// Returns whether the model is `fencing-lock`: a [`Model::Mutex`] whose grants have increasing tokens.

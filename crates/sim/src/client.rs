@@ -8,19 +8,23 @@ use anachron_node::{Answer, Random, Refusal, RequestId};
 use anachron_vocabulary::{
     ClientId, Key, NodeId, Operation, OperationId, Outcome, VirtualDuration, VirtualTime,
 };
+use anachron_world::ClientSettings;
 
 use crate::network::Network;
 use crate::queue::EventHandle;
 use crate::simulation::ClientPause;
 use crate::streams::Streams;
 use crate::transaction::{NextStep, Transaction};
-use crate::workload::OperationSource;
+use crate::workload::{KeyTable, OperationSource};
 use crate::{AfterTimeout, ClientPlan, NodeChoice, SimulationSettings};
 
 mod locks;
 
 pub(crate) use locks::Grant;
 use locks::HeldLock;
+
+/// A backoff that outlasts any run, but does not overflow the time.
+const MAX_BACKOFF: VirtualDuration = VirtualDuration(u64::MAX / 2);
 
 /// A simulated client.
 pub(crate) struct Client<'w> {
@@ -30,6 +34,7 @@ pub(crate) struct Client<'w> {
     pub(crate) session: ClientId,
     settings: &'w SimulationSettings,
     plan: &'w ClientPlan,
+    backoff_settings: Option<&'w ClientSettings>,
     source: OperationSource<'w>,
     selector: NodeSelector,
     /// Random stream for node selection and backoff. The workload has a separate stream so that retries do
@@ -43,6 +48,8 @@ pub(crate) struct Client<'w> {
     /// The number of active faults that keep this client down.
     pub(crate) crash_faults: u32,
     pub(crate) pause: ClientPause,
+    /// The index of the pool that decides when this client calls, if it has a rate.
+    pub(crate) pool: Option<usize>,
     /// The sequence number of the latest request ID.
     serial: u64,
     current: Option<PendingOperation>,
@@ -77,6 +84,8 @@ struct PendingOperation {
     target: Option<NodeId>,
     deadline: VirtualTime,
     attempts: u32,
+    /// The factor by which the next backoff is stretched.
+    backoff_factor: f64,
     /// Whether an attempt may still take effect without the client's knowledge.
     unresolved: bool,
     /// Whether the last attempt was rejected for a reason that no other node would overturn.
@@ -109,12 +118,12 @@ pub(crate) enum Wakeup {
 }
 
 impl<'w> Client<'w> {
-    /// Creates a client. `keys` holds the names of the environment's keys.
+    /// Creates a client.
     pub(crate) fn new(
         id: ClientId,
         plan: &'w ClientPlan,
         settings: &'w SimulationSettings,
-        keys: &'w [String],
+        keys: KeyTable<'w>,
         network: &Network,
         streams: Streams,
     ) -> Self {
@@ -126,6 +135,7 @@ impl<'w> Client<'w> {
             session: id,
             settings,
             plan,
+            backoff_settings: settings.clients.get(&plan.name),
             source,
             selector,
             random,
@@ -134,6 +144,7 @@ impl<'w> Client<'w> {
             next_call_at: None,
             crash_faults: 0,
             pause: ClientPause::default(),
+            pool: None,
             serial: 0,
             current: None,
             workers: Vec::new(),
@@ -150,14 +161,20 @@ impl<'w> Client<'w> {
         network: &Network,
         streams: Streams,
     ) -> Self {
-        let new = Self::new(self.id, plan, self.settings, keys, network, streams);
-        Self { session: self.session, serial: self.serial, ..new }
+        let new = Self::new(self.id, plan, self.settings, KeyTable::new(keys), network, streams);
+        Self { session: self.session, serial: self.serial, backoff_settings: None, ..new }
     }
 
     /// Returns the call time of the first operation, if there is one.
     pub(crate) fn start(&mut self) -> Option<VirtualTime> {
         self.next_call_at = self.source.next_call(VirtualTime::ZERO, false);
         self.next_call_at
+    }
+
+    /// Makes an idle stream call an operation at `time`.
+    pub(crate) fn assign_call(&mut self, time: VirtualTime) {
+        self.source.draw();
+        self.next_call_at = Some(time);
     }
 
     /// Handles the pending wakeup.
@@ -195,6 +212,7 @@ impl<'w> Client<'w> {
             target: None,
             deadline,
             attempts: 0,
+            backoff_factor: 1.0,
             unresolved: false,
             is_denied: false,
         });
@@ -220,7 +238,10 @@ impl<'w> Client<'w> {
 
     /// Returns whether a client that has started has no operations left and holds no lock.
     pub(crate) fn is_finished(&self) -> bool {
-        self.current.is_none() && self.next_call_at.is_none() && self.held_locks.is_empty()
+        self.current.is_none()
+            && self.next_call_at.is_none()
+            && self.pool.is_none()
+            && self.held_locks.is_empty()
     }
 
     /// Returns the ID, key and next request of the operation in progress.
@@ -369,7 +390,15 @@ impl<'w> Client<'w> {
     }
 
     fn back_off(&mut self, now: VirtualTime) -> Action {
-        let delay = self.plan.retry.backoff.sample([self.random.bits(), self.random.bits()]);
+        let mut delay = self.plan.retry.backoff.sample([self.random.bits(), self.random.bits()]);
+        if let Some(settings) = self.backoff_settings {
+            let current = self.current.as_mut().expect("an operation is in progress");
+            #[allow(clippy::cast_possible_truncation, clippy::cast_precision_loss, clippy::cast_sign_loss)]
+            // saturates
+            let stretched = VirtualDuration((delay.0 as f64 * current.backoff_factor) as u64);
+            delay = stretched.min(settings.max_backoff.unwrap_or(MAX_BACKOFF));
+            current.backoff_factor *= settings.backoff_multiplier.unwrap_or(1.0);
+        }
         self.retry_after(now, delay)
     }
 
@@ -384,8 +413,10 @@ impl<'w> Client<'w> {
         self.update_locks(&current, &outcome);
         let must_release = self.settings.release_locks && !self.held_locks.is_empty();
         self.phase = Phase::Idle;
-        // Wait at least 1 ns so that the client's operations are also ordered in real time.
-        self.next_call_at = self.source.next_call(now + VirtualDuration::nanos(1), must_release);
+        if self.pool.is_none() {
+            // Wait at least 1 ns so that the client's operations are also ordered in real time.
+            self.next_call_at = self.source.next_call(now + VirtualDuration::nanos(1), must_release);
+        }
         Action::Complete { id: current.id, outcome, next: self.next_call_at }
     }
 }

@@ -21,6 +21,7 @@
 //! Links have unlimited bandwidth and handlers take no time, unless a bandwidth limit ([`Fault::Narrow`]) or a
 //! processing delay ([`Fault::Busy`]) is active. A write to a full disk ([`Fault::DiskFull`]) crashes the node.
 
+mod arrivals;
 mod bandwidth;
 mod client;
 mod clock;
@@ -47,6 +48,8 @@ pub use anachron_world::{
     Generated, LATEST_ENGINE, Link, LinkOverride, NodeChoice, OperationKind, OperatorAction, Retry,
     ScheduledFault, ScriptedOperation, SimulationSettings, UnsyncedTail, Values, Workload,
 };
+#[doc(hidden)]
+pub use arrivals::Arrivals;
 pub use panic::{Panic, catch_panic};
 pub use renamed::root::*;
 pub use run::{

@@ -74,6 +74,16 @@ impl Streams {
         self.stream(Purpose::Client, client.index(), 1)
     }
 
+    /// Returns the stream for the arrival times of a client process.
+    pub(crate) fn arrivals(self, process: usize) -> Random {
+        self.stream(Purpose::Client, process, 2)
+    }
+
+    /// Returns the stream for a node's service times.
+    pub(crate) fn service(self, node: NodeId) -> Random {
+        self.stream(Purpose::Processing, node.index(), 1)
+    }
+
     /// Returns the stream for the processing time of an input that a node handles at `time`.
     pub(crate) fn processing(self, node: NodeId, time: VirtualTime) -> Random {
         let mut random = self.stream(Purpose::Processing, node.index(), 0);

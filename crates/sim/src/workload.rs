@@ -1,5 +1,6 @@
 //! Client workloads: scripted or randomly generated operations.
 
+use std::rc::Rc;
 use std::sync::Arc;
 
 use anachron_node::Random;
@@ -9,12 +10,51 @@ use anachron_world::UNIQUE_VALUES_PER_CLIENT;
 use crate::streams::derive_bits;
 use crate::{Generated, OperationKind, ScriptedOperation, Values, Workload};
 
+/// The keys that a generated workload chooses from.
+#[derive(Clone)]
+pub(crate) struct KeyTable<'w> {
+    /// The names of all the environment's keys.
+    names: &'w [String],
+    weighted: &'w [(u32, Key)],
+    /// The running totals of the weights, if there are too many to scan for each operation.
+    totals: Option<Rc<[u64]>>,
+}
+
+impl<'w> KeyTable<'w> {
+    const MAX_SCANNED: usize = 32;
+
+    pub(crate) fn new(names: &'w [String]) -> Self {
+        Self { names, weighted: &[], totals: None }
+    }
+
+    /// Switches to the keys of the next client, unless it shares those of an earlier one.
+    pub(crate) fn select(&mut self, workload: &'w Workload) {
+        let Workload::Generated(Generated { keys, .. }) = workload else { return };
+        if keys.is_empty() || keys == self.weighted {
+            return;
+        }
+        let totals = keys.iter().scan(0, |total, &(weight, _)| {
+            *total += u64::from(weight);
+            Some(*total)
+        });
+        self.totals = (keys.len() > Self::MAX_SCANNED).then(|| totals.collect());
+        self.weighted = keys;
+    }
+
+    fn choose(&self, bits: u64) -> Key {
+        let Some(totals @ [.., sum]) = self.totals.as_deref() else {
+            return choose_weighted(self.weighted, bits);
+        };
+        let sample = below(*sum, bits).unsigned_abs();
+        self.weighted[totals.partition_point(|&total| total <= sample)].1
+    }
+}
+
 /// The source of a client's operations.
 pub(crate) struct OperationSource<'w> {
     client: ClientId,
     workload: &'w Workload,
-    /// The names of the environment's keys.
-    keys: &'w [String],
+    keys: KeyTable<'w>,
     random: Random,
     /// The random words for the next operation. Every operation consumes eight, even if it needs fewer, so
     /// the k-th operation does not depend on the kinds of earlier ones.
@@ -26,7 +66,7 @@ pub(crate) struct OperationSource<'w> {
 }
 
 impl<'w> OperationSource<'w> {
-    pub(crate) fn new(client: ClientId, workload: &'w Workload, keys: &'w [String], random: Random) -> Self {
+    pub(crate) fn new(client: ClientId, workload: &'w Workload, keys: KeyTable<'w>, random: Random) -> Self {
         Self { client, workload, keys, random, bits: [0; 8], issued: 0, unique_value_count: 0 }
     }
 
@@ -39,11 +79,16 @@ impl<'w> OperationSource<'w> {
                 if self.issued >= generated.operations as usize && !must_release {
                     return None;
                 }
-                self.bits = std::array::from_fn(|_| self.random.bits());
+                self.draw();
                 let think_time = generated.think_time.sample([self.bits[0], self.bits[1]]);
                 Some(earliest.max(generated.start) + think_time)
             }
         }
+    }
+
+    /// Draws the random words for the next generated operation.
+    pub(crate) fn draw(&mut self) {
+        self.bits = std::array::from_fn(|_| self.random.bits());
     }
 
     /// Takes the next operation. `held_lock` is a lock that the client may hold.
@@ -69,7 +114,7 @@ impl<'w> OperationSource<'w> {
     fn generate(&mut self, generated: &Generated, held_lock: Option<Key>) -> (Key, Operation) {
         let [_, _, kind_bits, key_bits, value_bits, existing_bits, ..] = self.bits;
         let kind = choose_weighted(&generated.mix, kind_bits);
-        let key = choose_weighted(&generated.keys, key_bits);
+        let key = self.keys.choose(key_bits);
         match kind {
             OperationKind::Read => (key, Operation::Read),
             OperationKind::Write => {
@@ -97,7 +142,7 @@ impl<'w> OperationSource<'w> {
             OperationKind::Resign => {
                 (key, Operation::Resign(self.existing_value(generated.values, existing_bits)))
             }
-            OperationKind::Transaction => (generated.keys[0].1, self.transaction(generated)),
+            OperationKind::Transaction => (self.keys.weighted[0].1, self.transaction(generated)),
             OperationKind::CompareAndSet => {
                 let expected = self.existing_value(generated.values, existing_bits);
                 (
@@ -121,8 +166,7 @@ impl<'w> OperationSource<'w> {
         let step_count = 1 + usize::try_from(first % 4).expect("below 4");
         let plan = (1..=step_count).map(|step| {
             let [register_bits, bits] = derive_bits([first, second], step);
-            let register: Arc<str> =
-                self.keys[choose_weighted(&generated.keys, register_bits).index()].as_str().into();
+            let register: Arc<str> = self.keys.names[self.keys.choose(register_bits).index()].as_str().into();
             Clause::Take(if bits % 2 == 0 {
                 Step::Read(register)
             } else {

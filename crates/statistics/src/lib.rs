@@ -20,6 +20,7 @@
 //!
 //! Results are the same on every platform, because `sqrt` is correctly rounded everywhere.
 
+mod bucket;
 mod pair;
 mod ratio;
 mod renamed;

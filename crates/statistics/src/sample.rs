@@ -1,7 +1,8 @@
 //! A compact histogram for the mean and percentiles of durations or counts over many runs.
 //!
-//! Buckets have a relative width of at most 1/128. Each stores the sum of its values, so a constant is
-//! represented exactly.
+//! The buckets are the narrowest of which at most 2,048 are in use, but their relative width never exceeds 1/128. A small
+//! sample is therefore exact, and a narrow distribution has narrow buckets however far it is from zero. The width depends
+//! only on the set of values, not on the order in which they are added or merged.
 //!
 //! A percentile's confidence interval is derived from the interval for the proportion of values at or below
 //! the percentile (Woodruff 1952), clustered by run. For one run, let `c` be the cumulative count up to a
@@ -13,57 +14,30 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::bucket::{Bucket, Precision};
 use crate::ratio::score_interval;
-use crate::{Estimate, Ratio, Z, serde_u128, t_quantile, to_f64};
+use crate::{Estimate, Ratio, Z, t_quantile, to_f64};
 
 /// A histogram of the values from many runs.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Sample {
     /// The ratio of the values' sum to their count.
     pub mean: Ratio,
     /// The non-empty buckets by index, in increasing order of value.
-    buckets: BTreeMap<u32, Bucket>,
+    buckets: BTreeMap<u64, Bucket>,
+    /// Absent from the files of earlier releases, which always used the lowest precision.
+    #[serde(default, skip_serializing_if = "Precision::is_lowest")]
+    precision: Precision,
 }
 
-/// The sums for a narrow range of values.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-struct Bucket {
-    count: u64,
-    sum: u128,
-    /// This bucket's increment to the sum of `c²` over runs (see the module documentation).
-    square: u128,
-    /// This bucket's increment to the sum of `c · n` over runs.
-    product: u128,
-}
-
-/// Serialized as an array to save space, because a file contains many buckets.
-impl Serialize for Bucket {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { count, sum, square, product } = *self;
-        (count, SerdeU128(sum), SerdeU128(square), SerdeU128(product)).serialize(serializer)
+impl Default for Sample {
+    fn default() -> Self {
+        Self { mean: Ratio::default(), buckets: BTreeMap::new(), precision: Precision::HIGHEST }
     }
 }
 
-impl<'de> Deserialize<'de> for Bucket {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (count, SerdeU128(sum), SerdeU128(square), SerdeU128(product)) =
-            Deserialize::deserialize(deserializer)?;
-        Ok(Self { count, sum, square, product })
-    }
-}
-
-#[derive(Serialize, Deserialize)]
-struct SerdeU128(#[serde(with = "serde_u128")] u128);
-
-/// The number of leading bits of a value that determine its bucket.
-const PRECISION_BITS: u32 = 8;
-
-/// Returns the index of a value's bucket. The index is monotonic in the value.
-fn bucket_index(value: u64) -> u32 {
-    let exponent = (u64::BITS - value.leading_zeros()).saturating_sub(PRECISION_BITS);
-    let mantissa = u32::try_from(value >> exponent).expect("the mantissa has eight bits");
-    (exponent << (PRECISION_BITS - 1)) + mantissa
-}
+/// The number of buckets above which the precision is lowered.
+const MAX_BUCKETS: usize = 2048;
 
 impl Sample {
     /// Adds one run's values, sorting them in place.
@@ -72,13 +46,22 @@ impl Sample {
         let sum: u128 = values.iter().map(|&value| u128::from(value)).sum();
         self.mean.add(u64::try_from(sum).unwrap_or(u64::MAX), values.len() as u64);
         let (total, mut before) = (values.len() as u128, 0_u128);
-        for group in values.chunk_by(|left, right| bucket_index(*left) == bucket_index(*right)) {
+        let mut rest = &*values;
+        while let Some(&min) = rest.first() {
+            let index = self.precision.index(min);
+            let (_, limit) = self.precision.bounds(index);
+            let group;
+            (group, rest) = rest.split_at(rest.iter().take_while(|&&value| value <= limit).count());
             let cumulative = before + group.len() as u128;
-            let bucket = self.buckets.entry(bucket_index(group[0])).or_default();
-            bucket.count += group.len() as u64;
-            bucket.sum += group.iter().map(|&value| u128::from(value)).sum::<u128>();
-            bucket.square += cumulative * cumulative - before * before;
-            bucket.product += (cumulative - before) * total;
+            let bucket = Bucket {
+                count: group.len() as u64,
+                sum: group.iter().map(|&value| u128::from(value)).sum(),
+                square: cumulative * cumulative - before * before,
+                product: (cumulative - before) * total,
+                extremes: group.last().map(|&max| (min, max)),
+            };
+            self.buckets.entry(index).or_default().merge(&bucket);
+            self.limit_size();
             before = cumulative;
         }
     }
@@ -86,12 +69,31 @@ impl Sample {
     /// Adds the values from other runs.
     pub fn merge(&mut self, other: &Self) {
         self.mean.merge(&other.mean);
-        for (index, other) in &other.buckets {
-            let bucket = self.buckets.entry(*index).or_default();
-            bucket.count += other.count;
-            bucket.sum += other.sum;
-            bucket.square += other.square;
-            bucket.product += other.product;
+        if other.precision < self.precision {
+            self.set_precision(other.precision);
+        }
+        self.add_buckets(&other.buckets, other.precision);
+        self.limit_size();
+    }
+
+    /// Adds buckets whose precision is at least that of this histogram.
+    fn add_buckets(&mut self, buckets: &BTreeMap<u64, Bucket>, precision: Precision) {
+        for (&index, bucket) in buckets {
+            self.buckets.entry(self.precision.index(precision.bounds(index).0)).or_default().merge(bucket);
+        }
+    }
+
+    fn set_precision(&mut self, lower: Precision) {
+        let buckets = std::mem::take(&mut self.buckets);
+        let old = std::mem::replace(&mut self.precision, lower);
+        self.add_buckets(&buckets, old);
+    }
+
+    #[inline]
+    fn limit_size(&mut self) {
+        if self.buckets.len() > MAX_BUCKETS && !self.precision.is_lowest() {
+            let values: Vec<u64> = self.buckets.keys().map(|&index| self.precision.bounds(index).0).collect();
+            self.set_precision(self.precision.lower_to_fit(&values, MAX_BUCKETS));
         }
     }
 
@@ -105,9 +107,9 @@ impl Sample {
         self.mean.ratio()
     }
 
-    /// Returns the maximum, approximated by the mean of the highest bucket.
+    /// Returns the maximum.
     pub fn max(&self) -> Option<f64> {
-        self.buckets.last_key_value().map(|(_, bucket)| bucket.mean())
+        self.buckets.last_key_value().map(|(_, bucket)| bucket.value_at(to_f64(bucket.count.into())))
     }
 
     /// Returns the empirical distribution function: each bucket's mean, with the proportion of values up to
@@ -123,20 +125,28 @@ impl Sample {
 
     /// Estimates the `q`-quantile, or returns `None` if there are no values.
     ///
-    /// There is no interval if there is only one run or all values are in one bucket. The upper bound is
-    /// infinite if too few values exceed the quantile to bound it.
+    /// There is no interval if there is only one run or all values are equal. The interval includes the whole of the buckets
+    /// at its ends. If too few values lie beyond the quantile to bound it, the upper bound is infinite, or the lower one zero.
     pub fn quantile(&self, q: f64) -> Option<Estimate> {
         // The maximum of n values exceeds the quantile with probability `1 − qⁿ`. That reaches 97.5% when
         // `(1 − q) · n` is about this large.
         const MIN_TAIL_COUNT: f64 = 3.69;
         let (index, value) = self.quantile_bucket(q)?;
         let cumulative = self.sums_up_to(index);
-        let interval = (self.mean.runs > 1 && self.buckets.len() > 1).then(|| {
+        let varies =
+            self.buckets.len() > 1 || self.buckets[&index].extremes.is_some_and(|(min, max)| min < max);
+        let interval = (self.mean.runs > 1 && varies).then(|| {
             let effective_size = self.effective_sample_size(cumulative);
             let (low, high) = score_interval(q, effective_size);
-            let is_bounded = (1.0 - q) * effective_size >= MIN_TAIL_COUNT;
-            let bound = |q| self.quantile_bucket(q).map_or(value, |(_, mean)| mean);
-            (bound(low).min(value), if is_bounded { bound(high).max(value) } else { f64::INFINITY })
+            let is_bounded = |tail: f64| tail * effective_size >= MIN_TAIL_COUNT;
+            let extremes = |q| {
+                let index = self.quantile_bucket(q).map_or(index, |(index, _)| index);
+                self.buckets[&index].extremes.unwrap_or_else(|| self.precision.bounds(index))
+            };
+            (
+                if q >= 0.5 || is_bounded(q) { to_f64(extremes(low).0.into()) } else { 0.0 },
+                if is_bounded(1.0 - q) { to_f64(extremes(high).1.into()) } else { f64::INFINITY },
+            )
         });
         Some(Estimate { value, interval })
     }
@@ -144,7 +154,7 @@ impl Sample {
     /// Estimates the proportion of values that are at least `threshold`. This is exact for thresholds below
     /// 256, and accurate to one bucket otherwise.
     pub fn proportion_at_least(&self, threshold: u64) -> Option<Estimate> {
-        let first = bucket_index(threshold);
+        let first = self.precision.index(threshold);
         let below = first.checked_sub(1).map(|last| self.sums_up_to(last)).unwrap_or_default();
         let of_of = self.mean.of_of;
         // In each run, the count at or above the threshold is the total minus the count below it.
@@ -157,19 +167,21 @@ impl Sample {
         at_least.proportion()
     }
 
-    /// Returns the index and mean of the bucket that contains the `q`-quantile.
-    fn quantile_bucket(&self, q: f64) -> Option<(u32, f64)> {
-        let rank = (q * to_f64(self.mean.of)).max(1.0);
-        let mut cumulative = 0_u128;
-        let reached = self.buckets.iter().find(|(_, bucket)| {
-            cumulative += u128::from(bucket.count);
-            to_f64(cumulative) >= rank * (1.0 - 1e-12)
-        });
-        reached.or_else(|| self.buckets.last_key_value()).map(|(index, bucket)| (*index, bucket.mean()))
+    /// Returns the index of the bucket that contains the `q`-quantile, and an estimate of that quantile.
+    fn quantile_bucket(&self, q: f64) -> Option<(u64, f64)> {
+        let mut rank = (q.min(1.0) * to_f64(self.mean.of) * (1.0 - 1e-12)).ceil().max(1.0);
+        for (&index, bucket) in &self.buckets {
+            let count = to_f64(bucket.count.into());
+            if rank <= count {
+                return Some((index, bucket.value_at(rank)));
+            }
+            rank -= count;
+        }
+        None
     }
 
     /// Adds up `count`, `square` and `product` over the buckets up to and including `last`. `sum` stays zero.
-    fn sums_up_to(&self, last: u32) -> Bucket {
+    fn sums_up_to(&self, last: u64) -> Bucket {
         let mut sums = Bucket::default();
         for bucket in self.buckets.range(..=last).map(|(_, bucket)| bucket) {
             sums.count += bucket.count;
@@ -202,12 +214,6 @@ impl Sample {
     }
 }
 
-impl Bucket {
-    fn mean(&self) -> f64 {
-        to_f64(self.sum) / to_f64(self.count.into())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -224,6 +230,7 @@ mod tests {
 
     #[test]
     fn buckets_are_ordered_and_narrow() {
+        let bucket_index = |value| Precision::default().index(value);
         let values = (0..600)
             .chain((9..64).flat_map(|bits| [(1 << bits) - 1, 1 << bits, (1 << bits) + (1 << (bits - 1))]));
         let values: Vec<u64> = values.collect();
@@ -297,6 +304,38 @@ mod tests {
             (368..=396).contains(&median_covered) && (368..=396).contains(&mean_covered),
             "{median_covered} and {mean_covered} of 400"
         );
+    }
+
+    #[test]
+    fn precision_does_not_depend_on_sharding() {
+        let mut rng = Lcg(3);
+        let mut whole = Sample::default();
+        let mut shards = [Sample::default(), Sample::default(), Sample::default()];
+        for (shard, runs) in shards.iter_mut().zip([1, 60, 200]) {
+            for _ in 0..runs {
+                let mut run: Vec<u64> = (0..50).map(|_| 300_000_000 + rng.below(runs * 50_000)).collect();
+                whole.add(&mut run);
+                shard.add(&mut run);
+            }
+        }
+        assert!(shards[0].precision > shards[1].precision && shards[1].precision > whole.precision);
+        for order in [[0, 1, 2], [2, 0, 1]] {
+            let mut merged = Sample::default();
+            for shard in order {
+                merged.merge(&shards[shard]);
+            }
+            assert_eq!(merged, whole);
+        }
+        assert!(whole.buckets.len() <= MAX_BUCKETS);
+    }
+
+    #[test]
+    fn interval_of_a_released_histogram_spans_its_bucket() {
+        // 99 runs measured 1,001, which is in the bucket from 1,000 to 1,003, and one measured 2.
+        let text = r#"{"mean":{"runs":100,"total":99101,"of":100,"total_total":99198103,"total_of":99101,"of_of":100},"buckets":{"2":[1,2,1,1],"506":[99,99099,99,99]}}"#;
+        let sample: Sample = serde_json::from_str(text).expect("a sample");
+        assert_eq!(sample.quantile(0.5), Some(Estimate { value: 1001.0, interval: Some((1000.0, 1003.0)) }));
+        assert_eq!(serde_json::to_string(&sample).expect("JSON"), text);
     }
 
     #[test]

@@ -71,6 +71,19 @@ pub trait Observer {
         let _ = (time, bytes);
     }
 
+    /// Like [`weigh`](Self::weigh), but with the sender and the receiver. The size is computed only on demand.
+    #[doc(hidden)]
+    fn on_traffic(&mut self, time: VirtualTime, link: (NodeId, NodeId), bytes: &dyn Fn() -> u64) {
+        let _ = link;
+        self.weigh(time, bytes());
+    }
+
+    /// Called when an operation ends, if [`weighs`](Self::weighs) returns `true`.
+    #[doc(hidden)]
+    fn on_return(&mut self, time: VirtualTime) {
+        let _ = time;
+    }
+
     /// Handles a coverage point: a named state that runs should
     /// [sometimes](anachron_node::Context::sometimes) reach. `is_reached` is false if the replica has only
     /// declared the state, or if its condition did not hold.

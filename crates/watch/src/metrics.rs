@@ -1,10 +1,17 @@
 //! Collects metrics that cannot be computed from a history: leader availability, partition sides and message
 //! traffic.
 
+mod reachability;
+mod traffic;
+
 pub use crate::renamed::metrics::*;
 use anachron_sorted::SortedMap;
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, OperationId, VirtualDuration, VirtualTime};
+use reachability::Reachability;
+use traffic::Traffic;
+#[doc(hidden)]
+pub use traffic::{IDLE_PERIOD, Sent};
 
 /// The metrics collected from a run's trace.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -13,9 +20,9 @@ pub struct TraceMetrics {
     pub has_led: bool,
     /// The total time without a running, reachable leader, after the first one was elected.
     pub leaderless: VirtualDuration,
-    /// The duration of each leaderless interval. An unfinished interval is cut off at the end of the run.
+    /// The duration of each leaderless interval that has ended.
     pub elections: Vec<VirtualDuration>,
-    /// The number of messages between nodes.
+    /// The number of messages between nodes until the last response.
     pub messages: u64,
     /// The total size of those messages in bytes.
     pub bytes: u64,
@@ -26,15 +33,48 @@ pub struct TraceMetrics {
     pub sides: SortedMap<OperationId, Side>,
 }
 
+/// What a trace shows beyond [`TraceMetrics`], which cannot gain fields.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct TraceDetails {
+    /// Whether the cluster had lost its leader and was still without one at the end.
+    pub has_unfinished_election: bool,
+    /// The traffic until the last response, by sender. The last nodes are missing if they sent nothing.
+    pub sent: Vec<Sent>,
+    /// The number of messages within [`IDLE_PERIOD`] after the workload.
+    pub idle_messages: u64,
+    /// The start and any end of each fault, in order of start.
+    pub faults: Vec<(VirtualTime, Option<VirtualTime>)>,
+}
+
+/// What a [`MetricsCollector`] needs to know about a scenario.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct CollectorOptions {
+    /// The end of the warm-up.
+    pub start: VirtualTime,
+    /// The number of nodes, from the first, among which a majority is counted. The default is all of them.
+    pub servers: Option<usize>,
+    /// The links that are configured to lose every message.
+    pub dead_links: Vec<(NodeId, NodeId)>,
+    /// Whether messages are only counted, which is faster.
+    pub skips_sizes: bool,
+    /// The number of scripted faults, if the end of the run is arbitrary. Leadership is then measured until [`IDLE_PERIOD`] after
+    /// the last response, scripted fault or operator command.
+    pub scripted_faults: Option<usize>,
+}
+
 /// A placeholder for a missing node. No cluster is large enough to use this ID.
 pub const NO_NODE: NodeId = NodeId(u16::MAX);
 
 /// A side of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Side {
-    /// The nodes that no fault isolates, normally the larger side.
+    /// The nodes that have working links, in both directions, with a majority.
     Majority,
-    /// The nodes that a fault isolates from the rest.
+    /// All other nodes.
     Minority,
 }
 
@@ -46,10 +86,16 @@ pub struct MetricsCollector {
     end: VirtualTime,
     is_leader: Vec<bool>,
     is_paused: Vec<bool>,
-    /// The nodes that each active fault isolates.
-    isolated: SortedMap<usize, Vec<NodeId>>,
-    /// The start of the current leaderless interval, if any.
-    leaderless_since: Option<VirtualTime>,
+    options: CollectorOptions,
+    reachability: Reachability,
+    traffic: Traffic,
+    faults: Vec<(VirtualTime, Option<VirtualTime>)>,
+    /// For each active fault, its position in `faults` and the links that it takes down.
+    active_faults: SortedMap<usize, (usize, Vec<(NodeId, NodeId)>)>,
+    /// The time of the latest operator command, or start or end of a scripted fault.
+    last_scripted: VirtualTime,
+    /// The intervals with an available leader, of which the last may be open.
+    reigns: Vec<(VirtualTime, Option<VirtualTime>)>,
     /// The number of operations whose first request has been sent.
     requested: usize,
 }
@@ -57,14 +103,27 @@ pub struct MetricsCollector {
 impl MetricsCollector {
     /// Creates a collector for a cluster of `nodes` nodes. Events after `end` are ignored.
     pub fn new(nodes: u16, end: VirtualTime) -> Self {
+        Self::with_options(nodes, end, CollectorOptions::default())
+    }
+
+    /// Like [`new`](Self::new), with other options than the defaults.
+    #[doc(hidden)]
+    pub fn with_options(nodes: u16, end: VirtualTime, options: CollectorOptions) -> Self {
         let nodes = usize::from(nodes);
+        let mut reachability = Reachability::new(nodes, options.servers.unwrap_or(nodes));
+        reachability.update(&options.dead_links, true);
         Self {
             metrics: TraceMetrics::default(),
             end,
             is_leader: vec![false; nodes],
             is_paused: vec![false; nodes],
-            isolated: SortedMap::new(),
-            leaderless_since: None,
+            options,
+            reachability,
+            traffic: Traffic::default(),
+            faults: Vec::new(),
+            active_faults: SortedMap::new(),
+            last_scripted: VirtualTime::ZERO,
+            reigns: Vec::new(),
             requested: 0,
         }
     }
@@ -82,40 +141,41 @@ impl MetricsCollector {
             EventKind::Crashed { node, .. } => self.is_leader[node.index()] = false,
             EventKind::Paused { node } => self.is_paused[node.index()] = true,
             EventKind::Resumed { node } => self.is_paused[node.index()] = false,
-            EventKind::FaultBegins { fault, separates, .. } if !separates.is_empty() => {
-                self.isolated.insert(*fault, separates.clone());
-            }
-            EventKind::FaultEnds { fault } => {
-                self.isolated.remove(fault);
-            }
+            EventKind::FaultBegins { fault, cuts, .. } => self.on_fault(event.time, *fault, Some(cuts)),
+            EventKind::FaultEnds { fault } => self.on_fault(event.time, *fault, None),
+            EventKind::Operator { .. } => self.last_scripted = event.time,
             _ => return,
         }
         self.update_availability(event.time);
     }
 
-    /// Starts or ends a leaderless interval after a change in leadership or reachability.
+    /// Handles the start of a fault that takes `cuts` down, or else its end.
+    fn on_fault(&mut self, now: VirtualTime, fault: usize, cuts: Option<&[(NodeId, NodeId)]>) {
+        // Healing is not scripted.
+        if now < self.end && self.options.scripted_faults.is_some_and(|count| fault < count) {
+            self.last_scripted = now;
+        }
+        if let Some(cuts) = cuts {
+            self.reachability.update(cuts, true);
+            self.active_faults.insert(fault, (self.faults.len(), cuts.to_vec()));
+            self.faults.push((now, None));
+        } else if let Some((position, cuts)) = self.active_faults.remove(&fault) {
+            self.reachability.update(&cuts, false);
+            self.faults[position].1 = Some(now);
+        }
+    }
+
+    /// Starts or ends a reign after a change in leadership or reachability. A state that lasts no time does not count.
     fn update_availability(&mut self, now: VirtualTime) {
         let has_leader = (0..self.is_leader.len()).any(|node| {
-            self.is_leader[node] && !self.is_paused[node] && !self.is_isolated(NodeId::from_index(node))
+            self.is_leader[node] && !self.is_paused[node] && self.reachability.has_majority(node)
         });
-        match (has_leader, self.leaderless_since) {
-            (true, Some(since)) => self.end_leaderless_interval(since, now),
-            (false, None) if self.metrics.has_led => self.leaderless_since = Some(now),
-            _ => {}
-        }
-        self.metrics.has_led |= has_leader;
-    }
-
-    fn is_isolated(&self, node: NodeId) -> bool {
-        self.isolated.values().any(|nodes| nodes.contains(&node))
-    }
-
-    fn end_leaderless_interval(&mut self, since: VirtualTime, now: VirtualTime) {
-        self.leaderless_since = None;
-        // An instantaneous handover does not count.
-        if now > since {
-            self.metrics.leaderless = self.metrics.leaderless + now.since(since);
-            self.metrics.elections.push(now.since(since));
+        match (has_leader, self.reigns.last_mut()) {
+            (true, Some((_, end))) if end.is_none_or(|end| end == now) => *end = None,
+            (true, _) => self.reigns.push((now, None)),
+            (false, Some((start, None))) if *start == now => drop(self.reigns.pop()),
+            (false, Some((_, end @ None))) => *end = Some(now),
+            (false, _) => {}
         }
     }
 
@@ -133,8 +193,9 @@ impl MetricsCollector {
             return;
         }
         self.requested = operation.index() + 1;
-        if !self.isolated.is_empty() {
-            let side = if self.is_isolated(node) { Side::Minority } else { Side::Majority };
+        if self.reachability.is_partitioned() {
+            let side =
+                if self.reachability.has_majority(node.index()) { Side::Majority } else { Side::Minority };
             self.metrics.sides.insert(operation, side);
         }
     }
@@ -147,12 +208,58 @@ impl MetricsCollector {
         }
     }
 
-    /// Returns the metrics up to the end of the run.
-    pub fn finish(mut self) -> TraceMetrics {
-        if let Some(since) = self.leaderless_since {
-            self.end_leaderless_interval(since, self.end);
+    pub(crate) fn on_traffic(
+        &mut self,
+        time: VirtualTime,
+        (from, to): (NodeId, NodeId),
+        bytes: &dyn Fn() -> u64,
+    ) {
+        if from != to && (self.options.start..=self.end).contains(&time) {
+            self.traffic.on_message(time, from.index(), if self.options.skips_sizes { 0 } else { bytes() });
         }
-        self.metrics
+    }
+
+    pub(crate) fn on_return(&mut self, time: VirtualTime) {
+        if time <= self.end {
+            self.traffic.on_return(time);
+        }
+    }
+
+    /// Returns the metrics up to the end of the run.
+    pub fn finish(self) -> TraceMetrics {
+        let end = self.end;
+        self.finish_workload(end).0
+    }
+
+    /// Returns the metrics of a workload that lasted until its last response, or until the end of the run.
+    #[doc(hidden)]
+    pub fn finish_workload(self, workload_end: VirtualTime) -> (TraceMetrics, TraceDetails) {
+        let Self { mut metrics, mut reigns, traffic, options, faults, .. } = self;
+        let mut details = TraceDetails { idle_messages: traffic.idle, faults, ..TraceDetails::default() };
+        details.sent = if workload_end < self.end { traffic.until_last_return() } else { traffic.total };
+        for sent in &details.sent {
+            metrics.messages += sent.messages;
+            metrics.bytes += sent.bytes;
+        }
+        let end = match options.scripted_faults {
+            Some(_) => self.end.min(workload_end.max(self.last_scripted) + IDLE_PERIOD),
+            None => self.end,
+        };
+        // Healing ends every fault at the end of the run, which does not finish an election.
+        reigns.retain(|(start, _)| *start < end);
+        metrics.has_led = !reigns.is_empty();
+        for (index, (_, lost)) in reigns.iter().enumerate() {
+            let Some(lost) = lost.filter(|lost| *lost < end) else { break };
+            let next = reigns.get(index + 1).map(|(start, _)| *start);
+            let [from, until] = [lost, next.unwrap_or(end)].map(|time| time.max(options.start));
+            metrics.leaderless = metrics.leaderless + until.since(from);
+            match next {
+                Some(next) if lost >= options.start => metrics.elections.push(next.since(lost)),
+                Some(_) => {}
+                None => details.has_unfinished_election = true,
+            }
+        }
+        (metrics, details)
     }
 }
 
@@ -178,7 +285,7 @@ mod tests {
             label: String::new(),
             nodes: vec![],
             separates: vec![NodeId(1)],
-            cuts: vec![],
+            cuts: vec![(NodeId(1), NodeId(0)), (NodeId(2), NodeId(1))],
         };
         for event in [
             event(50, role(0, true)), // The first election does not count.
@@ -196,7 +303,7 @@ mod tests {
             collector.on_event(&event);
         }
         let metrics = collector.finish();
-        assert_eq!(metrics.elections, [30, 40, 5, 100].map(VirtualDuration::millis));
+        assert_eq!(metrics.elections, [30, 40, 5].map(VirtualDuration::millis));
         assert_eq!(metrics.leaderless, VirtualDuration::millis(175));
     }
 
@@ -204,10 +311,11 @@ mod tests {
     fn first_request_determines_partition_side() {
         let mut collector = MetricsCollector::new(3, VirtualTime(1000 * MS));
         collector.on_request(VirtualTime(1), OperationId(0), NodeId(1));
+        let cuts = vec![(NodeId(1), NodeId(0)), (NodeId(1), NodeId(2))];
         let separates = vec![NodeId(1)];
         collector.on_event(&event(
             10,
-            EventKind::FaultBegins { fault: 4, label: String::new(), nodes: vec![], separates, cuts: vec![] },
+            EventKind::FaultBegins { fault: 4, label: String::new(), nodes: vec![], separates, cuts },
         ));
         for (operation, node) in [(0, 1), (1, 1), (2, 0), (1, 2)] {
             collector.on_request(VirtualTime(20 * MS), OperationId(operation), NodeId(node));

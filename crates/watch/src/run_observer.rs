@@ -48,6 +48,14 @@ impl Observer for RunObserver {
         self.weighs_messages
     }
 
+    fn on_traffic(&mut self, time: VirtualTime, link: (NodeId, NodeId), bytes: &dyn Fn() -> u64) {
+        self.meter.on_traffic(time, link, bytes);
+    }
+
+    fn on_return(&mut self, time: VirtualTime) {
+        self.meter.on_return(time);
+    }
+
     fn weigh(&mut self, time: VirtualTime, bytes: u64) {
         self.meter.on_message(time, bytes);
     }

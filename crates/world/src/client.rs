@@ -84,12 +84,23 @@ pub struct Generated {
     pub operations: u32,
     /// The pause before each call, including the first.
     pub think_time: Distribution,
-    /// The objects, with weights.
+    /// The objects, with weights. An empty list stands for that of the nearest earlier client which has one, so that many clients
+    /// can share many keys.
     pub keys: Vec<(u32, Key)>,
     /// The kinds of operation, with weights.
     pub mix: Vec<(u32, OperationKind)>,
     /// The source of written values.
     pub values: Values,
+}
+
+/// Returns the weights of `keys` keys, of which the k-th is proportional to `1 / k^exponent`. Their sum fits in a `u32`.
+#[doc(hidden)]
+pub fn zipf_weights(keys: usize, exponent: f64) -> Vec<u32> {
+    const TOTAL: f64 = 4e9;
+    let weights = (1_u32..).take(keys).map(|rank| libm::pow(rank.into(), -exponent));
+    let sum: f64 = weights.clone().sum();
+    #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // from 0 to `TOTAL`
+    weights.map(|weight| (weight / sum * TOTAL).round() as u32).collect()
 }
 
 /// An operation without its arguments.

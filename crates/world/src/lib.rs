@@ -34,7 +34,7 @@ mod validate;
 
 pub use client::{
     AfterTimeout, ClientPlan, Generated, NodeChoice, OperationKind, Retry, ScriptedOperation,
-    UNIQUE_VALUES_PER_CLIENT, Values, Workload,
+    UNIQUE_VALUES_PER_CLIENT, Values, Workload, zipf_weights,
 };
 pub use cluster::{ClockSettings, DiskSettings, Link, LinkOverride};
 pub use distribution::Distribution;
@@ -43,7 +43,7 @@ pub use fault_kind::{FaultFamily, FaultKind};
 pub use fields::{Field, Fields};
 pub use plan::{FaultPlan, PlannedFault};
 pub use schedule::{ScheduledFault, UnsyncedTail};
-pub use settings::{LATEST_ENGINE, SimulationSettings};
+pub use settings::{ClientSettings, LATEST_ENGINE, SimulationSettings};
 
 use anachron_vocabulary::{Key, NodeId, Operation, OperatorCommand, VirtualDuration, VirtualTime};
 pub use renamed::root::*;

@@ -13,6 +13,20 @@ impl Fault {
         all.zip(cut).filter_map(|(link, is_cut)| is_cut.then_some(link)).collect()
     }
 
+    /// Like [`cuts`](Self::cuts), but includes the links on which the fault loses every message in another way.
+    #[doc(hidden)]
+    pub fn dead_links(&self, nodes: u16) -> Vec<(NodeId, NodeId)> {
+        let mut links = self.cuts(nodes);
+        for part in self.parts() {
+            if let Self::Lossy { from, to, drop: loss } | Self::Flapping { from, to, down: loss, .. } = part
+                && loss.happens(u64::MAX)
+            {
+                links.extend(Self::Cut { from: from.clone(), to: to.clone() }.cuts(nodes));
+            }
+        }
+        links
+    }
+
     /// Returns a row-major matrix, indexed by sender and receiver, of whether each link is down.
     fn cut_links(&self, nodes: u16) -> Vec<bool> {
         let count = usize::from(nodes);

@@ -7,6 +7,10 @@
 //! assert_eq!(SimulationSettings::of_engine(3), SimulationSettings::default());
 //! ```
 
+use std::collections::BTreeMap;
+
+use anachron_vocabulary::VirtualDuration;
+
 /// The newest engine version. Like a Rust edition, it selects only the defaults of [`SimulationSettings`].
 pub const LATEST_ENGINE: u32 = 4;
 
@@ -30,6 +34,25 @@ pub struct SimulationSettings {
     pub expire_leases: bool,
     /// Whether clients with the default routing start at different workers of a lock strategy.
     pub spread_clients: bool,
+    /// Whether a busy node handles each message after its processing time instead of before, and timers and syncs at no cost.
+    pub service_time: bool,
+    /// The settings of clients, by name.
+    pub clients: BTreeMap<String, ClientSettings>,
+}
+
+/// The settings that [`ClientPlan`](crate::ClientPlan) has no field for.
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+#[non_exhaustive]
+pub struct ClientSettings {
+    /// The mean number of arrivals per second, which replaces a generated workload's think time and number of operations. The
+    /// streams of a client share one Poisson process.
+    pub rate: Option<f64>,
+    /// The number of arrivals after which that process ends.
+    pub arrivals: Option<u32>,
+    /// The factor by which each backoff of an operation exceeds the previous one.
+    pub backoff_multiplier: Option<f64>,
+    /// The longest backoff.
+    pub max_backoff: Option<VirtualDuration>,
 }
 
 impl SimulationSettings {
@@ -44,6 +67,7 @@ impl SimulationSettings {
                 release_locks: true,
                 expire_leases: true,
                 spread_clients: true,
+                service_time: true,
                 ..Self::default()
             },
         }

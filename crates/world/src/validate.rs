@@ -150,8 +150,11 @@ impl Environment {
             }
         };
         generated.keys.iter().try_for_each(|&(_, key)| self.validate_key(key, &context))?;
+        let mut earlier = self.clients.iter().take_while(|other| other.name != client.name);
+        let shares_keys = generated.keys.is_empty()
+            && earlier.any(|other| matches!(other.workload, Workload::Generated(_)));
         ensure!(
-            generated.keys.iter().any(|&(weight, _)| weight > 0),
+            shares_keys || generated.keys.iter().any(|&(weight, _)| weight > 0),
             "{context} has no key with a positive weight"
         );
         let mut kinds =

@@ -54,7 +54,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Value, "--seeds --variant --vary --set --against --inject-bug --metric --define --expect"),
             (Value, "--until-violation --fail-fast --replace --every-run --shard --label --axis --title"),
             (Value, "--seed --seed-count --keep-going"),
-            (Value, "--extra-nodes --strict"),
+            (Value, "--extra-nodes --strict --versus"),
         ],
     ),
     (
@@ -67,7 +67,11 @@ const COMMANDS: [(&str, Arguments); 11] = [
     ),
     (
         "merge",
-        &[(Input, "FILE"), (Output, "--out --plot"), (Value, "--replace --label --axis --title --strict")],
+        &[
+            (Input, "FILE"),
+            (Output, "--out --plot"),
+            (Value, "--replace --label --axis --title --strict --versus"),
+        ],
     ),
     (
         "check",

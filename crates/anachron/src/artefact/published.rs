@@ -15,6 +15,8 @@
 //! A measurement agrees only if it is within a tolerance that is fixed in advance. Testing against the confidence interval
 //! instead would make agreement easier with fewer seeds.
 
+mod drawing;
+
 use std::fmt::{self, Write as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -29,6 +31,8 @@ use serde_json::json;
 use crate::scenarios::{self, Source};
 use crate::sweeps::Limits;
 use crate::sweeps::metrics::Estimate;
+#[doc(hidden)]
+pub use drawing::Drawing;
 
 /// An error from measuring a figure.
 #[derive(Debug, thiserror::Error)]
@@ -46,7 +50,8 @@ pub enum Error {
     NoValue { figure: String, metric: String },
 }
 
-/// Returns the figures on partial quorums (Bailis et al. 2012) and Raft elections (Ongaro 2014).
+/// Returns the figures on partial quorums (Bailis et al. 2012), Raft elections (Ongaro 2014), leader saturation (Ailijiang et
+/// al. 2019) and metastable failures (Bronson et al. 2021).
 pub fn built_in() -> Vec<Figure> {
     parse(embedded!("scenarios/published/figures.json")).expect("the built-in figures are valid")
 }

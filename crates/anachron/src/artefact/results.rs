@@ -13,6 +13,7 @@
 //!
 //! The same rules apply to the recorded and the reproduced output, so they must recognize the text of every release.
 
+use anachron_report::number::significant_digits;
 use anachron_scenario::Scenario;
 use serde_json::{Deserializer, Value as Json};
 
@@ -153,7 +154,20 @@ pub(super) fn extract_from_stdout(subcommand: &str, text: &str) -> Vec<String> {
     let in_block = |block| words(block).filter(|word| is_fingerprint(word)).take(per_block);
     let mut fingerprints: Vec<&str> = split_blocks(text).into_iter().flat_map(in_block).collect();
     fingerprints.dedup();
-    results.into_iter().chain(fingerprints).map(str::to_owned).collect()
+    results.into_iter().chain(fingerprints).map(round_decimals).collect()
+}
+
+/// Rounds the decimal numbers in a cell to three digits, which is all that earlier releases printed for a narrow interval.
+fn round_decimals(cell: &str) -> String {
+    let is_separator = |c: char| !c.is_ascii_digit() && c != '.';
+    let round = |part: &str| {
+        let digits = part.trim_end_matches(is_separator);
+        match digits.parse() {
+            Ok(number) if digits.contains('.') => significant_digits(number) + &part[digits.len()..],
+            _ => part.to_owned(),
+        }
+    };
+    cell.split_inclusive(is_separator).map(round).collect()
 }
 
 /// Returns the results in a JUnit or Markdown report.

@@ -223,8 +223,21 @@ impl Source {
             Error::Invalid { name: self.name.clone(), errors }
         })?;
         experiment.requirements = Requirements::of_scenario(self.strategies, &self.scenario, variant);
+        if !self.has_duration() {
+            experiment.ignore_duration();
+        }
         ensure_memory(&experiment, 1)?;
         Ok(experiment)
+    }
+
+    /// Returns whether the scenario states its duration.
+    fn has_duration(&self) -> bool {
+        #[derive(serde::Deserialize)]
+        struct File {
+            duration: Option<serde::de::IgnoredAny>,
+        }
+        let text = anachron_scenario::strip_comments(self.text.trim_start_matches('\u{feff}'));
+        !matches!(serde_json::from_str(&text), Ok(File { duration: None }))
     }
 
     /// Returns whether a variant's strategy has every injected bug, so that the variant can run.

@@ -167,6 +167,8 @@ pub enum Mismatch {
     EveryRun,
     #[error("it covers seeds {0:?}")]
     Seeds(Range<u64>),
+    #[error("it was created by a release with other definitions of these metrics: {}", .0.join(", "))]
+    Definitions(Vec<String>),
 }
 
 fn host_simulation(version: Option<u32>) -> String {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use anachron_experiment::ENGINE;
+use anachron_experiment::metrics::distribution_name;
 use anachron_report::number::count;
 use anachron_report::{Style, text};
 use serde::{Deserialize, Serialize};
@@ -13,6 +14,13 @@ use super::options::change;
 use super::provenance::FileHashes;
 use super::{Error, Mismatch, Options, Shard, StopAt, identity};
 use crate::scenarios::{Change, Source};
+
+/// The version of the definitions of [`REVISED_METRICS`].
+pub(super) const METRIC_VERSION: u32 = 2;
+
+/// The metrics that have another definition in a file without a version.
+const REVISED_METRICS: &str = "bytes completed.majority completed.minority election leaderless messages outage stale-by-2 \
+                               stale-by-3 stale-by-4 stale-reads time-behind versions-behind";
 
 /// Everything that determines the results of a sweep. Two shards of one sweep differ only in their seeds.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -42,6 +50,9 @@ pub(crate) struct Header {
     pub injected_bugs: Vec<String>,
     #[serde(rename = "measures", default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<String>,
+    /// Absent unless the sweep has [revised metrics](Self::revised_metrics), and from the files of earlier builds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metric_version: Option<u32>,
     #[serde(rename = "defined", default, skip_serializing_if = "Vec::is_empty")]
     pub custom_metrics: Vec<String>,
     #[serde(rename = "against", default, skip_serializing_if = "Vec::is_empty")]
@@ -195,6 +206,7 @@ impl Header {
             custom_metrics: requested_or_resumed(&options.custom_metrics, |old| &old.custom_metrics),
             baseline: requested_or_resumed(&options.baseline, |old| &old.baseline),
             statistics: Vec::new(),
+            metric_version: None,
             cases: vec![Case::new(name)],
         })
     }
@@ -206,6 +218,20 @@ impl Header {
     /// Returns the seeds of all shards together.
     pub(super) fn all_seeds(&self) -> Range<u64> {
         self.shard.map_or(self.seeds(), |sharding| sharding.first_seed..sharding.end_seed)
+    }
+
+    /// Returns the sweep's metrics whose definitions depend on the version.
+    pub(super) fn revised_metrics(&self) -> Vec<String> {
+        let is_collected = |metric: &&str| {
+            let mut metrics = self.statistics.iter().map(|name| distribution_name(name).unwrap_or(name));
+            metrics.any(|name| name.rsplit(':').next() == Some(metric))
+        };
+        let definitions = self.custom_metrics.iter().filter_map(|text| text.split_once('='));
+        let custom = definitions
+            .filter(|(_, expression)| expression.contains("stale") || expression.contains("-behind"));
+        let names =
+            REVISED_METRICS.split(' ').filter(is_collected).chain(custom.map(|(name, _)| name.trim()));
+        names.map(|name| text::sanitize(name, Style::default())).collect()
     }
 
     /// Returns the paths of the varied fields.
@@ -268,6 +294,7 @@ impl Header {
             (self.injected_bugs == other.injected_bugs, Mismatch::InjectedBugs(other.injected_bugs.clone())),
             (self.custom_metrics == other.custom_metrics, Mismatch::CustomMetrics),
             (self.metrics == other.metrics, Mismatch::Metrics),
+            (self.metric_version == other.metric_version, Mismatch::Definitions(self.revised_metrics())),
             (self.baseline == other.baseline, Mismatch::Baseline),
             (self.expect == other.expect, Mismatch::Expectation),
             (self.stop_at == other.stop_at, Mismatch::StopAt),

@@ -5,6 +5,8 @@
 //!
 //! let latency = Estimate { value: 4.1e6, interval: Some((3.9e6, 4.3e6)) };
 //! assert_eq!(metrics::format(Unit::Time, latency, "–"), "4.1 ms (3.9–4.3)");
+//! let narrow = Estimate { value: 141.66e6, interval: Some((141.62e6, 141.72e6)) };
+//! assert_eq!(metrics::format(Unit::Time, narrow, "–"), "141.66 ms (141.62–141.72)");
 //! ```
 //!
 //! A [`Statistic`] stores times in nanoseconds and proportions as fractions. Files and JSON give times in
@@ -13,7 +15,7 @@
 use std::sync::atomic::AtomicBool;
 
 pub use anachron_experiment::metrics::{CustomMetric, METRICS, Statistic, Unit, built_in_metrics};
-use anachron_experiment::metrics::{Metrics, Sums, expand_groups, statistic_names};
+use anachron_experiment::metrics::{Metrics, Selection, Sums, expand_groups, statistic_names};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_report::number::significant_digits;
 pub use anachron_statistics::Estimate;
@@ -26,11 +28,28 @@ use super::{Error, Limits};
 /// # Errors
 /// Fails if the experiment has no metric with one of the names.
 pub fn select(experiment: &Experiment, requested: &[String]) -> Result<Vec<String>, Error> {
-    let built_in = built_in_metrics().iter().map(|metric| metric.name.to_owned());
-    if requested.iter().any(|name| name == "all") {
-        return Ok(built_in.chain(experiment.own.iter().map(|custom| custom.name.clone())).collect());
+    select_for_rows(&[experiment], requested)
+}
+
+/// Like [`select`], for the rows of a sweep. A name must be valid in one of them.
+pub(super) fn select_for_rows(rows: &[&Experiment], requested: &[String]) -> Result<Vec<String>, Error> {
+    let experiment = rows[0];
+    let literal_error = experiment.own.iter().find_map(|custom| custom.literal_error(rows));
+    if let Some(message) =
+        literal_error.or_else(|| rows.iter().find_map(|row| row.measurement_error(requested)))
+    {
+        return Err(Error::Syntax(message));
     }
+    let built_in = built_in_metrics().iter().map(|metric| metric.name.to_owned());
     let mut selected = requested.to_vec();
+    if requested.iter().any(|name| name == "all") {
+        selected = built_in.clone().chain(experiment.own.iter().map(|custom| custom.name.clone())).collect();
+        let covered = statistic_names(experiment, &selected);
+        let adds_statistics = |name: &&String| {
+            statistic_names(experiment, std::slice::from_ref(name)).iter().any(|name| !covered.contains(name))
+        };
+        selected.extend(requested.iter().filter(adds_statistics).cloned());
+    }
     for custom in &experiment.own {
         // A name has the form `[GROUP:]METRIC[.STATISTIC]`.
         let selects_this_metric = |name: &String| {
@@ -40,25 +59,48 @@ pub fn select(experiment: &Experiment, requested: &[String]) -> Result<Vec<Strin
             selected.push(custom.default_statistic());
         }
     }
-    if let Some(name) =
-        selected.iter().find(|&name| statistic_names(experiment, std::slice::from_ref(name)).is_empty())
+    if let Some(name) = selected
+        .iter()
+        .find(|&name| rows.iter().all(|row| statistic_names(row, std::slice::from_ref(name)).is_empty()))
     {
         let available = statistic_names(experiment, &built_in.collect::<Vec<_>>());
         return Err(Error::UnknownMetric { name: name.clone(), available });
     }
-    Ok(expand_groups(experiment, &selected))
+    Ok(union(rows, |row| expand_groups(row, &selected)))
 }
 
-/// Computes the selected metrics for one run. The run is repeated if a custom metric needs its trace.
+/// Returns the names of the first row, followed by those that only later rows have, such as the metrics of further nodes.
+pub(super) fn union(rows: &[&Experiment], names_of: impl Fn(&Experiment) -> Vec<String>) -> Vec<String> {
+    let mut names = names_of(rows[0]);
+    let mut seen: std::collections::BTreeSet<String> = names.iter().cloned().collect();
+    names.extend(rows[1..].iter().flat_map(|row| names_of(row)).filter(|name| seen.insert(name.clone())));
+    names
+}
+
+/// Computes the selected metrics for one run. The run is repeated if a metric needs its trace.
 pub fn compute_for_run(
     experiment: &Experiment,
     run: &RunResult,
     selected: &[String],
     interrupted: &AtomicBool,
 ) -> Vec<Statistic> {
+    compute_with_caveats(experiment, run, selected, interrupted).0
+}
+
+/// Like [`compute_for_run`], but also returns the run's [caveats](super::Row::caveats).
+#[doc(hidden)]
+pub fn compute_with_caveats(
+    experiment: &Experiment,
+    run: &RunResult,
+    selected: &[String],
+    interrupted: &AtomicBool,
+) -> (Vec<Statistic>, Vec<String>) {
     let needs_trace = experiment.own.iter().any(|custom| custom.of_events);
     let traced = needs_trace.then(|| experiment.run(run.seed, Limits::default(), interrupted));
-    statistics(&Metrics::with_groups(experiment, traced.as_ref().unwrap_or(run), selected), selected)
+    let selection = Selection::with_context(experiment, selected);
+    let mut sums = Sums::default();
+    sums.add(&selection.measure_again(experiment, traced.as_ref().unwrap_or(run), interrupted));
+    (sums.statistics(selected), sums.caveats())
 }
 
 pub(super) fn statistics(metrics: &Metrics, selected: &[String]) -> Vec<Statistic> {
@@ -90,17 +132,30 @@ pub(super) fn display_unit(unit: Unit) -> (f64, &'static str) {
     }
 }
 
-/// Formats a value and its confidence interval, whose ends are separated by `dash`.
+/// Formats a value and its confidence interval, whose ends are separated by `dash`. It has enough digits to tell them apart.
 pub fn format(unit: Unit, estimate: Estimate, dash: &str) -> String {
     let (factor, suffix) = display_unit(unit);
-    let value = format!("{}{suffix}", significant_digits(estimate.value * factor));
-    let Some((low, high)) = estimate.interval else { return value };
-    let bound =
-        |bound: f64| if bound.is_infinite() { "?".to_owned() } else { significant_digits(bound * factor) };
-    let high = bound(high);
+    let Some((low, high)) = estimate.interval else {
+        return format!("{}{suffix}", significant_digits(estimate.value * factor));
+    };
+    let numbers = [estimate.value, low, high].map(|number| number * factor);
+    let mut texts =
+        numbers.map(|number| if number.is_infinite() { "?".to_owned() } else { significant_digits(number) });
+    // With these decimals, the interval is at least three units of the last one wide.
+    let decimals =
+        (0..=6_u8).find(|&decimals| (high - low) * factor * f64::from(10_u32.pow(decimals.into())) >= 3.0);
+    let hides_bound =
+        (low < estimate.value && texts[0] == texts[1]) || (high > estimate.value && texts[0] == texts[2]);
+    let largest = low.abs().max(high.abs()) * factor;
+    let adds_digits =
+        |decimals: &u8| *decimals > 0 && largest * f64::from(10_u32.pow((*decimals).into())) >= 1000.0;
+    if hides_bound && let Some(decimals) = decimals.filter(adds_digits) {
+        texts = numbers.map(|number| format!("{number:.*}", usize::from(decimals)));
+    }
+    let [value, low_text, high] = texts;
     // A dash next to a minus sign would be hard to read.
     let dash = if low < 0.0 || high.starts_with('-') { " to " } else { dash };
-    format!("{value} ({}{dash}{high})", bound(low))
+    format!("{value}{suffix} ({low_text}{dash}{high})")
 }
 
 /// Like [`format()`], but gives the difference of two proportions in percentage points.

@@ -6,17 +6,20 @@
 //! | one | a curve per variant |
 //! | two | a heatmap per variant |
 //! | more | a dot per row |
+//!
+//! Metrics over time, and one metric against another, are in [`series`].
 
 mod data;
 mod image;
+mod series;
 
 use std::io::Write as _;
 use std::path::Path;
 
-use anachron_experiment::metrics::distribution_name;
+use anachron_experiment::metrics::{distribution_name, split_window};
 use anachron_experiment::strategy;
 use anachron_report::number::{count, significant_digits, wilson};
-use anachron_report::plot::{Axes, Axis, Chart, Curve, Dot, Panel, Plot, Steps, svg_with_axes};
+use anachron_report::plot::{Axes, Axis, Chart, Curve, Dot, Panel, Plot, Steps, svg_with_positions};
 use anachron_report::{Style, text};
 use serde_json::Value as Json;
 
@@ -38,6 +41,8 @@ pub struct PlotStyle {
     pub labels: Vec<(String, String)>,
     /// The axis range and scale for each named metric or field. A metric's axis also applies to its percentiles and groups.
     pub axes: Vec<(String, Axis)>,
+    /// The statistic on the horizontal axis, against which the others are plotted.
+    pub versus: Option<String>,
 }
 
 /// The length of the longest variant title that fits in a legend.
@@ -50,6 +55,7 @@ impl PlotStyle {
         let paths: Vec<&str> = header.parameters().collect();
         let parameter = |key: &str| paths.iter().find(|&&path| names_parameter(key, path));
         let is_metric = |key: &str| statistics.iter().any(|name| names_metric(key, name));
+        let is_time = |key: &str| key == series::TIME && !series::over_time(&statistics).is_empty();
         let unknown = "the plot has no metric or varied field with this name";
         let axes = self.axes.iter().filter_map(|(key, axis)| {
             let reason = match parameter(key) {
@@ -59,8 +65,13 @@ impl PlotStyle {
                 {
                     "its values are not all numbers or all durations"
                 }
+                None if is_time(key) => return None,
                 None if !is_metric(key) => unknown,
-                None if paths.len() == 2 && axis.is_logarithmic == Some(true) => {
+                None if paths.len() == 2
+                    && self.versus.is_none()
+                    && !is_time(series::TIME)
+                    && axis.is_logarithmic == Some(true) =>
+                {
                     "a heatmap has no logarithmic scale"
                 }
                 _ => return None,
@@ -70,6 +81,7 @@ impl PlotStyle {
         let is_labelled = |key: &str| {
             parameter(key).is_some()
                 || is_metric(key)
+                || is_time(key)
                 || statistics.iter().any(|name| name.starts_with(key) && name.contains(':'))
                 || results.rows().any(|row| row.variant() == key || row.label() == key)
         };
@@ -92,7 +104,11 @@ impl PlotStyle {
         let off_axis = header.cases.iter().any(is_off_axis).then(|| {
             "warning: a logarithmic axis has only positive values, so the others are drawn at its left end".to_owned()
         });
-        axes.chain(labels).map(warning).chain(off_axis).collect()
+        let versus = self.versus.iter().filter(|name| !statistics.contains(name) || statistics.len() == 1);
+        let versus = versus.map(|name| {
+            ("horizontal axis", name, "it must be one of two or more selected metrics, by its full name")
+        });
+        axes.chain(labels).chain(versus).map(warning).chain(off_axis).collect()
     }
 
     /// Labels the variants with their titles, if those are short and distinct. Explicit labels take precedence.
@@ -145,10 +161,11 @@ impl PlotStyle {
 
 /// Returns whether `key` is a statistic's name or the name of its metric, with or without its group.
 fn names_metric(key: &str, statistic: &str) -> bool {
-    let ungrouped = statistic.split_once(':').map_or(statistic, |(_, metric)| metric);
+    let ungrouped = statistic.rsplit_once(':').map_or(statistic, |(_, metric)| metric);
+    let timeless = split_window(statistic).map_or(statistic, |(_, rest)| rest);
     let has_prefix =
         |name: &&str| name.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
-    [statistic, ungrouped].iter().any(has_prefix)
+    [statistic, timeless, ungrouped].iter().any(has_prefix)
 }
 
 /// Returns whether `key` is a parameter's path, or the last segment by which tables refer to it.
@@ -223,7 +240,11 @@ struct Plotter<'a> {
 
 impl Plotter<'_> {
     fn svg(&self) -> String {
-        let (panels, axes): (Vec<Panel>, Vec<Axes>) = self.panels().into_iter().unzip();
+        let mut names = plotted_names(self.results);
+        let (series, positions): (Vec<_>, Vec<_>) = self.take_series(&mut names).into_iter().unzip();
+        let (panels, axes): (Vec<Panel>, Vec<Axes>) = series.into_iter().chain(self.panels(&names)).unzip();
+        let has_shades = positions.iter().any(|positions| !positions.shades.is_empty());
+        let shading = if has_shades { " Faults are shaded." } else { "" };
         let remark = if self.results.rows().all(|row| row.summary().all_runs_identical()) {
             " Every seed produced the same run."
         } else if panels.iter().any(|panel| has_intervals(&panel.chart)) {
@@ -233,14 +254,13 @@ impl Plotter<'_> {
         };
         // A sweep that stops early, or runs for a fixed time, covers fewer seeds than its range.
         let seeds = self.results.rows().map(|row| row.summary().seeds).min().unwrap_or(0);
-        let subtitle = format!("{} per variant.{remark}", count(seeds, "seed"));
+        let subtitle = format!("{} per variant.{remark}{shading}", count(seeds, "seed"));
         let title = self.style.title.as_deref().unwrap_or(self.results.scenario()).to_owned();
         let notes = if title.is_empty() { Vec::new() } else { vec![subtitle] };
-        svg_with_axes(&Plot { title, notes, panels }, &axes)
+        svg_with_positions(&Plot { title, notes, panels }, &axes, &positions)
     }
 
-    fn panels(&self) -> Vec<(Panel, Axes)> {
-        let names = &plotted_names(self.results);
+    fn panels(&self, names: &[String]) -> Vec<(Panel, Axes)> {
         let parameters: Vec<&str> = self.results.header.parameters().collect();
         let x_axis = parameters
             .first()

@@ -132,7 +132,18 @@ pub(super) fn summary_json(row: Row<'_>) -> String {
             };
             (statistic.name, json!({ "value": value, "low": low, "high": high, "unit": unit }))
         };
-        extra_fields["measures"] = row.statistics().into_iter().map(entry).collect();
+        let statistics = row.statistics();
+        extra_fields["measures"] = statistics.iter().cloned().map(entry).collect();
+        if let Some(baseline) = row.baseline() {
+            let difference = |statistic: Statistic| {
+                Some(Statistic { estimate: row.difference(&statistic.name)?, ..statistic })
+            };
+            extra_fields["baseline"] = baseline.label().into();
+            extra_fields["differences"] = statistics.into_iter().filter_map(difference).map(entry).collect();
+        }
+    }
+    if !row.caveats().is_empty() {
+        extra_fields["caveats"] = row.caveats().into();
     }
     if !row.causes().is_empty() {
         let to_json = |(cause, runs, seed)| json!({ "cause": cause, "runs": runs, "first_seed": seed });

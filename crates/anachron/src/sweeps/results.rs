@@ -294,6 +294,19 @@ impl<'a> Row<'a> {
         statistics
     }
 
+    /// Returns a sentence for each reason why the statistics could mislead, such as overload or an unfinished election.
+    pub fn caveats(self) -> Vec<String> {
+        let mut caveats = self.tally().metrics.caveats();
+        let revised = self.header().revised_metrics();
+        if self.header().metric_version.is_none() && !revised.is_empty() {
+            caveats.push(format!(
+                "an earlier release measured {}, under definitions that have since been corrected",
+                revised.join(", ")
+            ));
+        }
+        caveats
+    }
+
     /// Returns the row that this row is compared with, or `None` if this row is its own baseline.
     pub fn baseline(self) -> Option<Self> {
         let index = self.results.baselines[self.index];

@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::{Expectation, SeedSearch};
-use anachron_experiment::metrics::{Metrics, statistic_names};
+use anachron_experiment::metrics::{Selection, statistic_names};
 use anachron_experiment::sweep::{Outcome, run_seed};
 
 use super::file::{StoredSweep, SweepFile};
-use super::header::{Case, Header};
+use super::header::{Case, Header, METRIC_VERSION};
 use super::metrics::{self, CustomMetric};
 use super::saved::{Loaded, Programs};
 use super::tally::{Entry, parse_expectation};
@@ -81,8 +81,12 @@ impl Sweep {
             }
             experiments.push((source, experiment));
         }
-        Self { warnings, ..Self::from_experiments(header, experiments, options.limits)? }
-            .with_storage(options, resumed)
+        let sweep = Self::from_experiments(header, experiments, options.limits)?;
+        let metrics = &sweep.results.header.metrics;
+        warnings.extend(
+            sweep.experiments.iter().find_map(|(_, row)| row.measurement_warning(metrics)).map(str::to_owned),
+        );
+        Self { warnings, ..sweep }.with_storage(options, resumed)
     }
 
     /// Plans a sweep of something other than a scenario, which `name` and `digest` identify. Its file must not overwrite
@@ -166,15 +170,17 @@ impl Sweep {
         mut experiments: Vec<(Source, Experiment)>,
         limits: Limits,
     ) -> Result<Self, Error> {
-        let (source, first) = &experiments[0];
+        let (source, _) = &experiments[0];
         let outputs = Outputs::new(&[source.path.as_deref().unwrap_or(source.file.as_ref())]);
         if header.statistics.is_empty() {
-            header.metrics = metrics::select(first, &header.metrics)?;
-            header.statistics = statistic_names(first, &header.metrics);
+            let rows: Vec<&Experiment> = experiments.iter().map(|(_, experiment)| experiment).collect();
+            header.metrics = metrics::select_for_rows(&rows, &header.metrics)?;
+            header.statistics = metrics::union(&rows, |row| statistic_names(row, &header.metrics));
         }
+        header.metric_version = (!header.revised_metrics().is_empty()).then_some(METRIC_VERSION);
         for (_, experiment) in &mut experiments {
             ensure_memory(experiment, limits.threads.get())?;
-            experiment.prepare_for(header.statistics.iter().map(String::as_str));
+            experiment.prepare_only_for(&header.statistics);
         }
         Ok(Self { experiments, ..Self::from_header(header, outputs, limits)? })
     }
@@ -199,6 +205,10 @@ impl Sweep {
     }
 
     fn validate_resumed(&mut self, stored: StoredSweep) -> Result<StoredSweep, Error> {
+        // No run is added to a complete sweep, so it keeps its definitions.
+        if stored.progress.as_ref().is_some_and(|progress| progress.is_complete) {
+            self.results.header.metric_version = stored.header.metric_version;
+        }
         let (header, path) = (&self.results.header, stored.path.clone());
         let seeds = stored.header.seeds();
         let seed_mismatch = (seeds != header.seeds()).then_some(Mismatch::Seeds(seeds));
@@ -212,6 +222,8 @@ impl Sweep {
             let (path, seed) = (display_path(&path), progress.next_seed);
             self.warnings.push(format!("warning: {path}: {reason}; resuming from seed {seed}"));
         }
+        // The columns of the file cannot change.
+        self.results.header.statistics.clone_from(&stored.header.statistics);
         Ok(stored)
     }
 
@@ -267,9 +279,11 @@ impl Sweep {
         let (experiments, limits) = (std::mem::take(&mut self.experiments), self.limits.per_thread());
         let (names, has_expectation) = (self.results.header.metrics.clone(), self.expectation.is_some());
         let variants: Vec<String> = self.results.rows().map(|row| row.variant().to_owned()).collect();
+        let selections: Vec<_> =
+            experiments.iter().map(|(_, row)| Selection::with_context(row, &names)).collect();
         let work = |row: usize, seed: u64| {
             let (source, experiment) = &experiments[row];
-            let (mut outcome, result, assessment, mut coverage) =
+            let (mut outcome, result, assessment, mut coverage, details) =
                 run_seed(experiment, seed, limits, interrupted)?;
             if seed.is_multiple_of(CONTROL_INTERVAL) {
                 let variant = source.scenario.variant(&variants[row]).expect("each row has a variant");
@@ -287,11 +301,7 @@ impl Sweep {
                     Outcome::from_assessment(seed, outcome.fingerprint, &assessment);
                 outcome = Outcome { decision, kind, core, ..outcome };
             }
-            let mut metrics = Metrics::default();
-            if !names.is_empty() {
-                metrics = Metrics::with_groups(experiment, &result, &names);
-                metrics.retain(&names);
-            }
+            let metrics = selections[row].measure(experiment, &result, Some(&details));
             Some((
                 Entry { metrics, coverage, excused: assessment.excused(), ..Entry::of_outcome(outcome) },
                 (),

@@ -158,6 +158,9 @@ pub(crate) struct ReproduceArgs {
     /// Write the results as a Markdown report
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
+    /// Draw the experiments that have a curve, as SVG files in this existing directory
+    #[arg(long, value_name = "DIR")]
+    pub plots: Option<PathBuf>,
     /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,

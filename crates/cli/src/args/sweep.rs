@@ -109,7 +109,8 @@ pub(crate) struct SweepArgs {
 
     /// Plot the metrics as .svg, .pdf or .png
     ///
-    /// Varying one field gives a line chart; varying two gives a heatmap. If you select no metrics, the `violations` metric is
+    /// Varying one field gives a line chart; varying two gives a heatmap. A metric such as `every-1s:throughput` is
+    /// plotted over time. If you select no metrics, the `violations` metric is
     /// plotted. The plotted data is also saved in the same directory, as .csv (long format, one value per row) and .dat (wide
     /// format).
     #[arg(long, value_name = "FILE", help_heading = "Plot")]
@@ -163,6 +164,11 @@ pub(crate) struct PlotArgs {
     /// heatmap, a metric's range is the colour scale.
     #[arg(long, value_name = "NAME=AXIS", value_parser = parse_axis, requires = "plot", help_heading = "Plot")]
     pub axis: Vec<(String, Axis)>,
+    /// Plot the other metrics against this one, e.g. throughput
+    ///
+    /// It must be one of the selected metrics. Each curve follows the values of the first varied field.
+    #[arg(long, value_name = "METRIC", requires = "plot", help_heading = "Plot")]
+    pub versus: Option<String>,
     /// Title of the plot
     ///
     /// Pass an empty string to omit the title and subtitle, for a figure that has its own caption.
@@ -174,6 +180,7 @@ impl PlotArgs {
     pub(crate) fn to_style(&self) -> PlotStyle {
         let mut style = PlotStyle::default();
         (style.title, style.labels, style.axes) = (self.title.clone(), self.label.clone(), self.axis.clone());
+        style.versus.clone_from(&self.versus);
         style
     }
 }

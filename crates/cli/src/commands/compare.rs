@@ -40,6 +40,9 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
     }
     output.text(&render(&comparison, &results, output.style))?;
     sweep::print_warnings(&results, output)?;
+    for row in results.rows() {
+        row.caveats().iter().for_each(|caveat| note(&format!("warning: {}: {caveat}", row.label())));
+    }
     if !results.is_complete() {
         return Ok(Exit::Interrupted);
     }

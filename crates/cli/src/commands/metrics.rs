@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::exit::CliError;
 use crate::interrupt::INTERRUPTED;
-use crate::output::Output;
+use crate::output::{Output, note};
 
 pub(super) fn list(output: &mut Output) -> Result<(), CliError> {
     let width = built_in_metrics().iter().map(|metric| metric.name.len()).max().unwrap_or(0);
@@ -21,12 +21,14 @@ pub(super) fn list(output: &mut Output) -> Result<(), CliError> {
     }
     let groupable: Vec<&str> =
         built_in_metrics().iter().filter(|metric| metric.of_clients).map(|metric| metric.name).collect();
-    let statistics = "A metric with several values per run has a mean, percentiles and a maximum, such as `election.mean`, \
-        `latency.read.ok.p99` and `time-behind.max`. A partial name, such as `latency.read`, selects every metric that starts with it.";
+    let statistics = "A metric with several values per run has a mean, any percentile and a maximum, such as `election.mean`, \
+        `latency.read.ok.p95` and `time-behind.max`. A partial name, such as `latency.read`, selects every metric that starts with it.";
     let groups = format!(
         "To restrict a metric to one client, region or node, put its name first: `A:latency`, `tokyo:stale-reads`, \
          `n2:completed`. For a node, the metric covers the operations sent to that node. For a full breakdown, use `clients:latency`, \
-         `regions:latency` or `nodes:latency`. `reads:` and `writes:` select operations by their kind, as in `writes:outage`. These prefixes apply to the following metrics: {}.",
+         `regions:latency` or `nodes:latency`. `reads:` and `writes:` select operations by their kind, as in `writes:outage`. \
+         `1s..2s:` selects a window of time, and `every-100ms:` a series of windows. These prefixes apply to the following metrics: {}. \
+         `n1:messages` and `n1:bytes` count what one node sends.",
         groupable.join(", ")
     );
     for text in [statistics, &groups] {
@@ -47,10 +49,15 @@ pub(super) fn print_for_run(
     selected: &[String],
     output: &mut Output,
 ) -> Result<(), CliError> {
+    let (statistics, caveats) = metrics::compute_with_caveats(experiment, run, selected, &INTERRUPTED);
+    output.flush()?;
+    experiment.measurement_warning(selected).inspect(|warning| note(warning));
+    for caveat in caveats {
+        note(&format!("warning: {caveat}"));
+    }
     if selected.is_empty() {
         return Ok(());
     }
-    let statistics = metrics::compute_for_run(experiment, run, selected, &INTERRUPTED);
     let width = statistics.iter().map(|statistic| statistic.name.len()).max().unwrap_or(0);
     for statistic in &statistics {
         let value = metrics::format(statistic.unit, statistic.estimate.without_interval(), "");

@@ -59,7 +59,8 @@ fn rerun_artefact(artefact: &Artefact, filters: &[String], output: &mut Output) 
     output.line(&format!("{reproduced} of {} reproduced", count(total, "figure")))?;
     if reproduced < total && !artefact.is_from_this_release() {
         output.line(
-            "hint: another release of Anachron created this artefact; use that release for an exact comparison",
+            "hint: another release of Anachron created this artefact; use that release for an exact comparison, \
+             and see the changelog for metrics that have been corrected since",
         )?;
     }
     Ok(if reproduced < total { Exit::Diverged } else { Exit::Success })
@@ -106,6 +107,11 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
     }
     let inputs: Vec<&Path> = args.figures.as_deref().into_iter().collect();
     let report = args.report.as_deref().map(|path| OutputTarget::open(path, &inputs)).transpose()?;
+    let drawings = published::Drawing::of(&figures);
+    if args.plots.is_some() && drawings.is_empty() {
+        return Err(CliError::usage("none of the selected experiments has a plot")
+            .with_hint("select `saturation` or `metastable`"));
+    }
     let start = Instant::now();
     let mut reproducer = Reproducer::new(crate::strategies(), args.budget.limits());
     let mut measurements = Vec::new();
@@ -132,6 +138,17 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
     }
     if let Some(report) = report {
         report.write_uninterruptible(|file| file.write_all(published::report(&measurements).as_bytes()))?;
+    }
+    if let Some(directory) = &args.plots {
+        for drawing in drawings {
+            let progress = Progress::start("plotting", output.style);
+            let path = drawing.draw(directory, args.seeds, args.budget.limits(), &INTERRUPTED)?;
+            drop(progress);
+            let Some(path) = path else { return Ok(Exit::Interrupted) };
+            note(&format!("wrote `{}`", display_path(&path)));
+        }
+    } else if !drawings.is_empty() {
+        note("hint: to draw the curves of these experiments, add `--plots .`");
     }
     let differs = measurements.iter().any(|measurement| measurement.agreement == Agreement::Differs);
     Ok(if differs { Exit::Violation } else { Exit::Success })

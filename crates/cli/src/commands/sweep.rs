@@ -24,10 +24,12 @@ pub(super) use render::{dash, print_causes, print_results, print_warnings};
 
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
     ensure_distinct_values(args)?;
-    let (source, flags) = source::open_or_build(args.scenario.as_deref(), &args.flags, output.style)?;
-    let source = with_overrides(&source, &flags, args)?;
+    let source = {
+        let (source, flags) = source::open_or_build(args.scenario.as_deref(), &args.flags, output.style)?;
+        with_overrides(&source, &flags, args)?
+    };
     // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
-    let (sweep, plot) = exit_on_signal(|| {
+    let (sweep, plot) = exit_on_signal(move || {
         let mut sweep = Sweep::new(&source, &args.to_options())?;
         let plot = args.plot.as_deref().map(|path| PlotFiles::open(path, sweep.outputs())).transpose()?;
         Ok::<_, Error>((sweep, plot))

@@ -49,6 +49,10 @@ fn old_sweep_files_can_be_resumed_and_merged() {
         let current_engine = format!("\"engine\":{ENGINE},");
         dir.write(&partial, read_old(&partial).replace("\"engine\":2,", &current_engine));
         let resumed = dir.anachron(&format!("sweep scenario.json --resume {partial}")).run();
+        if options.contains("stale-reads") {
+            resumed.assert_code(2).assert_stderr_has("other definitions of these metrics: stale-reads");
+            continue;
+        }
         assert!(resumed.code < 2 && resumed.stdout.contains("followers  12 "), "{}", resumed.stdout);
         if ENGINE == 2 {
             dir.anachron(&format!("{SWEEP} {options} --out whole.{extension}")).run().assert_code(1);
@@ -59,7 +63,21 @@ fn old_sweep_files_can_be_resumed_and_merged() {
     }
     let merge =
         dir.write("whole.jsonl", read_old("whole.jsonl")).anachron("merge whole.jsonl --out again.jsonl");
-    merge.run().assert_code(0).assert_stdout_has("followers");
+    merge.run().assert_code(0).assert_stdout_has("followers: an earlier release measured stale-reads");
+}
+
+#[test]
+fn old_and_corrected_definitions_are_not_merged() {
+    let dir = fixture();
+    let old = include_str!("../data/sweeps-engine-2/part-1.jsonl");
+    dir.write("old.jsonl", old.replace("\"engine\":2,", &format!("\"engine\":{ENGINE},")));
+    dir.anachron("sweep scenario.json --resume old.jsonl")
+        .run()
+        .assert_code(0)
+        .assert_stdout_has("earlier release measured");
+    dir.anachron(&format!("{SWEEP} --metric stale-reads --shard 2/2 --out new.jsonl")).run().assert_code(0);
+    let merged = dir.anachron("merge old.jsonl new.jsonl --out all.jsonl").run();
+    merged.assert_code(2).assert_stderr_has("other definitions of these metrics: stale-reads");
 }
 
 /// The shard was created from the text that `lamport-1-5-1` had in release 0.1.0. Only its prose has changed since.

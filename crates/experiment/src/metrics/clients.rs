@@ -1,15 +1,20 @@
 //! Metrics computed from the operations of all clients, or of a group of them.
 
-use std::collections::BTreeMap;
+use std::cell::OnceCell;
+use std::ops::Range;
 
 use anachron_history::Record;
-use anachron_history::staleness::{Staleness, measure_records};
+use anachron_history::staleness::Staleness;
 use anachron_vocabulary::{Outcome, VirtualDuration};
 
 use super::MetricValue;
-use super::table::{Source, built_in_metrics, proportion};
-use crate::run_failure::workload_records;
-use crate::{Experiment, RunResult};
+use super::observed::{MeasuredOperation, Observed};
+use super::scope::Group;
+use super::table::{per_second, proportion};
+
+/// By default, a wait counts as unavailability if it lasts at least this long, and this many times a typical latency.
+const MIN_UNAVAILABLE: VirtualDuration = VirtualDuration::millis(100);
+const LATENCY_MULTIPLE: u64 = 5;
 
 /// The names of the outcomes, as used in metric names.
 pub(super) const OUTCOMES: [&str; 3] = ["failed", "ok", "unknown"];
@@ -23,175 +28,209 @@ pub(super) fn outcome_name(record: &Record) -> &'static str {
     }
 }
 
-/// An operation of a run and the staleness of its result.
-pub(super) struct MeasuredOperation<'t> {
-    /// The index in the history.
-    pub index: usize,
-    pub record: &'t Record,
-    pub staleness: Option<Staleness>,
+/// The operations of a group throughout a run, and what its windows share.
+pub(super) struct Members<'a> {
+    run: &'a Observed<'a>,
+    pub group: &'a Group,
+    operations: Vec<&'a MeasuredOperation<'a>>,
+    /// The times at which operations succeeded, in order.
+    successes: OnceCell<Vec<u64>>,
+    waits: OnceCell<Vec<Range<u64>>>,
+    max_wait: OnceCell<u64>,
 }
 
-impl<'t> MeasuredOperation<'t> {
-    /// Returns all operations of a run.
-    pub(super) fn all(experiment: &Experiment, result: &'t RunResult) -> Vec<Self> {
-        let records = workload_records(&result.run.history, experiment.world.duration);
-        let staleness = measure_records(records, |key| experiment.options.initial_of(key));
-        let indexed = records.iter().zip(staleness).enumerate();
-        indexed
-            .filter(|(_, (record, _))| !anachron_sim::is_expiry(&result.run.history, record))
-            .map(|(index, (record, staleness))| Self { index, record, staleness })
-            .collect()
+impl<'a> Members<'a> {
+    pub(super) fn new(run: &'a Observed<'a>, group: &'a Group) -> Self {
+        let mut operations = Vec::with_capacity(run.operations.len());
+        operations.extend(run.operations.iter().filter(|operation| group.contains(run.result, operation)));
+        Self {
+            run,
+            group,
+            operations,
+            successes: OnceCell::new(),
+            waits: OnceCell::new(),
+            max_wait: OnceCell::new(),
+        }
+    }
+
+    /// Restricts the group to a window, and to the time after the warm-up.
+    pub(super) fn during(&'a self, window: Option<&Range<u64>>) -> OperationSet<'a> {
+        let Range { start, end } = window.cloned().unwrap_or(0..u64::MAX);
+        let window = start.max(self.run.period.start)..end;
+        OperationSet {
+            run: self.run,
+            members: self,
+            operations: within(&self.operations, &window, |operation| operation.arrival),
+            period: window.start..end.min(self.run.period.end),
+            window,
+        }
+    }
+
+    fn successes(&self) -> &[u64] {
+        self.successes.get_or_init(|| {
+            let succeeded = self.operations.iter().filter(|operation| operation.is_ok());
+            let mut times: Vec<u64> = succeeded.map(|operation| operation.end).collect();
+            times.sort_unstable();
+            times
+        })
+    }
+
+    /// Returns the intervals without a success. Each starts when an operation is first pending after the previous success. It lasts
+    /// until the next success, even if clients are idle in between, or else until the last operation ends.
+    fn waits(&self) -> &[Range<u64>] {
+        self.waits.get_or_init(|| {
+            let last = self.operations.iter().map(|operation| operation.end).max();
+            let mut operations = self.operations.iter().peekable();
+            let mut waits = Vec::with_capacity(self.successes().len() + 1);
+            let mut previous = 0;
+            for end in self.successes().iter().copied().chain(last) {
+                while operations.next_if(|operation| operation.end <= previous).is_some() {}
+                if end > previous
+                    && let Some(first) = operations.peek()
+                {
+                    waits.push(first.arrival.max(previous)..end);
+                }
+                previous = end;
+            }
+            waits
+        })
+    }
+
+    /// Returns the length from which a wait counts as unavailability.
+    fn max_wait(&self) -> u64 {
+        let default = || {
+            let successes = self.operations.iter().copied().filter(|operation| operation.is_ok());
+            let medians = latencies(successes).into_iter().map(|(_, mut values)| {
+                values.sort_unstable();
+                values[(values.len() - 1) / 2]
+            });
+            medians.max().map_or(0, |median| median.saturating_mul(LATENCY_MULTIPLE).max(MIN_UNAVAILABLE.0))
+        };
+        self.run
+            .experiment
+            .measurement
+            .max_wait
+            .map_or_else(|| *self.max_wait.get_or_init(default), |time| time.0)
     }
 }
 
-/// Returns whether the operation returned a result.
-pub(super) fn is_ok(record: &Record) -> bool {
-    matches!(record.outcome, Outcome::Ok(_))
+/// Returns the items whose time is in `window`. They must be sorted by it.
+fn within<'i, T>(items: &'i [T], window: &Range<u64>, time: impl Fn(&T) -> u64) -> &'i [T] {
+    let rest = &items[items.partition_point(|item| time(item) < window.start)..];
+    &rest[..rest.partition_point(|item| time(item) < window.end)]
 }
 
-/// A set of operations that are measured together.
+/// Returns the latencies by the name and outcome of the operation.
+pub(super) fn latencies<'a>(
+    operations: impl Iterator<Item = &'a MeasuredOperation<'a>>,
+) -> Vec<([&'static str; 2], Vec<u64>)> {
+    let mut groups: Vec<([&'static str; 2], Vec<u64>)> = Vec::new();
+    for operation in operations {
+        let Some(latency) = operation.latency() else { continue };
+        let key = [operation.record.operation.name(), outcome_name(operation.record)];
+        match groups.iter_mut().find(|(other, _)| *other == key) {
+            Some((_, values)) => values.push(latency),
+            None => groups.push((key, vec![latency])),
+        }
+    }
+    groups
+}
+
+/// The operations of a group that arrived in a window.
 pub(super) struct OperationSet<'a> {
-    operations: &'a [&'a MeasuredOperation<'a>],
-    /// The staleness of each read whose value is known to have been written.
-    staleness: Vec<Staleness>,
-    /// The end of the run, in nanoseconds.
-    run_end: i64,
+    pub run: &'a Observed<'a>,
+    pub members: &'a Members<'a>,
+    pub operations: &'a [&'a MeasuredOperation<'a>],
+    window: Range<u64>,
+    /// The part of the window in which the workload was running.
+    period: Range<u64>,
 }
 
 impl OperationSet<'_> {
+    fn staleness(&self) -> impl Iterator<Item = Staleness> {
+        self.operations.iter().filter_map(|operation| self.run.staleness(operation))
+    }
+
     /// Returns the proportion of reads that are stale by at least `min_versions` writes.
     pub(super) fn stale_reads(&self, min_versions: u64) -> Option<MetricValue> {
-        let stale = self.staleness.iter().filter(|staleness| staleness.versions >= min_versions).count();
-        proportion(stale as u64, self.staleness.len() as u64)
+        let stale = self.staleness().filter(|staleness| staleness.versions >= min_versions).count();
+        proportion(stale as u64, self.staleness().count() as u64)
     }
 
     /// Returns the distribution of one staleness field over all reads.
     pub(super) fn staleness_distribution(
         &self,
         wrap: fn(Vec<u64>) -> MetricValue,
-        field: fn(&Staleness) -> u64,
+        field: fn(Staleness) -> u64,
     ) -> Option<MetricValue> {
-        (!self.staleness.is_empty()).then(|| wrap(self.staleness.iter().map(field).collect()))
+        let values: Vec<u64> = self.staleness().map(field).collect();
+        (!values.is_empty()).then(|| wrap(values))
     }
 
-    /// Returns the latencies grouped by operation and outcome, with names such as `read.ok`.
-    fn latencies(&self) -> impl Iterator<Item = (String, MetricValue)> {
-        let mut latencies: BTreeMap<(&'static str, &'static str), Vec<u64>> = BTreeMap::new();
-        for MeasuredOperation { record, .. } in self.operations {
-            if let Some(end) = record.end {
-                let latency = u64::try_from(end.0 - record.call.0).unwrap_or(0);
-                latencies.entry((record.operation.name(), outcome_name(record))).or_default().push(latency);
-            }
-        }
-        latencies
-            .into_iter()
-            .map(|((name, outcome), values)| (format!("{name}.{outcome}"), MetricValue::Times(values)))
+    pub(super) fn count(&self, matches: impl Fn(&MeasuredOperation<'_>) -> bool) -> u64 {
+        self.operations.iter().filter(|operation| matches(operation)).count() as u64
+    }
+
+    fn unsent(&self) -> u64 {
+        let clients = self.run.unsent.iter().filter(|(client, _)| self.members.group.has_client(*client));
+        clients.map(|(_, arrivals)| within(arrivals, &self.window, |&time| time).len() as u64).sum()
+    }
+
+    /// Returns how much of an interval lies in the period.
+    fn overlap(&self, interval: &Range<u64>) -> u64 {
+        interval.end.min(self.period.end).saturating_sub(interval.start.max(self.period.start))
+    }
+
+    fn waits(&self) -> impl Iterator<Item = &Range<u64>> {
+        let waits = self.members.waits();
+        let later = &waits[waits.partition_point(|wait| wait.end <= self.period.start)..];
+        later.iter().take_while(|wait| wait.start < self.window.end)
+    }
+
+    /// Returns the length of the longest wait, and whether no success ended it. The cluster is still starting until the first
+    /// success, so the wait for that one is excluded.
+    pub(super) fn longest_outage(&self) -> Option<(u64, bool)> {
+        let successes = self.members.successes();
+        let outages = self.waits().filter(|wait| successes.first() != Some(&wait.end));
+        outages.map(|wait| (self.overlap(wait), successes.last() < Some(&wait.end))).max()
     }
 }
 
-/// Returns the proportion of operations that returned a result.
 pub(super) fn completed(set: &OperationSet<'_>) -> Option<MetricValue> {
-    let ok_count = set.operations.iter().filter(|operation| is_ok(operation.record)).count();
-    proportion(ok_count as u64, set.operations.len() as u64)
+    let successes = set.operations.iter().filter(|operation| operation.is_ok()).count();
+    proportion(successes as u64, set.operations.len() as u64 + set.unsent())
 }
 
-/// Returns the longest outage. See [`outage`].
-pub(super) fn longest_outage(set: &OperationSet<'_>) -> Option<MetricValue> {
-    let spans = set.operations.iter().map(|operation| Span {
-        ended: operation.record.end.map_or(set.run_end, |ended| ended.0),
-        called: operation.record.call.0,
-        is_ok: is_ok(operation.record),
-    });
-    outage(spans.collect()).map(|longest| MetricValue::Times(vec![longest]))
+pub(super) fn queued(set: &OperationSet<'_>) -> Option<MetricValue> {
+    let delayed = set.count(|operation| operation.arrival < operation.record.call.0.unsigned_abs());
+    proportion(delayed + set.unsent(), set.count(|operation| operation.is_open_loop) + set.unsent())
 }
 
-/// Computes the client metrics of `operations` and inserts them into `metrics`, with `prefix` before each
-/// name.
-pub(super) fn measure(
-    operations: &[&MeasuredOperation<'_>],
-    duration: VirtualDuration,
-    prefix: &str,
-    metrics: &mut BTreeMap<String, MetricValue>,
-) {
-    let staleness = operations.iter().filter_map(|operation| operation.staleness).collect();
-    let set = OperationSet { operations, staleness, run_end: i64::try_from(duration.0).unwrap_or(i64::MAX) };
-    for metric in built_in_metrics() {
-        let name = format!("{prefix}{}", metric.name);
-        match metric.source {
-            Source::Operations(compute) => metrics.extend(compute(&set).map(|value| (name, value))),
-            Source::Latency => {
-                metrics.extend(set.latencies().map(|(suffix, value)| (format!("{name}.{suffix}"), value)));
-            }
-            Source::Run(_) => {}
+pub(super) fn throughput(set: &OperationSet<'_>) -> Option<MetricValue> {
+    per_second(
+        within(set.members.successes(), &set.window, |&time| time).len() as u64,
+        set.overlap(&set.period),
+    )
+}
+
+pub(super) fn available(set: &OperationSet<'_>) -> Option<MetricValue> {
+    // Nothing is known about the time before a group's first operation and after its last.
+    let waits = set.members.waits();
+    let total = set.overlap(&(waits.first()?.start..waits.last()?.end));
+    let long = set.waits().filter(|wait| wait.end - wait.start >= set.members.max_wait());
+    proportion(total - long.map(|wait| set.overlap(wait)).sum::<u64>(), total)
+}
+
+pub(super) fn faulty(set: &OperationSet<'_>) -> Option<MetricValue> {
+    let duration = set.run.experiment.world.duration.0;
+    let mut active = 0;
+    let mut covered = 0;
+    for (start, end) in &set.run.details?.faults {
+        let end = end.map_or(duration, |end| end.0);
+        if start.0 > 0 || end < duration {
+            active += set.overlap(&(start.0.max(covered)..end));
+            covered = covered.max(end);
         }
     }
-}
-
-/// The interval from an operation's call to its response or timeout, or to the end of the run if it has neither.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Span {
-    ended: i64,
-    called: i64,
-    is_ok: bool,
-}
-
-/// Returns the longest interval without a success. An interval starts at the first instant after a success at
-/// which an operation is pending. It lasts until the next success, even if clients are idle in between, or
-/// until the last operation ends if there is no further success.
-///
-/// The time before the first success is excluded because the cluster is still starting up, unless no
-/// operation succeeds at all.
-fn outage(mut spans: Vec<Span>) -> Option<u64> {
-    spans.sort_unstable();
-    let last = spans.last()?.ended;
-    // `first_calls[i]` is the earliest call in `spans[i..]`.
-    let mut first_calls: Vec<i64> = vec![i64::MAX; spans.len() + 1];
-    for (index, span) in spans.iter().enumerate().rev() {
-        first_calls[index] = span.called.min(first_calls[index + 1]);
-    }
-    let mut longest = None;
-    let mut previous_success: Option<i64> = None;
-    let successes = spans.iter().enumerate().filter(|(_, span)| span.is_ok);
-    let successes = successes.map(|(index, span)| (index, span.ended));
-    let mut next_index = 0;
-    for (index, success_time) in successes {
-        if let Some(previous_success) = previous_success {
-            longest = longest.max(Some(success_time.abs_diff(first_calls[next_index].max(previous_success))));
-        }
-        (previous_success, next_index) = (Some(success_time), index + 1);
-    }
-    if next_index < spans.len() {
-        let since = first_calls[next_index].max(previous_success.unwrap_or(i64::MIN));
-        longest = longest.max(Some(last.abs_diff(since)));
-    }
-    longest
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Computes the outage of spans given as `(called, ended, is_ok)`.
-    fn outage_of(spans: &[(i64, i64, bool)]) -> Option<u64> {
-        outage(spans.iter().map(|&(called, ended, is_ok)| Span { ended, called, is_ok }).collect())
-    }
-
-    #[test]
-    fn outage_is_longest_wait_without_a_success() {
-        assert_eq!(outage_of(&[]), None);
-        assert_eq!(outage_of(&[(10, 14, true)]), None, "the time before the first success is excluded");
-        assert_eq!(outage_of(&[(10, 14, true), (5000, 5004, true)]), Some(4), "idle time is excluded");
-        assert_eq!(
-            outage_of(&[(0, 9, true), (10, 14, true), (20, 120, false), (130, 230, false), (240, 250, true)]),
-            Some(230)
-        );
-        let overlapping = [(0, 9, true), (5, 105, false), (110, 112, true)];
-        assert_eq!(outage_of(&overlapping), Some(103), "starts at the last success, not at the earlier call");
-        assert_eq!(
-            outage_of(&[(0, 9, true), (20, 120, false), (130, 230, false)]),
-            Some(210),
-            "lasts until the end"
-        );
-        assert_eq!(outage_of(&[(20, 120, false), (130, 230, false)]), Some(210), "no operation succeeded");
-    }
+    proportion(active, set.overlap(&set.period))
 }

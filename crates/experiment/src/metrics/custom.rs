@@ -10,13 +10,15 @@
 //! A metric over events sees at most [`MAX_EVENTS`](anachron_trace::MAX_EVENTS) events of each run.
 
 mod expression;
+mod literals;
 
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::Endpoint;
 
-use super::clients::{MeasuredOperation, outcome_name};
-use super::{MetricValue, built_in_metrics, sums};
-use crate::{Experiment, RunResult};
+use super::clients::{OperationSet, outcome_name};
+use super::observed::{MeasuredOperation, Observed};
+use super::{METRICS, MetricValue};
+use crate::Experiment;
 use expression::{Expression, Field, Kind, Parser, Value, tokenize};
 
 /// A user-defined metric.
@@ -52,7 +54,7 @@ const AGGREGATIONS: [(&str, Aggregation); 4] = [
 ];
 
 /// The fields of an operation, in the order that [`operation_fields`] returns them.
-const OPERATION_FIELDS: [Field; 13] = [
+const OPERATION_FIELDS: [Field; 14] = [
     ("f", Kind::Text),
     ("key", Kind::Text),
     ("client", Kind::Text),
@@ -66,6 +68,7 @@ const OPERATION_FIELDS: [Field; 13] = [
     ("versions-behind", Kind::Number),
     ("time-behind", Kind::Time),
     ("place", Kind::Number),
+    ("arrival", Kind::Time),
 ];
 
 /// The fields of an event, in the order that [`event_fields`] returns them.
@@ -96,7 +99,8 @@ impl CustomMetric {
         if name.is_empty() || !name.chars().all(is_name_char) {
             return Err(format!("invalid metric name `{name}`\nhint: use only letters, digits, `-` and `_`"));
         }
-        if built_in_metrics().iter().any(|doc| doc.name == name) {
+        // Definitions that predate a built-in metric may use its name.
+        if METRICS.iter().any(|doc| doc.name == name) {
             return Err(format!("metric `{name}` already exists"));
         }
         let tokens = tokenize(rest)?;
@@ -144,27 +148,19 @@ impl CustomMetric {
         if is_single_value { format!("{}.mean", self.name) } else { self.name.clone() }
     }
 
-    /// Returns the names of the statistics that this metric produces.
-    pub(super) fn statistic_names(&self) -> Vec<String> {
-        match self.kind {
-            Kind::Bool => vec![self.name.clone()],
-            _ => sums::DISTRIBUTION_STATISTICS.map(|suffix| format!("{}.{suffix}", self.name)).to_vec(),
+    pub(super) fn is_distribution(&self) -> bool {
+        self.kind != Kind::Bool
+    }
+
+    /// Evaluates the metric over a set of operations, or over the events after the warm-up.
+    pub(super) fn measure(&self, set: &OperationSet<'_>) -> Option<MetricValue> {
+        let Observed { experiment, result, .. } = set.run;
+        if self.of_events {
+            let events =
+                result.events.iter().filter(|event| event.time >= experiment.measurement.collector.start);
+            return self.evaluate(events.map(|event| event_fields(experiment, event)));
         }
-    }
-
-    /// Evaluates the metric over operations.
-    pub(super) fn evaluate_operations(
-        &self,
-        experiment: &Experiment,
-        result: &RunResult,
-        operations: &[&MeasuredOperation<'_>],
-    ) -> Option<MetricValue> {
-        self.evaluate(operations.iter().map(|operation| operation_fields(experiment, result, operation)))
-    }
-
-    /// Evaluates the metric over the events of a run.
-    pub(super) fn evaluate_events(&self, experiment: &Experiment, events: &[Event]) -> Option<MetricValue> {
-        self.evaluate(events.iter().map(|event| event_fields(experiment, event)))
+        self.evaluate(set.operations.iter().map(|operation| operation_fields(set.run, operation)))
     }
 
     fn evaluate<'r, const N: usize>(
@@ -201,10 +197,11 @@ impl CustomMetric {
 }
 
 fn operation_fields<'r>(
-    experiment: &'r Experiment,
-    result: &RunResult,
+    run: &Observed<'r>,
     operation: &MeasuredOperation<'_>,
 ) -> [Option<Value<'r>>; OPERATION_FIELDS.len()] {
+    let Observed { experiment, result, .. } = *run;
+    let staleness = run.staleness(operation);
     let record = operation.record;
     let client = Endpoint::Client(record.client);
     let node = result.seen.asked.get(operation.index).and_then(|node| experiment.nodes.get(node.index()));
@@ -219,11 +216,12 @@ fn operation_fields<'r>(
         Some(Value::Text(outcome_name(record))),
         Some(Value::Time(record.call.0)),
         record.end.map(|end| Value::Time(end.0)),
-        record.end.map(|end| Value::Time(end.0 - record.call.0)),
-        operation.staleness.map(|staleness| Value::Bool(staleness.versions > 0)),
-        operation.staleness.map(|staleness| Value::Number(number(staleness.versions))),
-        operation.staleness.map(|staleness| Value::Time(number(staleness.time))),
+        operation.latency().map(|latency| Value::Time(number(latency))),
+        staleness.map(|staleness| Value::Bool(staleness.versions > 0)),
+        staleness.map(|staleness| Value::Number(number(staleness.versions))),
+        staleness.map(|staleness| Value::Time(number(staleness.time))),
         Some(Value::Number(number(operation.index as u64))),
+        Some(Value::Time(number(operation.arrival))),
     ]
 }
 

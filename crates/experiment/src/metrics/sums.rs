@@ -43,19 +43,37 @@ pub struct Statistic {
     pub estimate: Estimate,
 }
 
-/// The statistics that are reported for a distribution.
-pub(super) const DISTRIBUTION_STATISTICS: [&str; 6] = ["mean", "p50", "p90", "p99", "p99.9", "max"];
+/// The percentiles that are reported for a distribution unless others are named.
+const PERCENTILES: [&str; 4] = ["p50", "p90", "p99", "p99.9"];
 
-/// Computes one of the [`DISTRIBUTION_STATISTICS`].
-fn compute_statistic(sample: &Sample, name: &str) -> Option<Estimate> {
-    match name {
-        "mean" => sample.mean(),
-        "p50" => sample.quantile(0.5),
-        "p90" => sample.quantile(0.9),
-        "p99" => sample.quantile(0.99),
-        "p99.9" => sample.quantile(0.999),
-        _ => sample.max().map(|value| Estimate { value, interval: None }),
+/// Splits a name such as `election.p95` into its distribution and a quantile between 0 and 1.
+pub(super) fn split_percentile(name: &str) -> Option<(&str, f64)> {
+    let (metric, digits) = name.rsplit_once(".p")?;
+    let is_decimal =
+        digits.split('.').all(|part| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit()));
+    let percent: f64 = digits.parse().ok()?;
+    (is_decimal && percent > 0.0 && percent < 100.0).then_some((metric, percent / 100.0))
+}
+
+/// Returns the names of a metric's statistics that `wanted` selects: the mean, the percentiles in order, and the maximum.
+pub(super) fn selected_statistics(metric: &str, is_distribution: bool, wanted: &[String]) -> Vec<String> {
+    let wants_all = wanted.iter().any(|wanted| matches_prefix(metric, wanted));
+    if !is_distribution {
+        return wants_all.then(|| metric.to_owned()).into_iter().collect();
     }
+    let explicit =
+        wanted.iter().filter(|name| name.starts_with(metric) && distribution_name(name) == Some(metric));
+    let mut names: Vec<String> = explicit.cloned().collect();
+    if wants_all {
+        names.extend(PERCENTILES.iter().chain(&["mean", "max"]).map(|suffix| format!("{metric}.{suffix}")));
+    }
+    let rank = |name: &str| match &name[metric.len()..] {
+        ".mean" => 0.0,
+        _ => split_percentile(name).map_or(1.0, |(_, quantile)| quantile),
+    };
+    anachron_sorted::by(&mut names, |a, b| rank(a).total_cmp(&rank(b)).then_with(|| a.cmp(b)));
+    names.dedup();
+    names
 }
 
 impl Sum {
@@ -89,6 +107,20 @@ impl Sum {
             Self::Ratio(sum) => (sum, Ratio::ratio),
             Self::Times(sum) | Self::Counts(sum) => (&sum.mean, Ratio::ratio),
         }
+    }
+
+    /// Estimates one of the [`selected_statistics`].
+    fn estimate(&self, statistic: &str) -> Option<Estimate> {
+        if let Self::Times(sample) | Self::Counts(sample) = self {
+            if let Some((_, quantile)) = split_percentile(statistic) {
+                return sample.quantile(quantile);
+            }
+            if statistic.strip_suffix(".max").is_some() {
+                return sample.max().map(|value| Estimate { value, interval: None });
+            }
+        }
+        let (ratio, estimate) = self.ratio();
+        estimate(ratio)
     }
 
     fn unit(&self) -> Unit {
@@ -144,21 +176,21 @@ impl Sums {
     /// Returns the statistics whose names equal or start with an entry of `wanted`, such as `latency`,
     /// `latency.read` or `latency.read.ok.p99`. They are sorted by metric name.
     pub fn statistics(&self, wanted: &[String]) -> Vec<Statistic> {
-        let all = self.0.iter().flat_map(|(name, sum)| match sum {
-            Sum::Times(sample) | Sum::Counts(sample) => {
-                let statistics = DISTRIBUTION_STATISTICS.map(|suffix| {
-                    (format!("{name}.{suffix}"), sum.unit(), compute_statistic(sample, suffix))
-                });
-                statistics.to_vec()
+        let mut statistics = Vec::new();
+        for (metric, sum) in &self.0 {
+            for name in selected_statistics(metric, matches!(sum, Sum::Times(_) | Sum::Counts(_)), wanted) {
+                statistics.extend(sum.estimate(&name).map(|estimate| Statistic {
+                    name,
+                    unit: sum.unit(),
+                    estimate,
+                }));
             }
-            Sum::Share(_) | Sum::Ratio(_) => {
-                let (ratio, estimate) = sum.ratio();
-                vec![(name.clone(), sum.unit(), estimate(ratio))]
-            }
-        });
-        all.filter(|(name, ..)| wanted.iter().any(|wanted| matches_prefix(name, wanted)))
-            .filter_map(|(name, unit, estimate)| Some(Statistic { name, unit, estimate: estimate? }))
-            .collect()
+        }
+        statistics
+    }
+
+    pub(super) fn ratios(&self) -> impl Iterator<Item = (&str, &Ratio)> {
+        self.0.iter().map(|(name, sum)| (&**name, sum.ratio().0))
     }
 }
 
@@ -191,12 +223,7 @@ impl Pairs {
     pub fn difference(&self, statistic: &str, left: &Sums, right: &Sums) -> Option<Estimate> {
         if let Some(name) = distribution_name(statistic).filter(|_| statistic.strip_suffix(".mean").is_none())
         {
-            let estimate = |sums: &Sums| match sums.0.get(name)? {
-                Sum::Times(sample) | Sum::Counts(sample) => {
-                    compute_statistic(sample, &statistic[name.len() + 1..])
-                }
-                Sum::Share(_) | Sum::Ratio(_) => None,
-            };
+            let estimate = |sums: &Sums| sums.0.get(name)?.estimate(statistic);
             return self.0.get(name).and_then(|_| Some(estimate(left)?.minus(estimate(right)?, 0.0)));
         }
         let name = statistic.strip_suffix(".mean").unwrap_or(statistic);

@@ -1,24 +1,25 @@
 //! The built-in metrics: their names, descriptions and definitions.
 //!
 //! ```text
-//! run_metric("stuck", "fraction of runs in which no operation completed …", |result| …)
+//! run_metric("stuck", "fraction of runs in which no operation completed …", |set| …)
 //! ```
 //!
 //! Commands, sweeps, plots, scenarios and the Python package all use this table. Data that is not in the
-//! history comes from the trace metrics in [`RunResult::seen`], which `crates/watch/src/metrics.rs` collects
+//! history comes from the trace metrics in [`RunResult::seen`](crate::RunResult::seen), which `crates/watch/src/metrics.rs` collects
 //! during the run.
 
 use anachron_checker::VerdictKind;
-use anachron_vocabulary::VirtualDuration;
-use anachron_watch::metrics::Side;
+use anachron_vocabulary::{OperationId, VirtualDuration};
+use anachron_watch::metrics::{IDLE_PERIOD, Sent, Side};
 
-use super::clients::{OperationSet, completed, is_ok, longest_outage};
+use super::clients::{OperationSet, available, completed, faulty, queued, throughput};
+use super::scope::{Group, Scope};
 use super::{MetricValue, Unit};
-use crate::RunResult;
 use crate::run_failure::RunFailure;
 
 /// The definition of a built-in metric.
 #[derive(Clone, Copy, Debug)]
+#[allow(clippy::struct_excessive_bools)] // the properties are independent
 pub struct MetricDoc {
     /// The name. For `latency`, the operation and outcome are appended.
     pub name: &'static str,
@@ -32,26 +33,31 @@ pub struct MetricDoc {
     pub(crate) needs_message_sizes: bool,
     /// The unit of its statistics.
     pub(super) unit: Unit,
-    /// How the metric is computed.
-    pub(super) source: Source,
+    /// Whether the metric needs the [`TraceDetails`](anachron_watch::metrics::TraceDetails), which a run's result lacks.
+    pub(crate) needs_details: bool,
+    pub(super) compute: Compute,
 }
 
-/// How a metric is computed from a run. The functions return `None` if the metric does not apply.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Source {
-    /// From the entire run.
-    Run(fn(&RunResult) -> Option<MetricValue>),
-    /// From the operations of all clients, or of a group.
-    Operations(fn(&OperationSet<'_>) -> Option<MetricValue>),
-    /// From the operations, with one metric per operation name and outcome.
-    Latency,
+/// A function that computes a metric, or returns `None` if it does not apply.
+type Compute = fn(&OperationSet<'_>) -> Option<MetricValue>;
+
+/// The metric that has one distribution per operation and outcome.
+pub(super) const LATENCY: &str = "latency";
+
+impl MetricDoc {
+    /// Returns whether the metric can be restricted to a scope.
+    pub(super) fn applies_to(&self, scope: &Scope) -> bool {
+        self.of_clients
+            || match (&scope.group, &scope.window) {
+                (Group::All, None) => true,
+                (Group::All, Some(_)) => self.name == "faulty",
+                (Group::Node(_), None) => matches!(self.name, "messages" | "bytes"),
+                _ => false,
+            }
+    }
 }
 
-const fn run_metric(
-    name: &'static str,
-    description: &'static str,
-    compute: fn(&RunResult) -> Option<MetricValue>,
-) -> MetricDoc {
+const fn run_metric(name: &'static str, description: &'static str, compute: Compute) -> MetricDoc {
     MetricDoc {
         name,
         says: description,
@@ -59,24 +65,17 @@ const fn run_metric(
         of_clients: false,
         needs_message_sizes: false,
         unit: Unit::Share,
-        source: Source::Run(compute),
+        needs_details: false,
+        compute,
     }
 }
 
-const fn client_metric(
-    name: &'static str,
-    description: &'static str,
-    compute: fn(&OperationSet<'_>) -> Option<MetricValue>,
-) -> MetricDoc {
-    MetricDoc {
-        name,
-        says: description,
-        has_values: false,
-        of_clients: true,
-        needs_message_sizes: false,
-        unit: Unit::Share,
-        source: Source::Operations(compute),
-    }
+const fn client_metric(name: &'static str, description: &'static str, compute: Compute) -> MetricDoc {
+    MetricDoc { of_clients: true, ..run_metric(name, description, compute) }
+}
+
+const fn with_details(doc: MetricDoc) -> MetricDoc {
+    MetricDoc { needs_details: true, ..doc }
 }
 
 /// Marks a metric as a distribution of durations.
@@ -103,53 +102,57 @@ pub fn built_in_metrics() -> &'static [MetricDoc] {
 pub const METRICS: [MetricDoc; 19] = *TABLE.first_chunk().expect("no metric is removed");
 
 const TABLE: &[MetricDoc] = &[
-    run_metric("broken-invariants", "fraction of runs that violate a protocol invariant", |result| {
-        proportion(result.failures().iter().any(|failure| matches!(failure, RunFailure::Broken(_))).into(), 1)
+    run_metric("broken-invariants", "fraction of runs that violate a protocol invariant", |set| {
+        proportion(
+            set.run.result.failures().iter().any(|failure| matches!(failure, RunFailure::Broken(_))).into(),
+            1,
+        )
     }),
-    with_message_sizes(run_metric("bytes", "payload bytes sent between nodes, per operation", |result| {
-        per_operation(result, result.seen.bytes)
-    })),
+    with_message_sizes(run_metric(
+        "bytes",
+        "payload bytes sent between nodes until the last response, per operation",
+        |set| per_operation(set, set.run.result.seen.bytes, |sent| sent.bytes),
+    )),
     client_metric("completed", "fraction of operations that returned a result", completed),
     run_metric(
         "completed.majority",
         "fraction of operations that returned a result, among those sent to the majority side of a partition",
-        |result| completed_on(result, Side::Majority),
+        |set| completed_on(set, Side::Majority),
     ),
     run_metric(
         "completed.minority",
         "fraction of operations that returned a result, among those sent to the minority side of a partition",
-        |result| completed_on(result, Side::Minority),
+        |set| completed_on(set, Side::Minority),
     ),
     run_metric(
         "diverged",
         "fraction of runs in which replicas did not converge after all faults healed",
-        |result| proportion((!result.run.rest.as_ref()?.converged).into(), 1),
+        |set| proportion((!set.run.result.run.rest.as_ref()?.converged).into(), 1),
     ),
     distribution(run_metric(
         "election",
-        "time from the loss of a leader until a new leader takes over",
-        |result| times(&result.seen.elections),
+        "time from the loss of a leader until there is one again, if that happens",
+        |set| times(&set.run.result.seen.elections),
     )),
-    distribution(MetricDoc {
-        source: Source::Latency,
-        ..client_metric(
-            "latency",
-            "time from call to return, by operation and outcome, such as latency.read.ok",
-            |_| None,
-        )
-    }),
+    distribution(client_metric(
+        LATENCY,
+        "time from arrival to return, by operation and outcome, such as latency.read.ok",
+        |_| None,
+    )),
     distribution(run_metric(
         "leaderless",
-        "time per run without a live, reachable leader, counted after the first leader takes over",
-        |result| if result.seen.has_led { times(&[result.seen.leaderless]) } else { None },
+        "time per run without a running leader that has two-way links with a majority, counted after the first leader takes over",
+        |set| if set.run.result.seen.has_led { times(&[set.run.result.seen.leaderless]) } else { None },
     )),
-    with_message_sizes(run_metric("messages", "messages sent between nodes, per operation", |result| {
-        per_operation(result, result.seen.messages)
-    })),
+    with_message_sizes(run_metric(
+        "messages",
+        "messages sent between nodes until the last response, per operation",
+        |set| per_operation(set, set.run.result.seen.messages, |sent| sent.messages),
+    )),
     distribution(client_metric(
         "outage",
         "longest interval per run in which clients sent requests and none succeeded",
-        longest_outage,
+        |set| Some(MetricValue::Times(vec![set.longest_outage()?.0])),
     )),
     client_metric("stale-by-2", "fraction of reads that are provably stale by at least 2 writes", |set| {
         set.stale_reads(2)
@@ -162,17 +165,15 @@ const TABLE: &[MetricDoc] = &[
     }),
     client_metric(
         "stale-reads",
-        "fraction of reads whose value was provably overwritten before the read began",
+        "fraction of reads that provably miss an update which had returned before they began",
         |set| set.stale_reads(1),
     ),
-    run_metric(
-        "stuck",
-        "fraction of runs in which no operation completed after all faults healed",
-        |result| proportion((!result.run.rest.as_ref()?.progressed).into(), 1),
-    ),
+    run_metric("stuck", "fraction of runs in which no operation completed after all faults healed", |set| {
+        proportion((!set.run.result.run.rest.as_ref()?.progressed).into(), 1)
+    }),
     distribution(client_metric(
         "time-behind",
-        "lower bound on the time since the value of a read was overwritten; 0 for a fresh read",
+        "lower bound on the time since the first update that a read misses; 0 for a fresh read",
         |set| set.staleness_distribution(MetricValue::Times, |staleness| staleness.time),
     )),
     count_distribution(client_metric(
@@ -180,12 +181,47 @@ const TABLE: &[MetricDoc] = &[
         "lower bound on the number of writes by which a read is stale",
         |set| set.staleness_distribution(MetricValue::Counts, |staleness| staleness.versions),
     )),
-    run_metric("violations", "fraction of decided runs whose history is not linearizable", |result| {
-        let verdict = result.verdict_kind();
+    run_metric("violations", "fraction of decided runs whose history is not linearizable", |set| {
+        let verdict = set.run.result.verdict_kind();
         proportion(
             (verdict == VerdictKind::NotLinearizable).into(),
             (verdict != VerdictKind::Undecided).into(),
         )
+    }),
+    client_metric(
+        "available",
+        "fraction of time outside long intervals in which clients sent requests and none succeeded",
+        available,
+    ),
+    with_details(run_metric(
+        "faulty",
+        "fraction of time with an active fault, except for faults that last the whole run",
+        faulty,
+    )),
+    with_details(with_message_sizes(run_metric(
+        "idle-messages",
+        "messages sent between nodes per second, in the second after the last response",
+        idle_messages,
+    ))),
+    client_metric(
+        "queued",
+        "fraction of open-loop arrivals that had to wait for a stream of their client",
+        queued,
+    ),
+    MetricDoc {
+        unit: Unit::Count,
+        ..client_metric("throughput", "operations that returned a result, per second", throughput)
+    },
+    with_details(run_metric(
+        "unfinished-elections",
+        "fraction of the losses of a leader after which there was none again",
+        |set| {
+            let unfinished = set.run.details?.has_unfinished_election.into();
+            proportion(unfinished, unfinished + set.run.result.seen.elections.len() as u64)
+        },
+    )),
+    client_metric("unfinished-outages", "fraction of runs whose longest outage did not end", |set| {
+        proportion(set.longest_outage()?.1.into(), 1)
     }),
 ];
 
@@ -198,16 +234,43 @@ fn times(times: &[VirtualDuration]) -> Option<MetricValue> {
     (!times.is_empty()).then(|| MetricValue::Times(times.iter().map(|time| time.0).collect()))
 }
 
-/// Returns `total` per operation, or `None` if there were no operations or no messages between nodes.
-fn per_operation(result: &RunResult, total: u64) -> Option<MetricValue> {
-    let operations = result.answering.called as u64;
-    (operations > 0 && result.seen.messages > 0).then_some(MetricValue::Ratio { total, of: operations })
+/// Returns the rate of `count` events in `nanos` nanoseconds, or `None` if that is no time.
+pub(super) fn per_second(count: u64, nanos: u64) -> Option<MetricValue> {
+    (nanos > 0)
+        .then_some(MetricValue::Ratio { total: count.saturating_mul(VirtualDuration::secs(1).0), of: nanos })
+}
+
+/// Returns the number of operations after the warm-up, unless there are none or no messages can have been counted.
+fn operations_with_traffic(set: &OperationSet<'_>) -> Option<u64> {
+    let run = set.run;
+    let count = run
+        .operations
+        .iter()
+        .filter(|operation| operation.record.call.0.unsigned_abs() >= run.period.start)
+        .count();
+    (count > 0 && run.experiment.weighs_messages && run.experiment.world.nodes > 1).then_some(count as u64)
+}
+
+/// Returns the `total` traffic, or a node's part of it, per operation of the whole cluster.
+fn per_operation(set: &OperationSet<'_>, total: u64, part: fn(&Sent) -> u64) -> Option<MetricValue> {
+    let total = match set.members.group {
+        Group::Node(node) => set.run.details?.sent.get(node.index()).map_or(0, part),
+        _ => total,
+    };
+    Some(MetricValue::Ratio { total, of: operations_with_traffic(set)? })
+}
+
+fn idle_messages(set: &OperationSet<'_>) -> Option<MetricValue> {
+    operations_with_traffic(set)?;
+    let remaining = set.run.experiment.world.duration.0.saturating_sub(set.run.period.end);
+    per_second(set.run.details?.idle_messages, remaining.min(IDLE_PERIOD.0))
 }
 
 /// Returns the proportion of the operations sent to this side of a partition that returned a result.
-fn completed_on(result: &RunResult, side: Side) -> Option<MetricValue> {
-    let on_side = result.seen.sides.iter().filter(|(_, operation_side)| **operation_side == side);
-    let records = on_side.filter_map(|(operation, _)| result.run.history.records.get(operation.index()));
-    let outcomes: Vec<bool> = records.map(is_ok).collect();
-    proportion(outcomes.iter().filter(|&&ok| ok).count() as u64, outcomes.len() as u64)
+fn completed_on(set: &OperationSet<'_>, side: Side) -> Option<MetricValue> {
+    let is_on_side = |index| set.run.result.seen.sides.get(&OperationId::from_index(index)) == Some(&side);
+    proportion(
+        set.count(|operation| operation.is_ok() && is_on_side(operation.index)),
+        set.count(|operation| is_on_side(operation.index)),
+    )
 }

@@ -22,6 +22,20 @@ use super::prerequisites::Rule;
 use super::prerequisites::features::RESTART;
 use super::{BugDoc, BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
+/// The default number of nodes that are not lock servers.
+const OTHER_NODES: u8 = 3;
+
+/// Returns the number of lock servers, if the strategy is a lock strategy.
+pub(crate) fn lock_servers(
+    scenario: &anachron_scenario::Scenario,
+    strategy: &anachron_scenario::Strategy,
+) -> Option<usize> {
+    super::find(&strategy.name)?.options.iter().find(|option| option.name == LOCK_NODES.name)?;
+    let chosen =
+        strategy.options.get(LOCK_NODES.name).and_then(|count| usize::try_from(count.as_u64()?).ok());
+    Some(chosen.unwrap_or(scenario.cluster.nodes.len().saturating_sub(OTHER_NODES.into())))
+}
+
 const LOCK_NODES: OptionDoc = OptionDoc {
     name: "lock_nodes",
     values: "a number from 1 to 1000",
@@ -224,7 +238,7 @@ fn parse_settings(
 ) -> Result<Settings, OptionError> {
     let defaults = Settings::default();
     let lock_nodes = options.number("lock_nodes", 1..=1_000)?;
-    let lock_nodes = lock_nodes.unwrap_or_else(|| options.nodes().saturating_sub(3));
+    let lock_nodes = lock_nodes.unwrap_or_else(|| options.nodes().saturating_sub(OTHER_NODES.into()));
     let settings = Settings {
         lock_nodes: u16::try_from(lock_nodes).expect("the number of lock servers fits in u16"),
         method: algorithm,

@@ -45,6 +45,7 @@ use crate::watch::InvariantMonitor;
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::strategy::*;
+pub(crate) use locks::lock_servers;
 pub use mode::Mode;
 pub(crate) use operations::supports;
 pub(crate) use options::did_you_mean;

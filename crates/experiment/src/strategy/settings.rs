@@ -55,7 +55,8 @@ pub(crate) fn bind(
         return Ok(strategy);
     }
     if strategy.accepts_settings().is_none() {
-        let message = "this strategy supports only the settings of engine 3\nhint: set `engine` to 3, and remove `simulation`";
+        let message = "this strategy supports only the settings of engine 3\nhint: set `engine` to 3, and remove `simulation` \
+                       and any `rate`, `backoff_multiplier` or `max_backoff`";
         return Err(OptionError { option: "name".to_owned(), message: message.to_owned() });
     }
     Ok(Box::new(Bound { strategy, settings }))

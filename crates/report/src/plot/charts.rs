@@ -2,7 +2,7 @@
 
 use super::drawing::{Drawing, SERIES_STYLES, fit_label};
 use super::scale::Scale;
-use super::{Axes, Axis, Chart, Curve, Dot, GAP, HEIGHT, Measured, Panel, Steps, WIDTH};
+use super::{Axes, Axis, Chart, Curve, Dot, GAP, HEIGHT, Measured, Panel, Positions, Steps, WIDTH};
 use crate::number::significant_digits;
 
 /// The offset of a chart from the top of its panel.
@@ -17,6 +17,10 @@ const ROW_HEIGHT: f64 = 24.0;
 const LEGEND_ROW_HEIGHT: f64 = 16.0;
 /// The length of the dotted line that marks an interval with no upper bound.
 const UNBOUNDED_LENGTH: f64 = 20.0;
+/// The distance between the points of one category.
+const DODGE: f64 = 10.0;
+/// The number of points above which a curve is drawn without markers.
+const MAX_MARKERS: usize = 25;
 
 impl Panel {
     /// Returns the panel's height in pixels.
@@ -30,12 +34,12 @@ impl Panel {
         }
     }
 
-    pub(super) fn draw(&self, drawing: &mut Drawing, axes: Axes) {
+    pub(super) fn draw(&self, drawing: &mut Drawing, axes: Axes, positions: Option<&Positions>) {
         match &self.chart {
             Chart::Dots(points) => draw_dots(drawing, points, axes.values),
             Chart::Rows { names, columns } => draw_rows(drawing, names, columns),
             Chart::Curves { over: axis_label, ticks, curves } => {
-                draw_curves(drawing, axis_label, ticks, curves, axes);
+                draw_curves(drawing, axis_label, ticks, curves, axes, positions);
             }
             Chart::Distribution { over: axis_label, curves } => {
                 draw_distribution(drawing, axis_label, curves, axes.values);
@@ -160,6 +164,7 @@ fn draw_curves(
     ticks: &[(String, Option<f64>)],
     curves: &[Curve],
     axes: Axes,
+    positions: Option<&Positions>,
 ) {
     let bottom = HEIGHT - 46.0;
     let values: Vec<Measured> = curves.iter().flat_map(|curve| curve.points.iter().copied()).collect();
@@ -167,12 +172,18 @@ fn draw_curves(
         Scale::linear(axis_values(&values), (bottom, TOP)).with_settings(axes.values, axis_values(&values));
     draw_grid(drawing, &scale);
     let numbers: Option<Vec<f64>> = ticks.iter().map(|(_, number)| *number).collect();
-    // Non-numeric ticks are evenly spaced.
+    let is_joined = numbers.is_some();
     let numbers = numbers.unwrap_or_else(|| (0..ticks.len()).map(to_f64).collect());
-    let x_scale = Scale::spanning(numbers.iter().copied(), (LEFT + 14.0, WIDTH - 18.0));
-    // A logarithmic axis has no zero. Reserve a decade for it, so that it is not drawn on top of the smallest value.
-    let below_each = numbers.iter().map(|number| number / 10.0);
-    let x_scale = x_scale.with_settings(axes.across, below_each);
+    let x_scale = match positions {
+        Some(positions) => draw_free_axis(drawing, positions, axes.across, bottom),
+        None if is_joined => {
+            // A logarithmic axis has no zero. Reserve a decade for it, so that it is not drawn on top of the smallest value.
+            let below_each = numbers.iter().map(|number| number / 10.0);
+            Scale::spanning(numbers.iter().copied(), (LEFT + 14.0, WIDTH - 18.0))
+                .with_settings(axes.across, below_each)
+        }
+        None => Scale::spanning([-0.5, to_f64(ticks.len()) - 0.5].into_iter(), (LEFT, WIDTH)),
+    };
     let label_width = (WIDTH - LEFT) / to_f64(ticks.len().max(1));
     let mut next_free_x = f64::NEG_INFINITY;
     // The parameter values may be in descending order.
@@ -196,36 +207,95 @@ fn draw_curves(
         "middle",
         &fit_label(axis_label, WIDTH - LEFT),
     );
+    let at_ticks: Vec<Measured> = numbers.iter().map(|number| Some((*number, None))).collect();
+    let dodge = if is_joined { 0.0 } else { DODGE.min(label_width / to_f64(curves.len() + 1)) };
     for (index, curve) in curves.iter().enumerate() {
-        let points: Vec<_> = numbers
-            .iter()
-            .zip(&curve.points)
-            .filter_map(|(number, point)| Some((x_scale.position(*number), (*point)?)))
-            .collect();
-        let with_interval = points.iter().filter_map(|(x, (_, interval))| Some((*x, (*interval)?)));
-        let upper = points.iter().filter_map(|(x, (value, interval))| {
-            let (_, high) = (*interval)?;
-            Some([*x, scale.position(if high.is_finite() { high } else { *value })])
-        });
-        let lower = with_interval.map(|(x, (low, _))| [x, scale.position(low)]).collect::<Vec<_>>();
-        let band: Vec<_> = upper.chain(lower.into_iter().rev()).collect();
-        drawing.path(&format!("band s{}", index % SERIES_STYLES), &band, "Z");
-        let line: Vec<_> = points.iter().map(|(x, (value, _))| [*x, scale.position(*value)]).collect();
-        drawing.path(&format!("line s{}", index % SERIES_STYLES), &line, "");
-        for (x, (value, interval)) in &points {
-            let y = scale.position(*value);
-            if let Some((low, high)) = interval {
-                let open_end = high.is_infinite().then_some([*x, (y - UNBOUNDED_LENGTH).max(TOP)]);
-                drawing.interval(
-                    index,
-                    [[*x, scale.position(*low)], [*x, y], [*x, scale.position(*high)]],
-                    open_end,
-                );
+        let offset = dodge * (to_f64(index) - to_f64(curves.len() - 1) / 2.0);
+        let across = positions.and_then(|positions| positions.curves.get(index)).unwrap_or(&at_ticks);
+        let place = |(x, y): (&Measured, &Measured)| {
+            let ((x, x_interval), (value, interval)) = x.zip(*y)?;
+            let x_interval = x_interval.map(|(low, high)| (x_scale.position(low), x_scale.position(high)));
+            Some(Point { x: x_scale.position(x) + offset, x_interval, value, interval })
+        };
+        let points: Vec<Option<Point>> = across.iter().zip(&curve.points).map(place).collect();
+        // A missing value leaves a gap.
+        for segment in points.split(Option::is_none) {
+            let segment: Vec<&Point> = segment.iter().flatten().collect();
+            if is_joined {
+                draw_line(drawing, index, &segment, &scale);
             }
-            drawing.marker(index, [*x, y]);
+            if positions.is_none() || points.len() <= MAX_MARKERS || segment.len() == 1 {
+                for point in segment {
+                    draw_point(drawing, index, point, &scale);
+                }
+            }
         }
     }
     draw_legend(drawing, curves.iter().map(|curve| curve.name.as_str()));
+}
+
+/// Draws the ticks and the shaded ranges of a horizontal axis that covers these positions, and returns its scale.
+fn draw_free_axis(drawing: &mut Drawing, positions: &Positions, axis: Axis, bottom: f64) -> Scale {
+    let values = || positions.curves.iter().flatten().flatten().map(|(value, _)| *value);
+    let scale = Scale::linear(values(), (LEFT, WIDTH - 8.0)).with_settings(axis, values());
+    for shades in
+        positions.shades.chunk_by(|a, b| a.0.1.total_cmp(&b.0.0).is_eq() && a.1.total_cmp(&b.1).is_eq())
+    {
+        let (((start, _), intensity), ((_, end), _)) = (shades[0], shades[shades.len() - 1]);
+        let [left, right] = [start, end].map(|value| scale.position(value));
+        drawing.begin("g", &[("opacity", &format!("{:.2}", 0.04 + 0.2 * intensity))]);
+        drawing.path("soft", &[[left, TOP], [right, TOP], [right, bottom], [left, bottom]], "Z");
+        drawing.end("g");
+    }
+    draw_ticks(drawing, &scale, bottom);
+    scale
+}
+
+fn draw_ticks(drawing: &mut Drawing, scale: &Scale, bottom: f64) {
+    for tick in scale.ticks() {
+        let x = scale.position(tick);
+        drawing.line("axis", [x, bottom], [x, bottom + 4.0]);
+        drawing.label([x, bottom + 17.0], "soft small", "middle", &significant_digits(tick));
+    }
+}
+
+/// A point of a curve. Its horizontal coordinates are in pixels.
+struct Point {
+    x: f64,
+    x_interval: Option<(f64, f64)>,
+    value: f64,
+    interval: Option<(f64, f64)>,
+}
+
+/// Joins points with a line, and their intervals with a band unless their horizontal positions are uncertain too.
+fn draw_line(drawing: &mut Drawing, style: usize, points: &[&Point], scale: &Scale) {
+    if points.iter().all(|point| point.x_interval.is_none()) {
+        let bounds = |point: &Point| point.interval.unwrap_or((point.value, point.value));
+        let upper = points.iter().map(|point| {
+            let (_, high) = bounds(point);
+            [point.x, scale.position(if high.is_finite() { high } else { point.value })]
+        });
+        let lower = points.iter().rev().map(|point| [point.x, scale.position(bounds(point).0)]);
+        drawing.path(
+            &format!("band s{}", style % SERIES_STYLES),
+            &upper.chain(lower).collect::<Vec<_>>(),
+            "Z",
+        );
+    }
+    let line: Vec<_> = points.iter().map(|point| [point.x, scale.position(point.value)]).collect();
+    drawing.path(&format!("line s{}", style % SERIES_STYLES), &line, "");
+}
+
+fn draw_point(drawing: &mut Drawing, style: usize, point: &Point, scale: &Scale) {
+    let (x, y) = (point.x, scale.position(point.value));
+    if let Some((low, high)) = point.interval {
+        let open_end = high.is_infinite().then_some([x, (y - UNBOUNDED_LENGTH).max(TOP)]);
+        drawing.interval(style, [[x, scale.position(low)], [x, y], [x, scale.position(high)]], open_end);
+    }
+    if let Some((left, right)) = point.x_interval {
+        drawing.interval(style, [[left, y], [x, y], [right, y]], None);
+    }
+    drawing.marker(style, [x, y]);
 }
 
 fn draw_distribution(drawing: &mut Drawing, axis_label: &str, curves: &[Steps], axis: Axis) {
@@ -234,11 +304,7 @@ fn draw_distribution(drawing: &mut Drawing, axis_label: &str, curves: &[Steps], 
     draw_grid(drawing, &scale);
     let values = || curves.iter().flat_map(|curve| curve.points.iter().map(|(value, _)| *value));
     let x_scale = Scale::spanning(values(), (LEFT, WIDTH - 8.0)).with_settings(axis, values());
-    for tick in x_scale.ticks() {
-        let x = x_scale.position(tick);
-        drawing.line("axis", [x, bottom], [x, bottom + 4.0]);
-        drawing.label([x, bottom + 17.0], "soft small", "middle", &significant_digits(tick));
-    }
+    draw_ticks(drawing, &x_scale, bottom);
     drawing.line("axis", [LEFT, bottom], [WIDTH, bottom]);
     drawing.label(
         [WIDTH.midpoint(LEFT), bottom + 32.0],

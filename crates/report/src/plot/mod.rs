@@ -58,7 +58,7 @@ pub enum Chart {
         /// The parameter's name.
         over: String,
         /// The label of each parameter value, and its number if it has one. Unless all have a number, the
-        /// ticks are evenly spaced.
+        /// ticks are evenly spaced and their points are not joined.
         ticks: Vec<(String, Option<f64>)>,
         /// The curves.
         curves: Vec<Curve>,
@@ -135,6 +135,16 @@ pub struct Axes {
     pub values: Axis,
 }
 
+/// The horizontal positions of a [`Chart::Curves`] that has no ticks.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct Positions {
+    /// For each curve, the position of each point.
+    pub curves: Vec<Vec<Measured>>,
+    /// The ranges to shade, each with an intensity from 0 to 1.
+    pub shades: Vec<((f64, f64), f64)>,
+}
+
 /// Renders a plot as SVG.
 pub fn svg(plot: &Plot) -> String {
     svg_with_axes(plot, &[])
@@ -142,6 +152,13 @@ pub fn svg(plot: &Plot) -> String {
 
 /// Renders a plot with axis settings for each panel. An empty title takes no space.
 pub fn svg_with_axes(plot: &Plot, axes: &[Axes]) -> String {
+    svg_with_positions(plot, axes, &[])
+}
+
+/// Like [`svg_with_axes`], with the positions for the first panels.
+#[doc(hidden)]
+pub fn svg_with_positions(plot: &Plot, axes: &[Axes], positions: &[Positions]) -> String {
+    let mut positions = positions.iter();
     let is_wide = plot.panels.iter().any(|panel| matches!(panel.chart, Chart::Rows { .. }));
     let per_row = match plot.panels.len() {
         _ if is_wide => 3,
@@ -189,7 +206,7 @@ pub fn svg_with_axes(plot: &Plot, axes: &[Axes]) -> String {
         for panel in row {
             drawing.begin("g", &[("transform", &format!("translate({x} {y})"))]);
             drawing.label([0.0, 12.0], "ink head", "start", &panel.title);
-            panel.draw(&mut drawing, axes.next().unwrap_or_default());
+            panel.draw(&mut drawing, axes.next().unwrap_or_default(), positions.next());
             drawing.end("g");
             x += WIDTH + GAP;
         }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use anachron_world::{AfterTimeout, OperationKind, Values};
 use serde::Deserialize;
-use serde::de::{self, Deserializer, SeqAccess, Visitor};
+use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
 
 use super::{Argument, CountOrNames, Keyword, LatencyText, NodeChoice};
 use crate::quantity::DurationText;
@@ -28,6 +28,8 @@ pub(crate) struct Client {
 pub(crate) struct Retry {
     pub(crate) attempts: Option<u32>,
     pub(crate) backoff: Option<LatencyText>,
+    pub(crate) backoff_multiplier: Option<f64>,
+    pub(crate) max_backoff: Option<DurationText>,
     pub(crate) after_timeout: Option<Keyword<AfterTimeout>>,
     /// The interval at which to retry an acquire while another client holds the lock. A scenario may also
     /// call it `lock_retry_interval`.
@@ -50,7 +52,8 @@ pub(crate) struct Operation {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Workload {
-    pub(crate) operations: u32,
+    pub(crate) operations: Option<u32>,
+    pub(crate) rate: Option<f64>,
     pub(crate) start: Option<DurationText>,
     pub(crate) mix: Option<Mix>,
     pub(crate) keys: Option<CountOrNames>,
@@ -101,8 +104,10 @@ impl Mix {
 }
 
 /// A named distribution over keys, or an explicit weight for each key.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub(crate) enum KeyChoice {
+    /// A Zipf distribution with this exponent.
+    Zipf(f64),
     Named(KeyDistribution),
     Weights(Vec<u32>),
 }
@@ -122,7 +127,7 @@ impl<'de> Deserialize<'de> for KeyChoice {
             type Value = KeyChoice;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("`uniform`, `zipf` or an array with one integer weight per key")
+                f.write_str("`uniform`, `zipf`, an exponent such as {\"zipf\": 0.99}, or an array with one integer weight per key")
             }
 
             fn visit_str<E: de::Error>(self, word: &str) -> Result<KeyChoice, E> {
@@ -131,6 +136,17 @@ impl<'de> Deserialize<'de> for KeyChoice {
                     "zipf" => Ok(KeyChoice::Named(KeyDistribution::Zipf)),
                     _ => Err(E::invalid_value(de::Unexpected::Str(word), &self)),
                 }
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, fields: A) -> Result<KeyChoice, A::Error> {
+                #[derive(Deserialize)]
+                #[serde(deny_unknown_fields)]
+                struct Exponent {
+                    zipf: f64,
+                }
+                Ok(KeyChoice::Zipf(
+                    Exponent::deserialize(de::value::MapAccessDeserializer::new(fields))?.zipf,
+                ))
             }
 
             fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<KeyChoice, A::Error> {

@@ -23,7 +23,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use crate::Claims;
-use crate::extension::Simulation;
+use crate::extension::{Measurement, Simulation};
 use crate::quantity::DurationText;
 
 /// The top-level object of a scenario file.
@@ -37,6 +37,8 @@ pub(crate) struct File {
     pub(crate) engine: Option<u32>,
     #[serde(default)]
     pub(crate) simulation: Simulation,
+    #[serde(default)]
+    pub(crate) measurement: Measurement,
     #[serde(default)]
     pub(crate) allow_idle: BTreeMap<String, String>,
     pub(crate) number: Option<u32>,

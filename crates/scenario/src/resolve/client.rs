@@ -10,8 +10,9 @@ use anachron_world::{
 
 use super::context::Context;
 use super::names::Names;
-use super::{latency, transaction};
+use super::{latency, load, transaction};
 use crate::Model;
+use crate::extension::ClientFields;
 use crate::json::excerpt;
 use crate::path::Path;
 use crate::quantity::DurationText;
@@ -87,10 +88,13 @@ pub(crate) fn resolve(
     keys: &mut Keys,
     duration: VirtualDuration,
     raw: Vec<raw::Client>,
-) -> Vec<ClientPlan> {
+) -> (Vec<ClientPlan>, BTreeMap<String, ClientFields>) {
+    let mut fields_by_name = BTreeMap::new();
+    let mut sharing = load::KeySharing::default();
     let mut clients: Vec<ClientPlan> = Vec::new();
-    for (index, entry) in raw.into_iter().enumerate() {
+    for (index, mut entry) in raw.into_iter().enumerate() {
         let path = path.index(index);
+        let fields = load::resolve(cx, &path, keys.model, duration, &mut entry);
         let count_or_one =
             |specified: Option<u32>| specified.map_or(1, |count| usize::try_from(count).unwrap_or(0));
         let (count, streams) = (count_or_one(entry.count), count_or_one(entry.streams));
@@ -110,7 +114,12 @@ pub(crate) fn resolve(
                 resolve_script(cx, &path.field("operations"), names, keys, duration, operations)
             }
             (None, Some(generated)) => {
-                Workload::Generated(resolve_workload(cx, &path.field("workload"), keys, duration, generated))
+                let mut generated = resolve_workload(cx, &path.field("workload"), keys, duration, generated);
+                if fields.rate.is_some() {
+                    // The streams share the arrivals.
+                    generated.operations = generated.operations.div_ceil(entry.streams.unwrap_or(1).max(1));
+                }
+                Workload::Generated(generated)
             }
             (None, None) => {
                 cx.schema_error(&path, "the client has no operations\nhint: add `operations` or `workload`");
@@ -125,7 +134,7 @@ pub(crate) fn resolve(
         {
             cx.error(&path.field("streams"), "the client has more streams than operations");
         }
-        let template = ClientPlan {
+        let mut template = ClientPlan {
             name: String::new(),
             workload: client_workload,
             choice: node_choice,
@@ -134,11 +143,15 @@ pub(crate) fn resolve(
         };
         let client_names = names.client_names_from(clients.len(), count.saturating_mul(streams));
         for (position, name) in client_names.into_iter().enumerate() {
+            sharing.share(&mut template.workload);
+            if fields != ClientFields::default() {
+                fields_by_name.insert(name.clone(), fields);
+            }
             let workload = stream_workload(&template.workload, position % streams, streams);
             clients.push(ClientPlan { name, workload, ..template.clone() });
         }
     }
-    clients
+    (clients, fields_by_name)
 }
 
 /// Returns the workload of one of a client's streams. Scripted operations are distributed round-robin.
@@ -353,8 +366,15 @@ fn resolve_workload(
     duration: VirtualDuration,
     raw: raw::Workload,
 ) -> Generated {
-    if !(1..=MAX_OPERATIONS).contains(&raw.operations) {
-        let message = format!("expected 1 to {MAX_OPERATIONS} operations, found {}", raw.operations);
+    let operations = raw.operations.unwrap_or_else(|| {
+        cx.schema_error(
+            &path.field("operations"),
+            "missing field `operations`\nhint: set it, or a `rate` of arrivals per second",
+        );
+        1
+    });
+    if !(1..=MAX_OPERATIONS).contains(&operations) {
+        let message = format!("expected 1 to {MAX_OPERATIONS} operations, found {operations}");
         cx.schema_error(&path.field("operations"), message);
     }
     let start = raw.start.map_or(VirtualTime::ZERO, |start| VirtualTime(start.0.0));
@@ -397,7 +417,7 @@ fn resolve_workload(
     }
     let think_time = raw.think_time.map_or(DEFAULT_THINK_TIME, |LatencyText(think_time)| think_time);
     latency::validate(cx, &path.field("think_time"), &think_time);
-    Generated { start, operations: raw.operations, mix, keys, values, think_time }
+    Generated { start, operations, mix, keys, values, think_time }
 }
 
 fn resolve_mix(cx: &mut Context<'_>, path: &Path, model: Model, raw: &raw::Mix) -> Vec<(u32, OperationKind)> {
@@ -470,6 +490,10 @@ fn weighted_keys(cx: &mut Context<'_>, path: &Path, keys: &mut Keys, raw: &raw::
     let mut weights: Vec<u32> = match &raw.key_choice {
         None | Some(KeyChoice::Named(KeyDistribution::Uniform)) => vec![1; names.len()],
         Some(KeyChoice::Named(KeyDistribution::Zipf)) => zipf_weights(names.len()),
+        Some(KeyChoice::Zipf(exponent)) => {
+            load::check_range(cx, &weights_path.field("zipf"), *exponent, 0.0..=10.0);
+            anachron_world::zipf_weights(names.len(), *exponent)
+        }
         Some(KeyChoice::Weights(weights)) => {
             if weights.len() != names.len() {
                 let message =

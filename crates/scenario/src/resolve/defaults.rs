@@ -92,6 +92,13 @@ fn client_time(client: &Node) -> u64 {
         Some(Kind::Number(count)) => count.as_u64().unwrap_or(0),
         _ => 0,
     };
+    if let Some(Kind::Number(rate)) = workload.field("rate").map(|rate| &rate.kind) {
+        #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // saturates
+        let mean_gap = rate.as_f64().filter(|rate| *rate > 0.0).map_or(0, |rate| (1e9 / rate) as u64);
+        // Even unusually long gaps add up to less than this many mean gaps.
+        let gaps = count.saturating_mul(2).saturating_add(20);
+        return mean_gap.saturating_mul(gaps).saturating_add(timeout.saturating_mul(count));
+    }
     timeout.saturating_add(workload.field("think_time").map_or(0, max_duration)).saturating_mul(count)
 }
 

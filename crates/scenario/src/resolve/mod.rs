@@ -10,6 +10,7 @@ mod defaults;
 mod fault;
 mod fields;
 mod latency;
+pub(crate) mod load;
 mod names;
 mod plan;
 mod regions;
@@ -145,7 +146,8 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
     let id = file.id.unwrap_or_else(|| defaults::id_from_file_stem(name));
     let (setup_caption, result_caption) = (file.story.unwrap_or_default(), file.notice.unwrap_or_default());
     let has_clients = file.clients.is_some();
-    let clients = file.clients.unwrap_or_default();
+    let mut clients = file.clients.unwrap_or_default();
+    load::add_default_streams(&mut clients);
     if has_clients && clients.is_empty() {
         cx.schema_error(&root.field("clients"), "expected at least one client");
     }
@@ -167,7 +169,8 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
     let regions = regions::resolve(cx, &root.field("cluster"), &mut names, &file.cluster);
     let cluster = cluster::resolve(cx, &root.field("cluster"), &names, nodes, regions, &file.cluster);
     let mut keys = Keys::new(cx, &root.field("keys"), model, &file.keys);
-    let clients = client::resolve(cx, &root.field("clients"), &names, &mut keys, duration, clients);
+    let (clients, client_fields) =
+        client::resolve(cx, &root.field("clients"), &names, &mut keys, duration, clients);
     let (initial, initial_by_key) = resolve_initial(cx, &root.field("initial"), model, &keys, file.initial);
     let faults = fault::resolve(cx, &root.field("faults"), &names, duration);
     let mut fault_plan = plan::resolve(cx, &root.field("fault_plan"), &names, duration);
@@ -219,6 +222,8 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
             model: model_name.map(str::to_owned),
             simulation: file.simulation,
             allow_idle: file.allow_idle,
+            measurement: file.measurement,
+            clients: client_fields,
         }
         .store(file.settings),
     }

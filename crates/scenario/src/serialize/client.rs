@@ -1,6 +1,6 @@
 //! Serializes clients, merging identical ones into groups.
 
-use anachron_vocabulary::{Clause, Interactive, NodeId, Operation};
+use anachron_vocabulary::{Clause, Interactive, Key, NodeId, Operation};
 use anachron_world::{
     ClientPlan, Generated, NodeChoice, OperationKind, Retry, ScriptedOperation, Values, Workload,
 };
@@ -9,6 +9,7 @@ use serde_json::{Value as Json, json};
 use super::Object;
 use super::names::Names;
 use super::quantity::{distribution, duration, scalar, time};
+use crate::extension::{ClientFields, Extension};
 use crate::resolve::client::{
     DEFAULT_ATTEMPTS, DEFAULT_BACKOFF, DEFAULT_THINK_TIME, DEFAULT_TIMEOUT, can_generate, workload_key,
     zipf_weights,
@@ -22,9 +23,17 @@ struct Entry {
 }
 
 pub(crate) fn to_json(scenario: &Scenario, names: &Names<'_>) -> Vec<Json> {
-    let clients = scenario.clients.iter();
-    let entries = clients
-        .map(|client| Entry { name: client.name.clone(), fields: client_fields(client, scenario, names) });
+    let extension = Extension::of(scenario);
+    let mut keys = KeyFields::default();
+    let entries = scenario.clients.iter().map(|client| {
+        if let Workload::Generated(generated) = &client.workload
+            && !generated.keys.is_empty()
+        {
+            keys = key_fields(&generated.keys, scenario);
+        }
+        let extra = extension.clients.get(&client.name).copied().unwrap_or_default();
+        Entry { name: client.name.clone(), fields: client_fields(client, extra, &keys, scenario, names) }
+    });
     let is_taken = |name: &str| {
         let mut taken =
             scenario.cluster.nodes.iter().chain(scenario.clients.iter().map(|client| &client.name));
@@ -68,7 +77,9 @@ fn merge_groups(
         {
             count += 1;
         }
-        if count == 1 {
+        // A client with a rate has several streams by default.
+        let needs_field = field == "streams" && first.fields.0["workload"].get("rate").is_some();
+        if count == 1 && !needs_field {
             groups.push(first);
             continue;
         }
@@ -79,10 +90,18 @@ fn merge_groups(
     groups
 }
 
-fn client_fields(client: &ClientPlan, scenario: &Scenario, names: &Names<'_>) -> Object {
+fn client_fields(
+    client: &ClientPlan,
+    extra: ClientFields,
+    keys: &KeyFields,
+    scenario: &Scenario,
+    names: &Names<'_>,
+) -> Object {
     let ClientPlan { name: _, workload, choice, timeout, retry } = client;
     let all: Vec<NodeId> = scenario.node_ids().collect();
-    let retry = self::retry(retry);
+    let retry = self::retry(retry)
+        .with_some("backoff_multiplier", extra.backoff_multiplier)
+        .with_some("max_backoff", extra.max_backoff.map(|max| duration(max.0)));
     let object = Object::default()
         .with_unless(*choice == NodeChoice::Leader(all), "node", node_choice(choice, names))
         .with_unless(*timeout == DEFAULT_TIMEOUT, "timeout", duration(*timeout))
@@ -93,7 +112,9 @@ fn client_fields(client: &ClientPlan, scenario: &Scenario, names: &Names<'_>) ->
                 operations.iter().map(|operation| scripted(operation, scenario, names)).collect();
             object.with("operations", operations)
         }
-        Workload::Generated(generated) => object.with("workload", self::generated(generated, scenario)),
+        Workload::Generated(generated) => {
+            object.with("workload", self::generated(generated, extra, keys, scenario))
+        }
     }
 }
 
@@ -147,17 +168,18 @@ fn scripted(scripted: &ScriptedOperation, scenario: &Scenario, names: &Names<'_>
         .into()
 }
 
-fn generated(generated: &Generated, scenario: &Scenario) -> Json {
-    let Generated { start, operations, think_time, keys, mix, values } = generated;
+/// The `keys` and `key_choice` of a workload, unless they are the defaults.
+#[derive(Default)]
+struct KeyFields {
+    list: Option<Json>,
+    choice: Option<Json>,
+}
+
+fn key_fields(keys: &[(u32, Key)], scenario: &Scenario) -> KeyFields {
     let model = scenario.model;
-    let default_mix: Vec<(u32, OperationKind)> =
-        model.operations().iter().filter(|&&kind| can_generate(model, kind)).map(|&kind| (1, kind)).collect();
-    let is_default_mix = *mix == default_mix || matches!(mix[..], [(1, OperationKind::Lock)]);
     // With transactions, the first key names the database that contains the registers, and is implicit in the
     // file.
     let keys = if model == Model::Transactions { keys.get(1..).unwrap_or_default() } else { keys };
-    let mix_fields =
-        mix.iter().fold(Object::default(), |object, (weight, kind)| object.with(kind.name(), *weight));
     let (weights, names): (Vec<u32>, Vec<&str>) = keys
         .iter()
         .map(|(weight, key)| (*weight, scenario.keys.get(key.index()).map_or("?", |name| &**name)))
@@ -173,12 +195,24 @@ fn generated(generated: &Generated, scenario: &Scenario) -> Json {
         () if weights == zipf_weights(names.len()) => Some(json!("zipf")),
         () => Some(json!(weights)),
     };
+    KeyFields { list: key_list, choice }
+}
+
+fn generated(generated: &Generated, extra: ClientFields, keys: &KeyFields, scenario: &Scenario) -> Json {
+    let Generated { start, operations, think_time, keys: _, mix, values } = generated;
+    let model = scenario.model;
+    let default_mix: Vec<(u32, OperationKind)> =
+        model.operations().iter().filter(|&&kind| can_generate(model, kind)).map(|&kind| (1, kind)).collect();
+    let is_default_mix = *mix == default_mix || matches!(mix[..], [(1, OperationKind::Lock)]);
+    let mix_fields =
+        mix.iter().fold(Object::default(), |object, (weight, kind)| object.with(kind.name(), *weight));
     Object::default()
-        .with("operations", *operations)
+        .with_some("operations", if extra.rate.is_some() { extra.arrivals } else { Some(*operations) })
+        .with_some("rate", extra.rate)
         .with_unless(start.0 == 0, "start", time(*start))
         .with_unless(is_default_mix, "mix", mix_fields)
-        .with_some("keys", key_list)
-        .with_some("key_choice", choice)
+        .with_some("keys", keys.list.clone())
+        .with_some("key_choice", keys.choice.clone())
         .with_some("values", if let Values::Below(count) = values { Some(*count) } else { None })
         .with_unless(*think_time == DEFAULT_THINK_TIME, "think_time", distribution(think_time))
         .into()

@@ -29,6 +29,8 @@ use serde_json::{Map, Value as Json, json};
 use self::names::Names;
 use self::quantity::{duration, scalar};
 use crate::extension::Extension;
+use crate::quantity::DurationText;
+use crate::resolve::load::KeySharing;
 use crate::{Recovery, Scenario};
 
 /// An error for a scenario that the file format cannot represent.
@@ -79,6 +81,7 @@ impl From<Object> for Json {
 
 /// Serializes the scenario, and checks that the text parses back to an equal scenario.
 pub(crate) fn write(scenario: &Scenario) -> Result<String, WriteError> {
+    let scenario = &normalize(scenario);
     // Keys are numbered in order of first use by default. Write a `keys` field only if that order does not
     // round-trip.
     let mut error = WriteError::new("the scenario file format cannot represent this scenario");
@@ -96,6 +99,23 @@ pub(crate) fn write(scenario: &Scenario) -> Result<String, WriteError> {
         }
     }
     Err(error)
+}
+
+/// Returns an equivalent scenario, in the form that parsing gives it.
+fn normalize(scenario: &Scenario) -> Scenario {
+    let mut normal = scenario.clone();
+    normal.settings = Extension::of(scenario).store(scenario.presets());
+    let mut sharing = KeySharing::default();
+    for client in &mut normal.clients {
+        sharing.share(&mut client.workload);
+    }
+    normal
+}
+
+impl serde::Serialize for DurationText {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        duration(self.0).serialize(serializer)
+    }
 }
 
 /// Names the first part of the scenario that did not survive the round trip.
@@ -160,7 +180,7 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         .with_unless(scenario.afterwards == Recovery::default(), "afterwards", recovery(&scenario.afterwards))
         .with("variants", variants)
         .with_unless(presets.is_empty(), "settings", presets);
-    file.0.extend(Extension::of(scenario).fields());
+    file.0.extend(Extension::of(scenario).fields().into_iter().filter(|(name, _)| name != "clients"));
     Ok(file.into())
 }
 

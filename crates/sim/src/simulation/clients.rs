@@ -34,6 +34,9 @@ impl Simulation<'_> {
                 self.observe(|| EventKind::Call { client, id, key, operation: operation.clone() });
                 let action = self.clients[index].call(self.now, id, key, operation);
                 self.apply_client_action(index, action);
+                if let Some(pool) = self.clients[index].pool {
+                    self.on_stream_busy(pool);
+                }
             }
         }
     }
@@ -76,6 +79,12 @@ impl Simulation<'_> {
                 let call = record.call;
                 self.expire_abandoned(index, call);
                 self.schedule_wakeup(index, next);
+                if let Some(pool) = self.clients[index].pool {
+                    self.on_stream_idle(pool, client);
+                }
+                if self.reports_sizes {
+                    self.observer.on_return(self.now);
+                }
             }
         }
     }

@@ -58,7 +58,7 @@ impl Simulation<'_> {
                     label: self.faults[index].label.clone(),
                     nodes: if pauses_client { Vec::new() } else { fault.nodes() },
                     separates: fault.separates(self.env.nodes),
-                    cuts: fault.cuts(self.env.nodes),
+                    cuts: fault.dead_links(self.env.nodes),
                 }
             } else {
                 EventKind::FaultEnds { fault: index }
@@ -338,6 +338,7 @@ impl Simulation<'_> {
         process.write_latency = VirtualDuration::ZERO;
         let (deferred, unsent) =
             (std::mem::take(&mut process.deferred), std::mem::take(&mut process.after_sync));
+        let waiting = process.busy.as_mut().map(|busy| std::mem::take(&mut busy.waiting));
         let records = replicas.stop(node);
         let lost_records = if let Some(tail) = tail {
             process.journal.crash(records, tail, wipe, self.gap_policy, &mut random)
@@ -352,7 +353,7 @@ impl Simulation<'_> {
                 replicas.discard(message, None);
             }
         }
-        for (_, event) in deferred {
+        for event in deferred.into_iter().map(|(_, event)| event).chain(waiting.into_iter().flatten()) {
             self.discard_deferred(replicas, &event);
         }
         self.observe_at(TraceLevel::Invariants, || EventKind::Crashed { node, lost_records });
@@ -456,6 +457,7 @@ impl Simulation<'_> {
                     self.on_synced(replicas, node, incarnation, position);
                 }
                 SimEvent::Operator { index } => self.on_operator_action(replicas, index),
+                SimEvent::Processed { incarnation, .. } => self.on_processed(replicas, node, incarnation),
                 _ => unreachable!("only node inputs are deferred"),
             }
         }

@@ -16,6 +16,7 @@ use super::Simulation;
 use crate::client::Client;
 use crate::replicas::{InspectReplica, Replicas};
 use crate::run::{Ending, FinalState};
+use crate::workload::KeyTable;
 use crate::{ClientPlan, FinalProbes, NodeChoice};
 
 impl<'w> Simulation<'w> {
@@ -146,7 +147,7 @@ impl<'w> Simulation<'w> {
                 ClientId::from_index(index),
                 plan,
                 self.settings,
-                &self.env.keys,
+                KeyTable::new(&self.env.keys),
                 &self.network,
                 self.streams,
             ),

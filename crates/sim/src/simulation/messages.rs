@@ -26,6 +26,14 @@ impl Simulation<'_> {
             replicas.discard(message, Some(&mut self.hasher));
             return;
         }
+        if !deferred && from != to && self.needs_service(to) {
+            self.await_service(
+                to,
+                id,
+                SimEvent::Message { from, to, drop_sample, deferred: true, id, message },
+            );
+            return;
+        }
         if self.processes[to.index()].pause_count > 0 {
             self.defer(to, SimEvent::Message { from, to, drop_sample, deferred: true, id, message });
             return;
@@ -39,6 +47,7 @@ impl Simulation<'_> {
         let process = &self.processes[to.index()];
         process.is_up
             && process.pause_count == 0
+            && process.busy.is_none()
             && self.network.is_lossless(Endpoint::Node(from), Endpoint::Node(to))
     }
 
@@ -71,6 +80,10 @@ impl Simulation<'_> {
         let client = Endpoint::Client(self.client_of(request.id.client));
         if !deferred && self.check_loss(client, Endpoint::Node(to), drop_sample, id) {
             request.hash(&mut self.hasher);
+            return;
+        }
+        if !deferred && self.needs_service(to) {
+            self.await_service(to, id, SimEvent::Request { to, drop_sample, deferred: true, id, request });
             return;
         }
         if self.processes[to.index()].pause_count > 0 {
@@ -257,7 +270,7 @@ impl Simulation<'_> {
         message: MessageHandle,
     ) {
         if self.reports_sizes {
-            self.observer.weigh(self.now, replicas.size(message));
+            self.observer.on_traffic(self.now, (from, to), &|| replicas.size(message));
         }
         let departure = self.departure(from.index(), to.index(), || replicas.size(message));
         let link = (Endpoint::Node(from), Endpoint::Node(to));

@@ -22,9 +22,8 @@ use crate::replicas::{Input, MessageHandle, Replicas, Response};
 use crate::run::{Ending, FinalState, ProbeResults, Run, Stage, Statistics};
 use crate::streams::{BlockStream, Streams};
 use crate::timers::{Slot, Timers};
-use crate::{
-    ClientPlan, Environment, Fault, PANIC_INVARIANT, ScheduledFault, SimulationSettings, catch_panic,
-};
+use crate::workload::KeyTable;
+use crate::{Environment, Fault, PANIC_INVARIANT, ScheduledFault, SimulationSettings, catch_panic};
 
 mod activity;
 mod busy;
@@ -38,6 +37,7 @@ mod leader_faults;
 mod leases;
 mod messages;
 mod steps;
+mod stream_pools;
 mod tracing;
 
 use activity::{ActivityLog, Occasion};
@@ -124,6 +124,7 @@ pub(crate) struct Simulation<'w> {
     /// The random streams for each node's syncs and writes.
     disk_random: Vec<(BlockStream, Random)>,
     clients: Vec<Client<'w>>,
+    pools: Vec<stream_pools::StreamPool>,
     leases: Leases,
     history_records: Vec<Record>,
     /// The fault schedule. Random times are sampled when the run starts. A fault that targets the leader is
@@ -238,6 +239,7 @@ impl<'w> Simulation<'w> {
             processes,
             disk_random: nodes().map(|node| (BlockStream::default(), streams.writes(node))).collect(),
             clients: Vec::new(),
+            pools: Vec::new(),
             leases: Leases::default(),
             history_records: Vec::new(),
             faults: resolve_schedule(env, streams),
@@ -254,14 +256,20 @@ impl<'w> Simulation<'w> {
             activity: ActivityLog::new(env),
             trace_state,
         };
+        let mut keys = KeyTable::new(&env.keys);
         for (index, plan) in env.clients.iter().enumerate() {
-            simulation.add_client(ClientId::from_index(index), plan);
+            keys.select(&plan.workload);
+            let id = ClientId::from_index(index);
+            simulation.clients.push(Client::new(
+                id,
+                plan,
+                settings,
+                keys.clone(),
+                &simulation.network,
+                streams,
+            ));
         }
         simulation
-    }
-
-    fn add_client(&mut self, id: ClientId, plan: &'w ClientPlan) {
-        self.clients.push(Client::new(id, plan, self.settings, &self.env.keys, &self.network, self.streams));
     }
 
     /// Runs the simulation to completion.
@@ -330,10 +338,7 @@ impl<'w> Simulation<'w> {
             self.try_boot(replicas, NodeId(node));
         }
         self.find_workers(replicas);
-        for index in 0..self.clients.len() {
-            let first_call = self.clients[index].start();
-            self.schedule_wakeup(index, first_call);
-        }
+        self.start_clients();
         let end = VirtualTime::ZERO + self.env.duration;
         self.run_until(replicas, end, None);
         self.history_length = Some(self.history_records.len());

@@ -1,5 +1,6 @@
 //! The data files that accompany a plot. Times are in milliseconds.
 
+use super::series::{Window, over_time};
 use super::{distinct, plotted_names, plotted_statistics, sort_by_parameters};
 use crate::sweeps::records::{
     case_cells, cell, csv_line, statistic_values, value_columns, with_metric_columns,
@@ -27,9 +28,13 @@ pub(super) fn csv(results: &Results) -> String {
 /// varied, per variant. Missing values are `nan`.
 pub(super) fn tsv(results: &Results) -> String {
     let (header, variants, statistics) = (&results.header, results.variants(), plotted_names(results));
+    let series = over_time(&statistics);
+    if series.iter().map(|(_, windows)| windows.len()).sum::<usize>() == statistics.len() {
+        return tsv_over_time(results, &series);
+    }
     let cells = |row: Row<'_>| {
         let values = statistic_values(&statistics, &plotted_statistics(row)).into_iter().flatten();
-        values.map(|value| value.map_or_else(|| "nan".to_owned(), |value| value.to_string()))
+        values.map(number)
     };
     if header.parameters().next().is_none() {
         let names = statistics.iter().flat_map(|name| value_columns(name));
@@ -54,6 +59,30 @@ pub(super) fn tsv(results: &Results) -> String {
         );
     }
     text
+}
+
+/// Returns a table with one line per window, for a sweep that has only metrics over time.
+fn tsv_over_time(results: &Results, series: &[(&str, Vec<Window<'_>>)]) -> String {
+    let rows: Vec<_> = results.rows().map(|row| (row.label(), row.statistics())).collect();
+    let names = rows.iter().flat_map(|(row, _)| {
+        series.iter().flat_map(move |(name, _)| value_columns(&format!("{row}:{name}")))
+    });
+    let mut text = line(["start", "end"].map(str::to_owned).into_iter().chain(names));
+    for window in distinct(series.iter().flat_map(|(_, windows)| windows).map(|(window, _)| window)) {
+        let name_in = |windows: &[Window<'_>]| {
+            windows.iter().find(|(other, _)| other == window).map_or("", |(_, name)| name).to_owned()
+        };
+        let names: Vec<String> = series.iter().map(|(_, windows)| name_in(windows)).collect();
+        #[allow(clippy::cast_precision_loss)] // exact for the first 100 days
+        let times = [window.start, window.end].map(|nanos| Some(nanos as f64 / 1e6));
+        let values = rows.iter().flat_map(|(_, statistics)| statistic_values(&names, statistics)).flatten();
+        text += &line(times.into_iter().chain(values).map(number));
+    }
+    text
+}
+
+fn number(value: Option<f64>) -> String {
+    value.map_or_else(|| "nan".to_owned(), |value| value.to_string())
 }
 
 /// Formats a tab-separated line. Whitespace within a cell is replaced, because pgfplots splits at any

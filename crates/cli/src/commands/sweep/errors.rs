@@ -56,12 +56,18 @@ fn hint(error: &Error) -> Option<String> {
         Error::ResumeMismatch { mismatch: Mismatch::Seeds(_), .. } => {
             "omit `--seeds` and `--shard` to use the range in the file"
         }
+        Error::ResumeMismatch { mismatch: Mismatch::Definitions(_), .. } => {
+            "finish the sweep with that release, or start over with `--out` and `--replace`"
+        }
         Error::ResumeMismatch { .. } => {
             "use the original scenario, programs and options, or start over with `--out` and `--replace`"
         }
         Error::ResumeCorrupted { .. } => "start over with `--out` and `--replace`",
         Error::Merge { problem, first, .. } => match problem {
             MergeProblem::Corrupted(_) => "rerun its seeds with `anachron sweep`",
+            MergeProblem::Mismatch(Mismatch::Definitions(_)) => {
+                "rerun the older files with this release, using `--out` and `--replace`"
+            }
             MergeProblem::Mismatch(_) => &format!(
                 "all files must use the same scenario, programs and options as `{}`",
                 display_path(first)

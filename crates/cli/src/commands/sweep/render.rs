@@ -209,6 +209,7 @@ fn caveats(results: &Results, row: Row<'_>) -> Vec<String> {
         .excused()
         .map(|(label, runs)| format!("Excused in {} of {name}: {label}", count(runs, "run")))
         .collect();
+    remarks.extend(row.caveats().iter().map(|caveat| format!("{name}: {caveat}")));
     if summary.nothing_observed > 0 {
         remarks.push(format!(
             "{name}: {} had no successful operations to check",
@@ -263,6 +264,9 @@ fn metrics_table(results: &Results, style: Style) -> String {
              `--metric violations` instead.{others}"
         )
     });
+    if cells.len() == 1 {
+        return paragraph("", "None of the selected metrics has a value in these runs.", style);
+    }
     table(&cells, style) + &advice.map(|text| paragraph("", &text, style)).unwrap_or_default()
 }
 

@@ -1,0 +1,88 @@
+//! The plots of the published experiments whose result is a curve.
+
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
+
+use super::Figure;
+use crate::scenarios::Source;
+use crate::sweeps::{Error, Limits, Options, Parameter, PlotFiles, PlotStyle, Sweep};
+
+const RATE: &str = "clients.users.workload.rate";
+const DEFAULT_SEEDS: u64 = 5;
+
+/// A sweep of a built-in scenario, and how to plot it.
+pub struct Drawing {
+    scenario: &'static str,
+    parameters: &'static [(&'static str, &'static [u32])],
+    metrics: &'static [&'static str],
+    versus: Option<&'static str>,
+}
+
+const DRAWINGS: &[Drawing] = &[
+    Drawing {
+        scenario: "leader-saturation",
+        parameters: &[(RATE, &[100, 300, 500, 700, 800, 900, 950, 980, 1000])],
+        metrics: &["latency.write.ok.mean", "throughput"],
+        versus: Some("throughput"),
+    },
+    Drawing {
+        scenario: "metastable-retries",
+        parameters: &[(RATE, &[280, 100])],
+        metrics: &["every-1s:throughput"],
+        versus: None,
+    },
+];
+
+const LABELS: [(&str, &str); 2] =
+    [("throughput", "Successful operations per second"), ("latency.write.ok.mean", "Mean latency")];
+
+impl Drawing {
+    /// Returns the plots of these figures' scenarios.
+    pub fn of(figures: &[Figure]) -> Vec<&'static Self> {
+        DRAWINGS
+            .iter()
+            .filter(|drawing| figures.iter().any(|figure| figure.story == drawing.scenario))
+            .collect()
+    }
+
+    /// Runs the sweep and writes its plot and data to `directory`. Returns the path of the plot, or `None` if interrupted.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be written.
+    pub fn draw(
+        &self,
+        directory: &Path,
+        seeds: Option<u64>,
+        limits: Limits,
+        interrupted: &AtomicBool,
+    ) -> Result<Option<PathBuf>, Error> {
+        let source = Source::load(self.scenario)?;
+        let options = Options {
+            seeds: Some(0..seeds.unwrap_or(DEFAULT_SEEDS)),
+            parameters: self
+                .parameters
+                .iter()
+                .map(|(path, values)| Parameter::new(path, values.iter().copied()))
+                .collect(),
+            metrics: self.metrics.iter().map(|&name| name.to_owned()).collect(),
+            limits,
+            ..Options::default()
+        };
+        let mut sweep = Sweep::new(&source, &options)?;
+        let path = directory.join(self.scenario).with_extension("svg");
+        let files = PlotFiles::open(&path, sweep.outputs())?;
+        let results = sweep.run_with(interrupted, |_| ControlFlow::Continue(()))?;
+        if results.is_interrupted() {
+            return Ok(None);
+        }
+        let style = PlotStyle {
+            title: Some(source.scenario.title),
+            labels: LABELS.map(|(name, label)| (name.to_owned(), label.to_owned())).into(),
+            versus: self.versus.map(str::to_owned),
+            ..PlotStyle::default()
+        };
+        files.write(&results, &style)?;
+        Ok(Some(path))
+    }
+}

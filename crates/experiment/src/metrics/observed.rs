@@ -1,0 +1,144 @@
+//! What metrics are computed from: a scenario's settings, and a run with the arrival time of each operation.
+
+use std::cell::OnceCell;
+use std::ops::Range;
+
+use anachron_history::staleness::Staleness;
+use anachron_history::{History, Record};
+use anachron_scenario::{Scenario, Variant};
+use anachron_sim::{Arrivals, SimulationSettings};
+use anachron_vocabulary::{ClientId, Endpoint, Outcome, VirtualDuration, VirtualTime};
+use anachron_watch::metrics::{CollectorOptions, TraceDetails};
+
+use super::staleness;
+use crate::run_failure::workload_records;
+use crate::{Experiment, RunResult};
+
+/// The parts of a scenario that only metrics need.
+pub(crate) struct Setup {
+    pub(crate) collector: CollectorOptions,
+    pub(super) settings: SimulationSettings,
+    pub(super) max_wait: Option<VirtualDuration>,
+}
+
+impl Setup {
+    pub(crate) fn new(scenario: &Scenario, variant: &Variant) -> Self {
+        let mut collector = CollectorOptions::default();
+        collector.start = VirtualTime::ZERO + scenario.warm_up();
+        collector.servers = crate::strategy::lock_servers(scenario, &variant.strategy);
+        for (ends, link) in &scenario.cluster.network.exceptions {
+            if let (Endpoint::Node(from), Endpoint::Node(to)) = *ends
+                && link.drop.happens(u64::MAX)
+            {
+                collector.dead_links.push((from, to));
+            }
+        }
+        Self { collector, settings: scenario.simulation_settings(), max_wait: scenario.max_wait() }
+    }
+
+    pub(super) fn has_rate(&self) -> bool {
+        self.settings.clients.values().any(|client| client.rate.is_some())
+    }
+}
+
+/// Returns the time of the last response, or the end of the run if an operation is still pending then.
+pub(crate) fn workload_end(history: &History, duration: VirtualDuration) -> VirtualTime {
+    let records = workload_records(history, duration).iter();
+    let requests = records.filter(|record| !anachron_sim::is_expiry(history, record));
+    VirtualTime(requests.map(|record| end_of(record, duration)).max().unwrap_or(0))
+}
+
+fn end_of(record: &Record, duration: VirtualDuration) -> u64 {
+    record.end.map_or(duration.0, |end| end.0.unsigned_abs())
+}
+
+/// An operation of a workload. Times are in nanoseconds.
+pub(super) struct MeasuredOperation<'r> {
+    /// The index in the history.
+    pub index: usize,
+    pub record: &'r Record,
+    /// The time of the call, unless the operation had to wait for a stream.
+    pub arrival: u64,
+    /// The time of the response or timeout, or the end of the run if it has neither.
+    pub end: u64,
+    /// Whether its client has a rate.
+    pub is_open_loop: bool,
+}
+
+impl MeasuredOperation<'_> {
+    /// Returns whether the operation returned a result.
+    pub(super) fn is_ok(&self) -> bool {
+        matches!(self.record.outcome, Outcome::Ok(_))
+    }
+
+    pub(super) fn latency(&self) -> Option<u64> {
+        self.record.end.map(|_| self.end - self.arrival)
+    }
+}
+
+/// A run that is being measured.
+pub(super) struct Observed<'r> {
+    pub experiment: &'r Experiment,
+    pub result: &'r RunResult,
+    pub details: Option<&'r TraceDetails>,
+    /// All operations, in order of arrival.
+    pub operations: Vec<MeasuredOperation<'r>>,
+    /// For each client with a rate, its first stream and the arrivals that were still waiting for a stream at the end.
+    pub unsent: Vec<(ClientId, Vec<u64>)>,
+    /// The time from the first arrival, or the end of the warm-up, to the [`workload_end`].
+    pub period: Range<u64>,
+    staleness: OnceCell<Vec<Option<Staleness>>>,
+}
+
+impl<'r> Observed<'r> {
+    pub(super) fn new(
+        experiment: &'r Experiment,
+        result: &'r RunResult,
+        details: Option<&'r TraceDetails>,
+    ) -> Self {
+        let (history, world, setup) = (&result.run.history, &experiment.world, &experiment.measurement);
+        let mut pools = Arrivals::of_clients(&world.clients, &setup.settings, result.seed);
+        let records = workload_records(history, world.duration);
+        let mut operations = Vec::with_capacity(records.len());
+        for (index, record) in records.iter().enumerate() {
+            if anachron_sim::is_expiry(history, record) {
+                continue;
+            }
+            let position = pools.partition_point(|(streams, _)| streams.last() < Some(&record.client));
+            let pool = pools.get_mut(position).filter(|(streams, _)| streams[0] <= record.client);
+            let arrival = pool.and_then(|(_, arrivals)| arrivals.next());
+            operations.push(MeasuredOperation {
+                index,
+                record,
+                arrival: record.call.0.unsigned_abs().min(arrival.unwrap_or(VirtualTime::MAX).0),
+                end: end_of(record, world.duration),
+                is_open_loop: arrival.is_some(),
+            });
+        }
+        if !pools.is_empty() {
+            anachron_sorted::by_key(&mut operations, |operation| operation.arrival);
+        }
+        let unsent = pools.into_iter().map(|(streams, arrivals)| {
+            (streams[0], arrivals.map(|time| time.0).take_while(|&time| time <= world.duration.0).collect())
+        });
+        let start = operations.first().map_or(0, |first| first.arrival).max(setup.collector.start.0);
+        let period = start..workload_end(history, world.duration).0;
+        Self {
+            experiment,
+            result,
+            details,
+            operations,
+            unsent: unsent.collect(),
+            period,
+            staleness: OnceCell::new(),
+        }
+    }
+
+    pub(super) fn staleness(&self, operation: &MeasuredOperation<'_>) -> Option<Staleness> {
+        let measure = || {
+            let records = workload_records(&self.result.run.history, self.experiment.world.duration);
+            staleness::measure(records, &self.experiment.options)
+        };
+        self.staleness.get_or_init(measure)[operation.index]
+    }
+}

@@ -1,0 +1,52 @@
+//! Which nodes can exchange messages with a majority, given all the links that are down.
+
+use anachron_vocabulary::NodeId;
+
+#[derive(Clone, Debug)]
+pub(super) struct Reachability {
+    nodes: usize,
+    /// The number of nodes, from the first, among which a majority is counted.
+    servers: usize,
+    /// For each pair of nodes, the number of reasons why a link between them is down. Empty until there is one.
+    cuts: Vec<u32>,
+    /// For each node, the number of servers that it is cut off from.
+    unreachable: Vec<usize>,
+    /// The number of nodes without a majority.
+    minority: usize,
+}
+
+impl Reachability {
+    pub(super) fn new(nodes: usize, servers: usize) -> Self {
+        Self { nodes, servers, cuts: Vec::new(), unreachable: Vec::new(), minority: 0 }
+    }
+
+    /// Adds or removes one reason why each of these directed links is down.
+    pub(super) fn update(&mut self, links: &[(NodeId, NodeId)], are_down: bool) {
+        if links.is_empty() {
+            return;
+        }
+        self.cuts.resize(self.nodes * self.nodes, 0);
+        self.unreachable.resize(self.nodes, 0);
+        for (from, to) in links.iter().filter(|(from, to)| from != to) {
+            let (low, high) = (from.min(to).index(), from.max(to).index());
+            let reasons = &mut self.cuts[low * self.nodes + high];
+            *reasons = if are_down { *reasons + 1 } else { *reasons - 1 };
+            let has_changed = *reasons == u32::from(are_down);
+            for (node, peer) in [(low, high), (high, low)] {
+                if has_changed && peer < self.servers {
+                    let count = &mut self.unreachable[node];
+                    *count = if are_down { *count + 1 } else { *count - 1 };
+                }
+            }
+        }
+        self.minority = (0..self.nodes).filter(|&node| !self.has_majority(node)).count();
+    }
+
+    pub(super) fn has_majority(&self, node: usize) -> bool {
+        self.unreachable.get(node).is_none_or(|unreachable| 2 * unreachable < self.servers)
+    }
+
+    pub(super) fn is_partitioned(&self) -> bool {
+        self.minority > 0
+    }
+}
