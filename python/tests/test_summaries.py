@@ -21,7 +21,7 @@ import anachron as an
 SEEDS = 12
 FIELDS = {"value": "", "low": "_low", "high": "_high"}
 
-# A leader that is cut off while its clients keep reading. Each variant gives a value for every metric.
+# A leader that is cut off while its clients keep reading. Each variant gives a value for most metrics.
 SCENARIO = {
     "duration": "1200ms",
     "cluster": {"network": {"latency": {"exponential": {"mean": "3ms"}}}},
@@ -110,7 +110,9 @@ def test_formats_agree_on_every_metric(variant: str, scenario: Path, tmp_path: P
 
     listed = map(json.loads, anachron("list", "--metrics", "--output", "jsonl").splitlines())
     for metric in (entry["name"] for entry in listed if entry["kind"] == "measure"):
-        assert any(f"{name}.".startswith(f"{metric}.") for name in record["measures"]), metric
+        has_value = any(f"{name}.".startswith(f"{metric}.") for name in record["measures"])
+        # These need open-loop clients, and clients that finish before the end of the run.
+        assert has_value or metric in ("queued", "idle-messages"), metric
     for name, estimate in record["measures"].items():
         pattern = rf"^{re.escape(name)} +{variant} +(\S+)(?: %| ms)?(?: \((\S+?)(?:–| to )(\S+)\))?$"
         printed = re.search(pattern, terminal, re.MULTILINE)

@@ -70,8 +70,8 @@ fn metrics_have_intervals_and_paired_differences() {
     dir.anachron("run rough.json --measure latency.read.ok.p50,messages")
         .run()
         .assert_stdout_has("latency.read.ok.p50  ");
-    dir.anachron("sweep rough.json --measure latency.read.ok.p95").run().assert_code(2).assert_stderr_has(
-        "this scenario has no metric named `latency.read.ok.p95`\nhint: did you mean `latency.read.ok.p9",
+    dir.anachron("sweep rough.json --measure latency.read.ok.p999").run().assert_code(2).assert_stderr_has(
+        "this scenario has no metric named `latency.read.ok.p999`\nhint: did you mean `latency.read.ok.p9",
     );
     // A metric that involves no randomness has no confidence interval.
     let deterministic =
@@ -273,11 +273,11 @@ fn scenario_with_metric_bounds_and_latency_file() {
         .run()
         .assert_code(1)
         .assert_stdout_has("latency.read.ok.p99 at most 1 ms");
-    dir.write("odd.json", bounded("1ms").replace(".p99", ".p98"));
+    dir.write("odd.json", bounded("1ms").replace(".p99", ".p980"));
     dir.anachron("catalogue odd.json")
         .run()
         .assert_code(2)
-        .assert_stderr_has("metric `latency.read.ok.p98` is not available");
+        .assert_stderr_has("metric `latency.read.ok.p980` is not available");
 }
 
 /// Removes the checksum from a sweep file, so that a test can edit it as a third party might.
