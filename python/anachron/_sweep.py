@@ -18,6 +18,7 @@ from ._display import Renderable
 from ._errors import InputError
 from ._plot import Plot
 from ._progress import Progress
+from ._temporary import Directory
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -85,7 +86,7 @@ def sweep(
             arguments += [option, name]
     arguments += ["--every-run"] * every_run + list(options)
 
-    temporary = tempfile.TemporaryDirectory(prefix="anachron-") if directory is None else None
+    temporary = Directory() if directory is None else None
     output_dir = Path(temporary.name if temporary else os.fspath(directory or ".")).resolve()
     output_dir.mkdir(parents=True, exist_ok=True)
     _claim_directory(output_dir, arguments)
@@ -145,7 +146,7 @@ def _warnings(record: dict[str, Any]) -> list[str]:
 class Sweep(Renderable):
     """The results of a sweep. A notebook displays the summary table, with paired comparisons."""
 
-    def __init__(self, file: Path, directory: tempfile.TemporaryDirectory[str] | None = None) -> None:
+    def __init__(self, file: Path, directory: Directory | None = None) -> None:
         self.file = file
         """The results as JSON Lines. Deleted with this object unless the sweep was given a `directory`."""
         self._directory = directory

@@ -20,7 +20,7 @@ use crate::check::{IsolationLevel, Model, Verdict, VerdictKind};
 /// A run with more operations than this gets a timeline only if it has a counterexample or the layout asks for one.
 const MAX_OPERATIONS_DRAWN: usize = 40;
 
-/// The isolation levels that a summary always names, and names first.
+/// The isolation levels that a summary names first if they are violated.
 const FAMILIAR_LEVELS: [IsolationLevel; 2] =
     [IsolationLevel::SERIALIZABLE, IsolationLevel::SNAPSHOT_ISOLATION];
 
@@ -206,8 +206,11 @@ impl Report<'_> {
             };
             let extremes =
                 levels().filter(|&level| !levels().any(|other| other != level && subsumes(other, level)));
-            let familiar = FAMILIAR_LEVELS.into_iter().filter(|&level| isolation.verdict(level) == verdict);
-            let others = extremes.filter(|level| !FAMILIAR_LEVELS.contains(level));
+            let familiar = FAMILIAR_LEVELS
+                .into_iter()
+                .filter(|&level| verdict == Verdict::Violation && isolation.verdict(level) == verdict);
+            let others =
+                extremes.filter(|level| verdict == Verdict::Pass || !FAMILIAR_LEVELS.contains(level));
             let titles: Vec<_> = familiar.chain(others).map(IsolationLevel::title).collect();
             Some(match titles.split_last()? {
                 (only, []) => format!("{verb} {only}"),

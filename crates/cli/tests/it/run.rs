@@ -158,12 +158,13 @@ fn divergence_shows_each_nodes_value_and_the_lost_update() {
 #[test]
 fn transactional_run_names_isolation_levels() {
     let output = anachron("run two-doctors-on-call").run().assert_code(1);
-    output.assert_stdout_has("satisfies strong snapshot isolation but violates serializability");
-    anachron("run deposit-lost").run().assert_code(1).assert_stdout_has("satisfies prefix consistency");
-    anachron("run stale-snapshot")
+    output.assert_stdout_has("violates serializability, but satisfies strong snapshot isolation");
+    anachron("run deposit-lost")
         .run()
         .assert_code(1)
-        .assert_stdout_has("satisfies session serializability");
+        .assert_stdout_has("violates serializability, snapshot isolation");
+    let text = anachron("run stale-snapshot").run().assert_code(1).stdout.replace("\n ", "");
+    assert!(text.contains("satisfies session serializability"), "{text}");
     anachron("run two-doctors-on-call --levels").run().assert_code(1).assert_stdout_has("Isolation levels:");
     anachron("run two-doctors-on-call --variant serializable")
         .run()

@@ -9,6 +9,7 @@ use anachron_trace::{Endpoint, Event, EventKind, Loss, MessageId};
 use anachron_vocabulary::{Operation, Outcome, Reply, Value, VirtualTime};
 
 use crate::for_each_input;
+use crate::observer::term_name;
 
 /// Phrases that a caption may contain only if its events justify them.
 const CLAIMS: [&str; 18] = [
@@ -106,9 +107,9 @@ impl<'a> Reader<'a> {
                 let mut phrases = Vec::new();
                 if role != old_role {
                     phrases.push(format!(" {role}"));
-                    phrases.extend((term > 0).then(|| format!(" in term {term}")));
+                    phrases.extend((term > 0).then(|| format!(" in {}", term_name(input, term))));
                 } else if term != old_term {
-                    phrases.push(format!(" moves to term {term}"));
+                    phrases.push(format!(" moves to {}", term_name(input, term)));
                 }
                 if commit > old_commit && self.has_log {
                     phrases.extend([" commits entr".to_owned(), format!(" {commit}")]);

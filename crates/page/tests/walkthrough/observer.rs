@@ -293,3 +293,21 @@ fn contains(datum: &Datum, value: &Value) -> bool {
         stored => stored == value,
     })
 }
+
+/// Names a term in the words that the nodes have stated: `term 2`, `view 2` or `ballot 2.n3`.
+pub(crate) fn term_name(input: &ReportInput<'_>, term: u64) -> String {
+    let name = input.events.iter().take_while(|event| event.time.0 == 0).find_map(|event| {
+        let EventKind::Facts { changed, .. } = &event.what else { return None };
+        match changed.first()? {
+            (Property::Own("term name"), Some(name)) => Some(format!("{name} {term}")),
+            (Property::Own("ballots"), _) if term == 0 => Some("ballot 0".to_owned()),
+            (Property::Own("ballots"), Some(Datum::Number(proposers))) => Some(format!(
+                "ballot {}.{}",
+                term / proposers,
+                input.nodes[usize::try_from(term % proposers).ok()?].name
+            )),
+            _ => None,
+        }
+    });
+    name.unwrap_or_else(|| format!("term {term}"))
+}

@@ -178,7 +178,7 @@ impl SentenceChecker<'_, '_> {
                     && !observer.has_received(node, id, at)
                     && observer.has_after(node, id, at)
             }),
-            ("does not have ", &|id| !ever_has(id) && !reached(id, at)),
+            ("does not have ", &|id| !observer.has(node, id, at) && !reached(id, at)),
             ("has not yet applied ", &|id| {
                 let is_applied = written_value(&observer.record(id).operation)
                     .is_some_and(|value| observer.has_value(node, id, value, at));
@@ -283,10 +283,13 @@ impl SentenceChecker<'_, '_> {
             return ensure(name == role.name && events.any(is_boot), "a restart");
         }
         let (rest, votes) = rest.split_once(" with ").unwrap_or((rest, ""));
-        if let Some(term) = rest.strip_prefix(" wins the election for term ") {
-            ensure(term == role.term.to_string(), "the term")?;
-        } else if let Some([name, term]) = captures(" becomes {} in term {}", rest) {
-            ensure(name == role.name && term == role.term.to_string(), "the term")?;
+        if let Some(term) = rest.strip_prefix(" wins the election for ") {
+            ensure(term == crate::observer::term_name(observer.input, role.term), "the term")?;
+        } else if let Some([name, term]) = captures(" becomes {} in {}", rest) {
+            ensure(
+                name == role.name && term == crate::observer::term_name(observer.input, role.term),
+                "the term",
+            )?;
         } else if let Some(name) = rest.strip_prefix(" becomes ") {
             ensure(name == role.name, "the role")?;
         } else {

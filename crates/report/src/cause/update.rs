@@ -315,7 +315,17 @@ impl Chain<'_> {
             (true, _) => format!("no node had sent {label} to {name}"),
             (false, true) => format!("{name} had not stored {label}"),
             (false, false) => {
-                return reason.into_iter().for_each(|reason| self.add(Priority::Replication, last, reason));
+                let on_link = |message: &Message<'_>| {
+                    (message.sender(), message.receiving_peer()) == (server, Some(node))
+                };
+                if let Some(Clause { text, faults }) = self.obstruction(first, last, on_link) {
+                    self.add(
+                        Priority::Replication,
+                        last,
+                        Clause::new(format!("since {label} was called, {text}"), faults),
+                    );
+                }
+                return;
             }
         };
         // The update may have been held up on its way to the node that would have passed it on.

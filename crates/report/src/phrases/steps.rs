@@ -150,7 +150,7 @@ impl Phrases<'_> {
         let (before, after) = (step.before, step.after);
         // Some roles are activities, such as `recovering` and `view change`.
         let becomes = match after.role {
-            "outside" => "is out of the chain".to_owned(),
+            "outside" => "is outside the chain".to_owned(),
             "middle" => "becomes a middle node".to_owned(),
             role if role.ends_with("ing") || role.contains(' ') => format!("enters the {role} state"),
             role => format!("becomes {role}"),

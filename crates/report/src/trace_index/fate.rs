@@ -6,7 +6,7 @@
 use std::cmp::Ordering;
 
 use anachron_node::{Datum, Property, Version};
-use anachron_trace::EventKind;
+
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Value};
 
 use super::{Message, Stamp, Step, TraceIndex, compare, is_tie, versions, virtual_time};
@@ -162,12 +162,7 @@ impl Update<'_, '_> {
                 },
                 (_, Some(_), _) if is_stored || !self.replaces_value() => Fate::Held,
                 (Fate::Overwritten { .. }, ..) => fate,
-                (_, Some(_), _)
-                    if new_value.is_none()
-                        && !current.has(|event| matches!(event, EventKind::Applied { .. })) =>
-                {
-                    Fate::Unknown
-                }
+                (_, Some(_), _) if new_value.is_none() && stored.is_none() => Fate::Unknown,
                 (_, Some(_), _) => Fate::Overwritten { step },
                 // No log shows it, so only the stored value and the messages do.
                 (Fate::Held | Fate::Unstored { .. }, ..) if current.is_boot() => Fate::LostInCrash { step },

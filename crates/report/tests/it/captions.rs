@@ -48,7 +48,7 @@ fn fills_in_results_times_nodes_and_timestamps() {
     run.serve(write, 0).serve(read, 1);
     let clock = Clock::Stamp { counter: 2, node: NodeId(1) };
     let stored = Datum::Versions(vec![Version { value: Some(5.into()), clock }]);
-    run.at(5.0, EventKind::Facts { node: NodeId(0), changed: vec![(Property::Value(Key(0)), Some(stored))] });
+    run.at(5.5, EventKind::Facts { node: NodeId(0), changed: vec![(Property::Value(Key(0)), Some(stored))] });
     run.role(50.0, 1, "leader", 2).sort_events();
 
     let at = |ms: u64| VirtualTime(ms * 1_000_000);
