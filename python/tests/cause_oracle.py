@@ -238,7 +238,8 @@ def _(run, source, operation, target, *details):
 
 @rule(
     r"<N> sent <OP> to <N>, but (it did not arrive until|it was still in flight at|"
-    r"every attempt was lost <WHY> or still in flight at) <T>"
+    r"(?:every attempt was lost|it was lost at first) <WHY>"
+    r"(?: or still in flight|, and a later attempt was still queued) at) <T>"
 )
 def _(run, source, operation, target, *details):
     claim, reasons, time = details
@@ -358,8 +359,9 @@ def _(run, node):
     assert run.role(node)["role"] == "leader"
 
 
-@rule(r"<N> was waiting for the leader's next message to announce the commit")
-def _(run, node):
+@rule(r"<N> had it from <N>, and learns of a commit only from a later message of the leader")
+def _(run, node, source):
+    assert any(message["arrival"] <= run.now and message["operations"] for message in run.link(source, node))
     facts = [fact for m in run.link(target=node) if m["arrival"] < run.now for fact in m["carries"]]
     assert all(fact["is"] <= run.role(node)["commit"] for fact in facts if fact["property"] == "committed")
 
@@ -367,7 +369,10 @@ def _(run, node):
 @rule(r"<N> restarted, which rolled its copy back from commit index <I> to <I>")
 def _(run, node, before, after):
     assert run.find("booted", node=node, at_ns=run.now)
-    assert [event["commit"] for event in run.find("role", run.now, node=node)[-2:]] == [int(before), int(after)]
+    assert [event["commit"] for event in run.find("role", run.now, node=node)[-2:]] == [
+        int(before),
+        int(after),
+    ]
 
 
 @rule(r"the read returned only one of the siblings, though neither supersedes the other")
@@ -375,6 +380,11 @@ def _(run):
     (first, *_), (second, *_) = run.clocks(1), run.clocks(2)
     assert not first <= second
     assert not second <= first
+
+
+@rule(r"the request had been held up since <T>")
+def _(run, time):
+    assert any(m["type"] == "write" and near(time, m["at_ns"]) and run.is_delayed(m) for m in run.messages)
 
 
 @rule(r"<N> was already leader in term <I>")
@@ -494,7 +504,9 @@ def _(run, nodes, worker, ttl, age):
         assert near(age, elapsed) if age else elapsed >= length
 
 
-@rule(r"it had not been renewed since <T>")
+@rule(
+    r"it was requested at <T>, and (?:not renewed after that|Redlock never renews a lock that is still in use)"
+)
 def _(run, time):
     record, _ = run.find("step-fact", run.now, property="lock expired")[-1]["is"]
     requests = run.find("step-fact", property="lock requested")

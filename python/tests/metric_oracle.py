@@ -8,7 +8,7 @@ import re
 from collections import defaultdict
 from fractions import Fraction
 from itertools import groupby, pairwise
-from statistics import mean, median_low
+from statistics import mean
 
 MS, SECOND = 10**6, 10**9
 PERCENTILES = ["50", "90", "99", "99.9"]
@@ -130,6 +130,9 @@ class Oracle:
         ]
         self.start = max(self.warm_up, min(op["arrival"] for op in self.operations))
         self.end = max(op["until"] for op in self.operations)
+        self.has_rate = any("rate" in client.get("workload", {}) for client in scenario["clients"])
+        if self.has_rate:
+            self.start, self.end = self.warm_up, self.duration
 
     def of_clients(self, is_member=lambda _: True, window=(0, math.inf)):
         """Returns the metrics that can be restricted to a group and a window."""
@@ -156,8 +159,11 @@ class Oracle:
         if outages:
             length, found["unfinished-outages"] = max(outages)
             found |= distribution("outage", [length])
-        medians = map(median_low, latencies(filter(is_ok, members)).values())
-        limit = max((max(100 * MS, 5 * median) for median in medians), default=0)
+        typical = [
+            percentile(values, 5 if self.has_rate else 50)
+            for values in latencies(filter(is_ok, members)).values()
+        ]
+        limit = max((max(100 * MS, 5 * latency) for latency in typical), default=0)
         if total := overlap((gaps[0][0], gaps[-1][1]), period):
             found["available"] = (
                 1 - sum(overlap(gap, period) for gap in gaps if overlap(gap) >= limit) / total

@@ -40,6 +40,18 @@ def test_one_node_is_an_md1_queue(load, seeds):
     assert sweep.warnings == []
 
 
+def test_throughput_of_rare_arrivals_is_their_rate():
+    sweep = an.sweep(server(2, "2s"), seeds=200, metric="throughput")
+    assert sweep.summary["throughput"][0] == pytest.approx(2, rel=0.1)
+
+
+def test_outage_that_delays_most_requests_is_unavailability():
+    scenario = {**server(100, "2s"), "faults": [{"at": "200ms", "lasting": "1500ms", "pause": "n1"}]}
+    assert an.sweep(scenario, seeds=3, metric="available").summary["available"][0] == pytest.approx(
+        0.25, abs=0.03
+    )
+
+
 @pytest.mark.parametrize(("rate", "streams"), [(900, 100), (900, 1), (2000, 3)])
 def test_latency_is_measured_from_the_arrival(tmp_path, rate, streams):
     # A server that takes no time shows the arrivals.

@@ -100,11 +100,13 @@ impl<'a> Members<'a> {
     fn max_wait(&self) -> u64 {
         let default = || {
             let successes = self.operations.iter().copied().filter(|operation| operation.is_ok());
-            let medians = latencies(successes).into_iter().map(|(_, mut values)| {
+            // With a rate, an outage delays every request that arrives during it, which may be most of them.
+            let divisor = if self.operations.iter().any(|operation| operation.is_open_loop) { 20 } else { 2 };
+            let typical = latencies(successes).into_iter().map(|(_, mut values)| {
                 values.sort_unstable();
-                values[(values.len() - 1) / 2]
+                values[(values.len() - 1) / divisor]
             });
-            medians.max().map_or(0, |median| median.saturating_mul(LATENCY_MULTIPLE).max(MIN_UNAVAILABLE.0))
+            typical.max().map_or(0, |latency| latency.saturating_mul(LATENCY_MULTIPLE).max(MIN_UNAVAILABLE.0))
         };
         self.run
             .experiment

@@ -85,7 +85,7 @@ pub(super) struct Observed<'r> {
     pub operations: Vec<MeasuredOperation<'r>>,
     /// For each client with a rate, its first stream and the arrivals that were still waiting for a stream at the end.
     pub unsent: Vec<(ClientId, Vec<u64>)>,
-    /// The time from the first arrival, or the end of the warm-up, to the [`workload_end`].
+    /// The time from the first arrival, or the end of the warm-up, to the [`workload_end`]. It includes all the time in which a rate applies.
     pub period: Range<u64>,
     staleness: OnceCell<Vec<Option<Staleness>>>,
 }
@@ -118,20 +118,25 @@ impl<'r> Observed<'r> {
         if !pools.is_empty() {
             anachron_sorted::by_key(&mut operations, |operation| operation.arrival);
         }
-        let unsent = pools.into_iter().map(|(streams, arrivals)| {
-            (streams[0], arrivals.map(|time| time.0).take_while(|&time| time <= world.duration.0).collect())
-        });
-        let start = operations.first().map_or(0, |first| first.arrival).max(setup.collector.start.0);
-        let period = start..workload_end(history, world.duration).0;
-        Self {
-            experiment,
-            result,
-            details,
-            operations,
-            unsent: unsent.collect(),
-            period,
-            staleness: OnceCell::new(),
+        let mut period =
+            operations.first().map_or(0, |first| first.arrival)..workload_end(history, world.duration).0;
+        let mut unsent = Vec::new();
+        // A period that began and ended with an arrival would overstate the rate.
+        for (streams, arrivals) in pools {
+            if let anachron_sim::Workload::Generated(workload) = &world.clients[streams[0].index()].workload {
+                period.start = period.start.min(workload.start.0);
+            }
+            let mut times = arrivals.map(|time| time.0).peekable();
+            unsent.push((
+                streams[0],
+                std::iter::from_fn(|| times.next_if(|&time| time <= world.duration.0)).collect(),
+            ));
+            if times.peek().is_some() {
+                period.end = world.duration.0;
+            }
         }
+        period.start = period.start.max(setup.collector.start.0);
+        Self { experiment, result, details, operations, unsent, period, staleness: OnceCell::new() }
     }
 
     pub(super) fn staleness(&self, operation: &MeasuredOperation<'_>) -> Option<Staleness> {

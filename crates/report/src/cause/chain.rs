@@ -11,6 +11,9 @@ use crate::text::{format_value, truncate};
 use crate::timeline::TimelineInput;
 use crate::trace_index::{Fate, Status, TraceIndex};
 
+/// The width at which a value is truncated.
+pub(super) const MAX_VALUE_WIDTH: usize = 40;
+
 /// Background lines are kept only up to this total.
 pub(super) const USUAL_LINES: usize = 6;
 
@@ -185,7 +188,7 @@ impl<'a> Chain<'a> {
 
     /// Formats a stored value.
     pub(super) fn value(&self, value: &Value) -> String {
-        truncate(&format_value(value, self.input.style), 40, self.input.style)
+        truncate(&format_value(value, self.input.style), MAX_VALUE_WIDTH, self.input.style)
     }
 
     /// Formats a duration in nanoseconds.

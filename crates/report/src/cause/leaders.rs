@@ -74,7 +74,8 @@ impl<'a> Chain<'a> {
                 )
             };
             let is_missing = trace.has_payloads && lacks(second.0.node);
-            if is_missing || is_leader {
+            let is_waiting = matches!(trace.update(update).fate(node, last), Fate::Unapplied { .. });
+            if is_missing || is_leader || is_waiting {
                 self.add_election(
                     second,
                     Some(update).filter(|_| is_missing && self.called(update) < second.1),

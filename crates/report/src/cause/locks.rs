@@ -310,7 +310,12 @@ impl<'a> Chain<'a> {
                 self.obstruction(renewed, noticed, is_own).or_else(|| self.clock_rate(worker, &period, false))
             })
         };
-        Clause::from(format!("it had not been renewed since {}", self.phrases.time(start)))
+        let ending = if tenure.holder.token.is_some() {
+            "not renewed after that"
+        } else {
+            "Redlock never renews a lock that is still in use"
+        };
+        Clause::from(format!("it was requested at {}, and {ending}", self.phrases.time(start)))
             .and(client.or_else(outage).or_else(hindrance))
     }
 
@@ -323,10 +328,7 @@ impl<'a> Chain<'a> {
         let failed = next.filter(|(_, record)| {
             record.operation == Operation::Release && record.outcome == Outcome::Failed
         });
-        if let Some(response) = failed
-            .and_then(|(id, _)| trace.observation(id))
-            .filter(|response| trace.steps[response.step].at <= trace.until)
-        {
+        if let Some(response) = failed.and_then(|(id, _)| trace.observation(id)) {
             let text = format!("{}, so the history shows no release", self.responded(&response));
             self.add(Priority::Rejection, response.step, text);
         }

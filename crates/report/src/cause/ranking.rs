@@ -214,15 +214,23 @@ impl<'a> Chain<'a> {
         self.add(Priority::Stamp, later.step, self.stamped(later).and(behind).and(knowledge));
     }
 
-    fn stamped(&self, Stamp { update, version, node, .. }: Stamp<'_>) -> Clause {
-        format!(
+    fn stamped(&self, Stamp { update, version, node, step }: Stamp<'_>) -> Clause {
+        let request =
+            self.trace.receipts(update, node, step).rfind(|(_, message)| message.sender().is_none());
+        let delay = request.map(|(_, request)| {
+            Clause::new(
+                format!("the request had been held up since {}", self.phrases.time(request.sent)),
+                self.faults_on(request),
+            )
+        });
+        let text = format!(
             "{} gave {} the {} {}",
             self.name(node),
             self.short_label(update),
             noun(&version.clock),
             self.clock(version)
-        )
-        .into()
+        );
+        Clause::from(text).and(delay.filter(|delay| !delay.faults.is_empty()))
     }
 
     /// Says how far the wall clock that issued a timestamp was off, if it was off in this direction.

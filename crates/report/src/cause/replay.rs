@@ -12,7 +12,7 @@ use anachron_vocabulary::{OperationId, Outcome, Reply};
 use anachron_world::{Distribution, Environment, Link, Workload};
 
 use super::Rerun;
-use super::chain::Chain;
+use super::chain::{Chain, MAX_VALUE_WIDTH};
 use super::faults::Faults;
 use crate::phrases::number;
 
@@ -219,6 +219,10 @@ impl Replays<'_, '_> {
 
     fn outcome(&self, record: &Record) -> String {
         match &record.outcome {
+            // The difference could be in the part that is cut off.
+            Outcome::Ok(Reply::Value(value)) if value.to_string().len() > MAX_VALUE_WIDTH => {
+                "returns another value".to_owned()
+            }
             Outcome::Ok(Reply::Value(value)) => format!("returns {}", self.chain.value(value)),
             Outcome::Ok(Reply::Answer(answer)) => format!("returns {answer}"),
             Outcome::Ok(Reply::Done) => "succeeds".to_owned(),

@@ -110,8 +110,8 @@ impl Chain<'_> {
                     && trace.status_after(node, last).role == "follower"
                     && !received.any(|message| message.summary.carries.iter().any(announces));
                 let reason = reason.or_else(|| {
-                    is_uninformed.then(|| {
-                        format!("{name} was waiting for the leader's next message to announce the commit")
+                    sender.filter(|_| is_uninformed).map(|sender| {
+                        format!("{name} had it from {}, and learns of a commit only from a later message of the leader", self.name(sender))
                             .into()
                     })
                 });
@@ -265,6 +265,11 @@ impl Chain<'_> {
                 Some(at) => format!("it did not arrive until {}", self.phrases.time(at)),
                 None => format!("it was still in flight at {}", self.phrases.time(until)),
             },
+            // Messages that waited for a paused node are handled in order when it resumes.
+            _ if carriers.iter().any(|message| message.arrived() == Some(until)) => format!(
+                "it was lost at first ({reasons}), and a later attempt was still queued at {}",
+                self.phrases.time(until)
+            ),
             (1, 1) => format!("the message was lost ({reasons})"),
             (lost, all) if lost == all => {
                 format!("every attempt up to {} was lost ({reasons})", self.phrases.time(until))
