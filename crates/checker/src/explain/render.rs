@@ -280,14 +280,19 @@ impl<'a> Renderer<'a> {
         }
     }
 
+    /// Names what a claim is for: `the leader of db`.
+    fn office(&self) -> String {
+        let object = self.object();
+        if object == "leader" { "the leader".to_owned() } else { format!("the leader of {object}") }
+    }
+
     /// Formats an operation on a collection, counter, leader register or multi-register, or a delete:
     /// `c1 enqueued a in q`, or `c1's enqueue of a in q` if the outcome is unknown. Passes any other
     /// operation to [`Self::other_operation`].
     fn data_structure_operation(&self, record: &Record) -> String {
         let client = format_name(self.subject.history().client_name(record.client), "client");
         let object = self.object();
-        let office =
-            || if object == "leader" { "the leader".to_owned() } else { format!("the leader of {object}") };
+        let office = self.office();
         let unknown = record.outcome == Outcome::Unknown;
         let result = match &record.outcome {
             Outcome::Ok(Reply::Value(value)) => Some(value),
@@ -344,14 +349,12 @@ impl<'a> Renderer<'a> {
                 Some(value) => format!("{client} incremented {object} by {amount} and received {value}"),
                 None => format!("{client} incremented {object} by {amount}"),
             },
-            Operation::Claim(candidate) if returned_true => {
-                format!("{client} made {candidate} {}", office())
-            }
+            Operation::Claim(candidate) if returned_true => format!("{client} made {candidate} {office}"),
             Operation::Claim(candidate) if returned_false => {
-                format!("{client}'s request to make {candidate} {} was rejected", office())
+                format!("{client}'s request to make {candidate} {office} was rejected")
             }
             Operation::Claim(candidate) => {
-                format!("{client}'s request to make {candidate} {}", office())
+                format!("{client}'s request to make {candidate} {office}")
             }
             Operation::Resign(leader) if returned_true => {
                 format!("{client}'s resignation for {leader} on {object} succeeded")

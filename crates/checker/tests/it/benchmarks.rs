@@ -72,12 +72,12 @@ fn too_few_writes_are_counted() {
     assert_eq!(check_and_verify(&alternating_reads(10), &options).kind(), VerdictKind::Linearizable);
     let history = alternating_reads(9);
     let verdict = check_and_verify(&history, &options);
-    expect![[r#"
+    expect![[r"
         Too few writes: 10 reads of x=3 would need 10 writes of that value, but at most 9 can have happened in time
           1. op2, op4, op6, op8, op10, op12, op14, op16, op18 and op20 observed x=3.
           2. Before or between them, x had another value after op1, op3, op5, op7, op9, op11, op13, op15, op17 and op19.
           3. That takes 10 writes of x=3, but at most 9 can have taken effect at those times, including 9 of unknown outcome.
-    "#]].assert_eq(&explain_first(&history, &options, &verdict).expect("a violation").to_string());
+    "]].assert_eq(&explain_first(&history, &options, &verdict).expect("a violation").to_string());
 }
 
 #[test]

@@ -245,9 +245,7 @@ fn every_syntax_gives_the_same_verdict() {
 }
 
 /// Returns the records and the ignored fields in each syntax, unless the file is rejected.
-fn readings(
-    ops: &[Op],
-) -> impl Iterator<Item = (&'static str, Option<(Vec<anachron_history::Record>, Vec<String>)>)> {
+fn readings(ops: &[Op]) -> impl Iterator<Item = (&'static str, Option<Reading>)> {
     render(ops).into_iter().map(|(syntax, text, rules)| {
         let mut options = ReadOptions::default();
         options.names = rules.parse().unwrap();
@@ -334,3 +332,6 @@ fn intended_differences() {
         );
     }
 }
+
+/// The records of a history, and its ignored fields.
+type Reading = (Vec<anachron_history::Record>, Vec<String>);

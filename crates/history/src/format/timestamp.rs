@@ -239,7 +239,7 @@ mod tests {
             "2024-05-01T12:00:00+1",
             "é",
         ] {
-            assert!(!is_time(text), "{text}");
+            assert!(!is_number(text) && parse_date(text).is_none(), "{text}");
         }
     }
 

@@ -139,7 +139,7 @@ impl<'a> Chain<'a> {
         let end = message.ended();
         match (message.delivery, message.to) {
             (Delivery::Lost { reason: Loss::ReceiverDown, .. }, Endpoint::Node(node)) => {
-                faults.extend(self.crash_faults(node, &(end..=end)))
+                faults.extend(self.crash_faults(node, &(end..=end)));
             }
             (Delivery::Lost { reason, .. }, _) => {
                 let loses = |fault: &Fault| match fault {
@@ -216,13 +216,13 @@ impl<'a> Chain<'a> {
         is_match: impl Fn(&Message<'_>) -> bool,
     ) -> Option<Clause> {
         let until = self.trace.steps[last].at;
-        let (lost, mut delayed): (Vec<&Message<'_>>, Vec<&Message<'_>>) =
+        let (dropped, mut delayed): (Vec<&Message<'_>>, Vec<&Message<'_>>) =
             (self.messages_between(first, last).filter(|message| is_match(message)))
                 .partition(|message| message.arrived().is_none() && message.ended() <= until);
         delayed.retain(|message| {
             !matches!(message.delivery, Delivery::Lost { .. }) && !self.faults_on(message).is_empty()
         });
-        let mut messages = if lost.is_empty() { delayed } else { lost };
+        let mut messages = if dropped.is_empty() { delayed } else { dropped };
         let from = messages.first()?.from;
         messages.retain(|message| message.from == from);
         let receivers: BTreeSet<Endpoint> = messages.iter().map(|message| message.to).collect();

@@ -116,9 +116,9 @@ impl<'a> Chain<'a> {
         let tenure = |message: &Message<'_>, id| {
             self.tenure(id, message.sender()?, trace.step_index(message.position))
         };
-        let (victim, writer) = (tenure(lost.1, lost.2)?, tenure(message, id)?);
+        let (victim, culprit) = (tenure(lost.1, lost.2)?, tenure(message, id)?);
         let (first, second) =
-            if writer.granted < victim.granted { (&writer, &victim) } else { (&victim, &writer) };
+            if culprit.granted < victim.granted { (&culprit, &victim) } else { (&victim, &culprit) };
         self.add_takeover(key, first, second);
         let name = self.name(resource);
         let accepted = |tenure: &Tenure<'_>, message| {
@@ -132,13 +132,13 @@ impl<'a> Chain<'a> {
         };
         let basis = format!(
             "{} had read the value at {}, so this erased {}",
-            self.name(writer.worker),
+            self.name(culprit.worker),
             self.phrases.time(trace.steps[read].at),
             self.short_label(victim.id)
         );
         let unchecked =
-            writer.holder.token.is_some() && trace.fact(resource, Property::Fence(key), step).is_none();
-        let late = accepted(&writer, message)
+            culprit.holder.token.is_some() && trace.fact(resource, Property::Fence(key), step).is_none();
+        let late = accepted(&culprit, message)
             .and(Some(basis))
             .and(unchecked.then(|| format!("{name} does not check tokens")));
         self.add(Priority::Replication, lost.0, accepted(&victim, lost.1));

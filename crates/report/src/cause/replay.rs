@@ -158,7 +158,7 @@ impl Replays<'_, '_> {
             (_, 0) => {}
             (None, _) => is_complete = false,
             (Some(Finding::Remains), _) if cited.is_empty() => {
-                sentences.push("No fault is needed: replayed without any, the violation remains.".to_owned())
+                sentences.push("No fault is needed: replayed without any, the violation remains.".to_owned());
             }
             (Some(finding), others) => {
                 let others = match others {

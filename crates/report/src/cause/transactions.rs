@@ -9,9 +9,9 @@ use super::chain::{Chain, Clause};
 use crate::trace_index::Observation;
 
 /// Returns a register that one transaction writes and another reads.
-fn conflict<'r>(writer: &Record, reader: &'r Record) -> Option<&'r str> {
+fn conflict<'r>(update: &Record, reader: &'r Record) -> Option<&'r str> {
     let (Operation::Transaction(writes), Operation::Transaction(reads)) =
-        (&writer.operation, &reader.operation)
+        (&update.operation, &reader.operation)
     else {
         return None;
     };

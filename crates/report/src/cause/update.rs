@@ -254,13 +254,14 @@ impl Chain<'_> {
         let Some(first) = carriers.first() else { return self.add_unsent(id, node, last, &all) };
         let is_lost = |message: &&&Message<'_>| matches!(message.delivery, Delivery::Lost { .. });
         // If nothing had been lost yet, the update would have been late in any case.
-        let lost = if loss_reasons(&carriers, until).is_empty() {
+        let losses = if loss_reasons(&carriers, until).is_empty() {
             0
         } else {
             carriers.iter().filter(is_lost).count()
         };
-        let reasons = loss_reasons(&carriers, if lost == carriers.len() { VirtualTime::MAX } else { until });
-        let fate = match (lost, carriers.len()) {
+        let reasons =
+            loss_reasons(&carriers, if losses == carriers.len() { VirtualTime::MAX } else { until });
+        let fate = match (losses, carriers.len()) {
             (0, _) => match carriers.iter().filter_map(|message| message.arrived()).min() {
                 Some(at) => format!("it did not arrive until {}", self.phrases.time(at)),
                 None => format!("it was still in flight at {}", self.phrases.time(until)),
@@ -271,7 +272,7 @@ impl Chain<'_> {
                 self.phrases.time(until)
             ),
             (1, 1) => format!("the message was lost ({reasons})"),
-            (lost, all) if lost == all => {
+            (_, all) if losses == all => {
                 format!("every attempt up to {} was lost ({reasons})", self.phrases.time(until))
             }
             _ => format!(

@@ -255,10 +255,11 @@ impl Chain<'_> {
         let mut text = self.responded(response);
         if let Some(mut others) = self.reached(response.id, response.step) {
             others.retain(|&node| node != response.node);
-            text += &match &*others {
+            let reach = match &*others {
                 [] => " before it had reached another node".to_owned(),
                 others => format!(" after it had reached {}", self.phrases.nodes(others)),
             };
+            text += &reach;
         }
         self.add(
             priority,
@@ -277,11 +278,12 @@ impl Chain<'_> {
         let mut unacknowledged = None;
         if trace.history.record(id).operation.is_read() && trace.has_state {
             let nodes: Vec<NodeId> = copies.iter().map(|&(node, _)| node).collect();
-            text += &match nodes[..] {
+            let source = match nodes[..] {
                 [only] if only == node => " from its own copy".to_owned(),
                 [only] => format!(" from the copy on {}", self.name(only)),
                 _ => format!(" from the copies on {}", self.phrases.nodes(&nodes)),
             };
+            text += &source;
             let is_plain = trace.history.record(id).operation == Operation::Read;
             if let Some(origin) = trace.origin(observation) {
                 text = format!("{text}, with the value from {}", self.short_label(origin));

@@ -125,9 +125,8 @@ fn event_fields(names: &dyn Naming, kind: &EventKind) -> (&'static str, Json) {
             ("applied", json!({ "node": names.node(*node), "changes": changes, "digest": digest }))
         }
         EventKind::Facts { node, changed } if anachron_node::StepFact::from_changes(changed).is_some() => {
-            let mut fields = property_to_json(names, changed[0].0, changed[0].1.as_ref());
-            fields["node"] = json!(names.node(*node));
-            ("step-fact", fields)
+            let fact = property_to_json(names, changed[0].0, changed[0].1.as_ref());
+            ("step-fact", super::merge_fields(fact, node_only(*node)))
         }
         EventKind::Facts { node, changed } => {
             let mut facts = serde_json::Map::new();
