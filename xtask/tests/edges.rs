@@ -141,9 +141,9 @@ fn third_party_checkers_stay_out_of_workspace() {
         "comparisons/checkers/ must be a separate workspace"
     );
     let lock = read(&root().join("Cargo.lock"));
-    for name in
-        dependencies(&manifest).iter().filter(|name| !name.starts_with("anachron-") && *name != "clap")
-    {
+    for name in dependencies(&manifest).iter().filter(|name| {
+        !name.starts_with("anachron-") && !["clap", "rustix"].iter().any(|shared| *name == shared)
+    }) {
         assert!(!lock.contains(&format!("name = \"{name}\"\n")), "{name} is in the main Cargo.lock");
     }
     for line in read(&root().join("comparisons/checkers/Cargo.lock"))

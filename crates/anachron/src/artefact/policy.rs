@@ -81,7 +81,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Value, "--model --initial --lag --expect --levels --small --explain --verify"),
             (
                 Value,
-                "--input-format --keys --names --strict --print-mapping --failed-cas --negative-balances",
+                "--input-format --keys --names --strict --print-mapping --merge --failed-cas --negative-balances",
             ),
         ],
     ),

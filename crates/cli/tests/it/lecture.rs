@@ -28,7 +28,10 @@ fn lecture_examples_make_their_point() {
         ),
         (
             "lost-acked-write-on-failover",
-            &["n1 crashed", "Non-monotonic reads of X: B read 10, then the older value 5 (26 ms to 60 ms)."],
+            &[
+                "promoted n2 to leader in term 2, although it lacked op2",
+                "Non-monotonic reads of X: B read 10, then the older value 5 (26 ms to 60 ms).",
+            ],
         ),
         ("back-in-time-two-followers", &["user read 1, then the older value 0"]),
         ("tob-local-reads", &["R2 read x=1 after the write of x=2 had completed"]),

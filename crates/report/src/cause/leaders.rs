@@ -54,15 +54,17 @@ impl<'a> Chain<'a> {
             return;
         }
         let is_leader = trace.status_after(node, last).is_leader;
-        let resumption = self
-            .election(last, |leader| leader.node == node)
-            .filter(|&(_, step)| is_leader && step > second.1);
-        if let Some((leader, step)) = resumption {
-            self.add(
-                Priority::Leadership,
-                step,
-                format!("{} restarted and resumed its role as {}", self.name(node), leader.role),
-            );
+        for (node, last, elected) in [(witness.node, witness.step, first.1), (node, last, second.1)] {
+            let resumption = self.election(last, |leader| leader.node == node);
+            if let Some((leader, step)) =
+                resumption.filter(|&(_, step)| step > elected && trace.status_after(node, last).is_leader)
+            {
+                self.add(
+                    Priority::Leadership,
+                    step,
+                    format!("{} restarted and resumed its role as {}", self.name(node), leader.role),
+                );
+            }
         }
         if first.1 > second.1 && is_leader {
             self.add_election(first, None);

@@ -5,7 +5,7 @@ use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Value};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
-use crate::trace_index::{Fate, Message, Observation};
+use crate::trace_index::{Fate, Message, Observation, Step};
 
 /// A period in which a worker holds a lock for an operation. Steps are indices into the trace's steps.
 struct Tenure<'a> {
@@ -210,7 +210,12 @@ impl<'a> Chain<'a> {
                 None => unaware.push(node),
             }
         }
-        if !unaware.is_empty() {
+        // Once its time to live has passed, a grant would have expired on those nodes too.
+        let age = trace.steps[second.granted].at.since(trace.steps[first.requested].at);
+        let mut facts = trace.steps[first.requested..=second.granted].iter().flat_map(Step::facts);
+        let is_overdue =
+            has_expired && facts.any(|fact| matches!(fact, StepFact::LockExpired(_, ttl) if ttl <= age));
+        if !unaware.is_empty() && !is_overdue {
             let is_grant = |message: &Message<'_>| {
                 message.receiving_peer().is_some_and(|to| unaware.contains(&to))
                     && if trace.has_log {

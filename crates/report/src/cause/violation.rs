@@ -212,6 +212,7 @@ impl Chain<'_> {
                 self.add_response(&witness);
             }
             self.follow(update, &witness, observation);
+            self.add_hidden_removal(&witness, observation);
         }
         self.add_response(last);
         // An earlier read of the same value shows that it was visible before it was overwritten.
@@ -220,6 +221,29 @@ impl Chain<'_> {
             observations[1..].iter().find(|earlier| origin.is_some() && trace.origin(earlier) == origin)
         {
             self.add_response(earlier);
+        }
+    }
+
+    /// Adds a removal of unknown outcome that had taken effect for one removal's result, but not for a later result.
+    fn add_hidden_removal(&mut self, witness: &Observation, observation: &Observation) {
+        let (trace, own) = (self.trace, self.trace.history.record(witness.id));
+        if !matches!(own.operation, Operation::Dequeue | Operation::Pop) {
+            return;
+        }
+        let unknown = trace.history.iter().filter(|(_, record)| {
+            record.key == own.key && record.operation == own.operation && record.outcome == Outcome::Unknown
+        });
+        let hidden = unknown.map(|(id, _)| id).find(|&id| {
+            trace.update(id).fate(witness.node, witness.step) == Fate::Held && self.lacks(observation, id)
+        });
+        if let Some(id) = hidden {
+            let text = format!(
+                "{} had already executed {}, whose client got no result",
+                self.name(witness.node),
+                self.short_label(id)
+            );
+            self.add(Priority::Replication, witness.step, text);
+            self.follow(id, witness, observation);
         }
     }
 

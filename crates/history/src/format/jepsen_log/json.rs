@@ -15,7 +15,7 @@ use super::line::{Line, classify};
 /// Converts a JSON-wrapped Jepsen log to plain text, line for line, with a note if the last line is
 /// truncated. Returns `None` for any other input.
 pub(in super::super) fn unwrap_log(text: &str) -> Option<(String, Option<Note>)> {
-    let first = text.lines().find(|line| !line.trim().is_empty())?;
+    let first = text.trim_ascii_start().lines().find(|line| !line.trim().is_empty())?;
     extract_message(first)?;
     let is_event = |line: &str| {
         extract_message(line).is_some_and(|message| matches!(classify(&message), Line::Event { .. }))
