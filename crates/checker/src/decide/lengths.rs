@@ -1,6 +1,6 @@
 //! Checks a key whose appends return the new length.
 //!
-//! The search runs on a [`LengthMachine`], in [`ROUNDS`]. If a round finds no linearization, the verifier's rule for
+//! The search runs on a [`LengthMachine`], in rounds. If a round finds no linearization, the verifier's rule for
 //! lengths is tried on the operations around the one that the search did not get past. That finds most violations
 //! without exhausting the search, and gives a counterexample of a few operations. If the rule fails and the search is
 //! exhausted, the counterexample is the entire prefix.
