@@ -7,6 +7,7 @@ value alone, so they need scenarios with one key and unique values.
 import math
 import re
 from collections import defaultdict
+from collections.abc import Callable
 
 # Times are printed to a tenth of a millisecond.
 ROUNDING = 50_000
@@ -21,7 +22,7 @@ PARTS = {
     "WHY": r"\(([a-z ,]+)\)",
     "TOKEN": r"(?:, with token (\d+))?",
 }
-RULES = []
+RULES: list[tuple[re.Pattern[str], Callable[..., None]]] = []
 
 
 def rule(pattern):

@@ -266,7 +266,11 @@ impl Survey {
             {
                 false
             }
-            Resemblance::Failure if profile.suggestion == Suggestion::TestPart => false,
+            Resemblance::Failure
+                if profile.suggestion == Suggestion::TestPart && !profile.has_plain_outcome() =>
+            {
+                false
+            }
             Resemblance::Failure if profile.has_success_word() => true,
             // Some harnesses record a status only if it is not success.
             Resemblance::Failure => {
@@ -413,6 +417,14 @@ impl Profile {
             let start = || Matches { count: 0, first: (verb, quoted(&value.to_string()), at) };
             self.matches.entry(kind).or_insert_with(start).count += 1;
         }
+    }
+
+    /// Returns whether the field has a word that names an outcome, and could hardly name a part of a test.
+    fn has_plain_outcome(&self) -> bool {
+        let has = |word: &str| self.words.contains_key(&hash(word));
+        ["Fail", "Failed", "Error", "Aborted", "Rejected", "Timeout", "Unknown"]
+            .iter()
+            .any(|word| has(word) || has(&word.to_lowercase()) || has(&word.to_uppercase()))
     }
 
     fn has_success_word(&self) -> bool {
