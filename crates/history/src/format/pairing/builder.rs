@@ -145,7 +145,8 @@ impl HistoryBuilder {
         }
         let (index, pending) = match self.calls.complete(caller, offsets.event) {
             Ok(call) => call,
-            Err(_) if kind == EventType::Info => {
+            // An update without a call may have taken effect, so leaving it out could cause a false alarm.
+            Err(_) if kind == EventType::Info && verb == Verb::Read => {
                 self.unpaired += 1;
                 return Ok(());
             }
