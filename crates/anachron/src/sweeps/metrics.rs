@@ -132,7 +132,7 @@ pub(super) fn display_unit(unit: Unit) -> (f64, &'static str) {
     }
 }
 
-/// Formats a value and its confidence interval, whose ends are separated by `dash`. It has enough digits to tell them apart.
+/// Formats a value and its confidence interval, whose ends are separated by `dash`. It has enough digits to distinguish them.
 pub fn format(unit: Unit, estimate: Estimate, dash: &str) -> String {
     let (factor, suffix) = display_unit(unit);
     let Some((low, high)) = estimate.interval else {

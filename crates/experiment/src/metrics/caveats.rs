@@ -23,7 +23,7 @@ impl Sums {
         self.ratios().filter_map(|(key, ratio)| Some((key.strip_prefix(CONTEXT)?, ratio.total, ratio.of)))
     }
 
-    /// Returns a sentence for each reason why the statistics do not tell the whole story.
+    /// Returns a sentence for each reason why the statistics may mislead.
     #[doc(hidden)]
     pub fn caveats(&self) -> Vec<String> {
         let describe = |(name, hits, total): (&str, u128, u128)| {

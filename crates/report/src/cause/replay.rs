@@ -25,8 +25,8 @@ enum Finding {
     /// The same violation occurred.
     Remains,
     /// The history is linearizable. The text says what became of the anomalous operation, if that changed.
-    Cured(Option<String>),
-    /// Only a different violation occurred. The text is as for `Cured`.
+    Passes(Option<String>),
+    /// Only a different violation occurred. The text is as for `Passes`.
     Differs(Option<String>),
 }
 
@@ -34,8 +34,8 @@ impl Finding {
     fn text(&self) -> String {
         match self {
             Self::Remains => "the violation remains".to_owned(),
-            Self::Cured(None) => "the history is linearizable".to_owned(),
-            Self::Cured(Some(result)) => format!("{result} and the history is linearizable"),
+            Self::Passes(None) => "the history is linearizable".to_owned(),
+            Self::Passes(Some(result)) => format!("{result} and the history is linearizable"),
             Self::Differs(None) => "only a different violation occurs".to_owned(),
             Self::Differs(Some(result)) => format!("{result}, but a different violation occurs"),
         }
@@ -114,7 +114,7 @@ impl Replays<'_, '_> {
         let candidates: Vec<usize> = path.iter().chain(others).copied().collect();
         let (mut cited, mut spare): (Faults, Faults) =
             candidates.iter().partition(|&&fault| match self.without(&Faults::from([fault])) {
-                Some(Finding::Cured(_)) => true,
+                Some(Finding::Passes(_)) => true,
                 Some(Finding::Remains) => false,
                 Some(Finding::Differs(_)) | None => path.contains(&fault),
             });
@@ -168,7 +168,7 @@ impl Replays<'_, '_> {
                 };
                 let result = match finding {
                     Finding::Remains => finding.text(),
-                    Finding::Cured(_) => "the timing differs, and the history is linearizable".to_owned(),
+                    Finding::Passes(_) => "the timing differs, and the history is linearizable".to_owned(),
                     Finding::Differs(_) => "the timing differs, and so does the violation".to_owned(),
                 };
                 sentences.extend(cited.is_empty().then(|| "No fault acted on the data's path.".to_owned()));
@@ -205,7 +205,7 @@ impl Replays<'_, '_> {
             .and_then(|&id| Some(format!("{} {}", self.chain.short_label(id), self.outcome(twin(id)?.1))));
         match verdict.kind() {
             VerdictKind::Undecided => None,
-            VerdictKind::Linearizable => Some(Finding::Cured(change)),
+            VerdictKind::Linearizable => Some(Finding::Passes(change)),
             VerdictKind::NotLinearizable => {
                 let (wrong, (_, counterexample)) = (marks.wrong?, verdict.first_violation(history)?);
                 let is_blamed = twin(wrong)

@@ -77,7 +77,7 @@ impl Chain<'_> {
         }
     }
 
-    /// Adds what had become of an update at a node by the step at index `last`.
+    /// Adds what had happened to an update at a node by the step at index `last`.
     pub(super) fn add_fate(&mut self, id: OperationId, node: NodeId, last: usize) {
         let fate = self.trace.update(id).fate(node, last);
         if self.followed.contains(&(id, node, fate)) || !self.is_traced(id) {
