@@ -22,7 +22,7 @@ mod text;
 use std::rc::Rc;
 
 use crate::memory::Memory;
-pub(crate) use cells::{Cells, Need};
+pub(crate) use cells::{Access, Cells, Need};
 pub(crate) use compiled::{Compiled, compile, compile_object};
 pub(crate) use generic::GenericMachine;
 pub(crate) use lengths::LengthMachine;

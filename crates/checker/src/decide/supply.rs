@@ -10,16 +10,22 @@
 //! the earlier ones is matched to the possible write that returns first. If none is left, the reads that compete for
 //! the same writes violate Hall's condition. This takes O(n log n) time.
 //!
+//! [`Combinations`] treats the values of two or three registers as one, which only a write that agrees with them all can
+//! complete. There are too many combinations to try each, so a search must suggest the reads.
+//!
 //! The result is only a proposal until `proof/supply.rs` accepts it.
 
 use std::collections::BTreeMap;
 
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::Operation;
 
-use crate::machine::{Cells, Compiled, Need, compile};
+use crate::machine::{Access, Cells, Compiled, Need, compile};
 use crate::proof::{ObjectRecords, find_shortage};
 use crate::search::instance::Instance;
-use crate::{CheckOptions, Counterexample, CounterexampleOperation, Model, OperationForm, Start, Subhistory};
+use crate::{
+    Budget, CheckOptions, Counterexample, CounterexampleOperation, Model, OperationForm, Start, Subhistory,
+};
 
 /// The deadline of a pending write. That of a required write is its index plus one, and that of the initial state, which
 /// may have any value, is 0.
@@ -28,6 +34,8 @@ const NEVER: u32 = u32::MAX;
 const MAX_PROPOSALS: usize = 8;
 /// The largest counterexample that is tested for redundant operations.
 const MAX_MINIMIZED: usize = 12;
+/// The number of new combinations that one call tries.
+const MAX_COMBINATIONS: usize = 16;
 
 /// The writes and reads of one assignment.
 #[derive(Clone)]
@@ -155,6 +163,57 @@ pub(crate) fn refute(
         }
         Some(Counterexample { operations, minimal, start: Start::Any, ..Counterexample::default() })
     })
+}
+
+/// The combinations of assignments that have been counted.
+#[derive(Default)]
+pub(crate) struct Combinations(SortedSet<Vec<u32>>);
+
+impl Combinations {
+    /// Like [`refute`], for new combinations of what the first few of these required operations need.
+    pub(crate) fn refute(
+        &mut self,
+        subhistory: &Subhistory<'_>,
+        cells: &Cells,
+        instance: &Instance,
+        suspects: &[u32],
+        budget: &mut Budget<'_>,
+    ) -> Option<Counterexample> {
+        let needs = |&index: &u32| &cells.classes[instance.required[index as usize].class as usize].needs[..];
+        let combinations = suspects.iter().map(needs).flat_map(pairs_and_triples);
+        let new = combinations.filter(|combination| self.0.insert(combination.clone()));
+        let mut allowed = new.take(MAX_COMBINATIONS).take_while(|_| !budget.stopped());
+        allowed.find_map(|combination| refute(subhistory, &merge(cells, &combination), instance))
+    }
+}
+
+fn pairs_and_triples(items: &[u32]) -> impl Iterator<Item = Vec<u32>> {
+    let pairs = (0..items.len()).flat_map(|last| (0..last).map(move |middle| (middle, last)));
+    let triples = pairs.clone().flat_map(move |(middle, last)| {
+        items[..middle].iter().map(move |&first| vec![first, items[middle], items[last]])
+    });
+    pairs.map(|(middle, last)| vec![items[middle], items[last]]).chain(triples)
+}
+
+/// Returns a single register that is 1 while a combination of assignments holds, and otherwise 0. An operation writes 1 if it
+/// may complete the combination.
+fn merge(cells: &Cells, combination: &[u32]) -> Cells {
+    let is_other = |assignment: u32| {
+        combination.iter().any(|&own| own != assignment && cells.register(own) == cells.register(assignment))
+    };
+    let merge = |access: &Access| {
+        let kept = access.needs.iter().map(|&needed| cells.after(access, needed));
+        let leaves_other = kept.chain(access.writes.iter().copied()).any(is_other);
+        let changes =
+            combination.iter().any(|own| access.writes.contains(own) && !access.needs.contains(own));
+        let observes = combination.iter().all(|own| access.needs.contains(own));
+        Access {
+            needs: Vec::from_iter(observes.then_some(1)),
+            writes: Vec::from_iter((leaves_other || changes).then_some(u32::from(!leaves_other))),
+            excludes: None,
+        }
+    };
+    Cells { registers: vec![0, 0], initial: vec![0], classes: cells.classes.iter().map(merge).collect() }
 }
 
 fn supports(model: Model) -> bool {

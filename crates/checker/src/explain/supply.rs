@@ -11,7 +11,7 @@ use anachron_vocabulary::OperationId;
 use super::explanation::{Explanation, Sentence};
 use super::fact::{Fact, OthersFact};
 use super::kind::AnomalyKind;
-use super::render::{Renderer, count_of, format_assignment, format_name, format_value};
+use super::render::{Renderer, alternatives, count_of, format_assignment, format_name, format_value, list};
 use super::subject::Subject;
 use crate::proof::{ObjectRecords, Shortage, find_shortage};
 use crate::{CheckOptions, Counterexample, CounterexampleOperation, Start};
@@ -20,19 +20,28 @@ use crate::{CheckOptions, Counterexample, CounterexampleOperation, Start};
 pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperation]) -> Option<Explanation> {
     let options = CheckOptions::new(subject.model());
     let object = ObjectRecords::for_key(subject.history(), subject.key());
-    let Shortage { register, value, readers, writers, is_initial } =
+    let Shortage { condition, readers, replacing, writers, is_initial } =
         find_shortage(&object, &options, operations)?;
     let mut numbered: Vec<OperationId> = operations.iter().map(|entry| entry.id).collect();
     anachron_sorted::by_key(&mut numbered, |&id| {
         (subject.record(id).call, subject.record(id).returned(), id)
     });
     let renderer = Renderer::numbered(subject, &numbered);
-    let (name, assignment) = if register.is_empty() {
-        (renderer.object(), renderer.assignment(value))
-    } else {
+    let describe = |&(register, value): &(&str, _)| {
+        if register.is_empty() {
+            return (renderer.object(), renderer.assignment(value));
+        }
         let name = format_name(register, "key");
         let assignment = format_assignment(&name, format_value(value));
         (name, assignment)
+    };
+    let (names, assignments): (Vec<String>, Vec<String>) = condition.iter().map(describe).unzip();
+    let name = alternatives(&names);
+    let assignment = list(&assignments);
+    let (written, briefly) = if condition.len() == 1 {
+        (assignment.clone(), "that value")
+    } else {
+        (format!("{} that put no other value in {name}", alternatives(&assignments)), "those values alone")
     };
     let (reads, separators): (Vec<_>, Vec<_>) = readers.into_iter().unzip();
     let mut separators: Vec<OperationId> = separators.into_iter().flatten().collect();
@@ -43,11 +52,10 @@ pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperati
     let step =
         |ids: &[OperationId], text| Sentence { facts: ids.iter().copied().map(Fact::Did).collect(), text };
     let mut sentences = vec![step(&reads, format!("{} observed {assignment}.", renderer.labels(&reads)))];
-    let replacing: Vec<_> =
-        reads.iter().copied().filter(|&id| subject.implies_other_value(id, value)).collect();
     if !replacing.is_empty() {
+        let replaced = if condition.len() == 1 { "that value" } else { "one of those values" };
         sentences
-            .push(step(&replacing, format!("{} also replaced that value.", renderer.labels(&replacing))));
+            .push(step(&replacing, format!("{} also replaced {replaced}.", renderer.labels(&replacing))));
     }
     if !separators.is_empty() {
         let when = if reads.len() == 1 { "Earlier" } else { "Before or between them" };
@@ -63,11 +71,11 @@ pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperati
     sentences.push(Sentence {
         facts: vec![Fact::Others(OthersFact::Verified(counterexample))],
         text: format!(
-            "That takes {needed} of {assignment}{besides}, but {possible} can have taken effect at those times{outcomes}."
+            "That takes {needed} of {written}{besides}, but {possible} can have taken effect at those times{outcomes}."
         ),
     });
     let headline = format!(
-        "Too few writes: {} of {assignment} would need {needed} of that value, but {possible} can have happened in time",
+        "Too few writes: {} of {assignment} would need {needed} of {briefly}, but {possible} can have happened in time",
         count_of(reads.len(), "read")
     );
     Some(Explanation { kind: AnomalyKind::NoOrder, headline, sentences, numbered, extent: None })

@@ -4,24 +4,26 @@
 //! w(1) ├──┤   r→3 ├──┤   r→1 ├──┤   r→3 ├──┤      not linearizable, if only one write of 3 overlaps the two pairs
 //! ```
 //!
-//! The value is one that the counterexample's last operation observed in some register. A *reader* is an unchanged
-//! operation of the counterexample that observed it. Its *separator* is the last-called operation of the counterexample
-//! that precedes it and after which the register has another value. Its *window* lasts from the separator's call, or
-//! else from the start of the history, to its own return. Writes are counted in the entire history, and the
-//! initial state may have any value.
+//! A *condition* is the values that the counterexample's last operation observed in one or a few registers. A *reader* is an
+//! unchanged operation of the counterexample that observed them all. Its *separator* is the last-called operation of the
+//! counterexample that precedes it and after which one of the registers has another value. Its *window* lasts from the
+//! separator's call, or else from the start of the history, to its own return. Writes are counted in the entire history,
+//! and the initial state may have any value.
 //!
 //! # Proof
 //!
-//! Take a linearization. A reader's *source* is the last operation before it that changed the register to the value, or
-//! else the initial state. The source lies between the separator and the reader, so it overlaps the window. Two readers
-//! have different sources if the register has another value somewhere between them. This is the case if:
+//! Take a linearization. A reader's *source* is the last operation before it that made the condition true, or else the
+//! initial state. Such an operation changes one of the registers to its value, and leaves no other value in any of them.
+//! The source lies between the separator and the reader, so it overlaps the window. Two readers have different sources if
+//! the condition is false somewhere between them. This is the case if:
 //! - the first precedes the separator of the second;
-//! - the first replaces the value and precedes the second; or
-//! - both replace the value.
+//! - the first replaces a value and precedes the second; or
+//! - both replace a value.
 //!
-//! Only readers of which each pair meets one of these conditions are counted. There must be as many possible sources.
+//! Only readers of which each pair meets one of these requirements are counted. There must be as many possible sources.
 
 use anachron_history::{Record, Timestamp};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Step, Value};
 
 use super::records::ObjectRecords;
@@ -30,13 +32,21 @@ use crate::{CheckOptions, Model};
 
 static NULL: Value = Value::Null;
 
+/// The most registers in a condition.
+const MAX_CONDITION: usize = 3;
+/// If the last operation observed more registers, each is a condition only by itself.
+const MAX_COMBINED: usize = 8;
+
+/// A register's name, which is empty if the object is a single register, and its value.
+type Assignment<'h> = (&'h str, &'h Value);
+
 /// Readers that outnumber their possible sources.
 pub(crate) struct Shortage<'h> {
-    /// The register's name, which is empty if the object is a single register.
-    pub(crate) register: &'h str,
-    pub(crate) value: &'h Value,
+    pub(crate) condition: Vec<Assignment<'h>>,
     /// Each reader with its separator, in return order.
     pub(crate) readers: Vec<(OperationId, Option<OperationId>)>,
+    /// The readers after which the condition is false.
+    pub(crate) replacing: Vec<OperationId>,
     pub(crate) writers: Vec<OperationId>,
     /// Whether the initial state is another possible source.
     pub(crate) is_initial: bool,
@@ -93,6 +103,40 @@ fn effect<'h>(record: &'h Record, register: &str) -> Option<Effect<'h>> {
     Some(effect)
 }
 
+/// How an operation relates to a condition, if it takes effect.
+struct Role {
+    observes: bool,
+    /// Whether the condition is false after it.
+    leaves_other: bool,
+    /// Whether it can change one of the registers to its value.
+    changes: bool,
+}
+
+/// Returns `None` for an operation that this rule does not support.
+fn role(record: &Record, condition: &[Assignment<'_>]) -> Option<Role> {
+    let mut role = Role { observes: true, leaves_other: false, changes: false };
+    for &(register, value) in condition {
+        let Effect { found, not_found, written } = effect(record, register)?;
+        role.observes &= found == Some(value);
+        role.leaves_other |= not_found == Some(value) || written.or(found).is_some_and(|left| left != value);
+        role.changes |= written == Some(value) && found != written;
+    }
+    Some(role)
+}
+
+/// Returns the conditions that consist of these assignments, smallest first.
+fn conditions<'h>(observed: &[Assignment<'h>]) -> Vec<Vec<Assignment<'h>>> {
+    if observed.len() > MAX_COMBINED {
+        return observed.iter().map(|&assignment| vec![assignment]).collect();
+    }
+    let members = |set: u32| observed.iter().zip(0..).filter(move |(_, bit)| set >> bit & 1 == 1);
+    let subsets = (1..1 << observed.len()).map(|set| members(set).map(|(&member, _)| member).collect());
+    let mut conditions: Vec<Vec<_>> =
+        subsets.filter(|subset: &Vec<_>| subset.len() <= MAX_CONDITION).collect();
+    anachron_sorted::by_key(&mut conditions, Vec::len);
+    conditions
+}
+
 /// Returns the shortage that a counterexample proves, if any. Its operations must be distinct and belong to the object.
 pub(crate) fn find_shortage<'h>(
     object: &ObjectRecords<'h>,
@@ -116,18 +160,21 @@ pub(crate) fn find_shortage<'h>(
         }
         _ => return None,
     };
-    registers.into_iter().find_map(|name| count(object, &by_return, name, effect(last, name)?.found?))
+    let mut seen = SortedSet::new();
+    let distinct = registers.into_iter().filter(|&name| seen.insert(name));
+    let observed: Vec<_> = distinct.filter_map(|name| Some((name, effect(last, name)?.found?))).collect();
+    conditions(&observed).into_iter().find_map(|condition| count(object, &by_return, condition))
 }
 
 fn count<'h>(
     object: &ObjectRecords<'h>,
     by_return: &[CounterexampleOperation],
-    register: &'h str,
-    value: &'h Value,
+    condition: Vec<Assignment<'h>>,
 ) -> Option<Shortage<'h>> {
     // For each operation so far that leaves another value: its return, and the last call up to it.
     let mut separators: Vec<(Timestamp, (Timestamp, OperationId))> = Vec::new();
     let mut readers = Vec::new();
+    let mut replacing = Vec::new();
     let mut windows: Vec<(Option<Timestamp>, Timestamp)> = Vec::new();
     // The last return of a counted reader that keeps the value, and of one that replaces it.
     let mut last_keeping = None;
@@ -135,15 +182,15 @@ fn count<'h>(
     for entry in by_return {
         let record = object.record(entry.id);
         let returned = record.returned()?;
-        let Effect { found, not_found, written } = effect(record, register)?;
-        let leaves_other = not_found == Some(value) || written.or(found).is_some_and(|left| left != value);
-        if found == Some(value) && entry.kept == OperationForm::AsItWas {
+        let Role { observes, leaves_other, .. } = role(record, &condition)?;
+        if observes && entry.kept == OperationForm::AsItWas {
             let preceding = &separators[..separators.partition_point(|&(end, _)| end < record.call)];
             let (start, separator) = preceding.last().map(|&(_, latest)| latest).unzip();
             if (last_keeping.is_none() || last_keeping < start)
                 && (leaves_other || last_replacing < Some(record.call))
             {
                 readers.push((entry.id, separator));
+                replacing.extend(leaves_other.then_some(entry.id));
                 windows.push((start, returned));
                 *(if leaves_other { &mut last_replacing } else { &mut last_keeping }) = Some(returned);
             }
@@ -157,19 +204,21 @@ fn count<'h>(
     for index in (1..windows.len()).rev() {
         windows[index - 1].0 = windows[index - 1].0.min(windows[index].0);
     }
-    let first_start = windows.first()?.0;
+    let is_initial = windows.first()?.0.is_none();
     let mut writers = Vec::new();
+    let is_short = |writers: &[OperationId]| readers.len() > writers.len() + usize::from(is_initial);
     for (id, record) in object.iter().filter(|(_, record)| record.outcome != Outcome::Failed) {
-        let Effect { found, written, .. } = effect(record, register)?;
-        if written == Some(value)
-            && found != written
+        let Role { changes, leaves_other, .. } = role(record, &condition)?;
+        if changes
+            && !leaves_other
             && let Some(&(start, _)) = windows.get(windows.partition_point(|&(_, end)| end < record.call))
             && record.returned().is_none_or(|returned| Some(returned) >= start)
         {
             writers.push(id);
         }
+        if !is_short(&writers) {
+            return None;
+        }
     }
-    let is_initial = first_start.is_none();
-    let is_short = readers.len() > writers.len() + usize::from(is_initial);
-    is_short.then_some(Shortage { register, value, readers, writers, is_initial })
+    is_short(&writers).then_some(Shortage { condition, readers, replacing, writers, is_initial })
 }

@@ -13,10 +13,11 @@
 //! If none gets past a level, the search goes back a little with a wider beam and other weights. If that keeps failing, it raises the
 //! price of the pending writes that ran out, and starts another *pass* from the beginning.
 //!
-//! The search is incomplete, so it never reports a violation.
+//! [`OnDemand::repair`] runs a local search instead. Both are incomplete, so they never report a violation.
 
 mod moves;
 mod problem;
+mod repair;
 mod stock;
 
 use anachron_vocabulary::OperationId;
@@ -30,6 +31,7 @@ use crate::schedule::Turn;
 use crate::{Budget, Limit};
 use moves::{Beam, Node};
 use problem::{Problem, Window};
+use repair::Repair;
 
 /// The number of steps that take about as long as one configuration of the general search.
 const STEPS_PER_CONFIGURATION: u64 = 8;
@@ -58,6 +60,7 @@ struct Checkpoint {
 /// A search that can be paused.
 pub(crate) struct OnDemand<'a> {
     beam: Beam<'a>,
+    repair: Option<Repair>,
     /// The start of the history and some recent levels, oldest first.
     checkpoints: Vec<Checkpoint>,
     pass: u32,
@@ -78,6 +81,7 @@ impl<'a> OnDemand<'a> {
         let beam = Beam::new(Problem::new(cells, instance)?);
         Some(Self {
             beam,
+            repair: None,
             checkpoints: Vec::new(),
             pass: 0,
             furthest: 0,
@@ -125,6 +129,17 @@ impl<'a> OnDemand<'a> {
                 }
             }
         }
+    }
+
+    /// Continues the local search for `slice` configurations. Also returns the work done.
+    pub(crate) fn repair(&mut self, slice: u64, budget: &mut Budget<'_>) -> (Turn<SearchResult>, u64) {
+        let problem = &self.beam.problem;
+        self.repair.get_or_insert_with(|| Repair::new(problem)).run(problem, slice, budget)
+    }
+
+    /// Returns the indices of the required operations that have resisted the local search, worst first.
+    pub(crate) fn suspects(&self) -> Vec<u32> {
+        self.repair.as_ref().map(Repair::suspects).unwrap_or_default()
     }
 
     fn min_effort(&self) -> u32 {

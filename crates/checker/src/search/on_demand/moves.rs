@@ -5,7 +5,7 @@ use std::collections::BinaryHeap;
 
 use hashbrown::HashTable;
 
-use super::problem::{Effect, Pattern, Problem, Slots, Urgent, Window, hides, slots};
+use super::problem::{Effect, Pattern, Problem, Slots, Urgent, Window, hides, slots, unpack};
 use super::stock::{PRICE, Stock};
 use crate::search::{Move, ROOT};
 use crate::table::{hash_of, mix, to_u32};
@@ -343,9 +343,7 @@ impl<'a> Beam<'a> {
             if goal.mask & mask == 0 {
                 continue;
             }
-            let value =
-                usize::try_from((goal.bits & mask) >> mask.trailing_zeros()).expect("a value is an index");
-            let assignment = assignments[value] as usize;
+            let assignment = assignments[unpack(goal.bits, mask)] as usize;
             for position in 0..self.problem.suppliers[assignment].len() {
                 let class = self.problem.suppliers[assignment][position];
                 let writes = self.problem.pending[class as usize].writes;

@@ -121,11 +121,7 @@ impl<'a> Problem<'a> {
                 suppliers[assignment as usize].push(index);
             }
         }
-        // If there are too few slots, long operations arrive late. That only rules out some linearizations.
-        let max_span = if instance.slots > Slots::BITS { Slots::BITS - 1 } else { u32::MAX };
-        let arrival = |&index: &u32| {
-            (instance.required[index as usize].enabled_at.max(index.saturating_sub(max_span)), index)
-        };
+        let arrival = |&index: &u32| (arrival(instance, index), index);
         let mut arrivals: Vec<(u32, u32)> = instance.by_enabled_at.iter().map(arrival).collect();
         arrivals.sort_unstable();
         Some(Self {
@@ -148,6 +144,17 @@ impl<'a> Problem<'a> {
         (if is_crowded { index % Slots::BITS } else { self.instance.required[index as usize].slot }) as usize
     }
 
+    /// Returns the effect of a required operation.
+    pub(super) fn effect(&self, index: u32) -> &Effect {
+        &self.effects[self.instance.required[index as usize].class as usize]
+    }
+
+    /// Returns the assignments of a pattern.
+    pub(super) fn assignments(&self, pattern: Pattern) -> impl Iterator<Item = u32> {
+        let fields = self.fields.iter().filter(move |(mask, _)| pattern.mask & mask != 0);
+        fields.map(move |(mask, assignments)| assignments[unpack(pattern.bits, *mask)])
+    }
+
     /// Builds the linearization in which these updates take effect at these levels, up to level `end`. Each observer is
     /// placed as early as possible, and each remaining write just before one that hides it.
     pub(super) fn replay(&self, updates: &[(u32, Move)], end: u32) -> Vec<OperationId> {
@@ -158,7 +165,7 @@ impl<'a> Problem<'a> {
                 is_listed[index as usize] = true;
             }
         }
-        let effect = |index: u32| &self.effects[instance.required[index as usize].class as usize];
+        let effect = |index: u32| self.effect(index);
         let mut arrivals = self.arrivals.iter().filter(|&&(_, index)| !is_listed[index as usize]).peekable();
         let mut updates = updates.iter().peekable();
         let mut open: Vec<u32> = Vec::new();
@@ -186,6 +193,19 @@ impl<'a> Problem<'a> {
         }
         operation_ids(instance, &moves)
     }
+}
+
+/// Returns the level at which a required operation enters the window.
+pub(super) fn arrival(instance: &Instance, index: u32) -> u32 {
+    // If there are too few slots, long operations arrive late. That only rules out some linearizations.
+    let max_span = if instance.slots > Slots::BITS { Slots::BITS - 1 } else { u32::MAX };
+    instance.required[index as usize].enabled_at.max(index.saturating_sub(max_span))
+}
+
+/// Returns the packed value of the register with this mask.
+#[inline]
+pub(super) fn unpack(bits: u64, mask: u64) -> usize {
+    usize::try_from((bits & mask) >> mask.trailing_zeros()).expect("a value is an index")
 }
 
 /// Returns whether `other` is a blind write that leaves no trace if `update` directly follows it.

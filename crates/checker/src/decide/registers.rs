@@ -1,0 +1,117 @@
+//! Combines the algorithms for one or several registers with repeated values.
+
+use super::supply::{self, Combinations};
+use super::{MANY_CLASSES, RawVerdict};
+use crate::machine::{Cells, Machine};
+use crate::schedule::Turn;
+use crate::search::instance::{Instance, TimedOperation};
+use crate::search::on_demand::OnDemand;
+use crate::search::{Reductions, SearchResult, Specialist, Strategy, search_with};
+use crate::{Budget, Limit, Subhistory};
+
+/// The number of configurations for which the first [`OnDemand`] search may be stuck.
+const SHORT_SLICE: u64 = 512;
+/// With this many overlapping operations and pending classes, the general search of several registers rarely ends.
+const WIDE_SEARCH: usize = 20;
+/// The longest first slice of [`OnDemand`], in configurations per operation.
+const MAX_FIRST_SLICE: u64 = 64;
+/// The shortest and longest slice of the local search, in configurations per operation. A shorter one would hardly repair
+/// the initial order.
+const MIN_REPAIR_SLICE: u64 = 16;
+const MAX_REPAIR_SLICE: u64 = 4_096;
+/// For those slices, a smaller object counts as this many operations. The other searches then get the first chance.
+const MIN_REPAIR_SIZE: u64 = 1_000;
+
+/// The algorithms for one or several registers with repeated values.
+pub(super) struct Registers<'a> {
+    cells: &'a Cells,
+    instance: &'a Instance,
+    pub(super) on_demand: Option<OnDemand<'a>>,
+    pub(super) explored: u64,
+}
+
+impl<'a> Registers<'a> {
+    pub(super) fn new(cells: &'a Cells, instance: &'a Instance) -> Self {
+        Self { cells, instance, on_demand: OnDemand::new(cells, instance), explored: 0 }
+    }
+
+    pub(super) fn search_briefly(&mut self, budget: &mut Budget<'_>) -> Option<RawVerdict> {
+        let on_demand = self.on_demand.as_mut()?;
+        let left = budget.configurations - self.explored;
+        let (turn, cost) = budget.limited(left / 2, |budget| on_demand.run(SHORT_SLICE, budget));
+        self.explored += cost.min(left);
+        if let Turn::Decided(SearchResult::Linearizable(order)) = turn {
+            Some(RawVerdict::Linearizable(order))
+        } else {
+            None
+        }
+    }
+
+    pub(super) fn count(&self, subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Option<RawVerdict> {
+        budget.poll().ok()?;
+        supply::refute(subhistory, self.cells, self.instance).map(RawVerdict::Counted)
+    }
+
+    /// Runs [`OnDemand`] in turns with the general search of an equivalent machine. Counting combinations of
+    /// registers needs the `original` object.
+    pub(super) fn search(
+        &mut self,
+        original: Option<&Subhistory<'_>>,
+        machine: &mut dyn Machine,
+        operations: &[TimedOperation],
+        budget: &mut Budget<'_>,
+    ) -> RawVerdict {
+        let instance = Instance::new(machine, operations);
+        let width = self.instance.slots as usize + self.instance.pending.len();
+        // The fewer pending operations there are, the more likely it is that a stuck search means a provable violation.
+        let first_slice = SHORT_SLICE.max(match self.cells.initial.len() {
+            1 => self.instance.pending.len() * operations.len() / MANY_CLASSES,
+            _ if width < WIDE_SEARCH => 0,
+            _ => width * operations.len(),
+        } as u64);
+        let mut combinations = Combinations::default();
+        let mut counted = None;
+        let run = &mut |_: &dyn Machine, slice, budget: &mut Budget<'_>| {
+            let Some(on_demand) = &mut self.on_demand else { return (Turn::Retired, 0) };
+            let (turn, cost) = take_turn(on_demand, slice, operations.len() as u64, budget);
+            if let (Some(original), false) = (original, is_final(&turn)) {
+                counted =
+                    combinations.refute(original, self.cells, self.instance, &on_demand.suspects(), budget);
+            }
+            if counted.is_none() {
+                return (turn, cost);
+            }
+            (Turn::Decided(SearchResult::NotLinearizable { furthest: u32::MAX, longest: Vec::new() }), cost)
+        };
+        let specialist =
+            Some(Specialist { first_slice: first_slice.min(MAX_FIRST_SLICE * operations.len() as u64), run });
+        let (result, cost) = budget.limited(budget.configurations - self.explored, |budget| {
+            search_with(specialist, &instance, machine, Strategy::Alternating, Reductions::ALL, budget)
+        });
+        self.explored += cost;
+        counted.map_or_else(|| RawVerdict::from_search(result, cost, operations), RawVerdict::Counted)
+    }
+}
+
+/// Gives the beam a slice, and then the local search if the slice is long enough. The local search never gives up, so the
+/// beam determines whether there is another turn.
+fn take_turn(
+    on_demand: &mut OnDemand<'_>,
+    slice: u64,
+    operations: u64,
+    budget: &mut Budget<'_>,
+) -> (Turn<SearchResult>, u64) {
+    let (turn, cost) = on_demand.run(slice, budget);
+    let size = operations.max(MIN_REPAIR_SIZE);
+    if is_final(&turn) || cost >= budget.configurations || slice < MIN_REPAIR_SLICE * size {
+        return (turn, cost);
+    }
+    let slice = slice.min(MAX_REPAIR_SLICE * size);
+    let (repaired, repair_cost) =
+        budget.limited(budget.configurations - cost, |budget| on_demand.repair(slice, budget));
+    (if is_final(&repaired) { repaired } else { turn }, cost + repair_cost)
+}
+
+fn is_final(turn: &Turn<SearchResult>) -> bool {
+    matches!(turn, Turn::Decided(_) | Turn::Paused(Limit::Stopped))
+}
