@@ -33,6 +33,7 @@ mod scans;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::OperationId;
 
+use crate::decide::call_order;
 use crate::decide::reads_from::Unexplained;
 use crate::machine::Machine;
 use crate::search::instance::{Instance, TimedOperation};
@@ -556,6 +557,11 @@ impl<'a, 'b> Minimizer<'a, 'b> {
                 Form::Omitted => unreachable!("included operations are never marked as omitted"),
             };
             candidate.push(TimedOperation { returned, class: self.class(index), ..self.operations[index] });
+        }
+        // Most candidates are linearizable, and a register's steps are much cheaper than setting up a search.
+        if self.machine.has_fixed_results() && call_order::is_legal(self.machine, &candidate) {
+            self.explored += candidate.len() as u64 * (self.work_per_configuration() + 1);
+            return Some(false);
         }
         let instance = Instance::new(self.machine, &candidate);
         let memory = self.budget.memory;

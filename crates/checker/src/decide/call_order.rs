@@ -11,10 +11,12 @@
 
 use anachron_vocabulary::{OperationId, Outcome};
 
+use crate::machine::{ILLEGAL, Machine};
 use crate::object::Object;
+use crate::search::instance::TimedOperation;
 use crate::{Linearization, Specification, Subhistory};
 
-/// The largest subhistory to try. Each step clones the object's state, which the other algorithms avoid.
+/// The largest subhistory that [`linearize`] tries. Each step clones the object's state, which the other algorithms avoid.
 const MAX_OPERATIONS: usize = 32;
 
 /// Returns the successful operations in call order, if that is a linearization.
@@ -33,4 +35,18 @@ pub(crate) fn linearize(subhistory: &Subhistory<'_>) -> Option<Linearization> {
         state = object.step(&state, &record.operation, Some(reply))?;
     }
     Some(Linearization(order))
+}
+
+/// Returns whether the successful operations are legal in call order.
+pub(crate) fn is_legal(machine: &mut dyn Machine, operations: &[TimedOperation]) -> bool {
+    let mut order: Vec<(i64, u32)> = operations
+        .iter()
+        .filter_map(|operation| operation.returned.map(|_| (operation.call, operation.class)))
+        .collect();
+    order.sort_unstable();
+    let mut state = machine.initial();
+    order.into_iter().all(|(_, class)| {
+        state = machine.step(state, class);
+        state != ILLEGAL
+    })
 }

@@ -22,7 +22,7 @@ const MAX_REPAIR_SLICE: u64 = 4_096;
 /// For those slices, a smaller object counts as this many operations. The other searches then get the first chance.
 const MIN_REPAIR_SIZE: u64 = 1_000;
 
-/// The algorithms for one or several registers with repeated values.
+/// An object and its searches, which resume from one call to the next.
 pub(super) struct Registers<'a> {
     cells: &'a Cells,
     instance: &'a Instance,
@@ -74,13 +74,18 @@ impl<'a> Registers<'a> {
         let run = &mut |_: &dyn Machine, slice, budget: &mut Budget<'_>| {
             let Some(on_demand) = &mut self.on_demand else { return (Turn::Retired, 0) };
             let (turn, cost) = take_turn(on_demand, slice, operations.len() as u64, budget);
-            if let (Some(original), false) = (original, is_final(&turn)) {
-                counted =
-                    combinations.refute(original, self.cells, self.instance, &on_demand.suspects(), budget);
+            if !is_final(&turn)
+                && let Some(original) = original
+            {
+                // Counting one combination takes less time than one configuration per operation.
+                let limit = usize::try_from(cost).unwrap_or(usize::MAX) / operations.len();
+                let input = (self.cells, self.instance);
+                counted = combinations.refute(original, input, &on_demand.suspects(), limit, budget);
             }
             if counted.is_none() {
                 return (turn, cost);
             }
+            // This result only ends the other searches. The evidence is in `counted`.
             (Turn::Decided(SearchResult::NotLinearizable { furthest: u32::MAX, longest: Vec::new() }), cost)
         };
         let specialist =

@@ -34,8 +34,8 @@ const NEVER: u32 = u32::MAX;
 const MAX_PROPOSALS: usize = 8;
 /// The largest counterexample that is tested for redundant operations.
 const MAX_MINIMIZED: usize = 12;
-/// The number of new combinations that one call tries.
-const MAX_COMBINATIONS: usize = 16;
+/// The verifier accepts no combination from a reader of more registers.
+const MAX_COMBINED: usize = 8;
 
 /// The writes and reads of one assignment.
 #[derive(Clone)]
@@ -167,22 +167,26 @@ pub(crate) fn refute(
 
 /// The combinations of assignments that have been counted.
 #[derive(Default)]
-pub(crate) struct Combinations(SortedSet<Vec<u32>>);
+pub(crate) struct Combinations(SortedSet<SortedSet<u32>>);
 
 impl Combinations {
-    /// Like [`refute`], for new combinations of what the first few of these required operations need.
+    /// Like [`refute`], for up to `limit` new combinations of what the `suspects`, which are required operations, need.
     pub(crate) fn refute(
         &mut self,
         subhistory: &Subhistory<'_>,
-        cells: &Cells,
-        instance: &Instance,
+        (cells, instance): (&Cells, &Instance),
         suspects: &[u32],
+        limit: usize,
         budget: &mut Budget<'_>,
     ) -> Option<Counterexample> {
         let needs = |&index: &u32| &cells.classes[instance.required[index as usize].class as usize].needs[..];
-        let combinations = suspects.iter().map(needs).flat_map(pairs_and_triples);
-        let new = combinations.filter(|combination| self.0.insert(combination.clone()));
-        let mut allowed = new.take(MAX_COMBINATIONS).take_while(|_| !budget.stopped());
+        let combinations = suspects
+            .iter()
+            .map(needs)
+            .filter(|needs| needs.len() <= MAX_COMBINED)
+            .flat_map(pairs_and_triples);
+        let new = combinations.filter(|combination| self.0.insert(combination.iter().copied().collect()));
+        let mut allowed = new.take(limit).take_while(|_| !budget.stopped());
         allowed.find_map(|combination| refute(subhistory, &merge(cells, &combination), instance))
     }
 }

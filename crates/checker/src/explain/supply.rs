@@ -39,9 +39,9 @@ pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperati
     let name = alternatives(&names);
     let assignment = list(&assignments);
     let (written, briefly) = if condition.len() == 1 {
-        (assignment.clone(), "that value")
+        (format!("of {assignment}"), "of that value")
     } else {
-        (format!("{} that put no other value in {name}", alternatives(&assignments)), "those values alone")
+        (format!("that can make {assignment} hold together"), "that can make those values hold together")
     };
     let (reads, separators): (Vec<_>, Vec<_>) = readers.into_iter().unzip();
     let mut separators: Vec<OperationId> = separators.into_iter().flatten().collect();
@@ -71,11 +71,11 @@ pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperati
     sentences.push(Sentence {
         facts: vec![Fact::Others(OthersFact::Verified(counterexample))],
         text: format!(
-            "That takes {needed} of {written}{besides}, but {possible} can have taken effect at those times{outcomes}."
+            "That takes {needed} {written}{besides}, but {possible} can have taken effect at those times{outcomes}."
         ),
     });
     let headline = format!(
-        "Too few writes: {} of {assignment} would need {needed} of {briefly}, but {possible} can have happened in time",
+        "Too few writes: {} of {assignment} would need {needed} {briefly}, but {possible} can have happened in time",
         count_of(reads.len(), "read")
     );
     Some(Explanation { kind: AnomalyKind::NoOrder, headline, sentences, numbered, extent: None })

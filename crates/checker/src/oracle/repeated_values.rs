@@ -1,9 +1,9 @@
-//! Compares counting, its verifier and the on-demand search with the naive search.
+//! Compares counting, its verifier, the on-demand search and the local search with the naive search.
 
-use anachron_history::{History, Timestamp};
-use anachron_vocabulary::{Key, OperationId, Outcome};
+use anachron_history::{History, Record, Timestamp};
+use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply};
 
-use crate::decide::supply;
+use crate::decide::supply::{self, Combinations};
 use crate::machine::{Cells, Compiled, compile};
 use crate::proof::{verify_counterexample, verify_linearization};
 use crate::schedule::Turn;
@@ -48,8 +48,16 @@ fn generate(model: Model, rng: &mut TestRng) -> History {
     history
 }
 
-/// Returns what each algorithm finds, or `None` if they do not apply.
-fn run(history: &History, options: &CheckOptions) -> Option<(Option<Counterexample>, Option<Linearization>)> {
+/// What each algorithm finds.
+struct Findings {
+    /// By counting single registers, and combinations of them.
+    counterexamples: [Option<Counterexample>; 2],
+    /// By the beam, and by the local search.
+    orders: [Option<Linearization>; 2],
+}
+
+/// Returns `None` if the algorithms do not apply. The local search gets `slice` configurations.
+fn run(history: &History, options: &CheckOptions, slice: u64) -> Option<Findings> {
     let subhistory = partition(history, options).expect("operations of the model").pop()?;
     let (cells, instance) = match compile(&subhistory) {
         (Compiled::Register(machine), operations) => {
@@ -60,37 +68,52 @@ fn run(history: &History, options: &CheckOptions) -> Option<(Option<Counterexamp
         }
         (Compiled::Text(_), _) => return None,
     };
-    let order = match OnDemand::new(&cells, &instance)?.run(200, &mut Budget::default()).0 {
+    let budget = &mut Budget::default();
+    let mut search = OnDemand::new(&cells, &instance)?;
+    let orders = [search.run(200, budget).0, search.repair(slice, budget).0].map(|turn| match turn {
         Turn::Decided(SearchResult::Linearizable(order)) => Some(Linearization(order)),
         _ => None,
-    };
-    Some((supply::refute(&subhistory, &cells, &instance), order))
+    });
+    let suspects: Vec<u32> = (0..instance.len()).rev().collect();
+    let combined =
+        Combinations::default().refute(&subhistory, (&cells, &instance), &suspects, usize::MAX, budget);
+    Some(Findings { counterexamples: [supply::refute(&subhistory, &cells, &instance), combined], orders })
 }
 
 #[test]
-fn both_algorithms_agree_with_the_naive_search() {
+fn all_algorithms_agree_with_the_naive_search() {
     let rng = &mut TestRng::new(82);
+    let mut only_combined = 0;
     for model in MODELS {
         let options = CheckOptions::new(model);
-        let [mut refuted, mut found, mut missed] = [0; 3];
+        let mut refuted = 0;
+        let mut found = [0; 2];
+        let mut legal = 0;
         for _ in 0..testing::cases(8_000) {
             let history = generate(model, rng);
-            let Some((counterexample, order)) = run(&history, &options) else { continue };
+            let Some(Findings { counterexamples, orders }) = run(&history, &options, 400) else { continue };
             let is_legal = naive::linearization(&history, &options).is_some();
-            if let Some(counterexample) = &counterexample {
+            for counterexample in counterexamples.iter().flatten() {
                 let verified = verify_counterexample(&history, &options, Key(0), counterexample);
                 assert!(!is_legal && verified.is_ok(), "{counterexample:?}\n{}", format_history(&history));
-                refuted += 1;
             }
-            if let Some(order) = &order {
+            for (order, found) in orders.iter().zip(&mut found) {
+                let Some(order) = order else { continue };
                 let verified = verify_linearization(&history, &options, Key(0), order);
                 assert!(is_legal && verified.is_ok(), "{order:?}\n{}", format_history(&history));
-                found += 1;
+                *found += 1;
             }
-            missed += u32::from(is_legal && order.is_none());
+            legal += u32::from(is_legal);
+            refuted += u32::from(counterexamples[0].is_some());
+            only_combined += u32::from(matches!(counterexamples, [None, Some(_)]));
         }
-        assert!(refuted > 5 && found > 20 + 50 * missed, "{model}: {refuted} {found} {missed}");
+        assert!(refuted > 5, "{model}: {refuted}");
+        assert!(
+            found.iter().all(|&found| found > 20 + 50 * (legal - found)),
+            "{model}: {found:?} of {legal}"
+        );
     }
+    assert!(only_combined > 3, "{only_combined}");
 }
 
 #[test]
@@ -138,6 +161,31 @@ fn more_clients_than_slots_still_give_a_valid_order() {
     };
     let history = testing::jepsen(&shape, false, false);
     let options = CheckOptions::new(shape.model);
-    let order = run(&history, &options).and_then(|(_, order)| order).expect("a linearization");
-    assert_eq!(verify_linearization(&history, &options, Key(0), &order), Ok(()));
+    for order in run(&history, &options, 100_000).expect("a register").orders {
+        assert_eq!(
+            verify_linearization(&history, &options, Key(0), &order.expect("a linearization")),
+            Ok(())
+        );
+    }
+}
+
+#[test]
+fn local_search_explains_a_rejection_by_a_pending_write() {
+    let record = |operation, call, outcome: Outcome| Record {
+        client: ClientId::from_index(usize::from(outcome == Outcome::Unknown)),
+        key: Key(0),
+        operation,
+        call: Timestamp(call),
+        end: (outcome != Outcome::Unknown).then_some(Timestamp(call + 1)),
+        outcome,
+    };
+    let rejected = Operation::CompareAndSet { expected: 1.into(), new: 3.into() };
+    let records = vec![
+        record(Operation::Write(1.into()), 0, Outcome::Ok(Reply::Done)),
+        record(Operation::Write(2.into()), 0, Outcome::Unknown),
+        record(rejected, 2, Outcome::Ok(Reply::Answer(false))),
+    ];
+    let history = History { records, ..History::default() };
+    let findings = run(&history, &CheckOptions::new(Model::CasRegister), 400).expect("a register");
+    assert_eq!(findings.orders[1], Some(Linearization([0, 1, 2].map(OperationId).to_vec())));
 }

@@ -34,7 +34,7 @@ static NULL: Value = Value::Null;
 
 /// The most registers in a condition.
 const MAX_CONDITION: usize = 3;
-/// If the last operation observed more registers, each is a condition only by itself.
+/// If the last operation observed more registers than this, only conditions on one register are tried.
 const MAX_COMBINED: usize = 8;
 
 /// A register's name, which is empty if the object is a single register, and its value.
@@ -166,17 +166,18 @@ pub(crate) fn find_shortage<'h>(
     conditions(&observed).into_iter().find_map(|condition| count(object, &by_return, condition))
 }
 
+/// Returns the shortage of writes for one condition, if there is one.
 fn count<'h>(
     object: &ObjectRecords<'h>,
     by_return: &[CounterexampleOperation],
     condition: Vec<Assignment<'h>>,
 ) -> Option<Shortage<'h>> {
-    // For each operation so far that leaves another value: its return, and the last call up to it.
+    // For each operation so far that leaves the condition false: its return, and the last call up to it.
     let mut separators: Vec<(Timestamp, (Timestamp, OperationId))> = Vec::new();
     let mut readers = Vec::new();
     let mut replacing = Vec::new();
     let mut windows: Vec<(Option<Timestamp>, Timestamp)> = Vec::new();
-    // The last return of a counted reader that keeps the value, and of one that replaces it.
+    // The last return of a counted reader that keeps the condition true, and of one that does not.
     let mut last_keeping = None;
     let mut last_replacing = None;
     for entry in by_return {
@@ -208,16 +209,14 @@ fn count<'h>(
     let mut writers = Vec::new();
     let is_short = |writers: &[OperationId]| readers.len() > writers.len() + usize::from(is_initial);
     for (id, record) in object.iter().filter(|(_, record)| record.outcome != Outcome::Failed) {
-        let Role { changes, leaves_other, .. } = role(record, &condition)?;
-        if changes
-            && !leaves_other
-            && let Some(&(start, _)) = windows.get(windows.partition_point(|&(_, end)| end < record.call))
+        if let Some(&(start, _)) = windows.get(windows.partition_point(|&(_, end)| end < record.call))
             && record.returned().is_none_or(|returned| Some(returned) >= start)
+            && let Role { changes: true, leaves_other: false, .. } = role(record, &condition)?
         {
             writers.push(id);
-        }
-        if !is_short(&writers) {
-            return None;
+            if !is_short(&writers) {
+                return None;
+            }
         }
     }
     is_short(&writers).then_some(Shortage { condition, readers, replacing, writers, is_initial })

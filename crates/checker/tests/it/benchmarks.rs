@@ -7,9 +7,12 @@ mod family;
 use std::fmt::Write;
 
 use anachron_checker::explain::{AnomalyKind, explain_first};
-use anachron_checker::{Budget, CheckOptions, Model, VerdictKind, check_within, proof, testing};
+use anachron_checker::{
+    Budget, CheckOptions, Counterexample, CounterexampleOperation, Model, OperationForm, Start, VerdictKind,
+    check_within, naive, proof, testing,
+};
 use anachron_history::{History, Record, Timestamp};
-use anachron_vocabulary::{Key, Operation, Outcome, Reply};
+use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
 use expect_test::{expect, expect_file};
 
 use crate::notation::check_and_verify;
@@ -54,6 +57,25 @@ fn work_of_each_family() {
 fn many_pending_compare_and_sets_take_linear_work() {
     let (verdict, configurations, _) = measure(find_family("cas-30-lost").expect("a family"), 20, 10_000);
     assert!(verdict == VerdictKind::Linearizable && configurations < 30_000, "{verdict:?} {configurations}");
+}
+
+/// Only the local search and the count of several registers decide these.
+#[test]
+fn hardest_cells_of_the_grid_take_bounded_work() {
+    for (name, clients, expected) in [
+        ("jepsen-multi-30-even-0", 50, VerdictKind::Linearizable),
+        ("jepsen-multi-30-bursts-5", 50, VerdictKind::Linearizable),
+        ("jepsen-multi-5-even-5-stale", 20, VerdictKind::NotLinearizable),
+        ("jepsen-multi-5-bursts-5-stale", 20, VerdictKind::NotLinearizable),
+    ] {
+        let family = find_family(name).expect("a family");
+        let history = family.history(clients, 2_000, 23);
+        let options = CheckOptions::new(family.model).initial(testing::initial(family.model));
+        let budget = &mut Budget::default().configurations(500_000);
+        let verdict = check_within(&history, &options, budget).expect("operations of the model");
+        assert_eq!(verdict.kind(), expected, "{name}");
+        assert_eq!(proof::verify(&history, &options, &verdict.parts[0]), Ok(()), "{name}");
+    }
 }
 
 /// Returns a history in which reads alternate ten times between a new value and 3, after some writes of 3 time out.
@@ -108,6 +130,73 @@ fn verifier_rejects_an_altered_count() {
             "{call}"
         );
     }
+}
+
+/// Returns a history in which three reads see x=1 and y=1 together, each after both were reset. `pending` are the writes that
+/// time out. Each register alone has enough writes of 1, even without them.
+fn joint_reads(pending: &[&[(&str, i64)]]) -> History {
+    let record = |client: usize, operation, call: i64, reply: Option<Reply>| Record {
+        client: ClientId::from_index(client),
+        key: Key(0),
+        operation,
+        call: Timestamp(call),
+        end: reply.is_some().then_some(Timestamp(call + 5)),
+        outcome: reply.map_or(Outcome::Unknown, Outcome::Ok),
+    };
+    let write = |pairs: &[(&str, i64)]| {
+        Operation::MultiWrite(pairs.iter().map(|&(name, value)| (name.into(), value.into())).collect())
+    };
+    let crossed: [&[_]; 2] = [&[("x", 1), ("y", 2)], &[("x", 2), ("y", 1)]];
+    let timeouts = pending.iter().chain(crossed.iter().cycle().take(6));
+    let mut records: Vec<Record> =
+        timeouts.zip(1..).map(|(pairs, id)| record(id, write(pairs), 0, None)).collect();
+    let clients = (0..=records.len()).map(|client| format!("c{client}")).collect();
+    for call in [10, 30, 50] {
+        records.push(record(0, write(&[("x", 0), ("y", 0)]), call, Some(Reply::Done)));
+        let read = Operation::MultiRead(["x".into(), "y".into()].into());
+        let result = Reply::Value([1, 1].map(Value::from).into_iter().collect());
+        records.push(record(0, read, call + 10, Some(result)));
+    }
+    History { records, clients, keys: ["x"].into_iter().collect(), ..History::default() }
+}
+
+#[test]
+fn verifier_counts_only_writes_that_agree_with_all_registers() {
+    let options = CheckOptions::new(Model::MultiRegister);
+    let agreeing: &[_] = &[("x", 1)];
+    for (last, helps) in [
+        (agreeing, true),
+        (&[("y", 1), ("z", 2)], true),
+        (&[("x", 1), ("y", 1)], true),
+        (&[("x", 1), ("y", 0)], false),
+        (&[("z", 1)], false),
+    ] {
+        let history = joint_reads(&[agreeing, agreeing, last]);
+        let required = history.iter().filter(|(_, record)| record.end.is_some());
+        let operations: Vec<_> =
+            required.map(|(id, _)| CounterexampleOperation { id, kept: OperationForm::AsItWas }).collect();
+        let verify = |operations: Vec<_>| {
+            let counterexample =
+                Counterexample { operations, start: Start::Any, ..Counterexample::default() };
+            proof::verify_counterexample(&history, &options, Key(0), &counterexample)
+        };
+        assert_eq!(naive::linearization(&history, &options).is_some(), helps, "{last:?}");
+        assert_eq!(verify(operations.clone()).is_err(), helps, "{last:?}");
+        for skipped in 0..operations.len() {
+            assert!(
+                verify([&operations[..skipped], &operations[skipped + 1..]].concat()).is_err(),
+                "{skipped}"
+            );
+        }
+    }
+}
+
+#[test]
+fn too_few_writes_of_several_registers_are_explained() {
+    let history = find_family("jepsen-multi-5-even-5-stale").expect("a family").history(20, 2_000, 23);
+    let options = CheckOptions::new(Model::Transactions);
+    let verdict = check_and_verify(&history, &options);
+    expect![[r""]].assert_eq(&explain_first(&history, &options, &verdict).expect("a violation").to_string());
 }
 
 /// The first read overlaps the lost update but shows a later one, so it is already a violation.

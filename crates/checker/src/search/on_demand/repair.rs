@@ -43,7 +43,7 @@ const PENDING_ODDS: usize = 5;
 const REQUIRED_ODDS: usize = 2;
 /// One in this many of those does not insist on a needed value.
 const ANY_ODDS: usize = 4;
-/// One in this many moves for an operation with more than [`STUBBORN_WEIGHT`] makes it legal by force.
+/// One in this many moves for an operation with more than [`STUBBORN_WEIGHT`] ignores the cost to the others.
 const FORCE_ODDS: usize = 50;
 const STUBBORN_WEIGHT: i64 = 256;
 /// The number of levels around a violated operation in which updates are moved for it.
@@ -136,12 +136,15 @@ impl Repair {
                 operation.weight -= (operation.weight - BASE_WEIGHT) / 5;
             }
         }
-        let operation = &mut self.timeline.operations[violated];
-        operation.weight += WEIGHT_GAIN;
-        let needs = operation.effect.needs;
+        self.timeline.operations[violated].weight += WEIGHT_GAIN;
+        let operation = self.timeline.operations[violated];
+        let mut needs = operation.effect.needs;
+        if operation.effect.is_negated {
+            // A rejected compare-and-set concerns the only register, and any other value will do.
+            needs.bits = self.noise.below(problem.fields[0].1.len()) as u64;
+        }
         let (first, last) = operation.levels();
-        if operation.weight > STUBBORN_WEIGHT && !operation.effect.is_negated && self.noise.one_in(FORCE_ODDS)
-        {
+        if operation.weight > STUBBORN_WEIGHT && self.noise.one_in(FORCE_ODDS) {
             let level = first + to_u32(self.noise.below((last - first) as usize + 1));
             return self.force(needs, level);
         }
@@ -199,8 +202,8 @@ impl Repair {
         self.timeline.insert(update, place);
     }
 
-    /// Gathers required updates at the start of a level so that `goal` holds after them, whatever that costs. This crosses
-    /// plateaus on which no single move helps.
+    /// Gathers required updates at the start of a level, whatever that costs, until `goal` holds after them or none helps.
+    /// This crosses plateaus on which no single move lowers the cost.
     fn force(&mut self, mut goal: Pattern, level: u32) {
         while !goal.matches(self.timeline.start_of(level).1) {
             let operations = &self.timeline.operations;

@@ -8,8 +8,10 @@ use crate::memory::bytes;
 use crate::search::Move;
 use crate::search::on_demand::problem::{Effect, Problem, arrival};
 
-/// The number of levels before its return within which an operation is linearized. This bounds the cost of a move.
+/// The number of levels before its return within which an operation is linearized.
 const MAX_SPAN: u32 = 1_024;
+/// The number of levels in which the effects of a move are priced. This bounds its work.
+const MAX_LOOKAHEAD: u32 = 2 * MAX_SPAN;
 /// The number of entries that can be shifted in the time of one step.
 const SHIFTS_PER_STEP: usize = 64;
 
@@ -253,7 +255,7 @@ impl Timeline {
     }
 
     /// Returns the best place between these levels for an update that is out of the timeline, and what it would add to the
-    /// cost there, as distorted by `perturb`. Doubts the observers that are violated with or without the update.
+    /// cost there, as distorted by `perturb`. Doubts the selected observers that are violated with or without the update.
     pub(super) fn find_place(
         &mut self,
         update: usize,
@@ -312,15 +314,18 @@ impl Timeline {
         (cost, place)
     }
 
-    /// Selects the observers that a write of these registers can affect, if it is placed from level `first` and before
+    /// Selects the first observers that a write of these registers can affect, if it is placed from level `first` and before
     /// entry `end`. Fills `before` and `from`, and returns the entries to which they refer.
     fn gather_observers(&mut self, registers: u64, first: u32, mut end: usize) -> Range<usize> {
         let mut visible = registers;
-        while let Some(entry) = self.entries.get(end).filter(|_| visible != 0) {
+        let limit = (first + MAX_LOOKAHEAD).min(self.last_level);
+        while visible != 0
+            && let Some(entry) = self.entries.get(end).filter(|entry| entry.level <= limit)
+        {
             visible &= !self.operations[entry.update].effect.writes.mask;
             end += 1;
         }
-        let last = if visible == 0 { self.entries[end - 1].level } else { self.last_level };
+        let last = if visible == 0 { self.entries[end - 1].level } else { limit };
         let is_affected = |&index: &usize| {
             let operation = &self.operations[index];
             !operation.is_update() && operation.effect.needs.mask & registers != 0
