@@ -23,6 +23,7 @@
 
 mod arrivals;
 mod bandwidth;
+mod boxes;
 mod client;
 mod clock;
 mod durability;

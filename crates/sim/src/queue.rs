@@ -22,7 +22,7 @@
 use anachron_vocabulary::VirtualTime;
 
 const DIGIT_BITS: u32 = 6;
-/// Only eleven levels are used. Rounding up to a power of two lets the compiler remove bounds checks.
+/// Only eleven levels are used. Rounding up to a power of two lets the compiler remove the bounds checks of `slots`.
 const LEVELS: usize = 16;
 const SLOTS: usize = LEVELS << DIGIT_BITS;
 
@@ -119,8 +119,8 @@ struct HandleQueue {
     levels: u32,
     /// Bitmask of the non-empty slots in each level.
     slots: [u64; LEVELS],
-    /// The first and last event of each non-empty slot.
-    lists: Box<[[u32; 2]; SLOTS]>,
+    /// The first and last event of each non-empty slot. Allocated by the first spill, which most runs never have.
+    lists: Vec<[u32; 2]>,
     /// The list node of each event, indexed by handle.
     links: Vec<ListNode>,
     /// The head of the list of free handles.
@@ -154,7 +154,7 @@ impl HandleQueue {
             base: 0,
             levels: 0,
             slots: [0; LEVELS],
-            lists: Box::new([[0; 2]; SLOTS]),
+            lists: Vec::new(),
             links: Vec::with_capacity(NEAR_MAX),
             free_head: NONE,
         }
@@ -259,6 +259,7 @@ impl HandleQueue {
     /// Moves the later half of the near events to the heap. They were inserted before any far events with the
     /// same time, so they go at the front of their slots' lists.
     fn spill_near(&mut self) {
+        self.lists.resize(SLOTS, [0; 2]);
         for index in 0..BATCH {
             let NearEvent { time, id } = self.near[index];
             self.insert_far(id, time, FRONT);

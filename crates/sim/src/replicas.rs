@@ -329,13 +329,17 @@ impl<R: Replica> TypedReplicas<'_, R> {
                     let message = self.messages.insert(message);
                     simulation.multicast(self, node, message);
                 }
-                Effect::Reply { to, answer } => simulation.respond(node, Box::new((to, answer))),
+                Effect::Reply { to, answer } => {
+                    let response = simulation.spare_responses.fill((to, answer));
+                    simulation.respond(node, response);
+                }
                 Effect::SendAfterSync { position, to, message } => {
                     let message = self.messages.insert(message);
                     simulation.send_after_sync(self, (node, to), position, message);
                 }
                 Effect::ReplyAfterSync { position, to, answer } => {
-                    simulation.respond_after_sync(node, position, Box::new((to, answer)));
+                    let response = simulation.spare_responses.fill((to, answer));
+                    simulation.respond_after_sync(node, position, response);
                 }
                 Effect::SetTimer { timer, after } => {
                     if simulation.trace_level == TraceLevel::Everything {

@@ -88,7 +88,7 @@ impl<'w> OperationSource<'w> {
 
     /// Draws the random words for the next generated operation.
     pub(crate) fn draw(&mut self) {
-        self.bits = std::array::from_fn(|_| self.random.bits());
+        self.bits = self.random.block();
     }
 
     /// Takes the next operation. `held_lock` is a lock that the client may hold.

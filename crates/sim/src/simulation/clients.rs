@@ -52,7 +52,8 @@ impl Simulation<'_> {
                 self.schedule_wakeup(index, Some(timeout));
                 let (operation_id, key, operation) =
                     self.clients[index].current_operation().expect("an attempt has an operation");
-                let request = Box::new(Request { id: request, key, operation: operation.clone() });
+                let request =
+                    self.spare_requests.fill(Request { id: request, key, operation: operation.clone() });
                 if let Operation::Interactive(interactive) = operation {
                     self.history_records[operation_id.index()].operation = interactive.in_history();
                 }

@@ -95,6 +95,7 @@ impl Simulation<'_> {
         self.statistics.delivered += 1;
         self.observe(|| EventKind::Delivered { message: id });
         self.step_node(replicas, to, &Input::Request(&request));
+        self.spare_requests.recycle(request);
     }
 
     /// Handles the arrival of a node's response at a client.

@@ -1,7 +1,7 @@
 //! The event loop, which processes queued events in time order until the run ends.
 
 use anachron_history::{History, Names, Record, TimeUnit};
-use anachron_node::{Position, Random, Request};
+use anachron_node::{Answer, Position, Random, Request};
 use anachron_trace::{Event, EventKind, FingerprintHasher, MessageId, Observer, TraceLevel};
 use anachron_vocabulary::{ClientId, NodeId, VirtualDuration, VirtualTime};
 use std::borrow::Cow;
@@ -11,6 +11,7 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::bandwidth::ThrottledLinks;
+use crate::boxes::SpareBoxes;
 use crate::client::Client;
 use crate::clock::Clock;
 use crate::journal::{GapPolicy, Journal};
@@ -23,7 +24,7 @@ use crate::run::{Ending, FinalState, ProbeResults, Run, Stage, Statistics};
 use crate::streams::{BlockStream, Streams};
 use crate::timers::{Slot, Timers};
 use crate::workload::KeyTable;
-use crate::{Environment, Fault, PANIC_INVARIANT, ScheduledFault, SimulationSettings, catch_panic};
+use crate::{Environment, Fault, PANIC_INVARIANT, ScheduledFault, SimulationSettings, Workload, catch_panic};
 
 mod activity;
 mod busy;
@@ -118,6 +119,8 @@ pub(crate) struct Simulation<'w> {
     /// length to exclude the operations of the final probes. It grows with each final read.
     history_length: Option<usize>,
     queue: Queue<SimEvent>,
+    spare_requests: SpareBoxes<Request>,
+    pub(crate) spare_responses: SpareBoxes<Response>,
     network: Network,
     throttled_links: ThrottledLinks,
     pub(crate) processes: Vec<Process>,
@@ -165,6 +168,17 @@ fn resolve_schedule(env: &Environment, streams: Streams) -> Cow<'_, [ScheduledFa
         fault.sample_times(std::array::from_fn(|_| random.bits()))
     };
     env.faults.iter().enumerate().map(resolve).collect()
+}
+
+/// Returns the number of operations to reserve space for. A workload may be far longer than the run, so the number is capped.
+fn history_capacity(env: &Environment) -> usize {
+    const PROBES: usize = 8;
+    const MAX_CAPACITY: usize = 512;
+    let planned = env.clients.iter().map(|plan| match &plan.workload {
+        Workload::Script(operations) => operations.len(),
+        Workload::Generated(generated) => generated.operations as usize,
+    });
+    planned.fold(PROBES + env.clients.len(), usize::saturating_add).min(MAX_CAPACITY)
 }
 
 /// The number of steps between checks of the interrupt flag. It is small enough that an interrupt stops the run
@@ -236,14 +250,17 @@ impl<'w> Simulation<'w> {
             active_node: NodeId(0),
             history_length: None,
             queue: Queue::new(),
+            spare_requests: SpareBoxes::new(),
+            spare_responses: SpareBoxes::new(),
             network,
             throttled_links: ThrottledLinks::default(),
             processes,
             disk_random: nodes().map(|node| (BlockStream::default(), streams.writes(node))).collect(),
-            clients: Vec::new(),
+            // The final probes add one client.
+            clients: Vec::with_capacity(env.clients.len() + 1),
             pools: Vec::new(),
             leases: Leases::default(),
-            history_records: Vec::with_capacity(16),
+            history_records: Vec::with_capacity(history_capacity(env)),
             faults: resolve_schedule(env, streams),
             active_faults: vec![false; env.faults.len()],
             awaiting_leader: Vec::new(),
@@ -437,8 +454,11 @@ impl<'w> Simulation<'w> {
             SimEvent::Request { to, drop_sample, deferred, id, request } => {
                 self.on_request(replicas, to, drop_sample, deferred, id, request);
             }
-            SimEvent::Response { from, drop_sample, id, response } => {
-                self.on_response(from, drop_sample, id, *response);
+            SimEvent::Response { from, drop_sample, id, mut response } => {
+                // Move the answer out, so that its box can be reused.
+                let contents = (response.0, std::mem::replace(&mut response.1, Answer::Unknown));
+                self.spare_responses.recycle(response);
+                self.on_response(from, drop_sample, id, contents);
             }
             SimEvent::Timer { node, incarnation, timer } => self.on_timer(replicas, node, incarnation, timer),
             SimEvent::Synced { node, incarnation, position } => {
