@@ -80,7 +80,7 @@ pub enum Rejection {
     #[error("standard output or standard error is redirected to it")]
     StandardStream,
     /// Another output already uses the file.
-    #[error("it is already used for another output")]
+    #[error("it is already used for another output, such as the data that is saved beside a plot")]
     OtherOutput,
     /// The file holds the results of a sweep, which may have taken days to compute.
     #[error("it contains the results of a sweep")]

@@ -246,9 +246,9 @@ pub(crate) struct MergeArgs {
     /// Overwrite the `--out` file even if it contains seeds missing from the inputs
     #[arg(long)]
     pub replace: bool,
-    /// Exit with code 5 if a fault, command, option or operation was not exercised
+    /// Exit as `sweep --strict` would have for all the seeds
     ///
-    /// Without this option, that is a warning. A scenario can accept it in its `allow_idle` field.
+    /// A violation then gives code 1. Code 5 means that a fault, command, option or operation was not exercised.
     #[arg(long)]
     pub strict: bool,
     /// Plot the metrics as .svg, .pdf or .png

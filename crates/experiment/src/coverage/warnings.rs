@@ -79,9 +79,10 @@ fn explain(reason: &'static str, subject: &Subject) -> (&'static str, &'static s
             "let it target any node: move it to `kinds`, or omit `leader-` in `--faults`",
         ),
         "leaderless" => ("the cluster has no leader", "name nodes instead of `leader` or `followers`"),
-        "no-leader" if has_old_engine => {
-            ("there was no leader at that time", "pass `--set engine=4`, in which it waits for a leader")
-        }
+        "no-leader" if has_old_engine => (
+            "there was no leader at that time",
+            "set `\"engine\": 4` in the file or pass `--set engine=4`, in which it waits for a leader",
+        ),
         "no-leader" => {
             ("there was no leader at that time", "move it to a time with a leader, or name a node")
         }
@@ -110,7 +111,7 @@ fn explain(reason: &'static str, subject: &Subject) -> (&'static str, &'static s
         ),
         "too-late" if has_old_engine && subject.can_read_keys => (
             "it first acted after the last operation had ended",
-            "start it earlier, or pass `--set engine=4`, which reads every key after recovery",
+            "start it earlier, or set `\"engine\": 4` in the file or pass `--set engine=4`, which reads every key after recovery",
         ),
         "too-late" => (
             "it first acted after the last operation had ended",
@@ -119,7 +120,7 @@ fn explain(reason: &'static str, subject: &Subject) -> (&'static str, &'static s
         NEVER_CALLED => ("it was never called", "increase `duration`, or keep its client running"),
         TIMED_OUT | NONE_AFTER_FAULT if has_old_engine && subject.name == "read" => (
             "the calls timed out or failed",
-            "pass `--set engine=4`, which retries reads and reads every key after recovery, or set the client's \
+            "set `\"engine\": 4` in the file or pass `--set engine=4`, which retries reads and reads every key after recovery, or set the client's \
              `retry.after_timeout` to `same-request`; a retry reaches another node only if the client's `node` is not fixed",
         ),
         TIMED_OUT | NONE_AFTER_FAULT => (
@@ -137,7 +138,7 @@ fn explain(reason: &'static str, subject: &Subject) -> (&'static str, &'static s
         ),
         ABANDONED if has_old_engine => (
             "all later acquires failed",
-            "pass `--set engine=4`, in which generated clients repeat a release that has timed out",
+            "set `\"engine\": 4` in the file or pass `--set engine=4`, in which generated clients repeat a release that has timed out",
         ),
         ABANDONED => {
             ("all later acquires failed", "release it, or use a strategy with leases, such as `lease-lock`")
