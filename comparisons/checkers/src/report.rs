@@ -67,8 +67,7 @@ pub fn render(rows: &[Row], checkers: &[Checker], metadata: &RunMetadata) -> Str
     for checker in checkers {
         let _ = writeln!(text, "- `{checker}` {}. {}", checker.version(), checker.describe());
     }
-    text + "\nGo's Porcupine was [measured separately](../comparisons/checkers/go-porcupine.md).\n\n\
-            ## End-to-end time\n\n\
+    text + "\n## End-to-end time\n\n\
             [A separate report](end-to-end.md) times whole processes, for every model.\n"
 }
 
