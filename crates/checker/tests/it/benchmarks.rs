@@ -196,7 +196,12 @@ fn too_few_writes_of_several_registers_are_explained() {
     let history = find_family("jepsen-multi-5-even-5-stale").expect("a family").history(20, 2_000, 23);
     let options = CheckOptions::new(Model::Transactions);
     let verdict = check_and_verify(&history, &options);
-    expect![[r""]].assert_eq(&explain_first(&history, &options, &verdict).expect("a violation").to_string());
+    expect![[r"
+        Too few writes: 1 read of x=0 and z=1 would need 1 write that can make those values hold together, but none can have happened in time
+          1. op2 observed x=0 and z=1.
+          2. Earlier, x or z had another value after op1.
+          3. That takes 1 write that can make x=0 and z=1 hold together, but none can have taken effect at those times.
+    "]].assert_eq(&explain_first(&history, &options, &verdict).expect("a violation").to_string());
 }
 
 /// The first read overlaps the lost update but shows a later one, so it is already a violation.
