@@ -12,7 +12,7 @@ use anachron_checker::{
     check_within, naive, proof, testing,
 };
 use anachron_history::{History, Record, Timestamp};
-use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Value};
 use expect_test::{expect, expect_file};
 
 use crate::notation::check_and_verify;
@@ -188,6 +188,26 @@ fn verifier_counts_only_writes_that_agree_with_all_registers() {
                 "{skipped}"
             );
         }
+    }
+}
+
+#[test]
+fn an_append_voids_a_count_only_if_it_overlaps_a_window() {
+    let options = CheckOptions::new(Model::KeyValue);
+    for (times, overlaps) in [("12-13", true), ("1-10", true), ("15-16", true), ("1-?", true), ("1-9", false)]
+    {
+        let text = format!("A: w x a, @10-11; B: app x b @{times}; C: lr x a,b @14-15");
+        let history = crate::notation::history(&text).expect("operations on a key");
+        let operations =
+            [0, 2].map(|id| CounterexampleOperation { id: OperationId(id), kept: OperationForm::AsItWas });
+        let counterexample = Counterexample {
+            operations: operations.to_vec(),
+            start: Start::Any,
+            ..Counterexample::default()
+        };
+        assert_eq!(naive::linearization(&history, &options).is_some(), overlaps, "{times}");
+        let verified = proof::verify_counterexample(&history, &options, Key(0), &counterexample);
+        assert_eq!(verified.is_err(), overlaps, "{times}");
     }
 }
 
