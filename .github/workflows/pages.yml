@@ -19,7 +19,7 @@ jobs:
     name: Build the site
     if: github.event_name == 'workflow_dispatch' || vars.PUBLISH_SITE == 'true'
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
       - uses: dtolnay/rust-toolchain@1.95.0

@@ -22,8 +22,11 @@ const ARCHIVE_FILES: [&str; 6] = [
 ];
 
 /// Turns off optimization, which has no effect on which files a build needs. The archive's binary covers optimized code.
-const UNOPTIMIZED: [(&str, &str); 2] =
-    [("CARGO_PROFILE_DEV_OPT_LEVEL", "0"), ("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")];
+const UNOPTIMIZED: [(&str, &str); 3] = [
+    ("CARGO_PROFILE_DEV_OPT_LEVEL", "0"),
+    ("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0"),
+    ("CARGO_PROFILE_RELEASE_LTO", "off"),
+];
 
 /// Packages and verifies every crate as for crates.io, installs the binary from the packages, and runs the
 /// catalogue with it.
