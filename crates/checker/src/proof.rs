@@ -78,7 +78,7 @@ pub(crate) use lengths::{is_length_counterexample, is_length_evidence, is_length
 pub(crate) use records::ObjectRecords;
 use replay::ReplayState;
 use search::{SearchResult, find_linearization};
-pub(crate) use supply::{Shortage, find_shortage};
+pub(crate) use supply::{MAX_COMBINED, Shortage, find_shortage};
 pub(crate) use transactions::{TransactionVerifier, infer_initial_values};
 
 /// The work limit for verifying a counterexample, in configurations times operations.

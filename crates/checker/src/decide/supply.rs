@@ -21,7 +21,7 @@ use anachron_sorted::SortedSet;
 use anachron_vocabulary::Operation;
 
 use crate::machine::{Access, Cells, Compiled, Need, compile};
-use crate::proof::{ObjectRecords, find_shortage};
+use crate::proof::{MAX_COMBINED, ObjectRecords, find_shortage};
 use crate::search::instance::Instance;
 use crate::{
     Budget, CheckOptions, Counterexample, CounterexampleOperation, Model, OperationForm, Start, Subhistory,
@@ -34,8 +34,6 @@ const NEVER: u32 = u32::MAX;
 const MAX_PROPOSALS: usize = 8;
 /// The largest counterexample that is tested for redundant operations.
 const MAX_MINIMIZED: usize = 12;
-/// The verifier accepts no combination from a reader of more registers.
-const MAX_COMBINED: usize = 8;
 
 /// The writes and reads of one assignment.
 #[derive(Clone)]

@@ -1,7 +1,7 @@
 //! Explains reads that need more writes of a value than can have happened.
 //!
 //! ```text
-//! Too few writes: 7 reads of x=3 each need a separate write of it, but at most 6 can have happened
+//! Too few writes: 7 reads of x=3 would need 7 writes of that value, but at most 6 can have happened in time
 //! ```
 //!
 //! The numbers come from the verifier (`proof/supply.rs`).

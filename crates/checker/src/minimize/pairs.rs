@@ -164,6 +164,10 @@ pub(crate) fn find_missed_update(
         })
         .filter(|&(update, read)| lacks(read, update))
         .collect();
+    // A proposer scans the entire history, which may have many other objects.
+    if pairs.is_empty() {
+        return None;
+    }
     anachron_sorted::by_key(&mut pairs, |&(_, read)| (record(read).returned(), read));
     let start = if subhistory.model == Model::Set { Start::Initial } else { Start::Any };
     let mut proposer = Proposer::new(subhistory, budget);

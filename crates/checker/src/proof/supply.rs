@@ -21,6 +21,7 @@
 //! - both replace a value.
 //!
 //! Only readers of which each pair meets one of these requirements are counted. There must be as many possible sources.
+//! An unsupported operation, such as an append, voids the proof if it overlaps a window. Elsewhere it cannot be a source.
 
 use anachron_history::{Record, Timestamp};
 use anachron_sorted::SortedSet;
@@ -35,7 +36,7 @@ static NULL: Value = Value::Null;
 /// The most registers in a condition.
 const MAX_CONDITION: usize = 3;
 /// If the last operation observed more registers than this, only conditions on one register are tried.
-const MAX_COMBINED: usize = 8;
+pub(crate) const MAX_COMBINED: usize = 8;
 
 /// A register's name, which is empty if the object is a single register, and its value.
 type Assignment<'h> = (&'h str, &'h Value);

@@ -140,7 +140,7 @@ impl Repair {
         let operation = self.timeline.operations[violated];
         let mut needs = operation.effect.needs;
         if operation.effect.is_negated {
-            // A rejected compare-and-set concerns the only register, and any other value will do.
+            // A rejected compare-and-set concerns the only register. Any other value will do, so aim at a random one.
             needs.bits = self.noise.below(problem.fields[0].1.len()) as u64;
         }
         let (first, last) = operation.levels();
