@@ -1,7 +1,7 @@
-//! Reuses the boxes of requests and responses, which would otherwise be half of a run's allocations.
+//! Reuses the boxes of requests and responses, which would otherwise cost two allocations per request.
 
-/// Boxes whose contents are no longer needed.
-#[allow(clippy::vec_box)] // the allocations are what is kept
+/// A free list of boxes. Their old contents are dropped on reuse.
+#[allow(clippy::vec_box)] // the list exists to keep the allocations
 pub(crate) struct SpareBoxes<T>(Vec<Box<T>>);
 
 impl<T> SpareBoxes<T> {
@@ -11,7 +11,7 @@ impl<T> SpareBoxes<T> {
 
     /// Like [`Box::new`], but uses a spare box if there is one.
     #[inline]
-    #[allow(clippy::unnecessary_box_returns)] // as above
+    #[allow(clippy::unnecessary_box_returns)] // the caller needs the reused allocation
     pub(crate) fn fill(&mut self, value: T) -> Box<T> {
         let Some(mut spare) = self.0.pop() else { return Box::new(value) };
         *spare = value;

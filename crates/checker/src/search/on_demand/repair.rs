@@ -7,7 +7,7 @@
 //! Every required update has a place within its interval, so real-time order always holds, but results may be wrong. An
 //! observer is *violated* if no state during its interval allows its result, and an update if the state before it does not. A
 //! *move* picks an update near a violated operation, and puts it where the violations weigh least, with some noise. An
-//! operation gains weight while it is violated, which leads out of local minima (Morris 1993).
+//! operation gains weight while it is violated, which leads out of local minima.
 //!
 //! Unlike the beam, this can revise a decision at any level without redoing later ones. That matters if many clients write
 //! several registers, or if reads that are far apart compete for the same pending writes.
@@ -43,9 +43,9 @@ const PENDING_ODDS: usize = 5;
 const REQUIRED_ODDS: usize = 2;
 /// One in this many of those does not insist on a needed value.
 const ANY_ODDS: usize = 4;
-/// One in this many moves for an operation with more than [`STUBBORN_WEIGHT`] ignores the cost to the others.
+/// One in this many moves for an operation with more than [`FORCE_THRESHOLD`] ignores the cost to the others.
 const FORCE_ODDS: usize = 50;
-const STUBBORN_WEIGHT: i64 = 256;
+const FORCE_THRESHOLD: i64 = 256;
 /// The number of levels around a violated operation in which updates are moved for it.
 const MARGIN: u32 = 10;
 
@@ -119,10 +119,10 @@ impl Repair {
     /// Returns a random violated operation, or `None` if the timeline is a linearization.
     fn pick_violated(&mut self) -> Option<usize> {
         loop {
-            if self.timeline.doubted.is_empty() && !self.timeline.doubt_violated() {
+            if self.timeline.flagged.is_empty() && !self.timeline.flag_violated() {
                 return None;
             }
-            let position = self.noise.below(self.timeline.doubted.len());
+            let position = self.noise.below(self.timeline.flagged.len());
             if let Some(index) = self.timeline.confirm(position) {
                 return Some(index);
             }
@@ -144,7 +144,7 @@ impl Repair {
             needs.bits = self.noise.below(problem.fields[0].1.len()) as u64;
         }
         let (first, last) = operation.levels();
-        if operation.weight > STUBBORN_WEIGHT && self.noise.one_in(FORCE_ODDS) {
+        if operation.weight > FORCE_THRESHOLD && self.noise.one_in(FORCE_ODDS) {
             let level = first + to_u32(self.noise.below((last - first) as usize + 1));
             return self.force(needs, level);
         }
@@ -215,7 +215,7 @@ impl Repair {
             goal = Pattern { mask: goal.mask & !written, bits: goal.bits & !written };
             self.timeline.remove(update);
             self.timeline.insert(update, self.timeline.start_of(level).0);
-            self.timeline.doubt_near(update);
+            self.timeline.flag_near(update);
         }
     }
 }

@@ -27,12 +27,12 @@ pub(super) struct Operation {
     pub(super) weight: i64,
     /// The level of an update that is in the timeline.
     level: Option<u32>,
-    is_doubted: bool,
+    is_flagged: bool,
 }
 
 impl Operation {
     fn new(step: Move, effect: Effect, earliest: u32, latest: u32) -> Self {
-        Self { step, effect, earliest, latest, weight: BASE_WEIGHT, level: None, is_doubted: false }
+        Self { step, effect, earliest, latest, weight: BASE_WEIGHT, level: None, is_flagged: false }
     }
 
     fn is_update(&self) -> bool {
@@ -70,7 +70,7 @@ pub(super) struct Timeline {
     /// The required operations in return order, and then the pending ones in the order in which they become enabled.
     pub(super) operations: Vec<Operation>,
     /// The operations that may be violated. Some violated ones may be missing.
-    pub(super) doubted: Vec<usize>,
+    pub(super) flagged: Vec<usize>,
     /// The number of entries, operations and places considered.
     pub(super) steps: u64,
     /// Sorted by level. The first entry holds the initial state, and its `update` is meaningless.
@@ -118,7 +118,7 @@ impl Timeline {
         anachron_sorted::by_key(&mut operations[horizons.len()..], |operation| operation.earliest);
         Self {
             operations,
-            doubted: Vec::new(),
+            flagged: Vec::new(),
             steps: 0,
             entries,
             horizons,
@@ -183,40 +183,40 @@ impl Timeline {
         }
     }
 
-    fn doubt(&mut self, index: usize) {
-        if !std::mem::replace(&mut self.operations[index].is_doubted, true) {
-            self.doubted.push(index);
+    fn flag(&mut self, index: usize) {
+        if !std::mem::replace(&mut self.operations[index].is_flagged, true) {
+            self.flagged.push(index);
         }
     }
 
-    /// Doubts the operations that overlap a required one.
-    pub(super) fn doubt_near(&mut self, index: usize) {
+    /// Flags the operations that overlap a required one.
+    pub(super) fn flag_near(&mut self, index: usize) {
         let Operation { earliest, latest, .. } = self.operations[index];
         for other in self.overlapping(earliest, latest).collect::<Vec<_>>() {
-            self.doubt(other);
+            self.flag(other);
         }
     }
 
-    /// Adds all violated operations to `doubted`. Returns whether there are any.
-    pub(super) fn doubt_violated(&mut self) -> bool {
+    /// Adds all violated operations to `flagged`. Returns whether there are any.
+    pub(super) fn flag_violated(&mut self) -> bool {
         self.steps += 4 * self.operations.len() as u64;
         for index in 0..self.operations.len() {
             if self.is_violated(index) {
-                self.doubt(index);
+                self.flag(index);
             }
         }
-        !self.doubted.is_empty()
+        !self.flagged.is_empty()
     }
 
-    /// Returns the operation at this position of `doubted` if it is violated, and otherwise removes it from there.
+    /// Returns the operation at this position of `flagged` if it is violated, and otherwise removes it from there.
     pub(super) fn confirm(&mut self, position: usize) -> Option<usize> {
         self.steps += 4;
-        let index = self.doubted[position];
+        let index = self.flagged[position];
         if self.is_violated(index) {
             return Some(index);
         }
-        self.doubted.swap_remove(position);
-        self.operations[index].is_doubted = false;
+        self.flagged.swap_remove(position);
+        self.operations[index].is_flagged = false;
         None
     }
 
@@ -235,7 +235,7 @@ impl Timeline {
         self.propagate(after + 1);
     }
 
-    /// Recomputes the states from this entry until one is unchanged, and doubts the updates that have become illegal.
+    /// Recomputes the states from this entry until one is unchanged, and flags the updates that have become illegal.
     fn propagate(&mut self, start: usize) {
         self.steps += ((self.entries.len() - start) / SHIFTS_PER_STEP) as u64;
         let mut end = start;
@@ -243,7 +243,7 @@ impl Timeline {
             let effect = self.operations[update].effect;
             let previous = self.entries[end - 1].state;
             if !effect.is_legal(previous) {
-                self.doubt(update);
+                self.flag(update);
             }
             if effect.apply(previous) == state {
                 break;
@@ -255,7 +255,7 @@ impl Timeline {
     }
 
     /// Returns the best place between these levels for an update that is out of the timeline, and what it would add to the
-    /// cost there, as distorted by `perturb`. Doubts the selected observers that are violated with or without the update.
+    /// cost there, as distorted by `perturb`. Flags the selected observers that are violated with or without the update.
     pub(super) fn find_place(
         &mut self,
         update: usize,
@@ -308,7 +308,7 @@ impl Timeline {
         violated.clear();
         violated.extend(self.observers.violated(coverage).chain(self.observers.violated(self.from[0])));
         for &index in &violated {
-            self.doubt(index);
+            self.flag(index);
         }
         self.scratch = violated;
         (cost, place)
