@@ -5,6 +5,7 @@ use std::fmt;
 
 use anachron_experiment::assess::Kind;
 use anachron_experiment::run_failure::RunFailure;
+use anachron_history::Record;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
 use anachron_report::{
@@ -19,6 +20,9 @@ use crate::check::{IsolationLevel, Model, Verdict, VerdictKind};
 
 /// A run with more operations than this gets a timeline only if it has a counterexample or the layout asks for one.
 const MAX_OPERATIONS_DRAWN: usize = 40;
+
+/// The timeline of a run with up to this many operations may leave out the final reads. Longer runs have their own window.
+const MAX_OPERATIONS_CROPPED: usize = 16;
 
 /// The isolation levels that a summary names first if they are violated.
 const FAMILIAR_LEVELS: [IsolationLevel; 2] =
@@ -159,8 +163,10 @@ impl Report<'_> {
         let (input, style) = (self.report_input(), wording.style);
         if input.history.is_vacuous() {
             let reason = "No operation succeeded, so linearizability is neither confirmed nor violated.";
+            let remedy =
+                self.remedy_for_election().map_or(String::new(), |text| paragraph("  ", &text, style));
             return (
-                format!("? NO SUCCESSFUL OPERATIONS\n{}", paragraph("  ", reason, style)),
+                format!("? NO SUCCESSFUL OPERATIONS\n{}{remedy}", paragraph("  ", reason, style)),
                 String::new(),
             );
         }
@@ -291,9 +297,44 @@ impl Report<'_> {
                 style,
             );
         }
-        let timeline_input =
-            input.timeline_input(if full_timeline { Window::Whole } else { Window::Auto }, style);
+        let window =
+            if full_timeline { Window::Whole } else { self.before_final_reads().unwrap_or_default() };
+        let timeline_input = input.timeline_input(window, style);
         if verbose { detailed_timeline(&timeline_input) } else { timeline(&timeline_input) }
+    }
+
+    /// Returns the part of a short run that has the scenario's own operations, unless a final read is wrong. The final reads come
+    /// much later, and would squeeze those operations into one column.
+    fn before_final_reads(&self) -> Option<Window> {
+        let (input, clients) = (self.report_input(), &self.source().scenario.clients);
+        let history = input.history;
+        let is_own =
+            |record: &&Record| clients.iter().any(|client| client.name == history.client_name(record.client));
+        let is_wrong = input.anomalous_operation().is_some_and(|id| !is_own(&history.record(id)));
+        if history.records.len() > MAX_OPERATIONS_CROPPED || is_wrong {
+            return None;
+        }
+        let end = |record: &Record| record.end.unwrap_or(record.call).0;
+        let own_end = history.records.iter().filter(is_own).map(end).max()?;
+        let has_late_reads = history.records.iter().map(end).max()? / 2 > own_end;
+        has_late_reads.then_some(Window::Between(0, own_end + own_end / 4))
+    }
+
+    /// Says what to change if the first leader was elected only after the last operation had been called.
+    fn remedy_for_election(&self) -> Option<String> {
+        let is_election = |what: &EventKind| matches!(what, EventKind::Role { leads: true, .. });
+        let elected = self.run.trace().iter().find(|event| is_election(&event.what))?.time;
+        let last_call = self.run.history().records.iter().map(|record| record.call.0).max()?;
+        let entry =
+            self.source().strategies.iter().find(|entry| entry.name == self.variant().strategy.name)?;
+        let first_node = self.source().scenario.cluster.nodes.first()?;
+        let shortcut = if entry.options.iter().any(|option| option.name == "initial_leader") {
+            format!(", or pass `--set strategy.options.initial_leader={first_node}`")
+        } else {
+            String::new()
+        };
+        (i128::from(elected.0) > i128::from(last_call))
+            .then(|| format!("There was no leader until {elected}. Call the operations later{shortcut}."))
     }
 
     fn key_events(&self, content: &ReportContent, is_verbose: bool, style: Style) -> String {

@@ -1,17 +1,16 @@
 //! `anachron list`: prints the built-in scenarios, strategies, modes, anomalies, metrics, regions or clock sizes.
 
-use anachron::scenarios::{catalogue_ids, did_you_mean};
+use anachron::scenarios::{Flags, catalogue_ids, did_you_mean};
+use anachron::studies::Render as _;
 use anachron::studies::list::{
     Anomalies, ClockSizes, Modes, Regions, Scenarios, Strategies, StrategyDetails,
 };
-use anachron::studies::{Error, Render as _};
 use anachron_report::number::count;
 
 use crate::args::{Format, ListArgs};
 use crate::exit::{CliError, Exit};
 use crate::output::Output;
 use crate::source::backticked;
-use crate::study;
 
 /// Prints the list that the arguments select, either by flag (`list --metrics`) or by name (`list metrics`).
 pub(crate) fn list(args: &ListArgs, output: &mut Output) -> Result<Exit, CliError> {
@@ -61,20 +60,20 @@ pub(crate) fn list(args: &ListArgs, output: &mut Output) -> Result<Exit, CliErro
 }
 
 fn describe_strategies(names: &[&str], output: &mut Output) -> Result<(), CliError> {
-    let details = StrategyDetails::named(crate::strategies(), names).map_err(|error| {
-        if let Error::UnknownStrategy { name, .. } = &error
-            && let Ok([(entry, _)]) = study::evaluator().modes_named(&[name]).as_deref()
-        {
-            return CliError::usage(format!("strategy `{name}` not found"))
-                .with_hint(format_args!(
-                    "`{name}` is a mode; try `anachron list --strategies {}`",
-                    entry.name
-                ))
-                .with_hint("run `anachron list --strategies` to see all strategies");
-        }
-        error.into()
-    })?;
-    Ok(output.print(&details)?)
+    let resolved: Vec<String> =
+        names.iter().map(|&name| strategy_behind(name).unwrap_or_else(|| name.to_owned())).collect();
+    let names: Vec<&str> = resolved.iter().map(String::as_str).collect();
+    Ok(output.print(&StrategyDetails::named(crate::strategies(), &names)?)?)
+}
+
+/// Returns the strategy that `--strategy NAME` runs, where the name may also be a mode or an alias.
+fn strategy_behind(name: &str) -> Option<String> {
+    let mut flags = Flags::default();
+    flags.strategies.push(name.to_owned());
+    match flags.to_source(crate::strategies()).ok()?.scenario.variants.as_slice() {
+        [variant] => Some(variant.strategy.name.clone()),
+        _ => None,
+    }
 }
 
 fn list_scenarios(filter: &[&str], output: &mut Output) -> Result<(), CliError> {

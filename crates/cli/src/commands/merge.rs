@@ -1,7 +1,8 @@
 //! `anachron merge`: combines the files of several sweeps.
 
-use anachron::scenarios::quote;
+use anachron::scenarios::{Change, quote};
 use anachron::sweeps::{Error, Merge, PlotFiles, Results, Row};
+use anachron_report::Style;
 use anachron_report::number::count;
 use anachron_report::text::{paragraph, sanitize};
 
@@ -34,6 +35,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     ))?;
     print_results(&results, output)?;
     print_saved_failures(&results, output)?;
+    print_replay_hint(&results, output.style);
     let style = args.style.to_style();
     for warning in style.warnings(&results) {
         note(&warning);
@@ -41,6 +43,23 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     plot.map_or(Ok(()), |plot| plot.write(&results, &style))?;
     let exit = if args.strict { Exit::of_search(&results) } else { Exit::Success };
     Ok(exit.strict_sweep(args.strict, &results))
+}
+
+/// Says how to replay the first failure of a sweep. Its file does not record where the scenario is, so the command is incomplete.
+fn print_replay_hint(results: &Results, style: Style) {
+    let mut sweep_rows = results.rows().filter(|row| row.causes().is_empty());
+    let Some((row, (seed, _))) = sweep_rows.find_map(|row| Some((row, row.first_failure()?))) else { return };
+    let option = |name: &str, value: &str| format!("--{name} {}", quote(value.as_ref(), style));
+    let mut options = vec![option("variant", row.variant())];
+    options.extend(row.parameters().iter().map(|(path, value)| {
+        option("set", &Change { path: path.clone(), value: value.clone() }.to_string())
+    }));
+    options.extend(results.injected_bugs().iter().map(|bug| option("inject-bug", bug)));
+    note(&format!(
+        "hint: to replay the first failure, give `{} run` the sweep's scenario or flags, and `{} --seed {seed}`",
+        source::executable(style),
+        sanitize(&options.join(" "), style)
+    ));
 }
 
 /// Prints a replay command for each failure that the search of a cluster has saved.

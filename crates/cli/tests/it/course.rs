@@ -102,6 +102,7 @@ fn python_directory() -> Option<String> {
 
 /// The terminal session in which the commands of one page run.
 struct Session<'a> {
+    path: &'a Path,
     page: &'a str,
     /// The working directory, relative to the root of the copy.
     directory: &'static str,
@@ -112,13 +113,13 @@ struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    fn new(path: &Path, page: &'a str) -> Self {
+    fn new(path: &'a Path, page: &'a str) -> Self {
         let temp_dir = TestDir::new();
         for directory in ["docs", "examples", "scenarios"] {
             copy_directory(&root().join(directory), &temp_dir.path().join(directory));
         }
         let directory = if path.starts_with(QUESTIONS_DIR) { QUESTIONS_DIR } else { "" };
-        let session = Self { page, directory, temp_dir, last_exit_code: 0, stale_plots: Vec::new() };
+        let session = Self { path, page, directory, temp_dir, last_exit_code: 0, stale_plots: Vec::new() };
         let examples = root().join("docs/examples");
         if examples.is_dir() {
             copy_directory(&examples, &session.working_directory());
@@ -167,7 +168,7 @@ impl<'a> Session<'a> {
             command = command.env("PATH", &directory);
         }
         let plot = self.displayed_plot(arguments);
-        if let Some(plot) = plot {
+        if let Some((plot, _)) = &plot {
             // Otherwise the copied file would pass for the output of a command that draws nothing.
             fs::write(self.working_directory().join(plot), "").expect("the copied plot can be emptied");
         }
@@ -176,8 +177,8 @@ impl<'a> Session<'a> {
             report_skip(output.stderr.trim());
             return None;
         }
-        if let Some(plot) = plot {
-            self.compare_plot(plot);
+        if let Some((plot, stored)) = plot {
+            self.compare_plot(plot, stored);
         }
         self.last_exit_code = output.code;
         let stderr =
@@ -185,15 +186,15 @@ impl<'a> Session<'a> {
         Some(output.stdout + &stderr.collect::<String>())
     }
 
-    /// Returns the argument of `--plot`, if the page displays that file.
-    fn displayed_plot<'b>(&self, arguments: &'b str) -> Option<&'b str> {
+    /// Returns the argument of `--plot`, and the file of the same name that the page displays, if there is one.
+    fn displayed_plot<'b>(&self, arguments: &'b str) -> Option<(&'b str, PathBuf)> {
         let plot = arguments.split_once("--plot ")?.1.split_whitespace().next()?;
-        let name = plot.rsplit('/').next()?;
-        links(self.page).any(|link| link.rsplit('/').next() == Some(name)).then_some(plot)
+        let link = links(self.page).find(|link| link.rsplit('/').next() == Some(plot))?;
+        Some((plot, root().join(self.path).with_file_name(link)))
     }
 
-    fn compare_plot(&mut self, plot: &str) {
-        let (generated, stored) = (self.read(plot), root().join(self.directory).join(plot));
+    fn compare_plot(&mut self, plot: &str, stored: PathBuf) {
+        let generated = self.read(plot);
         if is_blessing() {
             fs::write(&stored, &generated).expect("the plot is writable");
         } else if fs::read_to_string(&stored).ok() != Some(generated) {

@@ -92,7 +92,6 @@ fn common_mistakes_get_a_hint() {
         ),
         ("explain livenes", "unknown topic `livenes`", "did you mean `liveness`?"),
         ("list stratgies", "no scenario matches `stratgies`", "did you mean `strategies`?"),
-        ("list --strategies raft-lease", "strategy `raft-lease` not found", "`raft-lease` is a mode"),
         ("campaign raft", "unknown mode `raft`", "`raft` is a strategy; choose from its modes: raft-log,"),
     ] {
         anachron(args)
@@ -101,6 +100,14 @@ fn common_mistakes_get_a_hint() {
             .assert_stderr_has(&format!("error: {error}\n"))
             .assert_stderr_has(&format!("\nhint: {hint}"));
     }
+}
+
+#[test]
+fn list_accepts_the_modes_and_aliases_of_a_strategy() {
+    let details = |name: &str| anachron(&format!("list --strategies {name}")).run().assert_code(0).stdout;
+    assert_eq!(details("raft-lease"), details("raft"));
+    assert_eq!(details("version-vectors"), details("leaderless"));
+    anachron("list --strategies rafts-x").run().assert_code(2);
 }
 
 #[test]

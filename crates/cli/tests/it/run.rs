@@ -350,6 +350,38 @@ fn scenario_errors_show_their_location() {
     assert_golden("broken-scenarios", &outputs);
 }
 
+#[test]
+fn operations_before_the_first_election_get_a_remedy_that_works() {
+    let dir = TestDir::new();
+    dir.anachron("new early").run().assert_code(0);
+    let output = dir.anachron("run early.json --set strategy=raft --width 200").run().assert_code(5);
+    let remedy = output.find_line("  There was no leader until").split('`').nth(1).expect("an option");
+    dir.anachron(&format!("run early.json --set strategy=raft {remedy} --strict")).run().assert_code(0);
+}
+
+#[test]
+fn final_reads_are_drawn_only_if_they_are_wrong_or_requested() {
+    let dir = TestDir::new();
+    dir.anachron("new short").run().assert_code(0);
+    let draws_them = |options: &str| {
+        dir.anachron(&format!("run short.json {options}"))
+            .run()
+            .assert_code(1)
+            .stdout
+            .contains("client final")
+    };
+    assert!(!draws_them("") && draws_them("--full"));
+    // The leader acknowledges the only write, and its successor never gets it.
+    dir.write(
+        "lost.json",
+        r#"{"engine": 4, "strategy": "single-leader",
+            "clients": [{"name": "A", "node": "n1", "operations": [{"at": "20ms", "f": "write", "arg": 1}]}],
+            "faults": [{"at": "10ms", "until": "90ms", "partition": [["n1"], ["n2", "n3"]]}],
+            "operator": [{"at": "50ms", "promote": "n2"}]}"#,
+    );
+    dir.anachron("run lost.json").run().assert_code(1).assert_stdout_has("client final");
+}
+
 /// Every node crashes before the first request. No command may report that as a pass.
 #[test]
 fn run_without_successful_operations_is_not_a_pass() {

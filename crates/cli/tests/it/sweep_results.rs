@@ -46,6 +46,19 @@ fn output_is_identical_across_threads_and_shards() {
     }
 }
 
+#[test]
+fn merge_says_how_to_replay_a_failure() {
+    let dir = fixture();
+    dir.anachron("sweep rough.json --seeds 12..24 --vary cluster.nodes=3,4 --out one.csv")
+        .run()
+        .assert_code(1);
+    let discard = if cfg!(windows) { "NUL" } else { "/dev/null" };
+    let merged = dir.anachron(&format!("merge one.csv --out {discard}")).run().assert_code(0);
+    let options = merged.stderr.split('`').find(|part| part.starts_with("--variant")).expect("a hint");
+    assert!(options.contains("--set cluster.nodes="), "{options}");
+    dir.anachron(&format!("run rough.json {options}")).run().assert_code(1);
+}
+
 /// Two read policies are compared seed by seed under the same partitions. The table shows the paired
 /// difference, and the output file has the confidence intervals.
 #[test]

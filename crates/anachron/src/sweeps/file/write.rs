@@ -36,6 +36,11 @@ impl SweepFile {
         Ok(Self { format, main, state })
     }
 
+    /// Selects `format` for a device or a pipe whose `path` has no extension, such as `/dev/null`.
+    pub(crate) fn with_default_format(self, path: &Path, format: Format) -> Self {
+        if path.extension().is_none() && !self.main.is_regular() { Self { format, ..self } } else { self }
+    }
+
     /// Atomically writes a complete sweep, whose run records come from `runs`.
     pub(crate) fn write(
         &self,
