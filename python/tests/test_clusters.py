@@ -19,9 +19,14 @@ pytestmark = pytest.mark.skipif(
 POSTGRESQL = max(Path("/usr/lib/postgresql").glob("*/bin"), default=Path("/usr/lib/postgresql"))
 
 EXAMPLES = [
-    ("etcd", "etcd", [], "READS=serializable"),
-    ("redis-sentinel", "redis-sentinel", [], "REPLICA_PRIORITY=100"),
-    ("postgresql", str(POSTGRESQL / "postgres"), ["--env", f"BIN={POSTGRESQL}"], "READ_FROM=standby"),
+    pytest.param("etcd", "etcd", [], "READS=serializable", id="etcd"),
+    pytest.param(
+        "redis-sentinel", "redis-sentinel", [], "REPLICA_PRIORITY=100", id="redis-sentinel", marks=pytest.mark.long
+    ),
+    pytest.param(
+        "postgresql", str(POSTGRESQL / "postgres"), ["--env", f"BIN={POSTGRESQL}"], "READ_FROM=standby",
+        id="postgresql", marks=pytest.mark.long,
+    ),
 ]
 
 
@@ -46,7 +51,7 @@ def at_fixed_times(faults: list[dict[str, Any]]) -> list[dict[str, Any]]:
     return [{**fault, "label": re.sub(r"^\d[\d,]* ", "", fault["label"])} for fault in fixed]
 
 
-@pytest.mark.parametrize(("name", "server", "options", "unsafe"), EXAMPLES, ids=[row[0] for row in EXAMPLES])
+@pytest.mark.parametrize(("name", "server", "options", "unsafe"), EXAMPLES)
 def test_only_the_unsafe_configuration_fails(
     root: Path, name: str, server: str, options: list[str], unsafe: str
 ) -> None:
@@ -60,6 +65,7 @@ def test_only_the_unsafe_configuration_fails(
     assert at_fixed_times(safe["faults"]) == at_fixed_times(failure["faults"])
 
 
+@pytest.mark.long
 def test_concurrent_runs_do_not_affect_each_other(root: Path) -> None:
     if not shutil.which("redis-sentinel"):
         pytest.skip("redis-sentinel not found")

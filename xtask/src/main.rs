@@ -34,8 +34,8 @@ Usage: cargo xtask <COMMAND>
 
 Commands:
   test              Check the formatting and run the quick tests
-  test --slow       Run the lints, the API check, and the slow, browser and Python tests
-  test --release    Test the packages and other platforms, and run all test cases with the optimized binary
+  test --slow       Run the lints, and the slow, browser and Python tests
+  test --release    Test the API, the packages and other platforms, and run all cases with the optimized binary
   test <STEP>...    Run selected steps
   dist              Build the release archive and Python packages in target/distrib
   bench [ARG]...    Run the benchmarks, passing any arguments to `cargo bench`

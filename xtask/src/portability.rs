@@ -22,14 +22,18 @@ const CONDA_TOOLCHAIN: [&str; 5] = [
 /// The longest path in the repository that leaves room for a student's directory within the 260 characters of Windows.
 const MAX_PATH_LENGTH: usize = 160;
 
-/// Checks the names of all files, and compiles a clone without symbolic links for Windows.
-pub(crate) fn check_windows(root: &Path, counts: &mut Counts) -> Result<(), String> {
+/// Checks that every platform allows the names of all files.
+pub(crate) fn check_file_names(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let paths = command_output(Command::new("git").current_dir(root).args(["ls-files", "-z"]))?;
     let problems = name_problems(paths.split_terminator('\0'));
     if !problems.is_empty() {
         return Err(format!("these files cannot be checked out on every platform:\n{}", problems.join("\n")));
     }
     counts.passed += 1;
+    Ok(())
+}
+
+pub(crate) fn check_windows(root: &Path, counts: &mut Counts) -> Result<(), String> {
     compile(root, WINDOWS, counts)
 }
 

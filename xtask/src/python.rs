@@ -8,6 +8,7 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use crate::cargo_tests::ALL_CASES_VAR;
 use crate::skips::record_skip;
 use crate::step::{Counts, run_command};
 use crate::tools::Tool;
@@ -23,7 +24,22 @@ const TEST_TOOLS: [Tool; 6] = [
     (&["nft"], "nftables"),
 ];
 
+/// Runs the step without the tests that are marked as `long`.
 pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
+    run_with(root, counts, &["-m", "not long"], &[])
+}
+
+/// Runs the step with all tests, and all of their cases.
+pub(crate) fn run_all_cases(root: &Path, counts: &mut Counts) -> Result<(), String> {
+    run_with(root, counts, &[], &[(ALL_CASES_VAR, "1")])
+}
+
+fn run_with(
+    root: &Path,
+    counts: &mut Counts,
+    filter: &[&str],
+    variables: &[(&str, &str)],
+) -> Result<(), String> {
     let installed = tools::create_venv(&target_dir(root).join("python")).and_then(|scripts| {
         let requirements = root.join("python/tests/requirements.txt");
         run_command(tools::pip_install(&scripts).arg("-r").arg(requirements)).map(|()| scripts)
@@ -46,7 +62,10 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
     run_command(&mut python(&["-m", "ruff", "check", "--quiet"]))?;
     run_command(&mut python(&["-m", "ruff", "format", "--quiet", "--check"]))?;
     run_command(&mut python(&["-m", "mypy"]))?;
-    let output = python(&["-m", "pytest", "--quiet", "--durations=15"])
+    let output = python(&["-m", "pytest", "--quiet", "--durations=15", "--junit-xml"])
+        .arg(target_dir(root).join("python/junit.xml"))
+        .args(filter)
+        .envs(variables.iter().copied())
         .env(binary::PROGRAM_VAR, binary::find_or_build(root)?)
         .stderr(Stdio::inherit())
         .output()

@@ -58,7 +58,7 @@ pub(crate) fn run(root: &Path, filters: &[&str]) -> ExitCode {
         );
         return ExitCode::from(2);
     }
-    match run_all(&[Phase::new(steps)], root, OnFailure::Stop).1 {
+    match run_all(&[Phase::new(steps)], &[], root, OnFailure::Stop).1 {
         Ok(()) => {
             println!("review the changes with `git diff --stat` before committing");
             ExitCode::SUCCESS

@@ -70,9 +70,11 @@ pub(crate) enum OnFailure {
 
 /// Runs `phases`, then prints the timings and the skipped checks. The error lists every failure.
 ///
-/// The output of a phase's background steps is printed at the end of that phase.
+/// `idle_steps` run alongside all phases at the lowest priority, on the CPU time that the others leave unused. Their output
+/// is printed last, and that of a phase's background steps at the end of the phase.
 pub(crate) fn run_all(
     phases: &[Phase<'_>],
+    idle_steps: &[Step],
     root: &Path,
     on_failure: OnFailure,
 ) -> (Counts, Result<(), String>) {
@@ -81,9 +83,11 @@ pub(crate) fn run_all(
     let mut counts = Counts::default();
     let (mut times, mut errors) = (Vec::new(), Vec::new());
     let may_continue = |errors: &[String]| errors.is_empty() || on_failure == OnFailure::Continue;
+    let idle = (!idle_steps.is_empty()).then(|| spawn_background(lowest_priority(), idle_steps));
     for phase in phases {
         let has_background = !phase.background.is_empty() && may_continue(&errors);
-        let background = has_background.then(|| spawn_background(&phase.background));
+        let background = has_background
+            .then(|| spawn_background(Command::new(&*EXECUTABLE), phase.background.iter().copied()));
         for step in &phase.steps {
             if may_continue(&errors) {
                 errors.extend(run_step(step, root, &mut counts, &mut times).err());
@@ -91,6 +95,7 @@ pub(crate) fn run_all(
         }
         errors.extend(background.and_then(|handle| join_background(handle, &mut counts).err()));
     }
+    errors.extend(idle.and_then(|handle| join_background(handle, &mut counts).err()));
     println!("── timings\n{}", times.join("\n"));
     errors.extend(skips::summarize().err());
     (counts, if errors.is_empty() { Ok(()) } else { Err(errors.join("\nerror: ")) })
@@ -108,14 +113,24 @@ fn run_step(step: &Step, root: &Path, counts: &mut Counts, times: &mut Vec<Strin
     result.map_err(|error| format!("step `{}` failed: {error}\nhint: {}", step.name, step.hint))
 }
 
-/// Runs `steps` in a child `cargo xtask test` process and captures its standard output.
-fn spawn_background(steps: &[&Step]) -> thread::JoinHandle<io::Result<Output>> {
-    let names: Vec<&'static str> = steps.iter().map(|step| step.name).collect();
-    thread::spawn(move || {
-        let mut command = Command::new(&*EXECUTABLE);
-        command.envs(binary::selected().map(|path| (binary::PROGRAM_VAR, path)));
-        command.arg("test").args(names).stderr(Stdio::inherit()).output()
-    })
+/// Returns a command that runs this program, on Unix at the lowest priority.
+fn lowest_priority() -> Command {
+    if !cfg!(unix) {
+        return Command::new(&*EXECUTABLE);
+    }
+    let mut command = Command::new("nice");
+    command.args(["-n", "19"]).arg(&*EXECUTABLE);
+    command
+}
+
+/// Runs `steps` in a child process that `xtask` starts, and captures its standard output.
+fn spawn_background<'a>(
+    mut xtask: Command,
+    steps: impl IntoIterator<Item = &'a Step>,
+) -> thread::JoinHandle<io::Result<Output>> {
+    xtask.envs(binary::selected().map(|path| (binary::PROGRAM_VAR, path)));
+    xtask.arg("test").args(steps.into_iter().map(|step| step.name)).stderr(Stdio::inherit());
+    thread::spawn(move || xtask.output())
 }
 
 /// Waits for the background steps, prints their output, and adds their results to `counts`.

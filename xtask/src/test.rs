@@ -1,7 +1,7 @@
 //! `cargo xtask test`: the project's checks, in three tiers.
 //!
 //! The quick tier needs only Rust and Python. CI runs it and then the slow tier, which shares its build; together they
-//! must stay under 45 minutes on two cores from a cold start. The release tier has the checks that need further builds, and
+//! must stay under 50 minutes on two cores from a cold start. The release tier has the checks that need further builds, and
 //! runs all cases of the tests that otherwise run a sample. To add a check, add a [`Step`] to one of the lists below.
 
 use std::path::Path;
@@ -34,11 +34,37 @@ const QUICK_STEPS: &[Step] = &[
 
 /// The first phase of the slow tier.
 const BUILD_STEPS: &[Step] = &[
+    Step { name: "file names", hint: "rename the files", run: portability::check_file_names },
     Step {
         name: "doctests",
         hint: "rerun one with `cargo test -p <CRATE> --doc <NAME>`",
         run: cargo_tests::run_doctests,
     },
+    Step {
+        name: "lints",
+        hint: "fix clippy's warnings, or add an `#[allow]` with a comment that justifies it",
+        run: |root, _| {
+            let mut command = cargo(root);
+            command.args(["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"]);
+            run_command(&mut command)
+        },
+    },
+];
+
+const PORTABILITY_HINT: &str = "this step compiles the last commit; put platform-specific code behind `#[cfg]`, and read no file through a symbolic link";
+
+const EMULATION_HINT: &str =
+    "this step builds the last commit; the files of both binaries are in target/emulation/<TARGET> runs";
+
+const SEPARATE_WORKSPACES_HINT: &str =
+    "each separate workspace has its own Cargo.lock, which `cargo check` updates";
+
+const SEMVER_HINT: &str = "keep each released item as a deprecated alias in its crate's renamed.rs";
+
+const PYTHON_HINT: &str = "see the section on the Python package in CONTRIBUTING.md";
+
+/// The steps that use the idle time of the slow tier. They must not lock the main target directory.
+const SLOW_IDLE_STEPS: &[Step] = &[
     Step {
         name: "dependencies",
         hint: "see deny.toml for the dependency policy and its exceptions",
@@ -54,41 +80,20 @@ const BUILD_STEPS: &[Step] = &[
         hint: "every path in clippy.toml must exist and have a test case in xtask/src/determinism_rules.rs",
         run: |root, _| determinism_rules::check(root),
     },
-    Step {
-        name: "lints",
-        hint: "fix clippy's warnings, or add an `#[allow]` with a comment that justifies it",
-        run: |root, _| {
-            let mut command = cargo(root);
-            command.args(["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"]);
-            run_command(&mut command)
-        },
-    },
+    Step { name: "workflows", hint: "fix the files in .github/workflows", run: check_workflows },
     Step {
         name: "changed workspaces",
         hint: SEPARATE_WORKSPACES_HINT,
         run: compatibility::lint_changed_workspaces,
     },
-    Step { name: "portability to Windows", hint: PORTABILITY_HINT, run: portability::check_windows },
-    Step { name: "workflows", hint: "fix the files in .github/workflows", run: check_workflows },
+    Step {
+        name: "documentation",
+        hint: "fix rustdoc's warnings",
+        run: |root, _| semver::document(root).map(drop),
+    },
 ];
 
-const PORTABILITY_HINT: &str = "this step compiles the last commit; put platform-specific code behind `#[cfg]`, and read no file through a symbolic link";
-
-const EMULATION_HINT: &str =
-    "this step builds the last commit; the files of both binaries are in target/emulation/<TARGET> runs";
-
-const SEPARATE_WORKSPACES_HINT: &str =
-    "each separate workspace has its own Cargo.lock, which `cargo check` updates";
-
-/// Steps that have their own target directories. They run alongside [`BUILD_STEPS`], because a single build often
-/// leaves a core idle.
-const COMPATIBILITY_STEPS: &[Step] = &[Step {
-    name: "documentation and semver",
-    hint: "fix rustdoc's warnings, and keep each released item as a deprecated alias in its crate's renamed.rs",
-    run: |root, counts| semver::check(root, &[semver::LAST_RELEASE], counts),
-}];
-
-/// The second phase of the slow tier. Nothing runs alongside it, because some tests have time limits.
+/// The second phase of the slow tier. Only idle steps run alongside it, because some tests have time limits.
 const SLOW_TEST_STEPS: &[Step] = &[Step {
     name: "slow tests",
     hint: "rerun one test with `ANACHRON_ALL_CASES=1 cargo test -p <CRATE> <NAME>`",
@@ -103,11 +108,7 @@ const BROWSER_STEPS: &[Step] = &[Step {
 }];
 
 /// Steps that use little CPU time. They run alongside [`BROWSER_STEPS`].
-const PYTHON_STEPS: &[Step] = &[Step {
-    name: "Python package",
-    hint: "see the section on the Python package in CONTRIBUTING.md",
-    run: python::run,
-}];
+const PYTHON_STEPS: &[Step] = &[Step { name: "Python package", hint: PYTHON_HINT, run: python::run }];
 
 /// The first phase of the release tier. Later steps test the binary from the archive.
 const ARCHIVE_STEPS: &[Step] = &[
@@ -124,32 +125,20 @@ const ARCHIVE_STEPS: &[Step] = &[
 ];
 
 /// Steps that run alongside [`ARCHIVE_STEPS`], whose build mostly uses one core.
-const EXTERNAL_BUILD_STEPS: &[Step] = &[
+const PORTABILITY_STEPS: &[Step] = &[
+    Step { name: "portability to Windows", hint: PORTABILITY_HINT, run: portability::check_windows },
     Step { name: "portability to macOS", hint: PORTABILITY_HINT, run: portability::check_macos },
-    Step {
-        name: "separate workspaces",
-        hint: SEPARATE_WORKSPACES_HINT,
-        run: compatibility::lint_all_workspaces,
-    },
-    Step {
-        name: "semver of earlier releases",
-        hint: "keep each released item as a deprecated alias in its crate's renamed.rs",
-        run: |root, counts| semver::check(root, semver::EARLIER_RELEASES, counts),
-    },
-    Step {
-        name: "dependent programs",
-        hint: "the library must build with any of its features, and programs written for a release must still compile",
-        run: compatibility::check_dependents,
-    },
 ];
 
-/// The second phase of the release tier. Nothing runs alongside it, because some tests have time limits.
-const RELEASE_STEPS: &[Step] = &[
-    Step {
-        name: "all tests with the optimized binary",
-        hint: "rerun one test with `ANACHRON_ALL_CASES=1 ANACHRON_PROGRAM=<PATH> cargo test -p <CRATE> <NAME>`",
-        run: cargo_tests::run_release,
-    },
+/// The second phase of the release tier. Only idle steps run alongside it, because some tests have time limits.
+const RELEASE_TEST_STEPS: &[Step] = &[Step {
+    name: "all tests with the optimized binary",
+    hint: "rerun one test with `ANACHRON_ALL_CASES=1 ANACHRON_PROGRAM=<PATH> cargo test -p <CRATE> <NAME>`",
+    run: cargo_tests::run_release,
+}];
+
+/// The last phase of the release tier.
+const PLATFORM_STEPS: &[Step] = &[
     Step {
         name: "every scenario in a browser",
         hint: "the tests are in crates/page/web/test, and need `ANACHRON_ALL_CASES=1` to visit every scenario",
@@ -157,6 +146,34 @@ const RELEASE_STEPS: &[Step] = &[
     },
     Step { name: "emulated Windows (Wine)", hint: EMULATION_HINT, run: emulation::check_windows },
     Step { name: "emulated Arm Linux (QEMU)", hint: EMULATION_HINT, run: emulation::check_arm },
+];
+
+/// Steps that run alongside [`PLATFORM_STEPS`].
+const RELEASE_PYTHON_STEPS: &[Step] =
+    &[Step { name: "all Python tests", hint: PYTHON_HINT, run: python::run_all_cases }];
+
+/// The steps that use the idle time of the release tier. They must not lock the main target directory.
+const RELEASE_IDLE_STEPS: &[Step] = &[
+    Step {
+        name: "semver of the last release",
+        hint: SEMVER_HINT,
+        run: |root, counts| semver::check(root, &[semver::LAST_RELEASE], counts),
+    },
+    Step {
+        name: "semver of earlier releases",
+        hint: SEMVER_HINT,
+        run: |root, counts| semver::check(root, semver::EARLIER_RELEASES, counts),
+    },
+    Step {
+        name: "separate workspaces",
+        hint: SEPARATE_WORKSPACES_HINT,
+        run: compatibility::lint_all_workspaces,
+    },
+    Step {
+        name: "dependent programs",
+        hint: "the library must build with any of its features, and programs written for a release must still compile",
+        run: compatibility::check_dependents,
+    },
     Step {
         name: "crate packages",
         hint: "a crate may use only the files that `include` lists in its manifest",
@@ -184,13 +201,16 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
     let groups = [
         QUICK_STEPS,
         BUILD_STEPS,
-        COMPATIBILITY_STEPS,
+        SLOW_IDLE_STEPS,
         SLOW_TEST_STEPS,
         BROWSER_STEPS,
         PYTHON_STEPS,
         ARCHIVE_STEPS,
-        EXTERNAL_BUILD_STEPS,
-        RELEASE_STEPS,
+        PORTABILITY_STEPS,
+        RELEASE_TEST_STEPS,
+        PLATFORM_STEPS,
+        RELEASE_PYTHON_STEPS,
+        RELEASE_IDLE_STEPS,
         EXTRA_STEPS,
     ];
     let all_steps = || groups.into_iter().flatten();
@@ -198,14 +218,15 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
         [] => vec![Phase::new(QUICK_STEPS)],
         ["--slow"] => vec![
             Phase::new([&TOOLS_STEP]),
-            Phase::new(BUILD_STEPS).with_background(COMPATIBILITY_STEPS),
+            Phase::new(BUILD_STEPS),
             Phase::new(SLOW_TEST_STEPS),
             Phase::new(BROWSER_STEPS).with_background(PYTHON_STEPS),
         ],
         ["--release"] => vec![
             Phase::new([&TOOLS_STEP]),
-            Phase::new(ARCHIVE_STEPS).with_background(EXTERNAL_BUILD_STEPS),
-            Phase::new(RELEASE_STEPS),
+            Phase::new(ARCHIVE_STEPS).with_background(PORTABILITY_STEPS),
+            Phase::new(RELEASE_TEST_STEPS),
+            Phase::new(PLATFORM_STEPS).with_background(RELEASE_PYTHON_STEPS),
         ],
         filters => {
             let is_unknown = |filter: &&&str| !all_steps().any(|step| step.name.contains(**filter));
@@ -221,8 +242,13 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
             vec![Phase::new(all_steps().filter(is_selected))]
         }
     };
+    let idle_steps = match arguments {
+        ["--slow"] => SLOW_IDLE_STEPS,
+        ["--release"] => RELEASE_IDLE_STEPS,
+        _ => &[],
+    };
     let on_failure = if arguments.is_empty() { OnFailure::Stop } else { OnFailure::Continue };
-    let (counts, result) = run_all(&phases, root, on_failure);
+    let (counts, result) = run_all(&phases, idle_steps, root, on_failure);
     match &result {
         Err(error) => println!("\nerror: {error}"),
         Ok(()) if arguments.is_empty() => {

@@ -11,7 +11,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use crate::harness::{TestCommand, TestDir, report_skip};
+use crate::harness::{TestCommand, TestDir, report_skip, runs_all_cases};
 use crate::signals::{send_signal, shell_exit_code};
 
 /// The signals that each job receives, in separate runs.
@@ -36,7 +36,7 @@ const fn simple_job(args: &'static str) -> Job {
     Job { args, resume: None, rejects_existing: false, partial_result: None }
 }
 
-/// The jobs. Unless `ANACHRON_KILLS` asks for more, each receives every signal once.
+/// The jobs. Unless `ANACHRON_KILLS` asks for more, each receives one signal, or every signal if all cases run.
 const JOBS: [Job; 20] = [
     Job {
         args: "sweep scenario.json --seeds 0..400 --threads 1 --out all.jsonl",
@@ -179,8 +179,9 @@ fn pseudorandom(number: u64) -> u64 {
 
 #[test]
 fn random_kills_lose_nothing() {
+    let rounds = if runs_all_cases() { SIGNALS.len() } else { 1 };
     let kills = std::env::var("ANACHRON_KILLS")
-        .map_or(JOBS.len() * SIGNALS.len(), |kills| kills.parse().expect("ANACHRON_KILLS is a number"));
+        .map_or(JOBS.len() * rounds, |kills| kills.parse().expect("ANACHRON_KILLS is a number"));
     let inputs = create_inputs();
     let mut baselines: BTreeMap<usize, Option<Baseline>> = BTreeMap::new();
     for kill in 0..kills {
@@ -190,7 +191,7 @@ fn random_kills_lose_nothing() {
             continue;
         };
         let random = pseudorandom(kill as u64);
-        let signal_name = SIGNALS[kill / JOBS.len() % SIGNALS.len()];
+        let signal_name = SIGNALS[(index + kill / JOBS.len()) % SIGNALS.len()];
         let has_old = !job.rejects_existing && random.is_multiple_of(2);
         let dir = TestDir::new();
         write_files(&dir, &inputs);

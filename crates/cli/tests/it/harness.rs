@@ -66,6 +66,11 @@ pub(crate) fn anachron(arguments: &str) -> TestCommand {
     TestCommand::new(&dir, arguments.split_whitespace())
 }
 
+/// Returns whether tests run all of their cases, as in the release tier, instead of a sample.
+pub(crate) fn runs_all_cases() -> bool {
+    std::env::var_os("ANACHRON_ALL_CASES").is_some()
+}
+
 /// A builder for one invocation of the binary, with an initially empty environment.
 ///
 /// Set `ANACHRON_PROGRAM` to test a binary other than the one that Cargo built.

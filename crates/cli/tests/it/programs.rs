@@ -17,7 +17,7 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-use crate::harness::{TestCommand, TestDir, TestOutput, anachron, report_skip};
+use crate::harness::{TestCommand, TestDir, TestOutput, anachron, report_skip, runs_all_cases};
 
 /// Returns the path of a file in `tests/data/programs`.
 fn source_path(name: &str) -> PathBuf {
@@ -94,7 +94,7 @@ fn assert_deterministic(test: impl Fn(u32) -> Option<TestOutput>) {
                 }
             });
         }
-        let count = if std::env::var_os("ANACHRON_ALL_CASES").is_some() { 19 } else { 3 };
+        let count = if runs_all_cases() { 19 } else { 3 };
         let reruns: Vec<_> = (0..count).map(|_| fingerprint(17)).collect();
         done.store(true, Ordering::Relaxed);
         assert!(reruns.iter().all(|rerun| rerun.as_ref() == Some(&first)), "{first}: {reruns:?}");

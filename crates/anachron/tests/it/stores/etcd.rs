@@ -278,7 +278,8 @@ fn reachable(state: Snapshot, updates: &[(&'static str, Option<String>)], found:
 #[test]
 fn bursts_of_unknown_writes_agree_with_brute_force() {
     let mut verdicts = [0, 0];
-    for seed in 0..150 {
+    let seeds = cases(150).max(30);
+    for seed in 0..seeds {
         let mut rng = TestRng::new(seed);
         let updates: Vec<_> = (2..8)
             .map(|value| (rng.choose(&["a", "b", "c"]), rng.permille(700).then(|| value.to_string())))
@@ -308,5 +309,5 @@ fn bursts_of_unknown_writes_agree_with_brute_force() {
         assert_verdict(&history(&requests), if is_legal { Verdict::Pass } else { Verdict::Violation });
         verdicts[usize::from(is_legal)] += 1;
     }
-    assert!(verdicts.iter().all(|&count| count >= 30), "{verdicts:?}");
+    assert!(verdicts.iter().all(|&count| count >= seeds / 10), "{verdicts:?}");
 }

@@ -2,7 +2,7 @@
 
 use anachron::scenarios::{CATALOGUE, INJECTED_BUGS};
 
-use crate::harness::{TestDir, TestOutput, anachron};
+use crate::harness::{TestDir, TestOutput, anachron, runs_all_cases};
 
 const FAILOVER: &str = "run lost-acked-write-on-failover";
 
@@ -37,7 +37,8 @@ fn follow(id: &str, variant: &str, options: &str) -> usize {
 #[test]
 fn every_suggestion_and_replay_command_of_the_catalogue_works() {
     let mut unadvised = Vec::new();
-    for built_in in CATALOGUE {
+    let interval = if runs_all_cases() { 1 } else { 5 };
+    for built_in in CATALOGUE.iter().step_by(interval) {
         let scenario = built_in.scenario().expect("a valid scenario");
         let counts: Vec<usize> =
             scenario.variants.iter().map(|variant| follow(built_in.id, &variant.name, "")).collect();
@@ -47,7 +48,7 @@ fn every_suggestion_and_replay_command_of_the_catalogue_works() {
         // With another seed, the expectations say little about what a variant does.
         follow(built_in.id, &scenario.variants[0].name, "--seed 7");
     }
-    for built_in in INJECTED_BUGS {
+    for built_in in INJECTED_BUGS.iter().step_by(interval) {
         follow(built_in.id, &built_in.scenario().expect("a valid scenario").variants[0].name, "");
     }
     assert!(unadvised.is_empty(), "these scenarios suggest none of their fixes: {unadvised:?}");
