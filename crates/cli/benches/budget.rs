@@ -99,7 +99,8 @@ fn transaction_cases() -> Vec<Case> {
 
 /// Runs the check. Returns its exit code and the elapsed milliseconds.
 fn check(file: &Path, flags: &str) -> (i32, f64) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_anachron"));
+    let program = std::env::var_os("ANACHRON_PROGRAM").unwrap_or(env!("CARGO_BIN_EXE_anachron").into());
+    let mut command = Command::new(program);
     command
         .arg("check")
         .arg(file)

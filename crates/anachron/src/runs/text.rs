@@ -163,8 +163,7 @@ impl Report<'_> {
         let (input, style) = (self.report_input(), wording.style);
         if input.history.is_vacuous() {
             let reason = "No operation succeeded, so linearizability is neither confirmed nor violated.";
-            let remedy =
-                self.remedy_for_election().map_or(String::new(), |text| paragraph("  ", &text, style));
+            let remedy = self.remedy_for_election(style).unwrap_or_default();
             return (
                 format!("? NO SUCCESSFUL OPERATIONS\n{}{remedy}", paragraph("  ", reason, style)),
                 String::new(),
@@ -297,10 +296,12 @@ impl Report<'_> {
                 style,
             );
         }
-        let window =
-            if full_timeline { Window::Whole } else { self.before_final_reads().unwrap_or_default() };
+        let cropped = self.before_final_reads().filter(|_| !full_timeline);
+        let window = cropped.unwrap_or(if full_timeline { Window::Whole } else { Window::Auto });
         let timeline_input = input.timeline_input(window, style);
-        if verbose { detailed_timeline(&timeline_input) } else { timeline(&timeline_input) }
+        let drawn = if verbose { detailed_timeline(&timeline_input) } else { timeline(&timeline_input) };
+        let note = "The run ends with a final read of each key, which `--full` draws.";
+        drawn + &cropped.map_or(String::new(), |_| paragraph("", note, style))
     }
 
     /// Returns the part of a short run that has the scenario's own operations, unless a final read is wrong. The final reads come
@@ -321,20 +322,22 @@ impl Report<'_> {
     }
 
     /// Says what to change if the first leader was elected only after the last operation had been called.
-    fn remedy_for_election(&self) -> Option<String> {
+    fn remedy_for_election(&self, style: Style) -> Option<String> {
+        const OPTION: &str = "initial_leader";
         let is_election = |what: &EventKind| matches!(what, EventKind::Role { leads: true, .. });
         let elected = self.run.trace().iter().find(|event| is_election(&event.what))?.time;
         let last_call = self.run.history().records.iter().map(|record| record.call.0).max()?;
-        let entry =
-            self.source().strategies.iter().find(|entry| entry.name == self.variant().strategy.name)?;
-        let first_node = self.source().scenario.cluster.nodes.first()?;
-        let shortcut = if entry.options.iter().any(|option| option.name == "initial_leader") {
-            format!(", or pass `--set strategy.options.initial_leader={first_node}`")
-        } else {
-            String::new()
-        };
-        (i128::from(elected.0) > i128::from(last_call))
-            .then(|| format!("There was no leader until {elected}. Call the operations later{shortcut}."))
+        if i128::from(elected.0) <= i128::from(last_call) {
+            return None;
+        }
+        let (source, strategy) = (self.source(), &self.variant().strategy);
+        let entry = source.strategies.iter().find(|entry| entry.name == strategy.name)?;
+        let remedy = format!("There was no leader until {elected}. Call the operations later");
+        if entry.options.iter().all(|option| option.name != OPTION) || strategy.options.contains_key(OPTION) {
+            return Some(paragraph("  ", &format!("{remedy}."), style));
+        }
+        let option = format!("`--set strategy.options.{OPTION}={}`", source.scenario.cluster.nodes.first()?);
+        Some(paragraph("  ", &format!("{remedy}, or pass"), style) + &paragraph("  ", &option, style))
     }
 
     fn key_events(&self, content: &ReportContent, is_verbose: bool, style: Style) -> String {

@@ -35,7 +35,7 @@ impl Merge {
             ensure_superseded(output, &results.header).map_err(Error::occupied)?;
         }
         let mut outputs = Outputs::new(&inputs);
-        let file = SweepFile::open(output, &mut outputs)?.with_default_format(output, shards[0].format);
+        let file = SweepFile::open(output, &mut outputs)?.with_format_for_device(output, shards[0].format);
         if file.format != shards[0].format {
             return Err(Error::OutputFormat(output.to_owned()));
         }

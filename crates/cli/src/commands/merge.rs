@@ -45,10 +45,16 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     Ok(exit.strict_sweep(args.strict, &results))
 }
 
-/// Says how to replay the first failure of a sweep. Its file does not record where the scenario is, so the command is incomplete.
+/// Says how to replay a failure of a sweep. Its file does not record where the scenario is, so the command is incomplete.
 fn print_replay_hint(results: &Results, style: Style) {
     let mut sweep_rows = results.rows().filter(|row| row.causes().is_empty());
-    let Some((row, (seed, _))) = sweep_rows.find_map(|row| Some((row, row.first_failure()?))) else { return };
+    let failing_seed = |row: Row<'_>| {
+        let summary = row.summary();
+        let violation = summary.first_violation.filter(|_| results.expectation().is_none());
+        let run_failure = summary.troubles.values().map(|&(_, seed, _)| seed).min();
+        row.first_unexpected_seed().or(violation).or(run_failure)
+    };
+    let Some((row, seed)) = sweep_rows.find_map(|row| Some((row, failing_seed(row)?))) else { return };
     let option = |name: &str, value: &str| format!("--{name} {}", quote(value.as_ref(), style));
     let mut options = vec![option("variant", row.variant())];
     options.extend(row.parameters().iter().map(|(path, value)| {
@@ -56,7 +62,7 @@ fn print_replay_hint(results: &Results, style: Style) {
     }));
     options.extend(results.injected_bugs().iter().map(|bug| option("inject-bug", bug)));
     note(&format!(
-        "hint: to replay the first failure, give `{} run` the sweep's scenario or flags, and `{} --seed {seed}`",
+        "hint: to replay a failure, give `{} run` the sweep's scenario or flags, and `{} --seed {seed}`",
         source::executable(style),
         sanitize(&options.join(" "), style)
     ));

@@ -51,6 +51,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         output.line(&format!("Replay: {command}"))?;
     }
     output.flush()?;
+    render::note_harmless_replays(&results, output.style);
     match plot.zip(args.plot.as_deref()) {
         Some((plot, _)) if !results.is_interrupted() => plot.write(&results, &args.style.to_style())?,
         Some((_, path)) => note(&format!("interrupted: the plot `{}` was not written", display_path(path))),

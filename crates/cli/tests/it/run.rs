@@ -354,8 +354,8 @@ fn scenario_errors_show_their_location() {
 fn operations_before_the_first_election_get_a_remedy_that_works() {
     let dir = TestDir::new();
     dir.anachron("new early").run().assert_code(0);
-    let output = dir.anachron("run early.json --set strategy=raft --width 200").run().assert_code(5);
-    let remedy = output.find_line("  There was no leader until").split('`').nth(1).expect("an option");
+    let output = dir.anachron("run early.json --set strategy=raft").run().assert_code(5);
+    let remedy = output.find_line("  `--set ").trim_matches([' ', '`']);
     dir.anachron(&format!("run early.json --set strategy=raft {remedy} --strict")).run().assert_code(0);
 }
 

@@ -47,6 +47,18 @@ fn output_is_identical_across_threads_and_shards() {
 }
 
 #[test]
+fn a_run_that_only_diverged_is_not_called_a_failure() {
+    let dir = TestDir::new();
+    let sweep =
+        dir.anachron("sweep --strategy abd --nodes 5 --seed-count 1 --out abd.jsonl").run().assert_code(0);
+    sweep
+        .assert_stdout_has("Replay: ")
+        .assert_stderr_has("note: the replay of `abd` shows a run that diverged");
+    let merged = dir.anachron("merge abd.jsonl --out all.jsonl --strict").run().assert_code(0);
+    assert!(!merged.stderr.contains("failure"), "{}", merged.stderr);
+}
+
+#[test]
 fn merge_says_how_to_replay_a_failure() {
     let dir = fixture();
     dir.anachron("sweep rough.json --seeds 12..24 --vary cluster.nodes=3,4 --out one.csv")

@@ -37,7 +37,7 @@ impl SweepFile {
     }
 
     /// Selects `format` for a device or a pipe whose `path` has no extension, such as `/dev/null`.
-    pub(crate) fn with_default_format(self, path: &Path, format: Format) -> Self {
+    pub(crate) fn with_format_for_device(self, path: &Path, format: Format) -> Self {
         if path.extension().is_none() && !self.main.is_regular() { Self { format, ..self } } else { self }
     }
 

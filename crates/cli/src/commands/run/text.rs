@@ -98,19 +98,22 @@ pub(super) fn next_steps(report: &Report<'_>, args: &RunArgs, style: Style) -> S
     } else if args.scenario.is_none() && report.status() == Status::Pass {
         paragraph("", "Try `sweep` in place of `run` to test many seeds, or `-v` for details.", style)
     } else {
-        suggestion(report, args.seed, style)
+        suggestion(report, args, style)
     };
     advice + &lines.join("\n") + "\n"
 }
 
 /// Suggests the variants to try next, as many as fit on one line.
-fn suggestion(report: &Report<'_>, seed: Option<u64>, style: Style) -> String {
-    let Some(Advice { variants, purpose, .. }) = report.advice(seed) else {
+fn suggestion(report: &Report<'_>, args: &RunArgs, style: Style) -> String {
+    let Some(Advice { variants, purpose, .. }) = report.advice(args.seed) else {
         return paragraph("", "Try `-v` for details.", style);
     };
     let flags: Vec<String> =
         variants.iter().map(|variant| crate::source::option("variant", &variant.name)).collect();
-    let line = |flags: &[String]| format!("Try {} {purpose}, or `-v` for details.", flags.join(" or "));
+    // Another variant gives another run.
+    let condition = if args.expect_run.is_some() { " instead, without `--expect-run`," } else { "" };
+    let line =
+        |flags: &[String]| format!("Try {}{condition} {purpose}, or `-v` for details.", flags.join(" or "));
     let all = line(&flags);
     paragraph("", &if text::width(&all) <= style.width { all } else { line(&flags[..1]) }, style)
 }

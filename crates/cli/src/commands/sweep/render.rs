@@ -167,6 +167,22 @@ pub(crate) fn print_warnings(results: &Results, output: &mut Output) -> io::Resu
     Ok(())
 }
 
+/// Names the variants whose replay command shows no failure, but only a run that diverged or was stuck.
+pub(super) fn note_harmless_replays(results: &Results, style: Style) {
+    let is_harmless = |variant: &&str| {
+        let mut rows = results.rows().filter(|row| row.variant() == *variant);
+        rows.find(|row| row.first_failure().is_some()).is_some_and(|row| {
+            row.summary().violations + row.summary().undecided + row.failed() + row.unexpected() == 0
+        })
+    };
+    for variant in results.variants().into_iter().filter(is_harmless) {
+        note(&format!(
+            "note: the replay of `{}` shows a run that diverged or was stuck, which is a failure only if `expect` forbids it",
+            text::sanitize(variant, style)
+        ));
+    }
+}
+
 fn decided_runs(summary: &Summary) -> u64 {
     summary.seeds - summary.undecided
 }

@@ -75,6 +75,13 @@ fn variant_that_fails_with_this_seed_is_not_suggested() {
 }
 
 #[test]
+fn advice_after_a_replay_says_to_omit_the_fingerprint() {
+    let output = anachron(FAILOVER).run();
+    let replay = output.find_line("Replay: anachron ").trim_start_matches("Replay: anachron ");
+    anachron(&format!("{replay} --width 200")).run().assert_stdout_has("instead, without `--expect-run`,");
+}
+
+#[test]
 fn overrides_apply_to_the_advice() {
     // The partition starts too late for the anomaly.
     let output = anachron(&format!("{FAILOVER} --set faults.0.at=30ms")).run().assert_code(0);
