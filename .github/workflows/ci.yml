@@ -22,15 +22,14 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The API compatibility check needs the earlier releases.
+          # Only the workspaces that changed since the last release are linted.
           fetch-depth: 0
       - uses: dtolnay/rust-toolchain@1.95.0
         with:
           components: clippy, rustfmt
-          targets: x86_64-pc-windows-msvc
       - uses: taiki-e/install-action@v2
         with:
-          tool: cargo-deny, cargo-nextest, cargo-semver-checks@0.51.0
+          tool: cargo-deny, cargo-nextest
       - uses: mamba-org/setup-micromamba@v2
       - name: Install the tools and servers that tests use
         run: |
@@ -41,6 +40,25 @@ jobs:
       - run: .ci/run
         env:
           ANACHRON_REQUIRE_ROOTS: 1
+
+  compatibility:
+    name: API compatibility and Windows warnings
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The API is compared with that of the last release.
+          fetch-depth: 0
+      - uses: dtolnay/rust-toolchain@1.95.0
+        with:
+          targets: x86_64-pc-windows-msvc
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-semver-checks@0.51.0
+      - run: cargo xtask test "semver of the last release" "portability to Windows"
+        env:
+          ANACHRON_STRICT_SKIPS: 1
 
   platforms:
     name: Fingerprints (${{ matrix.os }})

@@ -30,7 +30,7 @@ jobs:
     name: Release tier
     needs: metadata
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 180
     env:
       ANACHRON_INSTALL: 1
       ANACHRON_STRICT_SKIPS: 1
@@ -46,12 +46,13 @@ jobs:
           targets: x86_64-pc-windows-msvc, aarch64-apple-darwin, aarch64-unknown-linux-gnu
       - uses: taiki-e/install-action@v2
         with:
-          tool: cargo-nextest
+          tool: cargo-nextest, cargo-semver-checks@0.51.0
       - uses: mamba-org/setup-micromamba@v2
       - name: Install the tools that tests use
         run: |
           sudo apt-get update
           sudo DEBIAN_FRONTEND=noninteractive apt-get install -y busybox-static gdb librsvg2-bin strace tshark umoci \
+            etcd-server nftables postgresql redis-sentinel redis-server \
             gcc-aarch64-linux-gnu gcc-mingw-w64-x86-64-win32 libc6-dev-arm64-cross qemu-user wine wine64
       - name: Allow the user namespaces that private roots need
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0

@@ -21,11 +21,20 @@ POSTGRESQL = max(Path("/usr/lib/postgresql").glob("*/bin"), default=Path("/usr/l
 EXAMPLES = [
     pytest.param("etcd", "etcd", [], "READS=serializable", id="etcd"),
     pytest.param(
-        "redis-sentinel", "redis-sentinel", [], "REPLICA_PRIORITY=100", id="redis-sentinel", marks=pytest.mark.long
+        "redis-sentinel",
+        "redis-sentinel",
+        [],
+        "REPLICA_PRIORITY=100",
+        id="redis-sentinel",
+        marks=pytest.mark.long,
     ),
     pytest.param(
-        "postgresql", str(POSTGRESQL / "postgres"), ["--env", f"BIN={POSTGRESQL}"], "READ_FROM=standby",
-        id="postgresql", marks=pytest.mark.long,
+        "postgresql",
+        str(POSTGRESQL / "postgres"),
+        ["--env", f"BIN={POSTGRESQL}"],
+        "READ_FROM=standby",
+        id="postgresql",
+        marks=pytest.mark.long,
     ),
 ]
 

@@ -34,7 +34,7 @@ pub(crate) fn lint_all_workspaces(root: &Path, counts: &mut Counts) -> Result<()
 
 /// Lints the separate workspaces whose Rust files changed since the last release, or all of them if Git cannot tell.
 ///
-/// The others use only the released API, which the semver step protects.
+/// The others use only the released API, and the release tier lints them too.
 pub(crate) fn lint_changed_workspaces(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let is_changed = |workspace: &&str| {
         let mut git = Command::new("git");

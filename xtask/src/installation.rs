@@ -21,12 +21,15 @@ const ARCHIVE_FILES: [&str; 6] = [
     dist::THIRD_PARTY_LICENCES,
 ];
 
-/// Turns off optimization, which has no effect on which files a build needs. The archive's binary covers optimized code.
-const UNOPTIMIZED: [(&str, &str); 3] = [
-    ("CARGO_PROFILE_DEV_OPT_LEVEL", "0"),
-    ("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0"),
-    ("CARGO_PROFILE_RELEASE_LTO", "off"),
-];
+/// Makes the Cargo builds of `command` use `work_dir`, and turns off optimization, which has no effect on which files a build
+/// needs. The archive's binary covers optimized code.
+fn unoptimized<'a>(command: &'a mut Command, work_dir: &Path) -> &'a mut Command {
+    command.env("CARGO_TARGET_DIR", work_dir).envs([
+        ("CARGO_PROFILE_DEV_OPT_LEVEL", "0"),
+        ("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0"),
+        ("CARGO_PROFILE_RELEASE_LTO", "off"),
+    ])
+}
 
 /// Packages and verifies every crate as for crates.io, installs the binary from the packages, and runs the
 /// catalogue with it.
@@ -47,8 +50,8 @@ pub(crate) fn check_crates(root: &Path, counts: &mut Counts) -> Result<(), Strin
 /// Runs `cargo install anachron-cli` against a local registry, and returns the path of the binary.
 fn install_from_crates(root: &Path, work_dir: &Path) -> Result<PathBuf, String> {
     let mut package = cargo(root);
-    package.args(["package", "--workspace", "--locked", "--allow-dirty", "--quiet", "--target-dir"]);
-    run_command(package.arg(work_dir).env("CARGO_PROFILE_DEV_DEBUG", "false").envs(UNOPTIMIZED))?;
+    package.args(["package", "--workspace", "--locked", "--allow-dirty", "--quiet"]);
+    run_command(unoptimized(&mut package, work_dir).env("CARGO_PROFILE_DEV_DEBUG", "false"))?;
 
     let registry = work_dir.join("registry");
     dist::vendor(root, &registry)?;
@@ -60,7 +63,7 @@ fn install_from_crates(root: &Path, work_dir: &Path) -> Result<PathBuf, String> 
     }
     let mut install = cargo(work_dir);
     install.args(["install", "--quiet", "--locked", "anachron-cli", "--root"]).arg(work_dir);
-    install.args(["--config", "source.crates-io.replace-with='packages'"]).envs(UNOPTIMIZED);
+    unoptimized(&mut install, work_dir).args(["--config", "source.crates-io.replace-with='packages'"]);
     run_command(install.args(["--config", &format!("source.packages.directory='{}'", registry.display())]))?;
     Ok(work_dir.join("bin").join(binary::file_name()))
 }
@@ -80,13 +83,12 @@ pub(crate) fn check_git_installs(root: &Path, counts: &mut Counts) -> Result<(),
 fn install_from_git(url: &str, work_dir: &Path) -> Result<(), String> {
     let mut install = cargo(work_dir);
     install.args(["install", "--quiet", "--locked", "--git", url, "anachron-cli", "--root"]).arg(work_dir);
-    run_command(install.envs(UNOPTIMIZED))?;
+    run_command(unoptimized(&mut install, work_dir))?;
     run_smoke_test(&mut Command::new(work_dir.join("bin").join(binary::file_name())))?;
 
     let scripts = tools::create_venv(&work_dir.join("venv"))?;
-    run_command(
-        tools::pip_install(&scripts).current_dir(work_dir).envs(UNOPTIMIZED).arg(format!("git+{url}")),
-    )?;
+    let mut pip = tools::pip_install(&scripts);
+    run_command(unoptimized(&mut pip, work_dir).current_dir(work_dir).arg(format!("git+{url}")))?;
     run_smoke_test(Command::new(scripts.join("anachron")).env("PATH", &scripts))
 }
 

@@ -71,7 +71,7 @@ fn run_with(root: &Path, counts: &mut Counts, variables: &[(&str, &str)]) -> Res
     let output =
         test.stderr(Stdio::inherit()).output().map_err(|error| format!("cannot run `node`: {error}"))?;
     let stdout = String::from_utf8_lossy(&output.stdout);
-    // This has the duration of every test.
+    // Save the output, which has the duration of every test.
     dist::write(&out_dir.join("tests.tap"), &stdout)?;
     let count = |name: &str| {
         let line = stdout.lines().rev().find_map(|line| line.strip_prefix(name));

@@ -78,6 +78,7 @@ fn find_semver_checks(root: &Path, work_dir: &Path) -> Result<Option<PathBuf>, S
         SEMVER_CHECKS_VERSION,
     ]);
     install.args(["--config", r#"profile.dev.package."*".opt-level=0"#]);
+    install.env_remove("CARGO_TARGET_DIR");
     run_command(install.arg("--root").arg(work_dir).env("CARGO_PROFILE_DEV_DEBUG", "false"))?;
     Ok(Some(local))
 }

@@ -70,7 +70,7 @@ pub(crate) enum OnFailure {
 
 /// Runs `phases`, then prints the timings and the skipped checks. The error lists every failure.
 ///
-/// `idle_steps` run alongside all phases at the lowest priority, on the CPU time that the others leave unused. Their output
+/// `idle_steps` run alongside all phases, on Unix at the lowest priority, and so on the CPU time that the others leave unused. Their output
 /// is printed last, and that of a phase's background steps at the end of the phase.
 pub(crate) fn run_all(
     phases: &[Phase<'_>],
