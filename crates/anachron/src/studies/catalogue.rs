@@ -344,11 +344,18 @@ impl VariantResult<'_> {
         self.source.replay_command(self.variant, mismatch.seed, mismatch.fingerprint)
     }
 
+    /// Names a seed of a `within` range that has the expected result, if the variant's own seed does not.
+    fn suggest_seed(&self, mismatch: &Mismatch) -> Option<String> {
+        let own = self.variant.seed;
+        let found = self.verification.found_at.filter(|&found| mismatch.seed == own && found != own)?;
+        Some(format!("; the variant's own seed ({own}) must have the result too, so try `\"seed\": {found}`"))
+    }
+
     /// Returns every reason why the variant did not pass.
     fn problems(&self) -> impl Iterator<Item = Problem> {
         let unmet = self.verification.missed.iter().map(|mismatch| Problem {
             field: mismatch.field,
-            text: describe_mismatch(mismatch),
+            text: describe_mismatch(mismatch) + &self.suggest_seed(mismatch).unwrap_or_default(),
             replay: self.replay(mismatch),
         });
         let doubts = if self.is_strict { self.verification.coverage.warnings() } else { Vec::new() };

@@ -82,6 +82,22 @@ fn advice_after_a_replay_says_to_omit_the_fingerprint() {
 }
 
 #[test]
+fn a_variant_whose_own_seed_passes_is_given_one_that_fails() {
+    let dir = TestDir::new();
+    let catalogue = |seed: &str| {
+        let scenario = r#"{"clients": [{"name": "c", "count": 2, "node": "round-robin", "workload": {"operations": 3}}],
+            "cluster": {"network": {"latency": "20ms"}},
+            "variants": [{"strategy": {"name": "lamport", "options": {"r": 1, "w": 1}}, SEED,
+                "expect": {"verdict": "not-linearizable", "seeds": {"from": 0, "to": 50, "occurs": "within"}}}]}"#;
+        dir.write("s.json", scenario.replace("SEED", seed));
+        dir.anachron("catalogue s.json --junit s.xml").run()
+    };
+    catalogue(r#""seed": 3"#).assert_code(1);
+    let advice = dir.read("s.xml").replace("&quot;", "\"");
+    catalogue(advice.split('`').nth(1).expect("a seed is suggested")).assert_code(0);
+}
+
+#[test]
 fn overrides_apply_to_the_advice() {
     // The partition starts too late for the anomaly.
     let output = anachron(&format!("{FAILOVER} --set faults.0.at=30ms")).run().assert_code(0);
