@@ -13,6 +13,7 @@ mod build;
 mod meaning;
 mod store;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_vocabulary::command::Command;
@@ -86,7 +87,7 @@ impl Updates {
     /// If a condition or a result cannot be checked.
     pub(super) fn finish(mut self, reading: &mut Reading, options: &ReadOptions) -> ParseResult<()> {
         let Parsed { history, notes, .. } = &mut reading.parsed;
-        self.drop_unset_fields();
+        self.drop_unset_fields(history);
         let has_batches = store::has_batches(history);
         notes.extend(self.fill_omitted_flags(history));
         if let Some(at) = self.entries.values().next().map(|entry| entry.at) {
@@ -172,7 +173,7 @@ impl Updates {
 
     /// Removes the results that a kind of operation never sets. Go writes every field of a struct, and a table has
     /// every column in every row, so each put may have `"Found":false` or a previous value of `null`.
-    fn drop_unset_fields(&mut self) {
+    fn drop_unset_fields(&mut self, history: &History) {
         let (mut set, mut on_writes) = (BTreeSet::new(), BTreeSet::new());
         for entry in self.entries.values() {
             for detail in &entry.details.fields {
@@ -184,6 +185,14 @@ impl Updates {
                 }
             }
         }
+        // An unset field has the zero of its type. Among strings, a delete's `false` or 0 is therefore an answer.
+        let stored = LazyCell::new(|| {
+            let values = history.records.iter().filter_map(|record| record.operation.arguments().pop());
+            values.fold([false; 2], |[flags, numbers], value| {
+                [flags || is_flag(&value), numbers || is_number(&value)]
+            })
+        });
+        let is_stored_type = |zero: &Value| (!is_flag(zero) || stored[0]) && (!is_number(zero) || stored[1]);
         self.entries.retain(|_, entry| {
             let (verb, is_conditional) = (entry.verb, entry.is_conditional());
             entry.details.fields.retain(|detail| {
@@ -194,7 +203,7 @@ impl Updates {
                     _ if is_conditional || verb.is_command() => false,
                     _ if verb == Verb::Delete => {
                         detail.side == Side::Response && on_writes.contains(&detail.path)
-                            || detail.path.eq_ignore_ascii_case("value")
+                            || detail.path.eq_ignore_ascii_case("value") && is_stored_type(&detail.value)
                     }
                     Role::Flag(_) => {
                         // The flags of reads and compare-and-sets have already been applied, so they are not in `set`.
@@ -209,6 +218,18 @@ impl Updates {
             });
             !entry.details.fields.is_empty() || verb.is_command()
         });
+    }
+}
+
+fn is_flag(value: &Value) -> bool {
+    matches!(value, Value::Literal(text) if matches!(&**text, "true" | "false"))
+}
+
+fn is_number(value: &Value) -> bool {
+    match value {
+        Value::Integer(_) => true,
+        Value::Literal(text) => text.parse::<f64>().is_ok(),
+        _ => false,
     }
 }
 

@@ -55,6 +55,8 @@ previous=old: put 'arg':'p','old':null; put 'arg':'q','old':<'p'|'z'>
 getset 'arg':'p','ret':null; getset 'arg':'q','ret':<'p'|null>
 put 'arg':'p'; del 'ret':1; del 'ret':<0|1>
 put 'arg':'p'; delete 'deleted':<true|false>
+put 'arg':'p'; delete 'value':<true|false>
+put 'arg':'p'; delete 'value':<1|0>
 put 'arg':'p'; delete 'found':true; delete 'found':<false|true>
 put 'arg':'p'; delete 'ret':{'count':1}; delete 'ret':{'count':<0|1>}
 put 'arg':'p'; remove 'ret':'p'; remove 'ret':<null|'p'>
