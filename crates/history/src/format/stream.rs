@@ -118,6 +118,7 @@ impl LineReader {
         notes.extend(self.dialect.inferred.note());
         notes.extend(self.successes.note());
         self.translator.iter().for_each(|translator| translator.add_notes(&mut notes));
+        ignored::consolidate(&mut notes, self.dialect.naming());
         notes.extend((!self.declared.is_empty()).then(|| Note::DeclaredIgnored(self.declared.clone())));
         let line = usize::try_from(self.lines).unwrap_or(usize::MAX);
         notes.extend(self.truncated.then_some(Note::LastLineCut { line }));

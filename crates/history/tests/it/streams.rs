@@ -155,3 +155,15 @@ fn compact_reader_leaves_a_write_without_argument_to_the_parser() {
     assert!(anachron_history::CompactReader::default().read(line).is_none());
     assert!(parse(line, None).is_err());
 }
+
+#[test]
+fn a_strict_stream_accepts_an_ignored_field_that_looks_like_a_result() {
+    let mut options = anachron_history::ReadOptions::default();
+    (options.names, options.strict) = ("outcome=state or ok,ignore=result".parse().unwrap(), true);
+    let mut reader = LineReader::with_options(&options);
+    for state in ["ok", "unknown", "ok"] {
+        let line = format!(r#"{{"f":"write","arg":1,"call":1,"return":2,"state":"{state}","result":"go"}}"#);
+        reader.read(line.as_bytes()).unwrap();
+    }
+    reader.require_metadata().unwrap();
+}
