@@ -21,11 +21,26 @@ pub(crate) enum Activity {
 }
 
 pub(crate) fn activity(thread: u32) -> Activity {
+    activity_if(thread, || true)
+}
+
+/// Like [`activity`], but slower, and never mistakes a runnable thread for a sleeping one.
+///
+/// The kernel marks a thread as sleeping before it tests whether it must wait, as in `wait4`. A thread that is preempted
+/// then keeps the mark until it gets a CPU again. Reading `syscall` waits until it has either blocked or lost the mark.
+pub(crate) fn settled_activity(thread: u32) -> Activity {
+    activity_if(thread, || {
+        !fs::read(format!("/proc/{thread}/syscall")).is_ok_and(|call| call.starts_with(b"running"))
+    })
+}
+
+/// Reads a thread's activity. It counts as sleeping only if `is_blocked` confirms that.
+fn activity_if(thread: u32, is_blocked: impl Fn() -> bool) -> Activity {
     let Ok(stat) = fs::read_to_string(format!("/proc/{thread}/stat")) else { return Activity::Exited };
     // The fields follow the command name, which may contain any character, including parentheses.
     let mut fields = stat.rsplit(") ").next().unwrap_or_default().split(' ');
     match fields.next() {
-        Some("S") => Activity::Sleeping,
+        Some("S") if is_blocked() => Activity::Sleeping,
         Some("Z" | "X") | None => Activity::Exited,
         Some(_) => {
             let cpu_ticks = fields.skip(10).take(2).filter_map(|ticks| ticks.parse::<u64>().ok()).sum();

@@ -26,7 +26,7 @@ use crate::linux::launcher::Launcher;
 use crate::linux::patches::Patches;
 use crate::linux::pipes::{Input, Output, enlarge};
 use crate::linux::policy::Policy;
-use crate::linux::proc::{Activity, activity, process_and_parent, threads_and_children};
+use crate::linux::proc::{Activity, activity, process_and_parent, settled_activity, threads_and_children};
 use crate::linux::scheduler::Scheduler;
 use crate::linux::signals::has_awaited_signal;
 use crate::linux::sockets::Sockets;
@@ -528,7 +528,7 @@ impl Supervisor {
         let mut exited = Vec::new();
         for index in 0..self.threads.all.len() {
             let Thread { id, process, state: State::Running, .. } = self.threads.all[index] else { continue };
-            match activity(id) {
+            match settled_activity(id) {
                 Activity::Busy { cpu_ticks: ticks } => cpu_ticks += ticks,
                 // The thread may have filled an output pipe again. The pipe's size must not affect which thread runs next.
                 Activity::Sleeping if self.read_output() => return,
@@ -574,8 +574,10 @@ impl Supervisor {
     fn register_sleeping_threads(&mut self) {
         let ids = self.threads.processes.iter().flat_map(|process| threads_and_children(process.id));
         let unknown: Vec<u32> = ids.filter(|id| self.threads.position(*id).is_none()).collect();
-        let live =
-            unknown.into_iter().map(|id| (id, activity(id))).filter(|(_, state)| *state != Activity::Exited);
+        let live = unknown
+            .into_iter()
+            .map(|id| (id, settled_activity(id)))
+            .filter(|(_, state)| *state != Activity::Exited);
         let live: Vec<(u32, Activity)> = live.collect();
         if live.is_empty() && !self.is_vfork_starting() {
             self.threads.unregistered = 0;

@@ -65,7 +65,7 @@ fn go_program_is_deterministic() {
 fn time_does_not_advance_while_vfork_waits_for_cpu() {
     let transcript = under_load(|| Some(run_until(&mut start(c_program("vforks"), 1)?, &[], 1_000)));
     let Some(transcript) = transcript else { return };
-    assert_eq!(transcript.lines, [(0.0, "children 200".to_owned())]);
+    assert_eq!(transcript.lines, [(0.0, "children 200".to_owned())], "{:?}", transcript.status);
 }
 
 /// A child that inherited the files of other simulations would keep them open until its `exec`.
