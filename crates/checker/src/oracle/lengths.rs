@@ -61,8 +61,12 @@ fn small_history(rng: &mut TestRng) -> History {
         9 => Operation::Write(7.into()),
         _ => Operation::CompareAndSet { expected: text(rng), new: text(rng) },
     };
-    let mut history =
-        record((0..8).map(operation).collect(), rng.choose(&[5, 20, 40]), rng.choose(&[0, 200, 500]), rng);
+    let mut operations: Vec<Operation> = (0..8).map(operation).collect();
+    // Without an append that returns a length, a key has another check, and other rules for its counterexamples.
+    if !operations.iter().any(Command::is_encoded_in) {
+        operations[0] = append("a".into());
+    }
+    let mut history = record(operations, rng.choose(&[5, 20, 40]), rng.choose(&[0, 200, 500]), rng);
     for _ in 0..rng.below(5) {
         match &mut history.records[rng.index(8)].outcome {
             Outcome::Ok(Reply::Value(Value::Integer(length))) => *length += rng.below_i64(7) - 3,
