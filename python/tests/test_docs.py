@@ -55,6 +55,7 @@ def test_python_reference_examples(root: Path, tmp_path: Path, monkeypatch: pyte
     assert (tmp_path / "all.jsonl").read_bytes() == namespace["sweep"].file.read_bytes()
 
 
+@pytest.mark.long
 def test_redis_example_finds_stale_reads(root: Path, tmp_path: Path) -> None:
     pytest.importorskip("redis")
     if shutil.which("redis-server") is None:

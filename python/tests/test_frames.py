@@ -234,6 +234,7 @@ def test_datetime_columns_are_supported() -> None:
     )
 
 
+@pytest.mark.long
 def test_frame_verdict_matches_run_for_every_scenario(root: Path) -> None:
     scenarios = [
         json.loads(file.read_text()) for file in root.glob("scenarios/*.json") if file.stem != "schema"

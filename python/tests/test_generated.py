@@ -14,6 +14,8 @@ import anachron as an
 # One round has every mode.
 ROUNDS = 10 if os.environ.get("ANACHRON_ALL_CASES") else 1
 
+ENGINES = [pytest.param(3, marks=pytest.mark.long), 4]
+
 
 def cases(engine):
     program = os.environ["ANACHRON_PROGRAM"]
@@ -44,7 +46,7 @@ def observed(coverage):
     return {name: value for name, value in coverage.items() if name != "options"}
 
 
-@pytest.mark.parametrize("engine", [3, 4])
+@pytest.mark.parametrize("engine", ENGINES)
 def test_commands_agree_and_safe_modes_pass(tmp_path, engine):
     counts = Counter()
     for seed, case in cases(engine):
@@ -73,7 +75,7 @@ def test_commands_agree_and_safe_modes_pass(tmp_path, engine):
     assert counts["violations"] >= ROUNDS, counts
 
 
-@pytest.mark.parametrize("engine", [3, 4])
+@pytest.mark.parametrize("engine", ENGINES)
 def test_removing_what_is_idle_leaves_the_history_unchanged(tmp_path, engine):
     counts = Counter()
     for seed, case in cases(engine):

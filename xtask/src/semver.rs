@@ -19,16 +19,11 @@ pub(crate) const EARLIER_RELEASES: &[&str] = &["8f4f13f", "a9be2f9b", "8c6ad1e6"
 /// The version of `cargo-semver-checks` that CI installs. It must support the toolchain's rustdoc format.
 const SEMVER_CHECKS_VERSION: &str = "0.51.0";
 
-/// Generates the rustdoc JSON of the current revision, and returns its directory. Fails if rustdoc warns about any item of a
-/// library.
-pub(crate) fn document(root: &Path) -> Result<PathBuf, String> {
-    rustdoc_json(root, &target_dir(root).join("semver/current"), "--deny=warnings")
-}
-
-/// Fails if the public API of any crate has a breaking change since one of `releases`.
+/// Fails if the public API of any crate has a breaking change since one of `releases`, or if rustdoc warns about any
+/// item of a library.
 pub(crate) fn check(root: &Path, releases: &[&str], counts: &mut Counts) -> Result<(), String> {
     let work_dir = target_dir(root).join("semver");
-    let current = document(root)?;
+    let current = rustdoc_json(root, &work_dir.join("current"), "--deny=warnings")?;
     let Some(tool) = find_semver_checks(root, &work_dir)? else {
         counts.skip("API compatibility: run `cargo install --locked cargo-semver-checks`");
         return Ok(());

@@ -59,7 +59,8 @@ const EMULATION_HINT: &str =
 const SEPARATE_WORKSPACES_HINT: &str =
     "each separate workspace has its own Cargo.lock, which `cargo check` updates";
 
-const SEMVER_HINT: &str = "keep each released item as a deprecated alias in its crate's renamed.rs";
+const SEMVER_HINT: &str =
+    "fix rustdoc's warnings, and keep each released item as a deprecated alias in its crate's renamed.rs";
 
 const PYTHON_HINT: &str = "see the section on the Python package in CONTRIBUTING.md";
 
@@ -85,11 +86,6 @@ const SLOW_IDLE_STEPS: &[Step] = &[
         name: "changed workspaces",
         hint: SEPARATE_WORKSPACES_HINT,
         run: compatibility::lint_changed_workspaces,
-    },
-    Step {
-        name: "documentation",
-        hint: "fix rustdoc's warnings",
-        run: |root, _| semver::document(root).map(drop),
     },
 ];
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EXPERIMENTS } from "./experiments.mjs";
+import { sample } from "./sample.mjs";
 import { visit } from "./visit.mjs";
 import { importSources } from "./wasm.mjs";
 
@@ -14,7 +15,8 @@ test("every suggestion has the result that it promises", async (context) => {
   );
   const { page, user, close } = await visit("index.html#playground&play");
   await user.settle();
-  for (const { id, title } of PRESETS)
+  const sampled = sample(PRESETS.map(({ id }) => id));
+  for (const { id, title } of PRESETS.filter(({ id }) => sampled.includes(id)))
     await context.test(id, async () => {
       await user.pressInPanel("Start over");
       await user.playground.getByLabel("Strategy").selectOption({ label: title });
