@@ -87,7 +87,7 @@ impl Updates {
     /// If a condition or a result cannot be checked.
     pub(super) fn finish(mut self, reading: &mut Reading, options: &ReadOptions) -> ParseResult<()> {
         let Parsed { history, notes, .. } = &mut reading.parsed;
-        self.drop_unset_fields(history);
+        notes.extend(self.drop_unset_fields(history));
         let has_batches = store::has_batches(history);
         notes.extend(self.fill_omitted_flags(history));
         if let Some(at) = self.entries.values().next().map(|entry| entry.at) {
@@ -173,7 +173,9 @@ impl Updates {
 
     /// Removes the results that a kind of operation never sets. Go writes every field of a struct, and a table has
     /// every column in every row, so each put may have `"Found":false` or a previous value of `null`.
-    fn drop_unset_fields(&mut self, history: &History) {
+    ///
+    /// A store whose deletes never find their key may write the same bytes, so there is a note if that is possible.
+    fn drop_unset_fields(&mut self, history: &History) -> Option<Note> {
         let (mut set, mut on_writes) = (BTreeSet::new(), BTreeSet::new());
         for entry in self.entries.values() {
             for detail in &entry.details.fields {
@@ -193,6 +195,7 @@ impl Updates {
             })
         });
         let is_stored_type = |zero: &Value| (!is_flag(zero) || stored[0]) && (!is_number(zero) || stored[1]);
+        let mut is_ambiguous = false;
         self.entries.retain(|_, entry| {
             let (verb, is_conditional) = (entry.verb, entry.is_conditional());
             entry.details.fields.retain(|detail| {
@@ -214,10 +217,20 @@ impl Updates {
                     Role::Previous => false,
                     _ => detail.side == Side::Response,
                 };
-                !may_be_unset || set.contains(&(verb, detail.path.clone()))
+                let is_kept = !may_be_unset || set.contains(&(verb, detail.path.clone()));
+                is_ambiguous |= !is_kept
+                    && verb == Verb::Delete
+                    && !matches!(detail.side, Side::Request | Side::Response)
+                    && (is_flag(&detail.value) || is_number(&detail.value));
+                is_kept
             });
             !entry.details.fields.is_empty() || verb.is_command()
         });
+        is_ambiguous.then(|| Note::ResultsAs {
+            operation: Verb::Delete.to_string(),
+            meaning: "unset, because its value is always 0 or `false`; pass `--names delete.ret=FIELD` if that field says \
+                      whether the key existed",
+        })
     }
 }
 

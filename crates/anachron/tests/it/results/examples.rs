@@ -149,6 +149,24 @@ fn a_field_that_cannot_be_checked_is_named_and_can_be_ignored() {
 }
 
 #[test]
+fn a_delete_result_that_may_be_unset_has_a_note_whose_advice_checks_it() {
+    let has_advice = |report: &Report| report.notes().iter().any(|note| note.contains("delete.ret=FIELD"));
+    for operations in ["put 'value':5; delete 'value':0", "put 'value':true; delete 'value':false"] {
+        let report = check("", operations).unwrap();
+        assert!(report.verdict() == Verdict::Pass && has_advice(&report), "{report}");
+        let report = check("delete.ret=value", operations).unwrap();
+        assert!(report.verdict() == Verdict::Violation && !has_advice(&report), "{report}");
+    }
+    check("delete.ret=value", "delete 'value':0; put 'value':5; get 'value':5").unwrap().assert();
+    for operations in
+        ["put 'value':5; delete 'value':1; delete 'value':0", "put 'value':5; delete 'value':null"]
+    {
+        let report = check("", operations).unwrap();
+        assert!(report.verdict() == Verdict::Pass && !has_advice(&report), "{report}");
+    }
+}
+
+#[test]
 fn metadata_passes_in_files_and_streams() {
     for fields in [
         "'ret':'OK'",
