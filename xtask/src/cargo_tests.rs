@@ -159,8 +159,10 @@ fn forward_output(
 /// tests run: 3 passed, 1 failed, 0 skipped`).
 fn parse_summary(line: &str) -> Option<Counts> {
     let line = strip_ansi(line);
+    // Nextest indents the output of a failed test, whose own summary must not count again.
+    let is_libtest = line.starts_with("test result:");
     let line = line.trim();
-    let is_summary = line.starts_with("test result:")
+    let is_summary = is_libtest
         || (line.starts_with("Summary [") && (line.contains("tests run:") || line.contains("test run:")));
     if !is_summary {
         return None;
@@ -244,6 +246,7 @@ mod tests {
             counts(11, 1)
         );
         assert_eq!(parse_summary("     Summary [   0.100s] 1 test run: 1 passed, 0 skipped"), counts(1, 0));
+        assert_eq!(parse_summary("    test result: FAILED. 0 passed; 1 failed; 0 ignored"), None);
         assert_eq!(parse_summary("test result_is_passed ... ok"), None);
     }
 }
