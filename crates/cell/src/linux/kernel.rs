@@ -9,7 +9,7 @@
 //! | [`vector_registers`], [`swap_signal_mask`] | `nix` lacks these `ptrace` requests |
 //! | [`reset_inherited_state`], [`set_soft_limit`] | `nix` lacks the capability bounding set and `prlimit` |
 //! | [`socket_option`] | `nix` and `rustix` cannot read an option that is given by its number |
-//! | [`drop_incoming_packets`] | `nix` and `rustix` cannot attach a socket filter |
+//! | [`drop_incoming_packets`] | `nix` and `rustix` cannot bind a socket to an interface by its index |
 //! | [`kill_group_on_hangup`] | `nix` and `rustix` lack `F_SETOWN` and `F_SETSIG` |
 //! | [`unshare_files`] | It invalidates the process's open file descriptors in the calling thread |
 //! | [`SharedPage`] | Memory that other processes modify |
@@ -428,14 +428,19 @@ pub(crate) fn socket_option(socket: BorrowedFd<'_>, option: i32) -> Result<[u64;
     Errno::result(result).map(|_| value)
 }
 
-/// Attaches a filter that discards every packet addressed to `socket`.
+/// Binds `socket` to a network interface that does not exist, so that no packet reaches it.
+///
+/// A packet filter would do the same, but recent kernels require privileges to attach one to a TCP socket.
 pub(crate) fn drop_incoming_packets(socket: BorrowedFd<'_>) -> Result<(), Errno> {
-    let mut discard = libc::sock_filter { code: (libc::BPF_RET | libc::BPF_K) as u16, jt: 0, jf: 0, k: 0 };
-    let program = libc::sock_fprog { len: 1, filter: &raw mut discard };
-    let (value, length) = ((&raw const program).cast(), size_of_val(&program) as libc::socklen_t);
-    // SAFETY: `program` and its instruction live until the call returns; the kernel copies them.
+    let interface = i32::MAX;
+    // Binding a socket for the second time requires privileges too.
+    if socket_option(socket, libc::SO_BINDTOIFINDEX)?[0] == interface as u64 {
+        return Ok(());
+    }
+    let (value, length) = ((&raw const interface).cast(), size_of_val(&interface) as libc::socklen_t);
+    // SAFETY: `interface` lives until the call returns; the kernel copies it.
     let result = unsafe {
-        libc::setsockopt(socket.as_raw_fd(), libc::SOL_SOCKET, libc::SO_ATTACH_FILTER, value, length)
+        libc::setsockopt(socket.as_raw_fd(), libc::SOL_SOCKET, libc::SO_BINDTOIFINDEX, value, length)
     };
     Errno::result(result).map(drop)
 }

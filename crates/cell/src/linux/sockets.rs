@@ -144,3 +144,23 @@ fn loopback_address(family: i32) -> Vec<u8> {
         [&header[..], &[0; 4], &std::net::Ipv6Addr::LOCALHOST.octets(), &[0; 4]].concat()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::ErrorKind;
+    use std::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    #[test]
+    fn no_connection_reaches_a_listener_that_drops_packets() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        TcpStream::connect(address).unwrap();
+        // A program may call `listen` again to change the backlog.
+        for _ in 0..2 {
+            drop_incoming_packets(listener.as_fd()).unwrap();
+            assert_eq!(TcpStream::connect(address).unwrap_err().kind(), ErrorKind::ConnectionRefused);
+        }
+    }
+}
