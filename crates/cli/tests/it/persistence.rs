@@ -375,7 +375,7 @@ fn sweep_resumes_after_full_disk_or_closed_pipe() {
     let script = format!(
         "mkdir small && mount -t tmpfs -o size=64k none small || exit 9
          {program} {sweep} --out small/all.jsonl > /dev/null; echo \"code $?\"
-         mount -o remount,size=9m small && {program} {sweep} --resume small/all.jsonl > /dev/null
+         mount -t tmpfs -o remount,size=9m none small && {program} {sweep} --resume small/all.jsonl > /dev/null
          cmp small/all.jsonl whole.jsonl && echo same"
     );
     let result = Command::new("unshare").args(["-rm", "sh", "-c", &script]).current_dir(dir.path()).output();
