@@ -115,6 +115,13 @@ pub enum Note {
     OtherOutcomes(Vec<String>),
     /// The kinds of operation that were called but never succeeded, so that a pass says nothing about them.
     NeverSucceeded(Vec<String>),
+    /// A field that is 0 or `false` in every delete. It is read as unset, but may say that the key did not exist.
+    UnsetResult {
+        /// The path of the field.
+        field: String,
+        /// The rule of a mapping that has the field checked.
+        rule: String,
+    },
 }
 
 impl fmt::Display for Note {
@@ -192,6 +199,12 @@ impl fmt::Display for Note {
             Self::UniqueIds => f.write_str("generating an ID is checked as adding it to a set that must not contain it"),
             Self::OtherOutcomes(words) => write!(f, "`*` in the mapping matched {}", quote_list(words)),
             Self::NeverSucceeded(kinds) => write!(f, "no `{}` succeeded", kinds.join("` or `")),
+            Self::UnsetResult { field, rule } => write!(
+                f,
+                "{} is 0 or `false` in every delete, so it is read as unset; pass `--names {rule}` if it says \
+                 whether the key existed",
+                quoted(field)
+            ),
         }
     }
 }

@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Operation, Outcome, Value};
 
-use super::details::{Detail, Details, Flag, Role, Side, boolean, is_zero_value};
+use super::details::{Detail, Details, Flag, Role, Side, as_bool, boolean, is_zero_value};
 use super::error::ParseResult;
 use super::verb::Verb;
 use super::{Note, Parsed, ReadOptions, Reading, unmodelled};
@@ -174,7 +174,8 @@ impl Updates {
     /// Removes the results that a kind of operation never sets. Go writes every field of a struct, and a table has
     /// every column in every row, so each put may have `"Found":false` or a previous value of `null`.
     ///
-    /// A store whose deletes never find their key may write the same bytes, so there is a note if that is possible.
+    /// A store whose deletes never find their key may write the same bytes, so a note names the field if deletes have no
+    /// other result.
     fn drop_unset_fields(&mut self, history: &History) -> Option<Note> {
         let (mut set, mut on_writes) = (BTreeSet::new(), BTreeSet::new());
         for entry in self.entries.values() {
@@ -195,7 +196,7 @@ impl Updates {
             })
         });
         let is_stored_type = |zero: &Value| (!is_flag(zero) || stored[0]) && (!is_number(zero) || stored[1]);
-        let mut is_ambiguous = false;
+        let mut ambiguous: Option<Detail> = None;
         self.entries.retain(|_, entry| {
             let (verb, is_conditional) = (entry.verb, entry.is_conditional());
             entry.details.fields.retain(|detail| {
@@ -206,7 +207,9 @@ impl Updates {
                     _ if is_conditional || verb.is_command() => false,
                     _ if verb == Verb::Delete => {
                         detail.side == Side::Response && on_writes.contains(&detail.path)
-                            || detail.path.eq_ignore_ascii_case("value") && is_stored_type(&detail.value)
+                            || detail.path.eq_ignore_ascii_case("value")
+                                && !matches!(detail.role, Role::Flag(_) | Role::Previous)
+                                && is_stored_type(&detail.value)
                     }
                     Role::Flag(_) => {
                         // The flags of reads and compare-and-sets have already been applied, so they are not in `set`.
@@ -218,19 +221,28 @@ impl Updates {
                     _ => detail.side == Side::Response,
                 };
                 let is_kept = !may_be_unset || set.contains(&(verb, detail.path.clone()));
-                is_ambiguous |= !is_kept
-                    && verb == Verb::Delete
-                    && !matches!(detail.side, Side::Request | Side::Response)
-                    && (is_flag(&detail.value) || is_number(&detail.value));
+                let may_say_absent = verb == Verb::Delete
+                    && detail.side != Side::Request
+                    && as_bool(&detail.value) == Some(false);
+                // `found` is more likely to be the answer than `value`.
+                if !is_kept
+                    && may_say_absent
+                    && !ambiguous.as_ref().is_some_and(|other| is_flag(&other.value))
+                {
+                    ambiguous = Some(detail.clone());
+                }
                 is_kept
             });
             !entry.details.fields.is_empty() || verb.is_command()
         });
-        is_ambiguous.then(|| Note::ResultsAs {
-            operation: Verb::Delete.to_string(),
-            meaning: "unset, because its value is always 0 or `false`; pass `--names delete.ret=FIELD` if that field says \
-                      whether the key existed",
-        })
+        let is_answer =
+            |detail: &Detail| matches!(detail.role, Role::Result | Role::Previous | Role::Flag(_));
+        let has_answer =
+            |entry: &Entry| entry.verb == Verb::Delete && entry.details.fields.iter().any(is_answer);
+        let Detail { path, role, .. } = ambiguous.filter(|_| !self.entries.values().any(has_answer))?;
+        // A rule only for deletes would hide a flag such as `found` from reads, which need it.
+        let scope = if matches!(role, Role::Flag(_)) { "" } else { "delete." };
+        Some(Note::UnsetResult { rule: format!("{scope}existed={path}"), field: path })
     }
 }
 

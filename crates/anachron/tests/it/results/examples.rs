@@ -57,6 +57,7 @@ put 'arg':'p'; del 'ret':1; del 'ret':<0|1>
 put 'arg':'p'; delete 'deleted':<true|false>
 put 'arg':'p'; delete 'value':<true|false>
 put 'arg':'p'; delete 'value':<1|0>
+existed=value: put 'arg':5; delete 'value':<1|0>
 put 'arg':'p'; delete 'found':true; delete 'found':<false|true>
 put 'arg':'p'; delete 'ret':{'count':1}; delete 'ret':{'count':<0|1>}
 put 'arg':'p'; remove 'ret':'p'; remove 'ret':<null|'p'>
@@ -150,19 +151,34 @@ fn a_field_that_cannot_be_checked_is_named_and_can_be_ignored() {
 
 #[test]
 fn a_delete_result_that_may_be_unset_has_a_note_whose_advice_checks_it() {
-    let has_advice = |report: &Report| report.notes().iter().any(|note| note.contains("delete.ret=FIELD"));
-    for operations in ["put 'value':5; delete 'value':0", "put 'value':true; delete 'value':false"] {
-        let report = check("", operations).unwrap();
-        assert!(report.verdict() == Verdict::Pass && has_advice(&report), "{report}");
-        let report = check("delete.ret=value", operations).unwrap();
-        assert!(report.verdict() == Verdict::Violation && !has_advice(&report), "{report}");
+    let advice = |report: &Report| {
+        let note = report.notes().iter().find(|note| note.contains("read as unset"))?;
+        Some(note.split_once("--names ")?.1.split_once('`')?.0.to_owned())
+    };
+    let absent = "'output':{'value':0,'found':false}";
+    // Each delete reports a missing key, which is wrong if the put comes first.
+    for (put, delete, get) in [
+        ("put 'value':0", "delete 'value':0", "get 'value':null"),
+        ("put 'value':true", "delete 'value':false", "get 'value':null"),
+        ("put 'value':5,'ret':0", "delete 'value':0", "get 'value':null"),
+        ("write :value 5 => :value 5", "delete :value nil => :value 0", "read :value nil => :value nil"),
+        ("put 'arg':5,'output':{'value':0}", "delete 'output':{'value':0}", "get 'output':{'value':null}"),
+        (&format!("put 'arg':5,{absent}"), &format!("delete {absent}"), &format!("get {absent}")),
+    ] {
+        for (operations, expected) in
+            [([delete, get, put], Verdict::Pass), ([put, delete, get], Verdict::Violation)]
+        {
+            let operations = operations.join("; ");
+            let rule = advice(&check("", &operations).unwrap()).expect(&operations);
+            let report = check(&rule, &operations).unwrap();
+            assert_eq!((report.verdict(), advice(&report)), (expected, None), "{operations}: {report}");
+        }
     }
-    check("delete.ret=value", "delete 'value':0; put 'value':5; get 'value':5").unwrap().assert();
-    for operations in
-        ["put 'value':5; delete 'value':1; delete 'value':0", "put 'value':5; delete 'value':null"]
+    for delete in
+        ["'value':1; delete 'value':0", "'value':null", "'value':0,'ret':1", "'value':0,'found':true"]
     {
-        let report = check("", operations).unwrap();
-        assert!(report.verdict() == Verdict::Pass && !has_advice(&report), "{report}");
+        let report = check("", &format!("put 'value':5; delete {delete}")).unwrap();
+        assert_eq!((report.verdict(), advice(&report)), (Verdict::Pass, None), "{report}");
     }
 }
 
