@@ -430,7 +430,7 @@ pub(crate) fn socket_option(socket: BorrowedFd<'_>, option: i32) -> Result<[u64;
 
 /// Binds `socket` to a network interface that does not exist, so that no packet reaches it.
 ///
-/// A packet filter would do the same, but recent kernels require privileges to attach one to a TCP socket.
+/// A packet filter would do the same, but some kernels, such as Linux 7.3, require privileges to attach one to a TCP socket.
 pub(crate) fn drop_incoming_packets(socket: BorrowedFd<'_>) -> Result<(), Errno> {
     let interface = i32::MAX;
     // Binding a socket for the second time requires privileges too.

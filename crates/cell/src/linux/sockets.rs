@@ -6,7 +6,7 @@
 //! | Call | Effect |
 //! |---|---|
 //! | `bind`, or `connect` on a UDP socket | Succeeds, but only sets the address that `getsockname` reports |
-//! | `listen` | Succeeds. Incoming packets are discarded |
+//! | `listen` | Succeeds, but no connection reaches the socket |
 //! | `connect` on a TCP socket, or sending to an address | Fails. This is a policy violation unless it is a DNS query |
 
 use std::collections::BTreeMap;
@@ -88,7 +88,7 @@ impl Caller<'_> {
         }
     }
 
-    pub(crate) fn join_group(&mut self, fd: Fd) -> Outcome {
+    pub(crate) fn ignore_option(&mut self, fd: Fd) -> Outcome {
         Ok(self.internet_socket(fd)?.map_or(PassThrough, |_| succeed(0)))
     }
 
@@ -125,13 +125,15 @@ pub(crate) fn check_socket_type(family: i32, kind: i32, protocol: i32) -> Outcom
     }
 }
 
-/// Returns whether a socket option joins a multicast or anycast group, which the kernel would announce.
-pub(crate) fn joins_group(level: i32, option: i32) -> bool {
+/// Returns whether a socket option must not reach the kernel: it joins a multicast or anycast group, which the kernel would
+/// announce, or selects an interface, which would make [`drop_incoming_packets`] fail.
+pub(crate) fn is_ignored_option(level: i32, option: i32) -> bool {
     matches!(
         (level, option),
         (libc::IPPROTO_IP, libc::IP_ADD_MEMBERSHIP | libc::IP_ADD_SOURCE_MEMBERSHIP)
             | (libc::IPPROTO_IPV6, libc::IPV6_ADD_MEMBERSHIP | libc::IPV6_JOIN_ANYCAST)
             | (libc::IPPROTO_IP | libc::IPPROTO_IPV6, libc::MCAST_JOIN_GROUP | libc::MCAST_JOIN_SOURCE_GROUP)
+            | (libc::SOL_SOCKET, libc::SO_BINDTODEVICE | libc::SO_BINDTOIFINDEX)
     )
 }
 
@@ -157,10 +159,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         TcpStream::connect(address).unwrap();
-        // A program may call `listen` again to change the backlog.
-        for _ in 0..2 {
-            drop_incoming_packets(listener.as_fd()).unwrap();
-            assert_eq!(TcpStream::connect(address).unwrap_err().kind(), ErrorKind::ConnectionRefused);
-        }
+        drop_incoming_packets(listener.as_fd()).unwrap();
+        assert_eq!(TcpStream::connect(address).unwrap_err().kind(), ErrorKind::ConnectionRefused);
     }
 }

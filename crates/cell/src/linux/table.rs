@@ -29,7 +29,7 @@ use crate::linux::kernel::{DIRECT_CALL_MARK, STARTUP_WRITE_MARK};
 use crate::linux::memory::Resolution::{Microseconds, Nanoseconds};
 use crate::linux::policy::Mode;
 use crate::linux::poll::{epoll_fd, from_millis, poll_fds, read_timeout, select_fds};
-use crate::linux::sockets::{check_socket_type, joins_group};
+use crate::linux::sockets::{check_socket_type, is_ignored_option};
 use crate::linux::syscalls::{Caller, Context, Decision, Outcome, succeed};
 
 /// The call that a thread makes when its time slice ends. Linux reserves this number but does not implement it.
@@ -307,7 +307,7 @@ calls! { socket_calls(cx):
     SYS_getpeername(fd, address, length) host => cx.peer_name(fd, address, length);
     SYS_getsockopt(fd, level, name, value, length) host => cx.get_option(fd, (level, name), value, length);
     SYS_setsockopt(fd, level, name, value: Pointer, length: u32)
-        node => if joins_group(level, name) { cx.join_group(fd) } else { Ok(Decision::PassThrough) },
+        node => if is_ignored_option(level, name) { cx.ignore_option(fd) } else { Ok(Decision::PassThrough) },
         host => cx.set_option(fd, (level, name), value, length);
 }
 

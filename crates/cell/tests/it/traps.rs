@@ -114,7 +114,8 @@ fn network_access_is_denied_and_recorded() {
 #[test]
 fn binding_socket_is_not_a_violation() {
     let Some(mut supervisor) = start(c_program("binds"), 1) else { return };
-    assert_eq!(run_until(&mut supervisor, &[], 100).texts(), ["udp 0", "has_port 1", "tcp 0", "ready 0"]);
+    let expected = ["udp 0", "has_port 1", "device 0", "tcp 0", "backlog 0", "ready 0"];
+    assert_eq!(run_until(&mut supervisor, &[], 100).texts(), expected);
     assert_eq!(supervisor.violations().count(), 0);
 }
 

@@ -107,7 +107,9 @@ static void bind_sockets(void) {
   print_result("udp", bind(udp, (struct sockaddr *)&address, length));
   getsockname(udp, (struct sockaddr *)&address, &length);
   print_result("has_port", address.sin_port != 0);
+  print_result("device", setsockopt(tcp, SOL_SOCKET, SO_BINDTODEVICE, "lo", 3));
   print_result("tcp", bind(tcp, (struct sockaddr *)&address, length) + listen(tcp, 1));
+  print_result("backlog", listen(tcp, 2));
   print_result("ready", poll((struct pollfd[]){{udp, POLLIN, 0}, {tcp, POLLIN, 0}}, 2, 10));
 }
 
