@@ -62,18 +62,23 @@ fn lint(root: &Path, workspace: &str, counts: &mut Counts) -> Result<(), String>
     Ok(())
 }
 
-/// Compiles the library with selected features, tests the `raft-rs` and `omnipaxos` examples, and compiles the
+/// Compiles the library with each set of features. A workspace build enables all of them, for the CLI crate.
+pub(crate) fn check_features(root: &Path, sets: &[&str], counts: &mut Counts) -> Result<(), String> {
+    for features in sets {
+        let mut command = external_cargo(root, "check", &root.join("crates/anachron/Cargo.toml"));
+        run_command(command.args(["--locked", "--no-default-features", "--features", features]))?;
+        counts.passed += 1;
+    }
+    Ok(())
+}
+
+/// Compiles the library with each optional feature, tests the `raft-rs` and `omnipaxos` examples, and compiles the
 /// programs that were written for a release.
-///
-/// Unlike in a workspace build, Cargo does not unify their features with those of the CLI crate.
 pub(crate) fn check_dependents(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let cargo_command =
         |subcommand: &str, dir: &str| external_cargo(root, subcommand, &root.join(dir).join("Cargo.toml"));
     // The default features are covered by the examples below.
-    for features in ["", "html,serde"] {
-        let mut command = cargo_command("check", "crates/anachron");
-        run_command(command.args(["--locked", "--no-default-features", "--features", features]))?;
-    }
+    check_features(root, &["", "html,serde", "programs", "clusters", "site"], counts)?;
     for example in EXAMPLE_WORKSPACES {
         run_tests(&mut cargo_command("test", example), counts)?;
     }

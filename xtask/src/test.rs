@@ -83,6 +83,11 @@ const SLOW_IDLE_STEPS: &[Step] = &[
     },
     Step { name: "workflows", hint: "fix the files in .github/workflows", run: check_workflows },
     Step {
+        name: "default features",
+        hint: "code that is not behind a feature must not use an item that is",
+        run: |root, counts| compatibility::check_features(root, &["default"], counts),
+    },
+    Step {
         name: "changed workspaces",
         hint: SEPARATE_WORKSPACES_HINT,
         run: compatibility::lint_changed_workspaces,

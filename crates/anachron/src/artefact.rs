@@ -48,7 +48,6 @@ use anachron_experiment::ENGINE;
 use serde::{Deserialize, Serialize};
 
 use crate::output::{self, display_path};
-#[cfg(feature = "clusters")]
 pub(crate) use checksum::sha256;
 use command::Command;
 pub use command::Executable;
