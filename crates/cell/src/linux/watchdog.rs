@@ -29,9 +29,12 @@ impl Watchdog {
         Self { next_sample, start: now.monotonic, initial_ticks: None, limit_secs: STALL_LIMIT_SECS }
     }
 
-    /// Lowers the limit to [`CPU_LIMIT_SECS`].
+    /// Lowers the limit to [`CPU_LIMIT_SECS`]. The period may continue, as when the JVM busy-waits, but the CPU time of
+    /// the startup does not count against the lower limit.
     pub(crate) fn end_startup(&mut self) {
-        self.limit_secs = CPU_LIMIT_SECS;
+        if self.limit_secs != CPU_LIMIT_SECS {
+            (self.limit_secs, self.initial_ticks) = (CPU_LIMIT_SECS, None);
+        }
     }
 
     /// Starts a new busy period.
@@ -50,5 +53,20 @@ impl Watchdog {
         let ticks: u64 = processes.iter().map(|process| total_cpu_ticks(process.id)).sum();
         let used = ticks.saturating_sub(*self.initial_ticks.get_or_insert(ticks));
         used > self.limit_secs * 100 && used > now.monotonic.saturating_sub(self.start) / TICK_NS
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_first_output_restarts_the_count() {
+        let mut watchdog = Watchdog::new(Clocks { monotonic: 0, wall: 0 });
+        for expected in [None, Some(7)] {
+            watchdog.initial_ticks = Some(7);
+            watchdog.end_startup();
+            assert_eq!((watchdog.limit_secs, watchdog.initial_ticks), (CPU_LIMIT_SECS, expected));
+        }
     }
 }
