@@ -19,7 +19,12 @@ function removals(events) {
     const before = states.get(node)?.state ?? {};
     const state = what === "booted" ? {} : { ...before };
     for (const event of events.slice(index, index + 50).filter(isOwn))
-      for (const fact of event.state ?? []) state[`${fact.property} ${fact.index}`] = fact;
+      for (const fact of event.state ?? []) {
+        // A Paxos node keeps a decided value, but reports it as an entry only when all earlier slots are decided.
+        if (fact.property === "entry") delete state[`accepted ${fact.index}`];
+        if (fact.property !== "accepted" || fact.index === undefined || !fact.gone)
+          state[`${fact.property} ${fact.index}`] = fact;
+      }
     states.set(node, { state, step });
     const after = held(state);
     for (const value of held(before)) if (!after.has(value)) found.push({ node, time, value, after });
@@ -32,7 +37,7 @@ export function checkCaptions(run, caption, allEvents, counts) {
   const events = allEvents.filter(({ at_ns: time }) => time < run.outcome.end);
   const ofKind = (kind) => events.filter(({ what }) => what === kind);
   const expect = (kind, time, pattern) => {
-    assert.match(caption(time), new RegExp(pattern), `at ${time}`);
+    assert.match(caption(time), new RegExp(pattern), `at ${time}: no “${pattern}”`);
     counts[kind] = (counts[kind] ?? 0) + 1;
   };
   const operations = ofKind("call").map((call) => {
