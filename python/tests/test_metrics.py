@@ -44,6 +44,10 @@ def scenarios(step, models=0):
         scenario |= {"duration": "2300ms", "recovery": {"settle": "300ms"}}
         scenario["measurement"] = {"warm_up": rng.choice(["0s", "300ms"])}
         fault = rng.choice([{"partition": [["n1", "n2"], ["rest"]]}, {"crash": ["n1", "n2"]}, None, None])
+        if fault and "crash" in fault:
+            # A scenario must not crash a node that is already down.
+            for other in scenario["faults"]:
+                other |= {kind: "n3" for kind in other if "crash" in kind and other[kind] in fault["crash"]}
         if fault:
             scenario["faults"].append({"at": "700ms", **fault})
         if seed >= count:
