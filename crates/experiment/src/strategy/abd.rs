@@ -2,10 +2,12 @@
 
 use anachron_replication::abd::{Abd, Config, InjectedBug};
 
+use super::draw::RESEND;
 use super::mode::{Convergence, Mode, PaperCost, RequiredLinks, Retries};
 use super::prerequisites::Need::{Feature, NoBug};
 use super::prerequisites::features::READ;
-use super::prerequisites::{Need, Remedy, Rule};
+use super::prerequisites::{Need, Remedy, Rule, Subject};
+use super::promises::{Declaration, Promises};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -32,6 +34,17 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
     configure,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration { draws: &[("resend_interval", RESEND)], promises };
+
+fn promises(subject: Subject<'_>) -> Promises {
+    Promises {
+        catches_up: false,
+        deduplicates: false,
+        spare_nodes: (subject.nodes() - 1) / 2,
+        ..Promises::state_machine(true)
+    }
+}
 
 pub(super) const PREREQUISITES: &[Rule] = &[
     (&["abd-no-write-back", "abd-async-write-back"], &[READ]),

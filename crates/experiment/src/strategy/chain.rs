@@ -2,9 +2,12 @@
 
 use anachron_replication::chain::{Chain, Config, InjectedBug, Reads};
 
+use super::draw::Draw::DefinesMode;
+use super::draw::{HEARTBEAT, RESEND, SUSPICION_TIMEOUT};
 use super::mode::{Formula, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks};
-use super::prerequisites::Rule;
 use super::prerequisites::features::READ;
+use super::prerequisites::{Rule, Subject};
+use super::promises::{Declaration, Promises};
 use super::{BugDoc, BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const CHAIN: StrategyEntry = StrategyEntry {
@@ -37,6 +40,20 @@ pub(super) const CRAQ: StrategyEntry = StrategyEntry {
     weakenings: all_bugs,
     configure: |options| configure(options, Reads::Apportioned),
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("master", DefinesMode),
+        ("heartbeat_interval", HEARTBEAT),
+        ("suspicion_timeout", SUSPICION_TIMEOUT),
+        ("resend_interval", RESEND),
+    ],
+    promises,
+};
+
+fn promises(_: Subject<'_>) -> Promises {
+    Promises::state_machine(true)
+}
 
 pub(super) const PREREQUISITES: &[Rule] = &[(&["chain-dirty-read", "chain-no-epoch-check"], &[READ])];
 

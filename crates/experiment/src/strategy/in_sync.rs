@@ -4,12 +4,16 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_replication::single_leader::Durability;
 use anachron_replication::single_leader::in_sync::{Config, InSync, InjectedBug, KafkaInSync, Reads};
 
+use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
+use super::draw::Range::{Millis, Node, NodeCount, OneOf};
+use super::draw::{BATCH_SIZE, DURABILITY, HEARTBEAT, RESEND, SUSPICION_TIMEOUT};
 use super::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::prerequisites::Need::Is;
-use super::prerequisites::Rule;
 use super::prerequisites::features::{READ, RETRY};
+use super::prerequisites::{Rule, Subject};
+use super::promises::{Declaration, Promises, Survives};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -100,6 +104,38 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
     configure,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("reads", DefinesMode),
+        ("controller", DefinesMode),
+        ("sessions", DefinesMode),
+        ("min_in_sync", ChangesPromises(NodeCount)),
+        ("durability", ChangesPromises(DURABILITY)),
+        ("shrink_rule", Tunes(OneOf(&["connectivity", "kafka"]))),
+        ("lag_timeout", Tunes(Millis(100, 360))),
+        ("initial_leader", Tunes(Node)),
+        ("heartbeat_interval", HEARTBEAT),
+        ("session_timeout", SUSPICION_TIMEOUT),
+        ("fetch_interval", RESEND),
+        ("entries_per_message", BATCH_SIZE),
+    ],
+    promises,
+};
+
+fn promises(subject: Subject<'_>) -> Promises {
+    let syncs = subject.is("durability", "sync-then-acknowledge");
+    let deduplicates = subject.is("sessions", "true");
+    let ordered_updates = (syncs || !subject.loses_memory()) && deduplicates;
+    Promises {
+        writes_survive: if syncs { Survives::AnyCrashes } else { Survives::NetworkFaults },
+        ordered_updates,
+        ordered_per_node: ordered_updates,
+        tolerates_minority: subject.count("min_in_sync").unwrap_or(1) == 1,
+        deduplicates,
+        ..Promises::state_machine(ordered_updates && subject.is("reads", "confirmed"))
+    }
+}
 
 pub(super) const PREREQUISITES: &[Rule] = &[
     (&["sessions=false"], &[RETRY]),

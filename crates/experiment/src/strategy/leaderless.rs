@@ -9,10 +9,14 @@ use anachron_replication::leaderless::{
     AntiEntropy, Config, InjectedBug, Leaderless, Quorums, ReadRepair, Replaces,
 };
 
+use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
+use super::draw::RESEND;
+use super::draw::Range::{Millis, NodeCount, OneOf, Optional};
 use super::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use super::prerequisites::Need::{Any, Feature, Is, NoBug, Set};
 use super::prerequisites::features::{READ, RESTART, SLOW_NODE};
-use super::prerequisites::{Need, Remedy, Rule};
+use super::prerequisites::{Need, Remedy, Rule, Subject};
+use super::promises::{Declaration, Promises, Survives};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -65,6 +69,54 @@ pub(super) const LAMPORT: StrategyEntry = StrategyEntry {
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
     configure: configure_lamport,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("versions", DefinesMode),
+        ("siblings", DefinesMode),
+        ("r", DefinesMode),
+        ("w", DefinesMode),
+        ("context", ChangesPromises(OneOf(&["coordinator", "client"]))),
+        ("n", ChangesPromises(NodeCount)),
+        ("hint_after", ChangesPromises(Millis(10, 80))),
+        ("quorums", ChangesPromises(OneOf(&["sloppy"]))),
+        ("handoff_interval", RESEND),
+        ("read_repair", Tunes(OneOf(&["never", "background", "blocking"]))),
+        ("gossip_interval", ChangesPromises(Optional(&Millis(50, 100)))),
+        ("anti_entropy", Tunes(OneOf(&["everything", "merkle-trees"]))),
+        ("tombstone_grace", ChangesPromises(Millis(100, 400))),
+        ("resend_interval", RESEND),
+        ("request_timeout", Tunes(Millis(200, 800))),
+    ],
+    promises,
+};
+
+fn promises(subject: Subject<'_>) -> Promises {
+    let replicas = subject.count("n").unwrap_or(subject.nodes());
+    let [r, w] = ["r", "w"].map(|name| match subject.choice(name) {
+        Some("quorum") => replicas / 2 + 1,
+        Some("all") => replicas,
+        _ => subject.count(name).unwrap_or(1),
+    });
+    let eligible_nodes = if subject.is("quorums", "sloppy") { subject.nodes() } else { replicas };
+    // A message that outlasts the grace period undoes a delete.
+    let purges = subject.option("tombstone_grace").is_some();
+    // A coordinator remembers only in memory which replicas need a hint.
+    let hints_suffice = HINTS.is_met(subject) && !subject.loses_memory() && !purges;
+    let supersedes_stored = match subject.choice("versions") {
+        Some("wall-clock" | "client-vector") => false,
+        Some("dotted" | "version-vector") => subject.is("context", "coordinator"),
+        _ => true,
+    };
+    Promises {
+        writes_survive: if purges { Survives::Nothing } else { Survives::AnyCrashes },
+        fresh_reads: r + w > eligible_nodes && !purges,
+        ordered_per_node: supersedes_stored && !purges,
+        catches_up: subject.option("gossip_interval").is_some() || hints_suffice,
+        spare_nodes: eligible_nodes.saturating_sub(r.max(w)),
+        ..Promises::NONE
+    }
+}
 
 /// The prerequisites that do not depend on the versioning scheme.
 pub(super) const PREREQUISITES: &[Rule] = &[

@@ -16,10 +16,14 @@ use anachron_replication::{multi_paxos, raft, total_order, viewstamped};
 use anachron_simulators::Simulated;
 use anachron_vocabulary::{NodeId, VirtualDuration};
 
+use super::draw::Draw::{DefinesMode, Tunes};
+use super::draw::Range::Millis;
+use super::draw::{ELECTION_TIMEOUT, HEARTBEAT};
 use super::mode::{Cluster, Consistency, Crashes, Formula, Level, Mode, Object, PaperCost};
 use super::prerequisites::Need::{Is, NoBug};
-use super::prerequisites::Rule;
 use super::prerequisites::features::RESTART;
+use super::prerequisites::{Rule, Subject};
+use super::promises::{Declaration, Promises, Survives};
 use super::{BugDoc, BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 /// The default number of nodes that are not lock servers.
@@ -135,6 +139,31 @@ pub(super) const REDLOCK: StrategyEntry = StrategyEntry {
     modes: REDLOCK_MODES,
     configure: configure_redlock,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("lock_nodes", DefinesMode),
+        ("service", DefinesMode),
+        ("resource", DefinesMode),
+        ("restart", DefinesMode),
+        ("election_timeout", ELECTION_TIMEOUT),
+        ("heartbeat_interval", HEARTBEAT),
+        ("ttl", Tunes(Millis(150, 250))),
+        ("work_time", Tunes(Millis(4, 30))),
+        ("retry_delay", Tunes(Millis(40, 100))),
+        ("resend_interval", Tunes(Millis(40, 60))),
+    ],
+    promises,
+};
+
+fn promises(subject: Subject<'_>) -> Promises {
+    if !subject.is("resource", "checks-token") {
+        return Promises { catches_up: true, deduplicates: true, ..Promises::NONE };
+    }
+    let is_in_memory = subject.is("service", "viewstamped");
+    let writes_survive = if is_in_memory { Survives::MinorityCrashes } else { Survives::AnyCrashes };
+    Promises { writes_survive, tolerates_minority: false, ..Promises::state_machine(true) }
+}
 
 pub(super) const PREREQUISITES: &[Rule] = &[
     (&["resource-read-without-token", "resource-fence-in-memory"], &[Is("resource", &["checks-token"])]),

@@ -13,6 +13,7 @@ macro_rules! bug_docs {
 
 mod abd;
 mod chain;
+mod draw;
 mod in_sync;
 mod leaderless;
 pub(crate) mod lists;
@@ -23,6 +24,7 @@ mod multi_paxos;
 mod operations;
 mod options;
 mod prerequisites;
+mod promises;
 mod raft;
 mod settings;
 mod single_leader;
@@ -45,12 +47,14 @@ use crate::watch::InvariantMonitor;
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::strategy::*;
+pub(crate) use draw::{Preserve, draw_options};
 pub(crate) use locks::lock_servers;
 pub use mode::Mode;
 pub(crate) use operations::supports;
 pub(crate) use options::did_you_mean;
 pub use options::{OptionDoc, OptionError, Options};
 pub(crate) use prerequisites::inactive_settings;
+pub(crate) use promises::{Promises, Survives, promises};
 pub use settings::AcceptsSettings;
 pub(crate) use settings::bind;
 pub use warnings::option_warning;

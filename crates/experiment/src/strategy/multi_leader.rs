@@ -7,10 +7,14 @@ use anachron_replication::common::{
 use anachron_replication::multi_leader::{Config, Conflicts, Delivery, InjectedBug, MultiLeader, Topology};
 use anachron_vocabulary::NodeId;
 
+use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
+use super::draw::RESEND;
+use super::draw::Range::{Node, OneOf};
 use super::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use super::prerequisites::Need::Is;
-use super::prerequisites::Rule;
 use super::prerequisites::features::RESTART;
+use super::prerequisites::{Rule, Subject};
+use super::promises::{Declaration, Promises, Survives};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -62,6 +66,32 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
     configure,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("conflicts", DefinesMode),
+        ("siblings", DefinesMode),
+        ("topology", Tunes(OneOf(&["all-to-all", "star", "circle"]))),
+        ("hub", Tunes(Node)),
+        ("delivery", ChangesPromises(OneOf(&["arrival", "fifo", "causal"]))),
+        ("resend_interval", RESEND),
+    ],
+    promises,
+};
+
+fn promises(subject: Subject<'_>) -> Promises {
+    let resolves_conflicts = !subject.is("conflicts", "last-applied");
+    let has_logical_clock = subject.is("conflicts", "lamport") || subject.is("conflicts", "hybrid");
+    Promises {
+        causal: has_logical_clock && subject.is("delivery", "causal"),
+        writes_survive: Survives::AnyCrashes,
+        ordered_per_node: resolves_conflicts && !subject.is("conflicts", "wall-clock"),
+        catches_up: resolves_conflicts,
+        tolerates_minority: true,
+        spare_nodes: subject.nodes() - 1,
+        ..Promises::NONE
+    }
+}
 
 pub(super) const PREREQUISITES: &[Rule] = &[
     (&["hub"], &[Is("topology", &["star"])]),

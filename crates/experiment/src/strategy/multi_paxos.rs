@@ -3,12 +3,15 @@
 use anachron_checker::explain::AnomalyKind;
 use anachron_replication::multi_paxos::{Config, InjectedBug, MultiPaxos, Reads};
 
+use super::draw::Draw::{ChangesPromises, DefinesMode};
+use super::draw::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT};
 use super::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::prerequisites::Need::{Is, NoBug};
-use super::prerequisites::Rule;
 use super::prerequisites::features::{READ, RETRY};
+use super::prerequisites::{Rule, Subject};
+use super::promises::{Declaration, Promises};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -69,6 +72,23 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
     configure,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("reads", DefinesMode),
+        ("election_timeout", ELECTION_TIMEOUT),
+        ("heartbeat_interval", HEARTBEAT),
+        ("check_quorum", ChangesPromises(FLAG)),
+        ("initial_leader", FIRST_CANDIDATE),
+        ("decisions_per_message", BATCH_SIZE),
+    ],
+    promises,
+};
+
+fn promises(subject: Subject<'_>) -> Promises {
+    Promises::state_machine(subject.is("reads", "log"))
+        .with_elections(subject.nodes(), subject.is("check_quorum", "true"))
+}
 
 pub(super) const PREREQUISITES: &[Rule] = &[
     (&["paxos-read-skips-round"], &[Is("reads", &["log"])]),

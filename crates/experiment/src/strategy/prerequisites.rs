@@ -132,6 +132,20 @@ impl<'a> Subject<'a> {
         }
     }
 
+    /// Returns whether an option that is a string or a boolean has this value, possibly by default.
+    pub(super) fn is(self, name: &str, value: &str) -> bool {
+        self.choice(name) == Some(value)
+    }
+
+    /// Returns the explicit value of an option that is a number.
+    pub(super) fn count(self, name: &str) -> Option<usize> {
+        usize::try_from(self.option(name)?.as_u64()?).ok()
+    }
+
+    pub(super) fn nodes(self) -> usize {
+        self.scenario.cluster.nodes.len()
+    }
+
     pub(super) fn has_bug(self, name: &str) -> bool {
         self.variant.strategy.weakenings.iter().any(|bug| bug == name)
     }

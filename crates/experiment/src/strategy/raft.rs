@@ -6,12 +6,16 @@ use anachron_node::OperatorCommand::{
 };
 use anachron_replication::raft::{Config, InjectedBug, PipelinedRaft, Raft, Reads};
 
+use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
+use super::draw::Range::{Number, Optional};
+use super::draw::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT};
 use super::mode::{
     Clocks, Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::prerequisites::Need::{Any, Bug, Feature, Is, NoBug, Set};
 use super::prerequisites::features::{CLOCK_STEP, DUPLICATES, READ, RESTART, RETRY};
 use super::prerequisites::{Need, Remedy, Rule, Subject};
+use super::promises::{Declaration, Promises};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -103,6 +107,30 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
     configure,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("reads", DefinesMode),
+        ("voters", DefinesMode),
+        ("learners", DefinesMode),
+        ("clock_drift_bound_ppm", DefinesMode),
+        ("election_timeout", ELECTION_TIMEOUT),
+        ("heartbeat_interval", HEARTBEAT),
+        ("pre_vote", ChangesPromises(FLAG)),
+        ("check_quorum", ChangesPromises(FLAG)),
+        ("snapshot_after", Tunes(Optional(&Number(1, 31)))),
+        ("initial_leader", FIRST_CANDIDATE),
+        ("entries_per_message", BATCH_SIZE),
+        ("pipelining", Tunes(FLAG)),
+    ],
+    promises,
+};
+
+fn promises(subject: Subject<'_>) -> Promises {
+    let has_stale_reads = subject.is("reads", "leader-memory") || subject.is("reads", "local");
+    let checks_quorum = subject.is("pre_vote", "true") && subject.is("check_quorum", "true");
+    Promises::state_machine(!has_stale_reads).with_elections(initial_voters(subject), checks_quorum)
+}
 
 pub(super) const PREREQUISITES: &[Rule] = &[
     (&["clock_drift_bound_ppm"], &[LEASES, CHECK_QUORUM]),
@@ -209,22 +237,20 @@ const LEARNER: Need = Feature {
 
 const EVEN_VOTERS: Need = Feature {
     what: "an even number of voters",
-    is_present: |subject| match list_length(subject, "voters") {
-        0 => subject
-            .scenario
-            .cluster
-            .nodes
-            .len()
-            .saturating_sub(list_length(subject, "learners"))
-            .is_multiple_of(2),
-        voters => voters.is_multiple_of(2),
-    },
+    is_present: |subject| initial_voters(subject).is_multiple_of(2),
     remedy: |subject| {
         let list =
             if list_length(subject, "voters") == 0 { "`cluster.nodes`" } else { "the option `voters`" };
         Remedy::Edit(format!("add a node to {list}"))
     },
 };
+
+fn initial_voters(subject: Subject<'_>) -> usize {
+    match list_length(subject, "voters") {
+        0 => subject.nodes().saturating_sub(list_length(subject, "learners")),
+        voters => voters,
+    }
+}
 
 fn list_length(subject: Subject<'_>, option: &str) -> usize {
     subject.option(option).and_then(serde_json::Value::as_array).map_or(0, Vec::len)

@@ -7,12 +7,16 @@ use anachron_replication::single_leader::{
 };
 use anachron_vocabulary::VirtualDuration;
 
+use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
+use super::draw::Range::{Millis, Node, OneOf};
+use super::draw::{BATCH_SIZE, DURABILITY, FLAG, HEARTBEAT, RESEND};
 use super::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::prerequisites::Need::{Any, Bug, Feature, Is};
 use super::prerequisites::features::{READ, RESTART, RETRY};
-use super::prerequisites::{Need, Rule};
+use super::prerequisites::{Need, Rule, Subject};
+use super::promises::{Declaration, Promises, Survives};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -107,6 +111,63 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
     configure,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("replication", DefinesMode),
+        ("followers", DefinesMode),
+        ("reads", DefinesMode),
+        ("failover", DefinesMode),
+        ("sessions", DefinesMode),
+        // Only an injected bug reads this option.
+        ("fallback_timeout", DefinesMode),
+        ("durability", ChangesPromises(DURABILITY)),
+        ("fencing", ChangesPromises(FLAG)),
+        ("rejoin", ChangesPromises(OneOf(&["truncate", "merge"]))),
+        ("heartbeat_interval", HEARTBEAT),
+        ("suspicion_timeout", Tunes(Millis(150, 200))),
+        ("initial_leader", Tunes(Node)),
+        ("resend_interval", RESEND),
+        ("entries_per_message", BATCH_SIZE),
+    ],
+    promises,
+};
+
+fn promises(subject: Subject<'_>) -> Promises {
+    let nodes = subject.nodes();
+    let copies = match subject.choice("replication") {
+        Some("synchronous") => nodes,
+        Some("semi-synchronous") => subject.count("followers").unwrap_or(1) + 1,
+        _ => 1,
+    };
+    let elects = AUTOMATIC.is_met(subject);
+    let has_one_leader = !FAILOVER.is_met(subject);
+    let is_fenced = subject.is("fencing", "true");
+    let catches_up = has_one_leader || is_fenced && subject.is("rejoin", "truncate");
+    // A write survives a failover if one of the nodes that choose the new leader has it.
+    let electors = if elects { nodes / 2 + 1 } else { 1 };
+    let survives_failover = has_one_leader || catches_up && copies + electors > nodes;
+    let syncs = WAITS_FOR_DISK.is_met(subject);
+    let deduplicates = subject.is("sessions", "true");
+    let ordered_updates = survives_failover && (syncs || !subject.loses_memory()) && deduplicates;
+    // A deposed leader serves stale reads, unless its successor can commit nothing without it.
+    let has_fresh_reads = subject.is("reads", "leader") && (has_one_leader || copies == nodes);
+    Promises {
+        writes_survive: match (survives_failover, syncs) {
+            (false, _) => Survives::Nothing,
+            (true, false) => Survives::NetworkFaults,
+            (true, true) => Survives::AnyCrashes,
+        },
+        ordered_updates,
+        ordered_per_node: ordered_updates,
+        catches_up,
+        stable_leader: elects && is_fenced,
+        tolerates_minority: elects && is_fenced && copies <= electors,
+        spare_nodes: if elects { nodes.saturating_sub(copies.max(electors)) } else { 0 },
+        deduplicates,
+        ..Promises::state_machine(ordered_updates && has_fresh_reads)
+    }
+}
 
 pub(super) const PREREQUISITES: &[Rule] = &[
     (&["followers"], &[Is("replication", &["semi-synchronous"])]),

@@ -7,12 +7,15 @@ use anachron_replication::total_order::{
     Config, Consensus, InjectedBug, Lamport1978, Reads, Sequencer, TotalOrder,
 };
 
+use super::draw::Draw::{ChangesPromises, DefinesMode};
+use super::draw::{FLAG, HEARTBEAT, SUSPICION_TIMEOUT};
 use super::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::prerequisites::Need::{Is, NoBug};
-use super::prerequisites::Rule;
 use super::prerequisites::features::READ;
+use super::prerequisites::{Rule, Subject};
+use super::promises::{Declaration, Promises};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -68,6 +71,27 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
     configure,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("protocol", DefinesMode),
+        ("reads", DefinesMode),
+        ("failover", DefinesMode),
+        ("suspicion_timeout", SUSPICION_TIMEOUT),
+        ("check_quorum", ChangesPromises(FLAG)),
+        ("resend_interval", HEARTBEAT),
+    ],
+    promises,
+};
+
+fn promises(subject: Subject<'_>) -> Promises {
+    let ordered = Promises { causal: true, ..Promises::state_machine(subject.is("reads", "broadcast")) };
+    if subject.is("protocol", "lamport-1978") || subject.is("failover", "none") {
+        return Promises { tolerates_minority: false, ..ordered };
+    }
+    let checks_quorum = subject.is("check_quorum", "true") || !subject.is("protocol", "sequencer");
+    ordered.with_elections(subject.nodes(), checks_quorum)
+}
 
 pub(super) const PREREQUISITES: &[Rule] = &[
     (

@@ -4,9 +4,12 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_replication::raft::{Config as RaftConfig, Raft};
 use anachron_replication::transactions::{Config, Snapshots, Transactions, Validation};
 
+use super::draw::Draw::DefinesMode;
+use super::draw::{ELECTION_TIMEOUT, FIRST_CANDIDATE, HEARTBEAT};
 use super::mode::{Consistency, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks};
 use super::prerequisites::Need::{Any, Feature, Is};
-use super::prerequisites::{Need, Remedy, Rule};
+use super::prerequisites::{Need, Remedy, Rule, Subject};
+use super::promises::{Declaration, Promises};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -63,6 +66,23 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     weakenings: Vec::new,
     configure,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("validate", DefinesMode),
+        ("snapshots", DefinesMode),
+        ("election_timeout", ELECTION_TIMEOUT),
+        ("heartbeat_interval", HEARTBEAT),
+        ("initial_leader", FIRST_CANDIDATE),
+    ],
+    promises,
+};
+
+fn promises(subject: Subject<'_>) -> Promises {
+    let ordered_updates = subject.is("validate", "reads") || !TRANSACTION.is_met(subject);
+    let log = Promises::state_machine(ordered_updates && subject.is("snapshots", "latest"));
+    Promises { ordered_updates, ..log.with_elections(subject.nodes(), true) }
+}
 
 pub(super) const PREREQUISITES: &[Rule] =
     &[(&["validate"], &[Any(&[TRANSACTION, Is("snapshots", &["local"])])])];

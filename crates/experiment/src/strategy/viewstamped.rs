@@ -3,11 +3,14 @@
 use anachron_checker::explain::AnomalyKind;
 use anachron_replication::viewstamped::{Config, InjectedBug, Reads, Viewstamped};
 
+use super::draw::Draw::{ChangesPromises, DefinesMode};
+use super::draw::{ELECTION_TIMEOUT, FLAG, HEARTBEAT};
 use super::mode::{
     Consistency, Crashes, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
-use super::prerequisites::Rule;
 use super::prerequisites::features::{READ, RETRY};
+use super::prerequisites::{Rule, Subject};
+use super::promises::{Declaration, Promises, Survives};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -58,6 +61,22 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
     configure,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("reads", DefinesMode),
+        ("view_change_timeout", ELECTION_TIMEOUT),
+        ("heartbeat_interval", HEARTBEAT),
+        ("check_quorum", ChangesPromises(FLAG)),
+    ],
+    promises,
+};
+
+fn promises(subject: Subject<'_>) -> Promises {
+    let consensus = Promises::state_machine(subject.is("reads", "log"))
+        .with_elections(subject.nodes(), subject.is("check_quorum", "true"));
+    Promises { writes_survive: Survives::MinorityCrashes, ..consensus }
+}
 
 pub(super) const PREREQUISITES: &[Rule] = &[(&["reads=local"], &[READ]), (&["smr-no-dedup"], &[RETRY])];
 

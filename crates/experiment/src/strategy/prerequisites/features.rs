@@ -3,7 +3,7 @@
 use anachron_node::OperatorCommand;
 use anachron_scenario::{Cluster, Scenario};
 use anachron_sim::plan::FaultKind;
-use anachron_sim::{AfterTimeout, Fault, Link, Workload};
+use anachron_sim::{AfterTimeout, Fault, Link, ScheduledFault, Workload};
 
 use super::{Need, Remedy, Subject};
 
@@ -99,6 +99,20 @@ impl Subject<'_> {
         Remedy::Edit(format!("add a `{command}` command to {owner}`operator`"))
     }
 
+    /// Returns whether a node may crash while it is running. A crash at time zero only delays its first boot.
+    pub(in crate::strategy) fn loses_memory(self) -> bool {
+        let faults = match &self.scenario.faults[..] {
+            [first, rest @ ..]
+                if first.at.0 == 0
+                    && first.fault.parts().iter().all(|part| matches!(part, Fault::Crash { .. })) =>
+            {
+                rest
+            }
+            all => all,
+        };
+        self.has_fault_among(faults, &CRASHES)
+    }
+
     /// Returns whether a node may lose data that it has synced.
     pub(in crate::strategy) fn loses_synced_data(self) -> bool {
         let wipes = |fault: &Fault| matches!(fault, Fault::Crash { wipe: true, .. });
@@ -108,11 +122,15 @@ impl Subject<'_> {
 
     /// Returns whether a scheduled or random fault is of one of these kinds.
     fn has_fault(self, kinds: &[&str]) -> bool {
+        self.has_fault_among(&self.scenario.faults, kinds)
+    }
+
+    fn has_fault_among(self, faults: &[ScheduledFault], kinds: &[&str]) -> bool {
         let is_match = |fault: &Fault| fault.details().is_some_and(|details| kinds.contains(&details.kind));
         let planned = self.scenario.fault_plan.iter().flat_map(|plan| &plan.kinds);
         let mut recurring = planned.filter(|planned| planned.as_clock_skew().is_none());
         recurring.any(|planned| kind_name(&planned.kind).is_some_and(|name| kinds.contains(&name)))
-            || self.scenario.faults.iter().any(|scheduled| any_part(&scheduled.fault, &is_match))
+            || faults.iter().any(|scheduled| any_part(&scheduled.fault, &is_match))
     }
 
     /// Returns the arguments that inject a fault about four times per run. `size` names its other field.

@@ -1,0 +1,150 @@
+//! Draws a strategy's options from a seed.
+//!
+//! Each strategy lists a [`Draw`] for every option. Options are drawn one at a time, and a value is kept only if the
+//! configuration is still valid and still makes the [`Promises`] that the run checks.
+
+#[cfg(test)]
+mod tests;
+
+use anachron_scenario::{Change, Scenario, Variant};
+use serde_json::Value as Json;
+
+use super::promises::{Promises, declaration, promises};
+use super::{Options, find, inactive_names};
+use crate::swarm::Rng;
+
+/// The probability that an option is drawn. Otherwise it keeps the mode's value.
+const DRAW_PERCENT: u64 = 50;
+
+/// The probability that an optional feature is turned off when it is drawn.
+const UNSET_PERCENT: u64 = 25;
+
+/// An option's effect on the guarantees, and the values that a seed may give it.
+pub(super) enum Draw {
+    /// The option defines the mode or the roles of the nodes, so it is never drawn.
+    DefinesMode,
+    /// No value in the range changes a promise.
+    Tunes(Range),
+    /// The strategy's promises depend on the value.
+    ChangesPromises(Range),
+}
+
+/// The values of an option.
+pub(super) enum Range {
+    /// One of these, written as for `--set`.
+    OneOf(&'static [&'static str]),
+    /// A log-uniform number between two bounds.
+    Number(u64, u64),
+    /// A log-uniform duration between two numbers of milliseconds.
+    Millis(u64, u64),
+    /// The pair of durations of a randomized timeout, whose minimum is between two numbers of milliseconds.
+    Timeout(u64, u64),
+    /// Any node.
+    Node,
+    /// A number from one to the size of the cluster.
+    NodeCount,
+    /// A value in the range, or none.
+    Optional(&'static Range),
+}
+
+pub(super) const FLAG: Range = Range::OneOf(&["true", "false"]);
+pub(super) const DURABILITY: Range = Range::OneOf(&["sync-then-acknowledge", "acknowledge-then-sync"]);
+
+// Heartbeats are never rarer than by default, and timeouts never shorter, so each still suits the other if the user sets that.
+pub(super) const HEARTBEAT: Draw = Draw::Tunes(Range::Millis(25, 50));
+pub(super) const ELECTION_TIMEOUT: Draw = Draw::Tunes(Range::Timeout(150, 180));
+pub(super) const SUSPICION_TIMEOUT: Draw = Draw::Tunes(Range::Millis(300, 360));
+
+pub(super) const RESEND: Draw = Draw::Tunes(Range::Millis(30, 120));
+pub(super) const BATCH_SIZE: Draw = Draw::Tunes(Range::Number(1, 15));
+pub(super) const FIRST_CANDIDATE: Draw = Draw::Tunes(Range::Optional(&Range::Node));
+
+/// The guarantees that drawn options must preserve.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Preserve {
+    /// The mode's consistency guarantee, for a run that does not heal.
+    Safety,
+    /// Also progress and convergence.
+    Liveness,
+}
+
+impl Preserve {
+    fn allows(self, before: Promises, after: Promises) -> bool {
+        let keeps = |promise: fn(Promises) -> bool| promise(after) || !promise(before);
+        let is_safe = keeps(|it| it.linearizable) && keeps(|it| it.ordered_updates) && keeps(|it| it.causal);
+        let is_live =
+            keeps(|it| it.catches_up) && keeps(|it| it.stable_leader) && keeps(|it| it.tolerates_minority);
+        is_safe && (is_live || self == Self::Safety)
+    }
+}
+
+impl Range {
+    /// Returns a value, or `None` to leave the option unset.
+    fn sample(&self, nodes: &[String], rng: &mut Rng) -> Option<Json> {
+        let duration = |nanos: u64| Json::from(format!("{}ms", nanos.div_ceil(1_000_000)));
+        Some(match *self {
+            Self::OneOf(values) => Change::new("", rng.pick(values)).value,
+            Self::Number(low, high) => rng.log_uniform(low, high).into(),
+            Self::Millis(low, high) => duration(rng.millis(low, high).0),
+            Self::Timeout(low, high) => {
+                let min = rng.millis(low, high).0;
+                let max_percent = rng.log_uniform(140, 200);
+                Json::Array(vec![duration(min), duration(min / 100 * max_percent)])
+            }
+            Self::Node => rng.pick(nodes).into(),
+            Self::NodeCount => (rng.index(nodes.len()) + 1).into(),
+            Self::Optional(_) if rng.percent(UNSET_PERCENT) => return None,
+            Self::Optional(range) => return range.sample(nodes, rng),
+        })
+    }
+}
+
+/// Draws the options of a scenario's variant, except those named in `fixed`. A custom strategy is left unchanged.
+///
+/// The scenario must already have its clients and faults, because they decide which options can act.
+pub(crate) fn draw_options(
+    scenario: &mut Scenario,
+    index: usize,
+    fixed: &[String],
+    preserve: Preserve,
+    rng: &mut Rng,
+) {
+    // A run with an injected bug must have the same options as its twin without it.
+    let mut variant = scenario.variants[index].clone();
+    variant.strategy.weakenings.clear();
+    let Some(declaration) = declaration(&variant.strategy.name) else { return };
+    let Some(promised) = promises(scenario, &variant) else { return };
+    let inactive = inactive_names(scenario, &variant);
+    for (name, draw) in declaration.draws {
+        let (Draw::Tunes(range) | Draw::ChangesPromises(range)) = draw else { continue };
+        // Sampling comes first, so that fixing one option does not change the others.
+        let value = range.sample(&scenario.cluster.nodes, rng);
+        if !rng.percent(DRAW_PERCENT) || fixed.iter().any(|option| option == name) {
+            continue;
+        }
+        let previous = replace(&mut variant, name, value);
+        let is_acceptable = is_valid(scenario, &variant)
+            && promises(scenario, &variant).is_some_and(|drawn| preserve.allows(promised, drawn))
+            && inactive_names(scenario, &variant).iter().all(|option| inactive.contains(option));
+        if !is_acceptable {
+            replace(&mut variant, name, previous);
+        }
+    }
+    scenario.variants[index].strategy.options = variant.strategy.options;
+}
+
+/// Sets or removes an option, and returns its previous value.
+fn replace(variant: &mut Variant, name: &str, value: Option<Json>) -> Option<Json> {
+    match value {
+        Some(value) => variant.strategy.options.insert(name.to_owned(), value),
+        None => variant.strategy.options.remove(name),
+    }
+}
+
+fn is_valid(scenario: &Scenario, variant: &Variant) -> bool {
+    find(&variant.strategy.name).is_some_and(|entry| {
+        Options::new(entry, scenario, &variant.strategy)
+            .and_then(|options| (entry.configure)(&options))
+            .is_ok()
+    })
+}

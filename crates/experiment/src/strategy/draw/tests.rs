@@ -1,0 +1,89 @@
+//! Checks that every option is declared, and that the declarations agree with the modes.
+
+use std::collections::BTreeSet;
+
+use serde_json::json;
+
+use super::*;
+use crate::strategy::mode::{Convergence, Retries};
+use crate::strategy::{Mode, StrategyEntry, built_in_strategies, modes};
+use crate::swarm::Stream;
+
+fn scenario(entry: &StrategyEntry, mode: &Mode, has_crash: bool) -> Scenario {
+    let faults =
+        if has_crash { json!([{"at": "1s", "lasting": "1s", "crash": "leader"}]) } else { json!([]) };
+    let file = json!({
+        "model": "key-value",
+        "cluster": {"nodes": mode.cluster.names(5)},
+        "strategy": {"name": entry.name, "options": crate::campaign::options(mode, 5)},
+        "clients": [{"name": "c", "workload": {"operations": 9, "mix": {"read": 1, "write": 1, "delete": 1}}}],
+        "faults": faults,
+    });
+    Scenario::parse(&file.to_string()).expect("a valid scenario")
+}
+
+fn drawn(base: &Scenario, fixed: &[String], preserve: Preserve, seed: u64) -> Variant {
+    let mut scenario = base.clone();
+    draw_options(&mut scenario, 0, fixed, preserve, &mut Rng::unscaled(seed, Stream::Scenario));
+    scenario.variants.remove(0)
+}
+
+#[test]
+fn every_option_is_drawn_unless_it_defines_the_mode() {
+    for entry in built_in_strategies() {
+        let mut changed = BTreeSet::new();
+        for mode in entry.modes {
+            let base = scenario(entry, mode, false);
+            for seed in 0..60 {
+                let options = drawn(&base, &[], Preserve::Safety, seed).strategy.options;
+                let is_changed =
+                    |name: &&str| options.get(*name) != base.variants[0].strategy.options.get(*name);
+                changed.extend(entry.options.iter().map(|option| option.name).filter(is_changed));
+            }
+        }
+        let draws = declaration(entry.name).expect(entry.name).draws;
+        for option in entry.options {
+            let label = format!("option `{}` of {}", option.name, entry.name);
+            let Some((_, draw)) = draws.iter().find(|(name, _)| *name == option.name) else {
+                panic!("{label} is missing from its strategy's `DECLARATION`");
+            };
+            assert_eq!(changed.contains(option.name), !matches!(draw, Draw::DefinesMode), "{label}");
+        }
+    }
+}
+
+#[test]
+fn drawn_options_are_valid_and_keep_the_guarantees_of_the_mode() {
+    for (entry, mode) in modes() {
+        let base = scenario(entry, mode, true);
+        for seed in 0..20 {
+            let variant = drawn(&base, &[], Preserve::Liveness, seed);
+            let label = format!("{} with {:?}", mode.name, variant.strategy.options);
+            assert!(crate::Experiment::new(&base, &variant).is_ok(), "{label}");
+            let promised = promises(&base, &variant).expect("a built-in strategy");
+            assert_eq!(promised.linearizable, mode.is_linearizable(), "{label}");
+            assert_eq!(promised.catches_up, mode.convergence() == Convergence::AllAgree, "{label}");
+            assert_eq!(promised.deduplicates, mode.retries == Retries::SameRequest, "{label}");
+            assert!(promised.causal || mode.promise.checker_level().is_none(), "{label}");
+        }
+    }
+}
+
+#[test]
+fn fixed_options_stay_and_tuning_changes_no_promise() {
+    for (entry, mode) in modes() {
+        let base = scenario(entry, mode, true);
+        let draws = declaration(entry.name).expect(entry.name).draws.iter();
+        let fixed: Vec<String> = draws
+            .filter(|(_, draw)| !matches!(draw, Draw::Tunes(_)))
+            .map(|(name, _)| (*name).to_owned())
+            .collect();
+        for seed in 0..20 {
+            let variant = drawn(&base, &fixed, Preserve::Safety, seed);
+            assert_eq!(promises(&base, &variant), promises(&base, &base.variants[0]), "{}", mode.name);
+            for name in &fixed {
+                assert_eq!(variant.strategy.options.get(name), base.variants[0].strategy.options.get(name));
+            }
+        }
+    }
+}
