@@ -49,6 +49,8 @@ pub use fact::{Clock, Command, Datum, Entry, Holder, Property, Version, Writer};
 pub use names::{Names, Naming};
 pub use random::Random;
 pub use renamed::root::*;
+#[doc(hidden)]
+pub use replica::ClientContext;
 pub use replica::{Applied, Replica, View};
 pub use request::{Answer, Refusal, Request, RequestId};
 pub use state::{Change, State};

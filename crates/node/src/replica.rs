@@ -10,6 +10,10 @@ use crate::{
     RequestId, State, Summary,
 };
 
+/// Data that a client receives with a response and passes on with its next requests for that key, such as a version vector.
+#[doc(hidden)]
+pub type ClientContext = std::sync::Arc<dyn std::any::Any + Send + Sync>;
+
 /// The state machine of a replication strategy. Each node has one instance.
 ///
 /// Handlers must be deterministic: their effects may depend only on their arguments and `self`, so use
@@ -46,6 +50,10 @@ pub trait Replica: Sized {
     /// The states that at least one run of a fault-injection campaign should reach. The replica reports
     /// reaching them with [`Context::sometimes`].
     const SOMETIMES: &'static [&'static str] = &[];
+
+    /// Whether the simulator calls `context_for_client` and `on_client_context`.
+    #[doc(hidden)]
+    const USES_CLIENT_CONTEXTS: bool = false;
 
     /// Starts the node. The disk is empty the first time, and holds the surviving records after a crash. The
     /// monotonic clock has an arbitrary origin at each boot.
@@ -102,6 +110,19 @@ pub trait Replica: Sized {
     /// With the setting `release_locks`, this is called before each call of [`on_client`](Self::on_client).
     fn cancel_superseded(&mut self, request: &Request, cx: &mut Context<'_, Self>) {
         let _ = (request, cx);
+    }
+
+    /// Returns the context that accompanies the response which this step has sent to `request`.
+    #[doc(hidden)]
+    fn context_for_client(&self, request: RequestId) -> Option<ClientContext> {
+        let _ = request;
+        None
+    }
+
+    /// Receives the context that accompanies a request, just before [`on_client`](Self::on_client).
+    #[doc(hidden)]
+    fn on_client_context(&mut self, request: &Request, context: Option<&ClientContext>) {
+        let _ = (request, context);
     }
 
     /// Returns the node's role, term and commit index, for invariants and timelines. Other nodes cannot read

@@ -18,8 +18,10 @@ use crate::transaction::{NextStep, Transaction};
 use crate::workload::{KeyTable, OperationSource};
 use crate::{AfterTimeout, ClientPlan, NodeChoice, SimulationSettings};
 
+mod contexts;
 mod locks;
 
+pub(crate) use contexts::Contexts;
 pub(crate) use locks::Grant;
 use locks::HeldLock;
 
@@ -53,6 +55,7 @@ pub(crate) struct Client<'w> {
     /// The sequence number of the latest request ID.
     serial: u64,
     current: Option<PendingOperation>,
+    pub(crate) contexts: Contexts,
     /// The nodes that hold leases on behalf of clients.
     workers: Vec<NodeId>,
     /// The locks that this client holds or may hold, in acquisition order.
@@ -147,6 +150,7 @@ impl<'w> Client<'w> {
             pool: None,
             serial: 0,
             current: None,
+            contexts: Contexts::default(),
             workers: Vec::new(),
             held_locks: Vec::new(),
             abandoned_grants: Vec::new(),
@@ -268,7 +272,10 @@ impl<'w> Client<'w> {
         let is_current = current.target == Some(from) || is_forwarded_error;
         match response {
             Answer::Ok(reply) => match &mut current.transaction {
-                None => self.complete(now, Outcome::Ok(reply)),
+                None => {
+                    self.contexts.accept(from, request, current.key);
+                    self.complete(now, Outcome::Ok(reply))
+                }
                 Some(transaction) => match transaction.on_reply(&current.operation, &reply) {
                     NextStep::Complete(reply) => self.complete(now, Outcome::Ok(reply)),
                     NextStep::Send(operation) => {

@@ -313,6 +313,13 @@ impl<R: Replica> TypedReplicas<'_, R> {
         let index = node.index();
         let mut effects = std::mem::take(&mut self.effects);
         for effect in effects.drain(..) {
+            if R::USES_CLIENT_CONTEXTS
+                && let Effect::Reply { to, .. } | Effect::ReplyAfterSync { to, .. } = &effect
+                && let Some(replica) = &self.nodes[index].replica
+                && let Some(context) = replica.context_for_client(*to)
+            {
+                simulation.contexts_of(to.client).attach(node, *to, context);
+            }
             match effect {
                 Effect::Send { to, message } => {
                     let message = self.messages.insert(message);
@@ -378,6 +385,11 @@ impl<R: Replica> TypedReplicas<'_, R> {
 impl<R: Replica> Replicas for TypedReplicas<'_, R> {
     fn step(&mut self, node: NodeId, input: &Input<'_>, simulation: &mut Simulation<'_>) -> bool {
         let (index, wants_notes) = (node.index(), simulation.wants_notes());
+        if R::USES_CLIENT_CONTEXTS
+            && let (Input::Request(request), Some(replica)) = (*input, &mut self.nodes[index].replica)
+        {
+            replica.on_client_context(request, simulation.contexts_of(request.id.client).sent_with(request));
+        }
         let Process { clock, random, journal, synced, .. } = &mut simulation.processes[index];
         let (local, mut appended) = (clock.local(simulation.now), journal.appended());
         let parts = ContextParts {

@@ -16,7 +16,7 @@ use anachron_node::Replica;
 use anachron_replication::abd::Abd;
 use anachron_replication::chain::Chain;
 use anachron_replication::common::{
-    DottedVersions, HybridClock, LamportClock, LastWriterWins, VectorVersions, WallClock,
+    DottedVersions, Extended, HybridClock, LamportClock, LastWriterWins, VectorVersions, WallClock,
 };
 use anachron_replication::leaderless::Leaderless;
 use anachron_replication::locks::{Instance, LockSystem};
@@ -25,6 +25,7 @@ use anachron_replication::multi_paxos::MultiPaxos;
 use anachron_replication::raft::{PipelinedRaft, Raft};
 use anachron_replication::single_leader::SingleLeader;
 use anachron_replication::single_leader::in_sync::{InSync, KafkaInSync};
+use anachron_replication::total_order::reliable::{CausalBroadcast, FifoBroadcast};
 use anachron_replication::total_order::{Consensus, Lamport1978, Sequencer, TotalOrder};
 use anachron_replication::transactions::Transactions;
 use anachron_replication::viewstamped::Viewstamped;
@@ -93,6 +94,7 @@ macro_rules! simulated {
 
 simulated! {
     SingleLeader,
+    Extended<SingleLeader>,
     InSync,
     KafkaInSync,
     MultiLeader<LastWriterWins<LamportClock>>,
@@ -105,11 +107,18 @@ simulated! {
     Leaderless<LastWriterWins<WallClock>>,
     Leaderless<VectorVersions>,
     Leaderless<DottedVersions>,
+    Extended<Leaderless<LastWriterWins<LamportClock>>>,
+    Extended<Leaderless<LastWriterWins<HybridClock>>>,
+    Extended<Leaderless<LastWriterWins<WallClock>>>,
+    Extended<Leaderless<VectorVersions>>,
+    Extended<Leaderless<DottedVersions>>,
     Abd,
     TotalOrder<Sequencer>,
     TotalOrder<Lamport1978>,
     TotalOrder<Consensus<Raft>>,
     TotalOrder<Consensus<MultiPaxos>>,
+    TotalOrder<FifoBroadcast>,
+    TotalOrder<CausalBroadcast>,
     Chain,
     Raft,
     PipelinedRaft,

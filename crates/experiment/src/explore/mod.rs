@@ -236,6 +236,7 @@ fn explore_within(
 ) -> Result<Exploration, ExploreError> {
     let timeouts = settings.timeouts.unwrap_or(0);
     let clocks = settings.clocks.unwrap_or_else(|| clocks_for(strategies, &variant.strategy));
+    scope::ensure_supported(variant).map_err(ExploreError::Experiment)?;
     let variant = &scope::without_work_time(variant, timeouts);
     let Experiment { strategy, .. } =
         Experiment::with_strategies(strategies, scenario, variant).map_err(ExploreError::Experiment)?;

@@ -4,6 +4,8 @@ use anachron_scenario::{Scenario, Variant};
 use anachron_sim::AfterTimeout;
 use anachron_sim::plan::PlannedFault;
 
+use crate::ExperimentError;
+
 /// The strategies whose workers compute for `work_time` between reading and writing.
 const LOCK_STRATEGIES: [&str; 2] = ["lease-lock", "redlock"];
 
@@ -43,6 +45,18 @@ pub(super) fn without_work_time(variant: &Variant, timeouts: u8) -> Variant {
         variant.strategy.options.insert("work_time".to_owned(), "0ms".into());
     }
     variant
+}
+
+/// Fails if clients must carry a context, which the model checker's clients cannot.
+pub(super) fn ensure_supported(variant: &Variant) -> Result<(), ExperimentError> {
+    let strategy = &variant.strategy;
+    if strategy.name == "leaderless"
+        && strategy.options.get("context").is_some_and(|value| value == "carried")
+    {
+        let message = "the model checker's clients cannot carry a context\nhint: set the option `context` to \"client\"";
+        return Err(ExperimentError::World(message.to_owned()));
+    }
+    Ok(())
 }
 
 /// Returns the settings of a scenario that have no effect on a search.

@@ -3,11 +3,13 @@
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_replication::common::{
-    Actors, DottedVersions, HybridClock, LamportClock, LastWriterWins, ReadPolicy, VectorVersions, WallClock,
+    Actors, DottedVersions, Extended, HybridClock, LamportClock, LastWriterWins, ReadPolicy, VectorVersions,
+    WallClock,
 };
 use anachron_replication::leaderless::{
-    AntiEntropy, Config, InjectedBug, Leaderless, Quorums, ReadRepair, Replaces,
+    AntiEntropy, Config, Extension, InjectedBug, Leaderless, Quorums, ReadRepair, Replaces,
 };
+use anachron_simulators::Simulated;
 
 use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
 use super::draw::RESEND;
@@ -76,12 +78,12 @@ pub(super) const DECLARATION: Declaration = Declaration {
         ("siblings", DefinesMode),
         ("r", DefinesMode),
         ("w", DefinesMode),
-        ("context", ChangesPromises(OneOf(&["coordinator", "client"]))),
+        ("context", ChangesPromises(OneOf(&["client", "carried"]))),
         ("n", ChangesPromises(NodeCount)),
         ("hint_after", ChangesPromises(Millis(10, 80))),
         ("quorums", ChangesPromises(OneOf(&["sloppy"]))),
         ("handoff_interval", RESEND),
-        ("read_repair", Tunes(OneOf(&["never", "background", "blocking"]))),
+        ("read_repair", Tunes(OneOf(&["never", "background", "all-replicas", "blocking"]))),
         ("gossip_interval", ChangesPromises(Optional(&Millis(50, 100)))),
         ("anti_entropy", Tunes(OneOf(&["everything", "merkle-trees"]))),
         ("tombstone_grace", ChangesPromises(Millis(100, 400))),
@@ -122,8 +124,11 @@ fn promises(subject: Subject<'_>) -> Promises {
 pub(super) const PREREQUISITES: &[Rule] = &[
     (&["handoff_interval"], &[HINTS]),
     (&["anti_entropy"], &[Set("gossip_interval", "100ms")]),
-    (&["leaderless-repair-before-sync"], &[Is("read_repair", &["background"])]),
-    (&["read_repair=background", "leaderless-repair-before-sync"], &[READ_QUORUM, READ]),
+    (&["leaderless-repair-before-sync"], &[Is("read_repair", &["background", "all-replicas"])]),
+    (
+        &["read_repair=background", "leaderless-repair-before-sync"],
+        &[Any(&[READ_QUORUM, Is("read_repair", &["all-replicas"])]), READ],
+    ),
     (&["read_repair=blocking"], &[READ]),
     (&["resend_interval"], &[Any(&[WRITE_QUORUM, READ_QUORUM, FALLBACK_REPLICA, HINTS])]),
     (&["quorums=sloppy", "dynamo-sloppy-quorum"], &[FALLBACK_REPLICA]),
@@ -200,10 +205,11 @@ const VERSIONS: OptionDoc = OptionDoc {
 
 const CONTEXT: OptionDoc = OptionDoc {
     name: "context",
-    values: "\"coordinator\" or \"client\"",
+    values: "\"coordinator\", \"client\" or \"carried\"",
     default: "coordinator",
     meaning: "which versions a write supersedes when version vectors are used: all versions stored by its \
-        coordinator, or those that the client last read through that coordinator",
+        coordinator, those that the client has read through that coordinator, or those of its last read at any \
+        node, whose context it carries as in Dynamo",
 };
 
 const SIBLINGS: OptionDoc = OptionDoc {
@@ -260,10 +266,11 @@ const HANDOFF_INTERVAL: OptionDoc = OptionDoc {
 
 const READ_REPAIR: OptionDoc = OptionDoc {
     name: "read_repair",
-    values: "\"never\", \"background\" or \"blocking\"",
+    values: "\"never\", \"background\", \"all-replicas\" or \"blocking\"",
     default: "never",
     meaning: "background: a read sends the newest version to those replicas in its quorum that returned an \
-        older one; blocking: a read sends it to every replica not known to have it, and returns once w \
+        older one; all-replicas: also to those that respond later, as in Dynamo; \
+        blocking: a read sends it to every replica not known to have it, and returns once w \
         replicas are known to have it",
 };
 
@@ -363,8 +370,11 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         ("dotted", Versioning::Dotted),
     ];
     let versioning = options.choice("versions", &schemes, Versioning::Dotted)?;
-    let contexts =
-        [("coordinator", Replaces::WhatTheCoordinatorHolds), ("client", Replaces::WhatTheClientRead)];
+    let contexts = [
+        ("coordinator", Replaces::WhatTheCoordinatorHolds),
+        ("client", Replaces::WhatTheClientRead),
+        ("carried", Replaces::WhatTheClientRead),
+    ];
     let read_policies = [("all", ReadPolicy::All), ("one", ReadPolicy::One), ("union", ReadPolicy::Union)];
     let actors = if versioning == Versioning::ClientVector { Actors::Clients } else { Actors::Nodes };
     let config = Config {
@@ -373,11 +383,11 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         actors,
         ..common_config(options)?
     };
-    Ok(build_strategy(versioning, config))
+    Ok(build_strategy(versioning, config, options))
 }
 
 fn configure_lamport(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    Ok(build_strategy(Versioning::Lamport, common_config(options)?))
+    Ok(build_strategy(Versioning::Lamport, common_config(options)?, options))
 }
 
 /// Parses the options that do not depend on the versioning scheme.
@@ -390,6 +400,7 @@ fn common_config(options: &Options<'_>) -> Result<Config, OptionError> {
     let repairs = [
         ("never", ReadRepair::Never),
         ("background", ReadRepair::Background),
+        ("all-replicas", ReadRepair::Background),
         ("blocking", ReadRepair::Blocking),
     ];
     let anti_entropy_choices =
@@ -416,21 +427,34 @@ fn common_config(options: &Options<'_>) -> Result<Config, OptionError> {
     Ok(config)
 }
 
-fn build_strategy(versioning: Versioning, config: Config) -> Box<dyn Strategy> {
+fn build_strategy(versioning: Versioning, config: Config, options: &Options<'_>) -> Box<dyn Strategy> {
+    let has_vectors = !matches!(versioning, Versioning::Lamport | Versioning::Hybrid | Versioning::WallClock);
+    let extension = Extension {
+        clients_carry_context: has_vectors && options.is("context", "carried"),
+        repairs_late_responses: options.is("read_repair", "all-replicas"),
+    };
     // This injected bug replaces the logical clock with the wall clock.
     let uses_wall_clock = config.weakenings.contains(InjectedBug::WallClock);
-    match versioning {
-        Versioning::Lamport | Versioning::Hybrid if uses_wall_clock => wall_clock_strategy(config),
-        Versioning::Lamport => Box::new(BuiltIn::<Leaderless<LastWriterWins<LamportClock>>>(config)),
-        Versioning::WallClock => wall_clock_strategy(config),
-        Versioning::Hybrid => Box::new(BuiltIn::<Leaderless<LastWriterWins<HybridClock>>>(config)),
-        Versioning::VersionVector | Versioning::ClientVector => {
-            Box::new(BuiltIn::<Leaderless<VectorVersions>>(config))
+    let build = match versioning {
+        Versioning::Lamport if !uses_wall_clock => build::<Leaderless<LastWriterWins<LamportClock>>>,
+        Versioning::Hybrid if !uses_wall_clock => build::<Leaderless<LastWriterWins<HybridClock>>>,
+        Versioning::Lamport | Versioning::Hybrid | Versioning::WallClock => {
+            build::<Leaderless<LastWriterWins<WallClock>>>
         }
-        Versioning::Dotted => Box::new(BuiltIn::<Leaderless<DottedVersions>>(config)),
-    }
+        Versioning::VersionVector | Versioning::ClientVector => build::<Leaderless<VectorVersions>>,
+        Versioning::Dotted => build::<Leaderless<DottedVersions>>,
+    };
+    build(config, extension)
 }
 
-fn wall_clock_strategy(config: Config) -> Box<dyn Strategy> {
-    Box::new(BuiltIn::<Leaderless<LastWriterWins<WallClock>>>(config))
+fn build<R>(config: Config, extension: Extension) -> Box<dyn Strategy>
+where
+    R: Simulated<Config = Config> + 'static,
+    Extended<R>: Simulated<Config = (Config, Extension)>,
+{
+    if extension == Extension::default() {
+        Box::new(BuiltIn::<R>(config))
+    } else {
+        Box::new(BuiltIn::<Extended<R>>((config, extension)))
+    }
 }

@@ -53,6 +53,8 @@ pub(super) fn ensure_supported(scenario: &Scenario, spec: &Strategy) -> Result<(
     with_sets.options.insert("siblings".to_owned(), "union".into());
     if entry.options.iter().any(|option| option.name == "siblings") && supports_all(&with_sets) {
         message += "\nhint: or set its option `siblings` to \"union\"";
+    } else if spec.name == "multi-leader" && others.contains(&"total-order") {
+        message += "\nhint: for nodes that apply updates in different orders, use `total-order` with its option `delivery` set to \"fifo\"";
     }
     Err(OptionError { option: "name".to_owned(), message })
 }

@@ -142,6 +142,11 @@ impl<'s> Options<'s> {
         self.spec.options.get(name)
     }
 
+    /// Returns whether an option is explicitly set to this string.
+    pub(super) fn is(&self, name: &'static str, value: &str) -> bool {
+        self.get(name).is_some_and(|json| json == value)
+    }
+
     /// Creates an error for the option `name`.
     pub fn error(&self, name: &str, message: impl Into<String>) -> OptionError {
         OptionError { option: name.to_owned(), message: message.into() }

@@ -2,6 +2,7 @@
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_node::OperatorCommand;
+use anachron_replication::common::Extended;
 use anachron_replication::single_leader::{
     Config, Durability, Failover, Fencing, InjectedBug, Reads, Rejoin, Replication, SingleLeader,
 };
@@ -36,6 +37,13 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
             values: "a positive number",
             default: "1",
             meaning: "number of followers that must store a write under semi-synchronous replication",
+        },
+        OptionDoc {
+            name: "replication_delay",
+            values: "a duration",
+            default: "none",
+            meaning: "how long the leader waits before it sends a write to its followers; under asynchronous \
+                replication, a crash in that time loses the acknowledged write in the failover",
         },
         OptionDoc {
             name: "durability",
@@ -127,6 +135,7 @@ pub(super) const DECLARATION: Declaration = Declaration {
         ("heartbeat_interval", HEARTBEAT),
         ("suspicion_timeout", Tunes(Millis(150, 200))),
         ("initial_leader", Tunes(Node)),
+        ("replication_delay", Tunes(Millis(1, 40))),
         ("resend_interval", RESEND),
         ("entries_per_message", BATCH_SIZE),
     ],
@@ -276,5 +285,8 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),
     };
     config.check(options.nodes()).map_err(|message| options.error("options", message))?;
-    Ok(Box::new(BuiltIn::<SingleLeader>(config)))
+    Ok(match options.duration("replication_delay", VirtualDuration::ZERO)? {
+        VirtualDuration::ZERO => Box::new(BuiltIn::<SingleLeader>(config)),
+        delay => Box::new(BuiltIn::<Extended<SingleLeader>>((config, delay))),
+    })
 }

@@ -3,6 +3,7 @@
 use anachron_checker::explain::AnomalyKind;
 use anachron_replication::multi_paxos::MultiPaxos;
 use anachron_replication::raft::Raft;
+use anachron_replication::total_order::reliable::{CausalBroadcast, FifoBroadcast};
 use anachron_replication::total_order::{
     Config, Consensus, InjectedBug, Lamport1978, Reads, Sequencer, TotalOrder,
 };
@@ -15,7 +16,7 @@ use super::mode::{
 use super::prerequisites::Need::{Is, NoBug};
 use super::prerequisites::features::READ;
 use super::prerequisites::{Rule, Subject};
-use super::promises::{Declaration, Promises};
+use super::promises::{Declaration, Promises, Survives};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -31,6 +32,13 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
             meaning: "how messages are ordered: by a sequencer that the next node replaces if it fails, by \
                 Lamport timestamps that every node acknowledges, or by a consensus log with n1 as the \
                 initial leader",
+        },
+        OptionDoc {
+            name: "delivery",
+            values: "\"total\", \"causal\" or \"fifo\"",
+            default: "total",
+            meaning: "the order in which nodes apply operations; with only causal or FIFO order, a node responds \
+                without waiting for the others, and replicas diverge unless concurrent operations commute",
         },
         OptionDoc {
             name: "reads",
@@ -75,6 +83,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
 pub(super) const DECLARATION: Declaration = Declaration {
     draws: &[
         ("protocol", DefinesMode),
+        ("delivery", DefinesMode),
         ("reads", DefinesMode),
         ("failover", DefinesMode),
         ("suspicion_timeout", SUSPICION_TIMEOUT),
@@ -85,6 +94,14 @@ pub(super) const DECLARATION: Declaration = Declaration {
 };
 
 fn promises(subject: Subject<'_>) -> Promises {
+    if !subject.is("delivery", "total") {
+        return Promises {
+            writes_survive: Survives::AnyCrashes,
+            tolerates_minority: true,
+            spare_nodes: subject.nodes() - 1,
+            ..Promises::NONE
+        };
+    }
     let ordered = Promises { causal: true, ..Promises::state_machine(subject.is("reads", "broadcast")) };
     if subject.is("protocol", "lamport-1978") || subject.is("failover", "none") {
         return Promises { tolerates_minority: false, ..ordered };
@@ -109,6 +126,21 @@ pub(super) const PREREQUISITES: &[Rule] = &[
     (&["tob-longest-order"], &[NoBug("tob-sequencer-without-transfer")]),
     (&["tob-lamport-no-fifo", "tob-lamport-majority-acks"], &[Is("protocol", &["lamport-1978"])]),
     (&["reads=local"], &[READ]),
+    (
+        &[
+            "protocol",
+            "reads=broadcast",
+            "failover",
+            "suspicion_timeout",
+            "check_quorum",
+            "tob-deliver-before-stable",
+            "tob-sequencer-without-transfer",
+            "tob-longest-order",
+            "tob-lamport-no-fifo",
+            "tob-lamport-majority-acks",
+        ],
+        &[Is("delivery", &["total"])],
+    ),
 ];
 
 /// The protocol that orders the messages.
@@ -118,6 +150,8 @@ enum Protocol {
     Lamport1978,
     Raft,
     MultiPaxos,
+    Causal,
+    Fifo,
 }
 
 const MODES: &[Mode] = &[
@@ -209,12 +243,18 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
             always elects a new leader\nhint: remove the `failover` option",
         ));
     }
+    let deliveries = [("total", protocol), ("causal", Protocol::Causal), ("fifo", Protocol::Fifo)];
+    let protocol = options.choice("delivery", &deliveries, protocol)?;
+    let is_total = !matches!(protocol, Protocol::Causal | Protocol::Fifo);
+    let has_leader = is_total && !matches!(protocol, Protocol::Lamport1978);
+    let reads = options.choice("reads", &reads, defaults.reads)?;
     let timeout = defaults.suspicion_timeout.expect("failover is enabled by default");
     let timeout = options.duration("suspicion_timeout", timeout)?;
     let config = Config {
-        reads: options.choice("reads", &reads, defaults.reads)?,
+        // Broadcasting a read helps only if that orders it after the writes of other nodes.
+        reads: if is_total { reads } else { Reads::Local },
         resend_interval: options.duration("resend_interval", defaults.resend_interval)?,
-        suspicion_timeout: has_failover.then_some(timeout),
+        suspicion_timeout: (has_leader && has_failover).then_some(timeout),
         check_quorum: options.flag("check_quorum", defaults.check_quorum)?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
@@ -224,6 +264,8 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     Ok(match protocol {
         Protocol::Sequencer => Box::new(BuiltIn::<TotalOrder<Sequencer>>(config)),
         Protocol::Lamport1978 => Box::new(BuiltIn::<TotalOrder<Lamport1978>>(config)),
+        Protocol::Causal => Box::new(BuiltIn::<TotalOrder<CausalBroadcast>>(config)),
+        Protocol::Fifo => Box::new(BuiltIn::<TotalOrder<FifoBroadcast>>(config)),
         Protocol::Raft => Box::new(BuiltIn::<TotalOrder<Consensus<Raft>>>(config)),
         Protocol::MultiPaxos => Box::new(BuiltIn::<TotalOrder<Consensus<MultiPaxos>>>(config)),
     })

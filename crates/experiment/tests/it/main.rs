@@ -12,6 +12,7 @@ mod injected_bugs;
 mod modes;
 mod objects;
 mod partial_partitions;
+mod protocols;
 mod raft;
 mod reference_catalogue;
 mod shrink;

@@ -7,6 +7,7 @@ mod disk_id;
 mod dotted;
 mod encoding;
 mod execution;
+mod extended;
 mod failure_detector;
 mod hybrid_clock;
 mod injected_bugs;
@@ -37,6 +38,8 @@ pub use disk_id::DiskId;
 pub use dotted::Dotted;
 pub use encoding::Encoder;
 pub use execution::execute;
+#[doc(hidden)]
+pub use extended::{Extended, ExtendedTimer, Extensible};
 pub use failure_detector::FailureDetector;
 pub use hybrid_clock::{HybridClock, HybridTimestamp};
 pub(crate) use injected_bugs::injected_bugs;

@@ -42,7 +42,7 @@ pub fn nested<I: Replica, O: Replica, T>(
 pub(crate) fn delegate<I, O, T>(cx: &mut Context<'_, O>, handler: impl FnOnce(&mut Context<'_, I>) -> T) -> T
 where
     I: Replica,
-    O: Replica<Message = I::Message, Timer = I::Timer, Record = I::Record>,
+    O: Replica<Message = I::Message, Timer: From<I::Timer>, Record = I::Record>,
 {
     let nodes = u16::try_from(cx.nodes()).expect("nodes are numbered with 16 bits");
     let (result, effects) = nested(cx, nodes, handler);
@@ -53,8 +53,8 @@ where
             Effect::Reply { to, answer } => cx.reply(to, answer),
             Effect::SendAfterSync { position, to, message } => cx.send_after_sync(position, to, message),
             Effect::ReplyAfterSync { position, to, answer } => cx.reply_after_sync(position, to, answer),
-            Effect::SetTimer { timer, after } => cx.set_timer(timer, after),
-            Effect::CancelTimer { timer } => cx.cancel_timer(timer),
+            Effect::SetTimer { timer, after } => cx.set_timer(timer.into(), after),
+            Effect::CancelTimer { timer } => cx.cancel_timer(timer.into()),
             Effect::Append(record) => _ = cx.append(record),
             Effect::Sync => cx.sync(),
             Effect::Note(text) => cx.note(|| text),

@@ -1,8 +1,8 @@
 //! Versioning with version vectors or dotted version vectors.
 //!
 //! A write replaces the versions that its writer had seen, and becomes a sibling of the rest. The versions
-//! seen are its causal *context* (Dynamo §4.4, §6.3). The register interface cannot carry a context, so the
-//! coordinator supplies one; see `Replaces` in `leaderless`.
+//! seen are its causal *context* (Dynamo §4.4, §6.3). The coordinator supplies one unless the client
+//! carries it; see `Replaces` in `leaderless`.
 
 use std::marker::PhantomData;
 

@@ -55,6 +55,16 @@ pub struct Config {
     pub weakenings: InjectedBugs,
 }
 
+/// The settings that [`Config`] cannot gain.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Extension {
+    /// Whether, with [`Replaces::WhatTheClientRead`], a client carries the context of its last read to any node (Dynamo §4.4).
+    pub clients_carry_context: bool,
+    /// Whether [`ReadRepair::Background`] also covers the replicas that respond after the first `r` (Dynamo §5).
+    pub repairs_late_responses: bool,
+}
+
 /// Which nodes count towards a quorum.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub enum Quorums {
@@ -95,7 +105,7 @@ pub enum Replaces {
     #[default]
     WhatTheCoordinatorHolds,
     /// The versions that the client has read through this coordinator since the coordinator booted. This is
-    /// Dynamo's context (§4.4), kept by the coordinator because the register interface cannot carry it. The
+    /// Dynamo's context (§4.4), kept by the coordinator instead of the client. The
     /// context is empty if the client has not read the key. This applies only to writes and deletes: a set
     /// update always supersedes all versions that the coordinator stores.
     WhatTheClientRead,

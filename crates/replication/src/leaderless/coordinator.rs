@@ -120,10 +120,10 @@ impl<V: Versioning> Leaderless<V> {
         );
     }
 
-    /// Registers a pending request, and sends it to the other replicas unless it already has its quorum.
+    /// Registers a pending request, and sends it to the other replicas unless it needs none of their responses.
     fn start_phase(&mut self, request: PendingRequest<Phase<VersionsOf<V>>>, cx: &mut Context<'_, Self>) {
         let id = request.id;
-        if !request.quorum.is_reached() {
+        if !request.quorum.is_reached() || self.extension.repairs_late_responses {
             self.send_to_replicas(&request, cx);
         }
         self.pending.insert(request);
@@ -196,6 +196,7 @@ impl<V: Versioning> Leaderless<V> {
         cx: &mut Context<'_, Self>,
     ) {
         self.observe(&versions);
+        self.repair_late_response(from, id, &versions, cx);
         let order = self.config.order();
         let (ring, sloppy) = (self.ring, self.config.has_sloppy_quorums());
         let Some(request) =
@@ -220,6 +221,9 @@ impl<V: Versioning> Leaderless<V> {
             Phase::Read { merged, responses, element } => {
                 cx.fact(|| StepFact::ReadQuorum(responses.iter().map(|(node, _)| *node).collect()));
                 self.contexts.entry((id.client, request.key)).or_default().join(&merged.seen());
+                if self.extension.clients_carry_context {
+                    self.read_contexts.insert(id.client, (id, merged.seen()));
+                }
                 let initial = self.registers.initial(request.key);
                 let reply = match element {
                     None => Reply::Value(self.config.reading.read(&merged, initial)),
@@ -229,6 +233,7 @@ impl<V: Versioning> Leaderless<V> {
                     ReadRepair::Never => self.respond(id, reply, cx),
                     ReadRepair::Background => {
                         self.repair(id, request.key, &merged, &responses, cx);
+                        self.await_late_responses(id, request.key, merged, &responses);
                         self.respond(id, reply, cx);
                     }
                     ReadRepair::Blocking => self.write_back(id, request.key, merged, &responses, reply, cx),
@@ -306,7 +311,7 @@ impl<V: Versioning> Leaderless<V> {
     }
 
     /// Completes the pending writes that `tombstone` supersedes. The tombstone is about to be purged, so
-    /// resending them could resurrect the key.
+    /// resending them, or the result of an earlier read, could resurrect the key.
     pub(super) fn complete_superseded_writes(
         &mut self,
         key: Key,
@@ -315,6 +320,7 @@ impl<V: Versioning> Leaderless<V> {
     ) {
         let order = self.config.order();
         let is_superseded = |versions: &VersionsOf<V>| !tombstone.clone().merge(versions, order);
+        self.answered_reads.retain(|read| read.key != key);
         let superseded = self.pending.iter().filter(|request| request.key == key).filter_map(|request| {
             match &request.work {
                 Phase::Store { versions, .. } if is_superseded(versions) => Some(request.id),

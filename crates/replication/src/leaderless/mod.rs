@@ -45,22 +45,30 @@ mod replica;
 mod ring;
 mod tombstones;
 
-use anachron_node::{Claim, Context, Disk, Position, Replica, Request, RequestId, State, Summary, View};
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use anachron_node::{
+    Claim, ClientContext, Context, Disk, Position, Replica, Request, RequestId, State, Summary, View,
+};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, Key, NodeId, Value};
 
+#[doc(hidden)]
+pub use config::Extension;
 pub use config::{AntiEntropy, Config, Quorums, ReadRepair, Replaces};
 pub use injected_bugs::{InjectedBug, InjectedBugs};
 pub use merkle::{LEAVES, Subtree};
 pub use messages::{Message, Record, Timer};
 
 use crate::common::{
-    DiskId, LamportClock, LastWriterWins, PendingRequests, Registers, Settings, VersionVector, Versioning,
-    VersioningParams, Versions,
+    DiskId, Extensible, LamportClock, LastWriterWins, PendingRequests, Registers, Settings, VersionVector,
+    Versioning, VersioningParams, Versions,
 };
 pub use crate::renamed::leaderless::*;
 use coordinator::Phase;
 use hints::{Hints, UnacknowledgedWrite};
+use read_repair::AnsweredRead;
 use ring::Ring;
 use tombstones::Tombstones;
 
@@ -74,6 +82,7 @@ type VersionsId<V> = <VersionsOf<V> as Versions>::Mark;
 #[derive(Debug)]
 pub struct Leaderless<V: Versioning = LastWriterWins<LamportClock>> {
     config: Settings<Config>,
+    extension: Settings<Extension>,
     me: NodeId,
     ring: Ring,
     versioning: V,
@@ -81,8 +90,12 @@ pub struct Leaderless<V: Versioning = LastWriterWins<LamportClock>> {
     /// The requests that this node coordinates.
     pending: PendingRequests<Phase<VersionsOf<V>>>,
     /// The causal context for each client and key: the writes that the client has read through this node
-    /// since boot.
+    /// since boot, or the context that came with its latest request.
     contexts: SortedMap<(ClientId, Key), VersionVector>,
+    /// Each client's latest read and the context of its result, if clients carry their contexts.
+    read_contexts: SortedMap<ClientId, (RequestId, VersionVector)>,
+    /// The reads whose late responses are still to be repaired, oldest first.
+    answered_reads: VecDeque<AnsweredRead<VersionsOf<V>>>,
     /// Writes coordinated by this node that some preferred replica has not acknowledged. Empty unless hinted
     /// handoff is enabled.
     unacknowledged: SortedMap<RequestId, UnacknowledgedWrite<VersionsOf<V>>>,
@@ -113,6 +126,14 @@ impl<V: Versioning> Leaderless<V> {
     }
 }
 
+impl<V: Versioning> Extensible for Leaderless<V> {
+    type Extension = Extension;
+
+    fn extend(&mut self, extension: Extension) {
+        self.extension = Settings(extension);
+    }
+}
+
 impl<V: Versioning> Replica for Leaderless<V> {
     type Config = Config;
     type Message = Message<VersionsOf<V>>;
@@ -120,6 +141,7 @@ impl<V: Versioning> Replica for Leaderless<V> {
     type Record = Record<VersionsOf<V>>;
 
     const RECORDS_STAND_ALONE: bool = true;
+    const USES_CLIENT_CONTEXTS: bool = true;
 
     fn boot(config: &Config, disk: Disk<'_, Self::Record>, cx: &mut Context<'_, Self>) -> Self {
         if let Err(error) = config.check(cx.nodes()) {
@@ -137,12 +159,15 @@ impl<V: Versioning> Replica for Leaderless<V> {
         };
         let mut node = Self {
             config: Settings(config.clone()),
+            extension: Settings(Extension::default()),
             me: cx.me(),
             ring: Ring::new(cx.nodes(), config.replicas),
             versioning: V::new(VersioningParams { node: cx.me(), disk: disk_id.id(), actors: config.actors }),
             registers: Registers::new((&config.initial_value, &config.own_initial)),
             pending: PendingRequests::new(cx.appended()),
             contexts: SortedMap::new(),
+            read_contexts: SortedMap::new(),
+            answered_reads: VecDeque::new(),
             unacknowledged: SortedMap::new(),
             hints: Hints::default(),
             handoff_timer_set: false,
@@ -206,6 +231,18 @@ impl<V: Versioning> Replica for Leaderless<V> {
         self.pending.on_synced(synced);
         self.count_local_copies(cx);
         self.end_step(cx);
+    }
+
+    fn context_for_client(&self, request: RequestId) -> Option<ClientContext> {
+        let (_, context) = self.read_contexts.get(&request.client).filter(|(read, _)| *read == request)?;
+        Some(Arc::new(context.clone()))
+    }
+
+    fn on_client_context(&mut self, request: &Request, context: Option<&ClientContext>) {
+        if self.extension.clients_carry_context {
+            let context = context.and_then(|context| context.downcast_ref::<VersionVector>());
+            self.contexts.insert((request.id.client, request.key), context.cloned().unwrap_or_default());
+        }
     }
 
     fn view(&self) -> View {

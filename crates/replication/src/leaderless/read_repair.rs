@@ -6,7 +6,60 @@ use anachron_vocabulary::{Key, NodeId};
 use super::{InjectedBug, Leaderless, Message, VersionsOf};
 use crate::common::{Versioning, Versions};
 
+/// The number of reads whose late responses a coordinator awaits. A replica that is down never responds.
+const MAX_ANSWERED_READS: usize = 256;
+
+/// A read that was answered before every preferred replica had responded.
+#[derive(Debug)]
+pub(super) struct AnsweredRead<V> {
+    id: RequestId,
+    pub(super) key: Key,
+    merged: V,
+    /// The nodes that have responded, each of which has been repaired with `merged` if necessary.
+    responders: Vec<NodeId>,
+}
+
 impl<V: Versioning> Leaderless<V> {
+    /// Remembers an answered read, if late responses are repaired and one may still arrive.
+    pub(super) fn await_late_responses(
+        &mut self,
+        id: RequestId,
+        key: Key,
+        merged: VersionsOf<V>,
+        responses: &[(NodeId, VersionsOf<V>)],
+    ) {
+        if !self.extension.repairs_late_responses {
+            return;
+        }
+        let responders: Vec<NodeId> = responses.iter().map(|(node, _)| *node).collect();
+        if self.ring.preferred_replicas(key).any(|replica| !responders.contains(&replica)) {
+            self.answered_reads.push_back(AnsweredRead { id, key, merged, responders });
+        }
+        if self.answered_reads.len() > MAX_ANSWERED_READS {
+            self.answered_reads.pop_front();
+        }
+    }
+
+    /// Handles a response to an answered read. It may be stale, or show that the earlier responses were.
+    pub(super) fn repair_late_response(
+        &mut self,
+        from: NodeId,
+        id: RequestId,
+        versions: &VersionsOf<V>,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let position =
+            self.answered_reads.iter().position(|read| read.id == id && !read.responders.contains(&from));
+        let Some(mut read) = position.and_then(|position| self.answered_reads.remove(position)) else {
+            return;
+        };
+        let mut responses: Vec<_> = read.responders.iter().map(|&node| (node, read.merged.clone())).collect();
+        responses.push((from, versions.clone()));
+        read.merged.merge(versions, self.config.order());
+        self.repair(id, read.key, &read.merged, &responses, cx);
+        self.await_late_responses(id, read.key, read.merged, &responses);
+    }
+
     /// Sends the merged result of a read to each replica whose response was missing part of it.
     pub(super) fn repair(
         &mut self,

@@ -245,6 +245,7 @@ impl LeaderState {
             followers,
             commit_index: Index::ZERO,
             pending_writes: VecDeque::new(),
+            delayed: VecDeque::new(),
             pending_reads: Vec::new(),
             resend_timer_set: false,
             async_fallback: false,

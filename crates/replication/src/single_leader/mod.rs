@@ -9,6 +9,7 @@
 //!   followers).
 //! - `replication`: log shipping and retransmission. A write is acknowledged once the configured number of
 //!   followers have it (§5 Synchronous versus asynchronous replication).
+//! - `delay`: an optional replication delay, during which only the leader has a write.
 //! - `failover`: manual promotion and elections (§5 Handling node outages; §8 The truth is defined by the
 //!   majority), and fencing of the old leader (§8 Fencing tokens).
 //! - `rejoin`: the handling of writes that the new leader is missing.
@@ -31,6 +32,7 @@
 //! files.
 
 mod config;
+mod delay;
 mod durable;
 mod epoch;
 mod failover;
@@ -51,7 +53,7 @@ use anachron_node::{
     RequestId, Summary, View,
 };
 use anachron_sorted::{SortedMap, SortedSet};
-use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
+use anachron_vocabulary::{Key, NodeId, Value, VirtualDuration, VirtualTime};
 
 use crate::common::Settings;
 
@@ -62,6 +64,7 @@ pub use log::{Command, Entry, EntryId, Index, Log};
 pub use messages::{Message, Record, Timer};
 
 pub use crate::renamed::single_leader::*;
+use delay::DelayedEntry;
 use durable::DurablePrefix;
 use replication::Progress;
 use state::StateMachine;
@@ -94,6 +97,8 @@ struct LeaderState {
     commit_index: Index,
     /// The writes that are waiting to commit, oldest first.
     pending_writes: VecDeque<PendingWrite>,
+    /// The entries whose replication delay has not passed, oldest first.
+    delayed: VecDeque<DelayedEntry>,
     /// The reads that arrived before the epoch's no-op committed.
     pending_reads: Vec<Request>,
     /// Whether the `Resend` timer is set.
@@ -117,6 +122,7 @@ pub struct SingleLeader {
     config: Settings<Config>,
     /// The number of followers that must have a write before it is acknowledged.
     required_acks: usize,
+    replication_delay: Option<VirtualDuration>,
     role: Role,
     /// The epoch that this node leads or follows. Never decreases.
     epoch: Epoch,
@@ -261,6 +267,7 @@ impl Replica for SingleLeader {
 
     fn state(&self, state: &mut anachron_node::State) {
         state.set_optional(Property::Follows, self.leader.filter(|_| !self.is_leader()));
+        state.set_optional("first delayed entry", self.first_delayed().map(|entry| entry.index.0));
         state.log(0, self.log.display_entries());
         self.state.show(state);
     }

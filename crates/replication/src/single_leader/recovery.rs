@@ -15,6 +15,7 @@ impl SingleLeader {
         let mut node = Self {
             config: Settings(config.clone()),
             required_acks: config.replication.followers(cx.nodes()),
+            replication_delay: None,
             role: Role::Follower,
             epoch,
             latest_epoch: epoch.number,

@@ -51,13 +51,14 @@ impl SingleLeader {
     /// Sends a follower the entries that it has not been sent yet. With `force`, sends a message even if
     /// there are none.
     fn ship(&mut self, to: NodeId, force: bool, cx: &mut Context<'_, Self>) {
-        let end = self.log.end();
+        let end = self.shippable_end();
         let Role::Leader(leader) = &mut self.role else { return };
         let progress = leader.followers.get_mut(&to).expect("every peer is a follower");
         let mut must_send = force;
         while progress.sent < end || must_send {
             must_send = false;
-            let entries = self.log.entries_after(progress.sent, self.config.entries_per_message);
+            let unsent = usize::try_from(end.0.saturating_sub(progress.sent.0)).unwrap_or(usize::MAX);
+            let entries = self.log.entries_after(progress.sent, unsent.min(self.config.entries_per_message));
             let previous = self.log.entry_id(progress.sent).expect("a leader's log only grows");
             progress.sent = Index(progress.sent.0 + entries.len() as u64);
             let message = Message::Append { epoch: self.epoch, previous, entries, end };
@@ -73,7 +74,7 @@ impl SingleLeader {
 
     /// Keeps the `Resend` timer set while any follower may be missing entries.
     fn update_resend_timer(&mut self, cx: &mut Context<'_, Self>) {
-        let end = self.log.end();
+        let end = self.shippable_end();
         let Role::Leader(leader) = &mut self.role else { return };
         let needs_resend =
             leader.followers.values().any(|follower| !follower.has_acked || follower.match_index < end);
@@ -88,7 +89,7 @@ impl SingleLeader {
     /// Resends unacknowledged entries. A follower that has acknowledged nothing in this epoch is instead
     /// probed with an `Append` that follows the last entry sent to it.
     pub(super) fn resend(&mut self, cx: &mut Context<'_, Self>) {
-        let end = self.log.end();
+        let end = self.shippable_end();
         let Role::Leader(leader) = &mut self.role else { return };
         leader.resend_timer_set = false;
         let mut lagging = Vec::new();

@@ -31,6 +31,7 @@ impl SingleLeader {
         let Role::Leader(leader) = &mut self.role else { unreachable!("appending does not change the role") };
         leader.pending_writes.push_back(PendingWrite { index, id, response: None });
         self.start_fallback_timer(cx);
+        self.delay_shipping(index, cx.now());
         self.ship_to_all(cx);
         self.advance_commit(cx);
     }

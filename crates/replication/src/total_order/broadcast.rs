@@ -44,6 +44,10 @@ pub trait Broadcast: Sized {
     /// The protocol's timers.
     type Timer: Copy + Eq + Hash + fmt::Debug;
 
+    /// Whether all nodes deliver the messages in one order. Only the protocols that show why this matters do not.
+    #[doc(hidden)]
+    const IS_TOTAL: bool = true;
+
     /// Boots from the journal, which is empty on the first boot. The records count as durable only once
     /// [`Self::on_durable`] reports them.
     fn recover(config: &Config, records: &[Self::Record], out: &mut Output<'_, Self>) -> Self;

@@ -10,6 +10,7 @@
 //!   log from a majority.
 //! - [`Lamport1978`]: requests are ordered by Lamport timestamp, and every node must acknowledge them.
 //! - [`Consensus`]: the order is the log of a consensus protocol, either Raft or Multi-Paxos.
+//! - `reliable`: FIFO and causal broadcast, for comparison. Their replicas may diverge.
 //! - `service`: the objects, client sessions and responses.
 //!
 //! *Writes* are broadcast, so every node applies them in the same order. *Broadcast reads* are linearizable,
@@ -30,6 +31,8 @@ mod config;
 pub mod consensus;
 mod injected_bugs;
 pub mod lamport;
+#[doc(hidden)]
+pub mod reliable;
 pub mod sequencer;
 mod service;
 
@@ -91,6 +94,9 @@ impl<B: Broadcast<Payload = Request>> TotalOrder<B> {
                 Effect::Deliver { id, payload } => {
                     let index = self.service.delivered().len() + 1;
                     cx.note(|| format!("delivers {index}: {id:?}, {:?}", payload.id));
+                    if !B::IS_TOTAL {
+                        self.service.apply_if_overtaken(&payload);
+                    }
                     if let Some(response) = self.service.deliver(id, &payload) {
                         cx.reply(payload.id, response);
                     }
@@ -179,7 +185,7 @@ impl<B: Broadcast<Payload = Request>> Replica for TotalOrder<B> {
     }
 
     fn applied(&self) -> Option<Applied> {
-        Some(self.service.applied())
+        B::IS_TOTAL.then(|| self.service.applied())
     }
 
     fn claims(&self, message: &B::Message, to: NodeId, claim: &mut dyn FnMut(Claim)) {

@@ -98,6 +98,17 @@ impl Service {
         None
     }
 
+    /// Applies a request that is about to be delivered for the first time, but after a later one from its client. Without a total
+    /// order, other nodes may have applied it, so it cannot be dropped as outdated.
+    pub(super) fn apply_if_overtaken(&mut self, request: &Request) {
+        if self.deduplicate
+            && self.sessions.status(request.id) == RequestStatus::Outdated
+            && self.delivered.iter().all(|delivery| delivery.request != request.id)
+        {
+            self.store.apply(request.id.client, request.key, &request.operation);
+        }
+    }
+
     /// Queues a local read.
     pub(super) fn enqueue_read(&mut self, request: Request) {
         self.pending_reads.push(request);

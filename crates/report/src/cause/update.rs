@@ -444,6 +444,33 @@ impl Chain<'_> {
         Some(Clause::from(text).and(self.silence(leader, node, unanswered.0, last)))
     }
 
+    /// Says that a leader's replication delay held an update back until the step at index `last`, or until it left office.
+    fn replication_delay(&self, id: OperationId, leader: NodeId, last: usize) -> Option<(usize, Clause)> {
+        let trace = self.trace;
+        let &(logged, _) = trace.update(id).fates(leader, last).first()?;
+        let index = trace.steps[logged].changes.iter().find_map(|change| match change.0 {
+            Property::Entry(index) => Some(index),
+            _ => None,
+        })?;
+        let end =
+            trace.steps_of(leader, logged..=last).find(|(_, step)| step.after.down || !step.after.is_leader);
+        let in_office = end.map_or(last, |(end, _)| end.saturating_sub(1));
+        let first_delayed = trace.fact(leader, "first delayed entry".into(), in_office)?;
+        if !matches!(*first_delayed, Datum::Number(first) if first <= index) {
+            return None;
+        }
+        let name = self.name(leader);
+        let text = format!(
+            "{name} had not yet sent {} to any follower, because of its replication delay",
+            self.short_label(id)
+        );
+        let step = end.map_or(last, |(end, _)| end);
+        let ending = self.outage(leader, logged, step).or_else(|| {
+            end.map(|(_, step)| format!("{name} stepped down at {}", self.phrases.time(step.at)).into())
+        });
+        Some((step, Clause::from(text).and(ending)))
+    }
+
     /// Adds the reason why no message had carried an update to a node. `carriers` took it to other nodes.
     fn add_unsent(&mut self, id: OperationId, node: NodeId, last: usize, carriers: &[&Message<'_>]) {
         let (trace, first) = (self.trace, self.called(id));
@@ -454,6 +481,11 @@ impl Chain<'_> {
         };
         let holders = self.reached(id, last).unwrap_or_default();
         let server = trace.messages.served_by(trace.history, id).map(|served| served.node);
+        if carriers.is_empty()
+            && let Some((step, clause)) = server.and_then(|server| self.replication_delay(id, server, last))
+        {
+            return self.add(Priority::Replication, step, clause);
+        }
         let sources =
             leader.into_iter().chain(server).filter(|source| !trace.has_payloads || holders.contains(source));
         let mut sources = sources.chain(holders.iter().copied()).filter(|&source| source != node);

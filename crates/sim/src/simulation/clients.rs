@@ -8,7 +8,7 @@ use std::hash::Hash;
 
 use super::{SimEvent, Simulation};
 use crate::Environment;
-use crate::client::{Action, Wakeup};
+use crate::client::{Action, Contexts, Wakeup};
 
 impl Simulation<'_> {
     pub(super) fn on_client_wakeup(&mut self, client: ClientId) {
@@ -96,6 +96,12 @@ impl Simulation<'_> {
     pub(super) fn client_of(&self, session: ClientId) -> ClientId {
         let client_count = self.client_count();
         if session.0 < client_count { session } else { ClientId(session.0 % client_count) }
+    }
+
+    /// Returns the contexts of the client that owns `session`.
+    pub(crate) fn contexts_of(&mut self, session: ClientId) -> &mut Contexts {
+        let index = self.client_of(session).index();
+        &mut self.clients[index].contexts
     }
 
     /// Returns the number of clients, including the probe client.

@@ -1,0 +1,121 @@
+//! Tests single rules of the built-in strategies, each with a small scenario.
+
+use anachron_experiment::Experiment;
+use anachron_scenario::{Change, Scenario};
+use anachron_sim::Run;
+use anachron_vocabulary::{Outcome, Reply, Value};
+use serde_json::{Value as Json, json};
+
+/// Prepares a scenario for engine 4, with assignments as for `--set`.
+fn experiment(file: &Json, assignments: &[&str]) -> Experiment {
+    let mut file = file.clone();
+    file["engine"] = json!(4);
+    for assignment in assignments {
+        let (path, value) = assignment.split_once('=').expect(assignment);
+        Change::new(path, value).apply(&mut file).expect(assignment);
+    }
+    let scenario = Scenario::parse(&file.to_string()).expect("a valid scenario");
+    Experiment::new(&scenario, &scenario.variants[0]).expect("valid options")
+}
+
+fn run(file: &Json, assignments: &[&str]) -> Run {
+    let experiment = experiment(file, assignments);
+    experiment.strategy.run(&experiment.environment(1))
+}
+
+/// Returns the value that the operation at `index` of the history has read.
+fn result(run: &Run, index: usize) -> Value {
+    match &run.history.records[index].outcome {
+        Outcome::Ok(Reply::Value(value)) => value.clone(),
+        other => panic!("operation {index} has the outcome {other:?}"),
+    }
+}
+
+fn converges(run: &Run) -> bool {
+    run.rest.as_ref().expect("the run heals").converged
+}
+
+fn list(elements: &[i64]) -> Value {
+    elements.iter().copied().map(Value::Integer).collect()
+}
+
+#[test]
+fn crash_loses_an_acknowledged_write_only_during_the_replication_delay() {
+    let file = json!({
+        "strategy": {"name": "single-leader", "options": {"failover": "automatic", "replication_delay": "400ms"}},
+        "clients": [{"name": "A", "timeout": "500ms", "operations": [
+            {"at": "10ms", "f": "write", "arg": 5}, {"at": "200ms", "f": "write", "arg": 10}, {"at": "2s", "f": "read"}]}],
+        "faults": [{"at": "595ms", "crash": "n1"}],
+    });
+    assert_eq!(result(&run(&file, &[]), 2), 5.into());
+    assert_eq!(result(&run(&file, &["faults.0.at=605ms"]), 2), 10.into());
+    assert_eq!(result(&run(&file, &["strategy.options.replication_delay=0ms"]), 2), 10.into());
+    let waiting = run(&file, &["strategy.options.replication=semi-synchronous"]);
+    assert_eq!(waiting.history.records[1].outcome, Outcome::Unknown);
+}
+
+#[test]
+fn only_causal_delivery_waits_for_another_sender() {
+    let file = json!({
+        "strategy": {"name": "total-order", "options": {"delivery": "fifo", "resend_interval": "500ms"}},
+        "model": "list",
+        "clients": [{"name": "A", "operations": [
+            {"at": "10ms", "f": "append", "arg": 1, "node": "n1"}, {"at": "30ms", "f": "append", "arg": 2, "node": "n2"},
+            {"at": "200ms", "f": "read", "node": "n3"}]}],
+        "faults": [{"at": "0ms", "slow-link": {"from": "n1", "to": "n3", "extra": "80ms"}}],
+    });
+    assert_eq!(result(&run(&file, &[]), 2), list(&[2, 1]));
+    assert_eq!(result(&run(&file, &["strategy.options.delivery=causal"]), 2), list(&[1, 2]));
+}
+
+#[test]
+fn commuting_updates_converge_without_a_total_order() {
+    let recurring = json!({"every": "200ms", "lasting": "100ms"});
+    let file = json!({
+        "strategy": {"name": "total-order"},
+        "model": "counter",
+        "duration": "1s",
+        "cluster": {"network": {"drop": 0.1, "duplicate": 0.1, "reorder": 0.3}},
+        "clients": [{"name": "c", "count": 3, "node": "round-robin", "retry": {"after_timeout": "same-request"},
+            "workload": {"operations": 30, "think_time": "5ms"}}],
+        "fault_plan": {"kinds": {"crash": recurring, "partition": recurring}},
+    });
+    for delivery in ["strategy.options.delivery=fifo", "strategy.options.delivery=causal"] {
+        let experiment = experiment(&file, &[delivery]);
+        for seed in 0..20 {
+            assert!(
+                converges(&experiment.strategy.run(&experiment.environment(seed))),
+                "{delivery}, seed {seed}"
+            );
+        }
+    }
+}
+
+#[test]
+fn carried_context_supersedes_exactly_what_the_client_has_read() {
+    let file = json!({
+        "strategy": {"name": "leaderless", "options": {"context": "carried", "r": "all", "w": "all"}},
+        "clients": [{"name": "A", "retry": {"attempts": 1}, "operations": [
+            {"at": "50ms", "f": "write", "node": "n1", "arg": 1}, {"at": "100ms", "f": "read", "node": "n1"},
+            {"at": "300ms", "f": "write", "node": "n2", "arg": 2}, {"at": "400ms", "f": "read", "node": "n1"}]}],
+    });
+    assert_eq!(result(&run(&file, &[]), 3), 2.into());
+    let restart = r#"faults=[{"at": "200ms", "lasting": "10ms", "crash": "nodes"}]"#;
+    assert_eq!(result(&run(&file, &[restart]), 3), 2.into());
+    assert_eq!(result(&run(&file, &["strategy.options.context=client"]), 3), list(&[1, 2]));
+    let lost_response = r#"faults=[{"at": "103ms", "lasting": "50ms", "cut": {"from": "n1", "to": "A"}}]"#;
+    assert_eq!(result(&run(&file, &[lost_response, "clients.A.operations.2.node=n1"]), 3), list(&[1, 2]));
+}
+
+#[test]
+fn read_repair_covers_late_responses_on_request() {
+    let file = json!({
+        "strategy": {"name": "leaderless", "options": {"r": 2, "w": 2, "read_repair": "all-replicas"}},
+        "clients": [{"name": "A", "node": "n1", "operations": [{"at": "50ms", "f": "write", "arg": 1}, {"at": "300ms", "f": "read"}]}],
+        "faults": [{"at": "10ms", "crash": "n3", "lasting": "200ms"}],
+    });
+    assert!(converges(&run(&file, &[])));
+    // Here the late responses are the newer ones.
+    assert!(converges(&run(&file, &["strategy.options.r=1", "clients.A.operations.1.node=n3"])));
+    assert!(!converges(&run(&file, &["strategy.options.read_repair=background"])));
+}
