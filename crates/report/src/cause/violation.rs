@@ -1,7 +1,7 @@
 //! Works backwards from the results of a counterexample to the updates that they missed.
 
 use anachron_node::{Property, StepFact};
-use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, VirtualTime};
+use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 
 use super::chain::{Chain, Clause};
 use super::{Involved, Priority};
@@ -193,6 +193,16 @@ impl Chain<'_> {
                     .find_map(|observation| Some((observation, self.unlisted_miss(observation)?))),
             );
         }
+        if chosen.is_empty()
+            && !is_explained
+            && let [later, earlier, ..] = observations
+            && let Some(lines) = self.opposite_orders(earlier, later)
+        {
+            for (step, text) in lines {
+                self.add(Priority::Replication, step, text);
+            }
+            self.add_response(earlier);
+        }
         for (rank, (observation, Miss { update, witness })) in chosen.into_iter().enumerate() {
             self.add_response(observation);
             // An earlier update may have built on the same gap, and so have made this result possible.
@@ -224,6 +234,34 @@ impl Chain<'_> {
         {
             self.add_response(earlier);
         }
+    }
+
+    /// Describes the first two appends that the nodes behind two reads of a list applied in opposite orders.
+    fn opposite_orders(&self, first: &Observation, second: &Observation) -> Option<[(usize, String); 2]> {
+        let history = self.trace.history;
+        let elements = |read: &Observation| match &history.record(read.id).outcome {
+            Outcome::Ok(Reply::Value(Value::List(elements))) => Some(elements),
+            _ => None,
+        };
+        let (left, right) =
+            elements(first)?.iter().zip(elements(second)?.iter()).find(|(left, right)| left != right)?;
+        let applied = |read: &Observation, element: &Value| {
+            let append = Operation::Append(element.clone());
+            let (id, _) = history.iter().find(|(_, record)| {
+                record.key == history.record(read.id).key && record.operation == append
+            })?;
+            let fates = self.trace.update(id).fates(read.node, read.step);
+            fates.iter().find(|(_, fate)| *fate == Fate::Held).map(|&(step, _)| (step, self.short_label(id)))
+        };
+        let line = |read: &Observation, early: &Value, late: &Value| {
+            let (step, early) = applied(read, early)?;
+            let (late_step, late) = applied(read, late)?;
+            let time = self.phrases.time(self.trace.steps[late_step].at);
+            (step < late_step).then(|| {
+                (step, format!("{} applied {early} first, and {late} only at {time}", self.name(read.node)))
+            })
+        };
+        Some([line(first, left, right)?, line(second, right, left)?])
     }
 
     /// Adds a removal of unknown outcome that had taken effect for one removal's result, but not for a later result.
