@@ -9,6 +9,7 @@ mod engine;
 mod explore;
 mod full_generator;
 mod injected_bugs;
+mod lost_data;
 mod modes;
 mod objects;
 mod partial_partitions;

@@ -119,3 +119,25 @@ fn read_repair_covers_late_responses_on_request() {
     assert!(converges(&run(&file, &["strategy.options.r=1", "clients.A.operations.1.node=n3"])));
     assert!(!converges(&run(&file, &["strategy.options.read_repair=background"])));
 }
+
+#[test]
+fn last_in_sync_replica_with_an_empty_disk_violates_an_invariant() {
+    let file = json!({
+        "model": "list",
+        "strategy": {"name": "in-sync-replicas", "options": {"shrink_rule": "kafka"}},
+        "clients": [
+            {"name": "A", "timeout": "1s", "operations": [
+                {"at": "50ms", "f": "append", "arg": 1}, {"at": "200ms", "f": "append", "arg": 2}, {"at": "3000ms", "f": "read"}]},
+        ],
+        "faults": [
+            {"at": "100ms", "until": "1500ms", "isolate": "n2"},
+            {"at": "1200ms", "lasting": "600ms", "crash": {"nodes": "n1", "wipe": true}},
+        ],
+    });
+    let experiment = experiment(&file, &[]);
+    let (run, monitor) = experiment.strategy.run_watched(&experiment.environment(1));
+    assert!(
+        monitor.into_violations(true).iter().any(|violation| violation.invariant == "Leader Completeness")
+    );
+    assert_eq!(result(&run, 2), Value::Null);
+}

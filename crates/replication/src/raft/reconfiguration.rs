@@ -71,6 +71,17 @@ impl Raft {
     ) -> Result<(), &'static str> {
         self.check_change_allowed()?;
         let current = Arc::clone(self.configurations.current());
+        // The cluster of a lock service also has nodes that do not run Raft.
+        let added = match command {
+            OperatorCommand::AddLearner { node } | OperatorCommand::AddVoter { node } => {
+                std::slice::from_ref(node)
+            }
+            OperatorCommand::SetVoters { voters } => voters,
+            _ => &[],
+        };
+        if added.iter().any(|node| node.index() >= cx.nodes()) {
+            return Err("the node does not run Raft");
+        }
         let next = match command {
             OperatorCommand::AddLearner { node } if current.members().contains(node) => {
                 return Err("the node is already a member");

@@ -128,6 +128,11 @@ impl SingleLeader {
         }
         let Role::Leader(leader) = &mut self.role else { return };
         let follower = leader.followers.get_mut(&from).expect("every peer is a follower");
+        if upto > self.log.end() {
+            // A leader whose disk has lost the start of an epoch leads that epoch again.
+            let text = format!("has lost entry {}, which {from} acknowledges in the same epoch", upto.0);
+            return cx.report_violation("Leader Append-Only", text);
+        }
         follower.has_acked = true;
         follower.last_response = cx.now();
         follower.match_index = follower.match_index.max(upto);

@@ -234,7 +234,14 @@ impl Member {
             return;
         }
         let may_lose_writes = !self.config.syncs_before_ack() || !self.config.weakenings.is_empty();
-        assert!(index >= self.high_watermark || may_lose_writes, "committed entries must not be truncated");
+        if index < self.high_watermark && !may_lose_writes {
+            let text = format!(
+                "discards the committed entries {} to {}, which its leader lacks",
+                index.next().0,
+                self.high_watermark.0
+            );
+            cx.report_violation("Leader Completeness", text);
+        }
         self.persist(Record::Truncate(index), cx);
         let removed = self.log.truncate(index);
         cx.note(|| format!("truncates {} log entries after index {}", removed.len(), index.0));

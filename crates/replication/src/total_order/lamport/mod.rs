@@ -96,15 +96,19 @@ impl Lamport1978 {
     fn enqueue(&mut self, record: Record<Request>, out: &mut Output<'_, Self>) {
         out.note(|| format!("queues {:?} at {:?}", record.id(), record.stamp));
         let position = out.append(record.clone());
-        self.insert_request(record, position);
+        self.insert_request(record, position, out);
     }
 
-    fn insert_request(&mut self, record: Record<Request>, position: Position) {
+    fn insert_request(&mut self, record: Record<Request>, position: Position, out: &mut Output<'_, Self>) {
         self.clock.observe(record.stamp);
         self.local_queued += usize::from(record.origin() == self.me);
         let queued = Queued { number: record.number, payload: record.payload, position };
-        let previous = self.queue.insert(record.stamp, queued);
-        assert!(previous.is_none(), "timestamps must be unique");
+        if self.queue.insert(record.stamp, queued).is_some() {
+            out.report_violation(
+                "Timestamp Uniqueness",
+                format!("has two requests with the timestamp {:?}", record.stamp),
+            );
+        }
     }
 
     /// Rule 5: delivers requests from the front of the queue.
@@ -271,7 +275,7 @@ impl Broadcast for Lamport1978 {
                 let payload = record.payload.clone();
                 node.outgoing.push_back(TimestampedRequest { counter: record.stamp.counter, payload });
             }
-            node.insert_request(record.clone(), out.appended());
+            node.insert_request(record.clone(), out.appended(), out);
         }
         node.recovery_target = node.queue.last_key_value().map(|(&timestamp, _)| timestamp);
         if records.is_empty() {

@@ -131,12 +131,15 @@ impl Sequencer {
     /// Replaces the local log with that of this epoch's sequencer.
     fn adopt_log(&mut self, log: &Arc<[Entry<Request>]>, out: &mut Output<'_, Self>) {
         let position = out.append(Record::Adopt { epoch: self.epoch, log: Arc::clone(log) });
-        let preserves_delivered = self.preserves_delivered();
-        assert!(
-            !preserves_delivered
-                || (1..=self.delivered).all(|index| log.get(to_offset(index)) == Some(self.log.get(index))),
-            "every later log must contain the delivered entries"
-        );
+        let is_lost = |&index: &u64| log.get(to_offset(index)) != Some(self.log.get(index));
+        if self.preserves_delivered()
+            && let Some(index) = (1..=self.delivered.min(self.log.len())).find(is_lost)
+        {
+            out.report_violation(
+                "Leader Completeness",
+                format!("adopts a log that lacks its delivered entry {index}"),
+            );
+        }
         self.log_epoch = self.epoch;
         self.log.replace(log, position);
         self.recovery_target = self.recovery_target.min(self.log.len());

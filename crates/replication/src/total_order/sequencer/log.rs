@@ -48,11 +48,6 @@ impl<P: Clone> Log<P> {
     }
 
     pub(super) fn push(&mut self, entry: Entry<P>, position: Position) {
-        assert_eq!(
-            entry.id.number,
-            self.next_number(entry.id.origin),
-            "each message is ordered once and without gaps"
-        );
         self.last_numbers.insert(entry.id.origin, entry.id.number);
         self.entries.push(entry);
         self.positions.push(position);
@@ -100,13 +95,5 @@ mod tests {
         log.replace(&[entry(0, 1), entry(1, 1)], Position(4));
         assert_eq!((log.next_number(NodeId(0)), log.next_number(NodeId(1))), (2, 2));
         assert_eq!((log.durable_len(Position(3)), log.durable_len(Position(4))), (0, 2));
-    }
-
-    #[test]
-    #[should_panic(expected = "each message is ordered once")]
-    fn duplicate_message_panics() {
-        let mut log = Log::new();
-        log.push(entry(0, 1), Position(1));
-        log.push(entry(0, 1), Position(2));
     }
 }

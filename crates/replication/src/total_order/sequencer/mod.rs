@@ -223,6 +223,12 @@ impl Sequencer {
     // --- all nodes ---
 
     fn append(&mut self, entry: Entry<Request>, out: &mut Output<'_, Self>) {
+        if entry.id.number != self.log.next_number(entry.id.origin) {
+            out.report_violation(
+                "FIFO Order",
+                format!("logs the message {:?} twice or after a gap", entry.id),
+            );
+        }
         let position = out.append(Record::Ordered(entry.clone()));
         self.log.push(entry, position);
     }
