@@ -270,6 +270,9 @@ impl<'w> Client<'w> {
         let is_forwarded_error = self.plan.retry.attempts == 1
             && matches!(response, Answer::Unknown | Answer::Refused(Refusal::Unsupported));
         let is_current = current.target == Some(from) || is_forwarded_error;
+        if matches!(response, Answer::Ok(_) | Answer::Refused(Refusal::LockState | Refusal::Conflict)) {
+            self.selector.failed.clear();
+        }
         match response {
             Answer::Ok(reply) => match &mut current.transaction {
                 None => {
@@ -431,6 +434,8 @@ impl<'w> Client<'w> {
 /// Selects the node for each attempt.
 struct NodeSelector {
     policy: Policy,
+    /// The targets of the attempts that have failed since the last success, or since every node was tried.
+    failed: Vec<NodeId>,
 }
 
 enum Policy {
@@ -466,7 +471,7 @@ impl NodeSelector {
                 Policy::Sticky { nodes: list.clone(), current: 0, follow_redirects: true }
             }
         };
-        Self { policy }
+        Self { policy, failed: Vec::new() }
     }
 
     fn choose(&mut self) -> NodeId {
@@ -493,7 +498,16 @@ impl NodeSelector {
                     });
                 }
                 _ if target == Some(nodes[*current]) => *current = (*current + 1) % nodes.len(),
-                _ => {}
+                _ => return,
+            }
+            // Outdated redirects can lead in a circle. One return to a node is normal during a failover, but before a
+            // second, the client tries the nodes outside the circle.
+            self.failed.extend(target);
+            let is_circling = self.failed.iter().filter(|&&node| node == nodes[*current]).count() > 1;
+            match nodes.iter().position(|node| !self.failed.contains(node)) {
+                Some(untried) if is_circling => *current = untried,
+                Some(_) => {}
+                None => self.failed.clear(),
             }
         }
     }

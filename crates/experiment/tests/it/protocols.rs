@@ -35,6 +35,10 @@ fn converges(run: &Run) -> bool {
     run.rest.as_ref().expect("the run heals").converged
 }
 
+fn all_succeed(run: &Run) -> bool {
+    run.history.records.iter().all(|record| matches!(record.outcome, Outcome::Ok(_)))
+}
+
 fn list(elements: &[i64]) -> Value {
     elements.iter().copied().map(Value::Integer).collect()
 }
@@ -140,4 +144,32 @@ fn last_in_sync_replica_with_an_empty_disk_violates_an_invariant() {
         monitor.into_violations(true).iter().any(|violation| violation.invariant == "Leader Completeness")
     );
     assert_eq!(result(&run, 2), Value::Null);
+}
+
+#[test]
+fn client_escapes_a_circle_of_removed_nodes() {
+    let file = json!({
+        "cluster": {"nodes": 5},
+        "strategy": {"name": "raft", "options": {"initial_leader": "n1"}},
+        "clients": [{"name": "c", "count": 2, "workload": {"operations": 60, "think_time": "40ms"}}],
+        "duration": "3s",
+        "operator": [{"at": "500ms", "remove": "n2"}, {"at": "1s", "remove": "n1"}],
+        "faults": [{"at": "1500ms", "lasting": "100ms", "crash": "n1"}],
+    });
+    let run = run(&file, &[]);
+    assert_eq!(run.asked.locked_out, []);
+    assert!(run.rest.expect("the run heals").progressed);
+}
+
+#[test]
+fn raft_promotes_two_learners_that_catch_up_together() {
+    let file = json!({
+        "cluster": {"nodes": 5},
+        "strategy": {"name": "raft", "options": {"voters": ["n1", "n2", "n3"], "initial_leader": "n1"}},
+        "clients": [{"name": "c", "count": 2, "workload": {"operations": 60, "think_time": "40ms"}}],
+        "duration": "3s",
+        "faults": [{"at": "0ms", "crash": ["n4", "n5"], "lasting": "1s"}, {"at": "2s", "crash": ["n2", "n3"]}],
+        "operator": [{"at": "500ms", "add_voter": "n4"}, {"at": "700ms", "add_voter": "n5"}],
+    });
+    assert!(all_succeed(&run(&file, &[])));
 }

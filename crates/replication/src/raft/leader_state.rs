@@ -31,8 +31,8 @@ pub(super) struct LeaderState {
     pub(super) lease: Lease,
     /// The leadership transfer in progress.
     pub(super) transfer: Option<Transfer>,
-    /// The promotion in progress, in which a learner catches up to become a voter.
-    pub(super) promotion: Option<Promotion>,
+    /// The promotions in progress, in each of which a learner catches up to become a voter.
+    pub(super) promotions: Vec<Promotion>,
     /// Whether the leader may have to act once the latest configuration commits, by leaving joint consensus
     /// or by stepping down if it has been removed.
     pub(super) config_change_pending: bool,
@@ -102,7 +102,7 @@ impl LeaderState {
             reads: VecDeque::new(),
             lease: Lease::default(),
             transfer: None,
-            promotion: None,
+            promotions: Vec::new(),
             config_change_pending: true,
             batch: (Index::ZERO, Entries::default()),
         }
@@ -111,7 +111,8 @@ impl LeaderState {
     /// Returns whether there is a read, leadership transfer, promotion or configuration change to advance at
     /// the end of a step.
     pub(super) fn has_pending_work(&self) -> bool {
-        let is_changing = self.transfer.is_some() || self.promotion.is_some() || self.config_change_pending;
+        let is_changing =
+            self.transfer.is_some() || !self.promotions.is_empty() || self.config_change_pending;
         is_changing || !self.reads.is_empty()
     }
 }

@@ -12,7 +12,8 @@
 //! [`AddLearner`](OperatorCommand::AddLearner) and [`RemoveNode`](OperatorCommand::RemoveNode). A new voter
 //! starts as a learner and catches up in rounds (section 4.2.1). Each round replicates the entries that were
 //! in the log when it began. The learner is promoted once a round completes within an election timeout. If
-//! none of ten rounds is that fast, it remains a learner.
+//! none of ten rounds is that fast, it remains a learner. Several learners may catch up at once, and are promoted one
+//! at a time.
 //!
 //! [`SetVoters`](OperatorCommand::SetVoters) makes an arbitrary change using joint consensus. Once the joint
 //! configuration is committed, the current leader appends a configuration with only the new voters. Nodes
@@ -157,8 +158,14 @@ impl Raft {
         }
         let target = self.log.last_index();
         if let Role::Leader(leader_state) = &mut self.role {
-            leader_state.promotion =
-                Some(Promotion { node, round: 1, target, round_start: cx.now(), is_ready: false });
+            leader_state.promotions.retain(|promotion| promotion.node != node);
+            leader_state.promotions.push(Promotion {
+                node,
+                round: 1,
+                target,
+                round_start: cx.now(),
+                is_ready: false,
+            });
         }
         self.check_catch_up(node, cx);
         Ok(())
@@ -171,7 +178,7 @@ impl Raft {
         let (timeout, last_index) = (self.config.election_timeout_min, self.log.last_index());
         let Role::Leader(leader_state) = &mut self.role else { return };
         let matched = leader_state.progress[from.index()].match_index;
-        let Some(promotion) = leader_state.promotion.as_mut().filter(|promotion| promotion.node == from)
+        let Some(promotion) = leader_state.promotions.iter_mut().find(|promotion| promotion.node == from)
         else {
             return;
         };
@@ -182,7 +189,7 @@ impl Raft {
         if elapsed <= timeout {
             promotion.is_ready = true;
         } else if promotion.round == MAX_CATCH_UP_ROUNDS {
-            leader_state.promotion = None;
+            leader_state.promotions.retain(|promotion| promotion.node != from);
             cx.note(|| {
                 format!("keeps {from} as a learner because it has not caught up after {MAX_CATCH_UP_ROUNDS} rounds")
             });
@@ -196,7 +203,7 @@ impl Raft {
     /// step.
     pub(super) fn advance_membership_change(&mut self, cx: &mut Context<'_, Self>) {
         let Role::Leader(leader_state) = &self.role else { return };
-        let ready = leader_state.promotion.as_ref().filter(|promotion| promotion.is_ready);
+        let ready = leader_state.promotions.iter().find(|promotion| promotion.is_ready);
         if let Some(node) = ready.map(|promotion| promotion.node) {
             self.promote_learner(node, cx);
         }
@@ -214,7 +221,7 @@ impl Raft {
             return;
         }
         if let Role::Leader(leader_state) = &mut self.role {
-            leader_state.promotion = None;
+            leader_state.promotions.retain(|promotion| promotion.node != node);
         }
         if is_learner {
             self.append_configuration(current.with_voter(node), cx);

@@ -288,7 +288,7 @@ impl Raft {
         let progress = &mut leader_state.progress[from.index()];
         match outcome {
             AppendOutcome::Matched { index } => {
-                let (index, is_promoting) = (index.min(last_index), leader_state.promotion.is_some());
+                let (index, is_promoting) = (index.min(last_index), !leader_state.promotions.is_empty());
                 progress.next_index = progress.next_index.max(index.next());
                 if progress.pending_snapshot.is_some_and(|transfer| index >= transfer.last_index) {
                     progress.pending_snapshot = None;
