@@ -173,3 +173,16 @@ fn raft_promotes_two_learners_that_catch_up_together() {
     });
     assert!(all_succeed(&run(&file, &[])));
 }
+
+#[test]
+fn reordered_batches_cause_no_message_storm() {
+    let file = json!({
+        "strategy": {"name": "single-leader", "options": {"entries_per_message": 1}},
+        "cluster": {"network": {"latency": {"exponential": {"mean": "4ms"}}, "fifo": false}},
+        "clients": [{"name": "A", "workload": {"operations": 40, "think_time": "1ms", "mix": {"write": 1}}}],
+        "duration": "1s",
+        "faults": [{"at": "0ms", "until": "800ms", "isolate": "n3"}],
+    });
+    let run = run(&file, &[]);
+    assert!(converges(&run) && run.statistics.sent < 5_000, "{:?}", run.statistics);
+}

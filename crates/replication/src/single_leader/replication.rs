@@ -11,6 +11,10 @@ use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::{Durability, Entry, EntryId, Epoch, Index, InjectedBug, Message, Role, SingleLeader, Timer};
 
+/// The number of rejections that a leader answers with several messages, until the follower has caught up. If the network
+/// reorders them, each causes further rejections, so without a limit their number would grow exponentially.
+const MAX_BULK_RESENDS: u8 = 16;
+
 /// The leader's view of a follower's progress.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Progress {
@@ -23,13 +27,15 @@ pub(super) struct Progress {
     has_acked: bool,
     /// The local time of the follower's last response, initially the start of the epoch.
     last_response: VirtualTime,
+    /// The number of rejections answered with several messages. At the limit, each response gets one message.
+    bulk_resends: u8,
 }
 
 impl Progress {
     /// Creates the progress of a follower whose log is optimistically assumed to match the leader's up to
     /// `end`.
     pub(super) fn new(end: Index, has_acked: bool, now: VirtualTime) -> Self {
-        Self { sent: end, match_index: Index::ZERO, has_acked, last_response: now }
+        Self { sent: end, match_index: Index::ZERO, has_acked, last_response: now, bulk_resends: 0 }
     }
 
     /// Returns whether the follower has responded at or after `time`.
@@ -54,22 +60,31 @@ impl SingleLeader {
         let end = self.shippable_end();
         let Role::Leader(leader) = &mut self.role else { return };
         let progress = leader.followers.get_mut(&to).expect("every peer is a follower");
+        let mut sent = progress.sent;
+        progress.sent = sent.max(end);
         let mut must_send = force;
-        while progress.sent < end || must_send {
+        while sent < end || must_send {
             must_send = false;
-            let unsent = usize::try_from(end.0.saturating_sub(progress.sent.0)).unwrap_or(usize::MAX);
-            let entries = self.log.entries_after(progress.sent, unsent.min(self.config.entries_per_message));
-            let previous = self.log.entry_id(progress.sent).expect("a leader's log only grows");
-            progress.sent = Index(progress.sent.0 + entries.len() as u64);
-            let message = Message::Append { epoch: self.epoch, previous, entries, end };
-            // With `SyncThenAcknowledge`, sync the entries before shipping them, so that a leader cannot
-            // restart behind its own followers. Otherwise wait only for the epoch record to be synced.
-            let position = match self.config.durability {
-                Durability::SyncThenAcknowledge => cx.appended(),
-                Durability::AcknowledgeThenSync => leader.epoch_position,
-            };
-            cx.send_after_sync(position, to, message);
+            sent = self.send_batch(to, sent, cx);
         }
+    }
+
+    /// Sends a follower one message with the entries that follow `after`, and returns the last index in it.
+    fn send_batch(&self, to: NodeId, after: Index, cx: &mut Context<'_, Self>) -> Index {
+        let Role::Leader(leader) = &self.role else { unreachable!("only a leader ships its log") };
+        let end = self.shippable_end();
+        let unsent = usize::try_from(end.0.saturating_sub(after.0)).unwrap_or(usize::MAX);
+        let entries = self.log.entries_after(after, unsent.min(self.config.entries_per_message));
+        let previous = self.log.entry_id(after).expect("a leader's log only grows");
+        let last = Index(after.0 + entries.len() as u64);
+        // With `SyncThenAcknowledge`, sync the entries before shipping them, so that a leader cannot
+        // restart behind its own followers. Otherwise wait only for the epoch record to be synced.
+        let position = match self.config.durability {
+            Durability::SyncThenAcknowledge => cx.appended(),
+            Durability::AcknowledgeThenSync => leader.epoch_position,
+        };
+        cx.send_after_sync(position, to, Message::Append { epoch: self.epoch, previous, entries, end });
+        last
     }
 
     /// Keeps the `Resend` timer set while any follower may be missing entries.
@@ -135,8 +150,14 @@ impl SingleLeader {
         }
         follower.has_acked = true;
         follower.last_response = cx.now();
+        let has_advanced = upto > follower.match_index;
         follower.match_index = follower.match_index.max(upto);
         follower.sent = follower.sent.max(follower.match_index);
+        if follower.match_index == follower.sent {
+            follower.bulk_resends = 0;
+        } else if has_advanced && follower.bulk_resends == MAX_BULK_RESENDS {
+            self.send_batch(from, upto, cx);
+        }
         self.ship(from, false, cx);
         self.update_resend_timer(cx);
         self.advance_commit(cx);
@@ -159,6 +180,12 @@ impl SingleLeader {
         // Back up only if the hint is within the unacknowledged range. Otherwise treat the rejection as
         // outdated.
         if hint >= follower.match_index && hint < follower.sent {
+            if follower.bulk_resends == MAX_BULK_RESENDS {
+                self.send_batch(from, hint, cx);
+                return;
+            }
+            follower.bulk_resends +=
+                u8::from(follower.sent.0 - hint.0 > self.config.entries_per_message as u64);
             follower.sent = hint;
             self.ship(from, true, cx);
             self.update_resend_timer(cx);
