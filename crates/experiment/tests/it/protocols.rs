@@ -186,3 +186,21 @@ fn reordered_batches_cause_no_message_storm() {
     let run = run(&file, &[]);
     assert!(converges(&run) && run.statistics.sent < 5_000, "{:?}", run.statistics);
 }
+
+#[test]
+fn follower_that_loses_acknowledged_entries_catches_up() {
+    let file = json!({
+        "strategy": {"name": "single-leader", "options": {"reads": "any"}},
+        "clients": [
+            {"name": "A", "node": "n1", "operations": [
+                {"at": "50ms", "f": "write", "arg": 1}, {"at": "1000ms", "f": "write", "arg": 2}]},
+            {"name": "B", "node": "n3", "operations": [{"at": "10000ms", "f": "read"}]},
+        ],
+        "faults": [{"at": "300ms", "lasting": "200ms", "crash": {"nodes": "n3", "wipe": true}}],
+    });
+    for failover in ["strategy.options.failover=manual", "strategy.options.failover=automatic"] {
+        let run = run(&file, &[failover]);
+        assert_eq!(result(&run, 2), 2.into());
+        assert!(converges(&run));
+    }
+}

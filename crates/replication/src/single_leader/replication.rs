@@ -15,6 +15,9 @@ use super::{Durability, Entry, EntryId, Epoch, Index, InjectedBug, Message, Role
 /// reorders them, each causes further rejections, so without a limit their number would grow exponentially.
 const MAX_BULK_RESENDS: u8 = 16;
 
+/// The number of resend intervals for which a follower must reject entries that it had acknowledged before they count as lost.
+const LOSS_INTERVALS: u64 = 2;
+
 /// The leader's view of a follower's progress.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Progress {
@@ -29,13 +32,22 @@ pub(super) struct Progress {
     last_response: VirtualTime,
     /// The number of rejections answered with several messages. At the limit, each response gets one message.
     bulk_resends: u8,
+    /// The local time since which the follower has only rejected entries that it had acknowledged.
+    lacking_since: Option<VirtualTime>,
 }
 
 impl Progress {
     /// Creates the progress of a follower whose log is optimistically assumed to match the leader's up to
     /// `end`.
     pub(super) fn new(end: Index, has_acked: bool, now: VirtualTime) -> Self {
-        Self { sent: end, match_index: Index::ZERO, has_acked, last_response: now, bulk_resends: 0 }
+        Self {
+            sent: end,
+            match_index: Index::ZERO,
+            has_acked,
+            last_response: now,
+            bulk_resends: 0,
+            lacking_since: None,
+        }
     }
 
     /// Returns whether the follower has responded at or after `time`.
@@ -150,6 +162,9 @@ impl SingleLeader {
         }
         follower.has_acked = true;
         follower.last_response = cx.now();
+        if upto >= follower.match_index {
+            follower.lacking_since = None;
+        }
         let has_advanced = upto > follower.match_index;
         follower.match_index = follower.match_index.max(upto);
         follower.sent = follower.sent.max(follower.match_index);
@@ -177,6 +192,14 @@ impl SingleLeader {
         let Role::Leader(leader) = &mut self.role else { return };
         let follower = leader.followers.get_mut(&from).expect("every peer is a follower");
         follower.last_response = cx.now();
+        // A rejection of acknowledged entries is usually just delayed. If they keep coming, the follower has lost the entries.
+        if hint < follower.match_index {
+            let since = *follower.lacking_since.get_or_insert(cx.now());
+            if cx.now().since(since) >= self.config.resend_interval.saturating_mul(LOSS_INTERVALS) {
+                cx.note(|| format!("resends the entries after {}, which {from} has lost", hint.0));
+                *follower = Progress::new(follower.sent, false, cx.now());
+            }
+        }
         // Back up only if the hint is within the unacknowledged range. Otherwise treat the rejection as
         // outdated.
         if hint >= follower.match_index && hint < follower.sent {
