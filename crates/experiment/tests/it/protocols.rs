@@ -204,3 +204,31 @@ fn follower_that_loses_acknowledged_entries_catches_up() {
         assert!(converges(&run));
     }
 }
+
+#[test]
+fn sloppy_write_replaces_a_dead_fallback() {
+    let file = json!({
+        "cluster": {"nodes": 6},
+        "strategy": {"name": "leaderless", "options": {"n": 3, "r": 1, "w": 3, "quorums": "sloppy", "hint_after": "20ms"}},
+        "clients": [{"name": "A", "node": "n1", "timeout": "1s", "operations": [{"at": "50ms", "f": "write", "arg": 1}]}],
+        "faults": [{"at": "10ms", "crash": ["n3", "n4"], "lasting": "3s"}],
+    });
+    assert!(all_succeed(&run(&file, &[])));
+    assert!(all_succeed(&run(&file, &[r#"faults.0.crash=["n2", "n3", "n4"]"#])));
+    assert!(!all_succeed(&run(&file, &[r#"faults.0.crash=["n2", "n3", "n4", "n5"]"#])));
+}
+
+#[test]
+fn sloppy_read_counts_a_coordinator_that_is_a_fallback() {
+    let file = json!({
+        "cluster": {"nodes": 5},
+        "strategy": {"name": "leaderless", "options": {"n": 3, "r": 2, "w": 2, "quorums": "sloppy", "hint_after": "20ms"}},
+        "clients": [
+            {"name": "A", "node": "n4", "timeout": "1s", "operations": [
+                {"at": "50ms", "f": "write", "arg": 1}, {"at": "500ms", "f": "read"}]},
+        ],
+        "faults": [{"at": "10ms", "until": "3s", "partition": [["n1", "n2", "n3"], ["n4", "n5"]]}],
+    });
+    assert_eq!(result(&run(&file, &[]), 1), 1.into());
+    assert_eq!(result(&run(&file, &["strategy.options.read_repair=blocking"]), 1), 1.into());
+}

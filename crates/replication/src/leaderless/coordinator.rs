@@ -93,7 +93,7 @@ impl<V: Versioning> Leaderless<V> {
         // version for another write. The copy counts towards the quorum only on a preferred replica.
         self.store(key, &versions, cx);
         let local_position = self.ring.is_preferred(cx.me(), key).then(|| cx.appended());
-        self.track_write(id, key, &versions, cx);
+        self.track_write(id, key, &versions, Vec::new(), cx);
         let phase = Phase::Store { versions, local_position, reply: Reply::Done };
         self.start_phase(
             PendingRequest { id, key, quorum: Quorum::new(self.config.write_quorum.into()), work: phase },
@@ -294,19 +294,29 @@ impl<V: Versioning> Leaderless<V> {
     }
 
     /// Resends pending requests to the replicas that have not responded. With sloppy quorums, reads also go
-    /// to the fallback replicas.
+    /// to the fallback replicas, which may include this node.
     pub(super) fn resend(&mut self, cx: &mut Context<'_, Self>) {
         self.pending.on_timer_fired();
         let ring = self.ring;
+        let mut local_reads = Vec::new();
         for request in self.pending.iter() {
             self.send_to_replicas(request, cx);
             let &PendingRequest { id, key, .. } = request;
             if self.config.has_sloppy_quorums() && matches!(request.work, Phase::Read { .. }) {
-                let me = cx.me();
-                for node in ring.fallback_replicas(key).filter(|&node| node != me) {
-                    cx.send(node, Message::Query { id, key });
+                for node in ring.fallback_replicas(key) {
+                    if node == cx.me() {
+                        local_reads.push((id, key));
+                    } else {
+                        cx.send(node, Message::Query { id, key });
+                    }
                 }
             }
+        }
+        if self.config.has_sloppy_quorums() {
+            self.track_stalled_writes(cx);
+        }
+        for (id, key) in local_reads {
+            self.on_found(cx.me(), id, self.versions_with_hints(key), cx);
         }
     }
 

@@ -4,7 +4,8 @@
 //! The coordinator tracks each write even after acknowledging it. If a preferred replica has not responded
 //! within `hint_after`, the coordinator picks a fallback replica: the next node on the ring after the
 //! preferred replicas, or itself if none is left (as in Cassandra). The fallback persists the hint separately
-//! from its own registers, and resends it until the preferred replica acknowledges it.
+//! from its own registers, and resends it until the preferred replica acknowledges it. If the fallback does not
+//! respond either, the coordinator also asks the next one, and so reaches the first `n` healthy nodes.
 //!
 //! With *sloppy* quorums, a hint counts towards `w`. A write can then succeed without reaching any node that
 //! a read will query, so `r + w > n` does not guarantee that the quorums overlap.
@@ -18,6 +19,7 @@ use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, NodeId, VirtualTime};
 
 use super::coordinator::Phase;
+use super::ring::Ring;
 use super::{Leaderless, Message, Record, Timer, VersionsId, VersionsOf};
 use crate::common::{VersionOrder, Versioning, Versions};
 
@@ -63,27 +65,43 @@ pub(super) struct UnacknowledgedWrite<V> {
     versions: V,
     /// The time after which fallback replicas are chosen for the replicas in `missing`.
     deadline: VirtualTime,
-    /// The preferred replicas that have not acknowledged the write, each with its fallback once one is
-    /// chosen.
-    missing: SortedMap<NodeId, Option<NodeId>>,
+    /// The preferred replicas that have not acknowledged the write, each with the fallbacks that have been asked in its place.
+    missing: SortedMap<NodeId, Vec<NodeId>>,
+    /// The nodes that have stored the write or a hint for it.
+    holders: Vec<NodeId>,
+}
+
+impl<V> UnacknowledgedWrite<V> {
+    /// Gives each missing replica one more fallback, as long as unused ones remain. A replica that would have none gets `me`.
+    fn add_fallbacks(&mut self, ring: Ring, me: NodeId) {
+        let used: Vec<NodeId> = self.missing.values().flatten().chain(&self.holders).copied().collect();
+        let mut unused = ring.fallback_replicas(self.key).filter(|node| !used.contains(node));
+        for fallbacks in self.missing.values_mut() {
+            fallbacks.extend(unused.next());
+            if fallbacks.is_empty() {
+                fallbacks.push(me);
+            }
+        }
+    }
 }
 
 impl<V: Versioning> Leaderless<V> {
     /// If hinted handoff is enabled, tracks a write until each preferred replica has stored it or that
-    /// replica's fallback has stored a hint.
+    /// replica's fallback has stored a hint. `holders` have already done so.
     pub(super) fn track_write(
         &mut self,
         id: RequestId,
         key: Key,
         versions: &VersionsOf<V>,
+        holders: Vec<NodeId>,
         cx: &mut Context<'_, Self>,
     ) {
         let Some(timeout) = self.config.hint_after else { return };
-        let missing: SortedMap<NodeId, Option<NodeId>> = self
+        let missing: SortedMap<NodeId, Vec<NodeId>> = self
             .ring
             .preferred_replicas(key)
-            .filter(|&replica| replica != cx.me())
-            .map(|replica| (replica, None))
+            .filter(|&replica| replica != cx.me() && !holders.contains(&replica))
+            .map(|replica| (replica, Vec::new()))
             .collect();
         if missing.is_empty() {
             return;
@@ -93,14 +111,35 @@ impl<V: Versioning> Leaderless<V> {
         }
         let deadline = cx.now() + timeout;
         self.unacknowledged
-            .insert(id, UnacknowledgedWrite { key, versions: versions.clone(), deadline, missing });
+            .insert(id, UnacknowledgedWrite { key, versions: versions.clone(), deadline, missing, holders });
+    }
+
+    /// Tracks the writes that still lack a sloppy quorum, although an unused fallback could join it. Such a write is the write-back
+    /// of a read, or one whose hint the coordinator has stored without counting towards the quorum again.
+    pub(super) fn track_stalled_writes(&mut self, cx: &mut Context<'_, Self>) {
+        let mut stalled = Vec::new();
+        for request in self.pending.iter().filter(|request| !self.unacknowledged.contains_key(&request.id)) {
+            if let Phase::Store { versions, .. } = &request.work
+                && self.ring.fallback_replicas(request.key).any(|node| !request.quorum.contains(node))
+            {
+                let holders: Vec<NodeId> =
+                    cx.peers().chain([cx.me()]).filter(|&node| request.quorum.contains(node)).collect();
+                stalled.push((request.id, request.key, versions.clone(), holders));
+            }
+        }
+        for (id, key, versions, holders) in stalled {
+            self.track_write(id, key, &versions, holders, cx);
+        }
     }
 
     /// Records that `from` has stored a write, or a hint for it.
     pub(super) fn record_ack(&mut self, from: NodeId, id: RequestId, mark: VersionsId<V>) {
         let Some(write) = self.unacknowledged.get_mut(&id) else { return };
         if write.versions.mark() == mark {
-            write.missing.retain(|&replica, fallback| replica != from && *fallback != Some(from));
+            write.missing.retain(|&replica, fallbacks| replica != from && !fallbacks.contains(&from));
+            if !write.holders.contains(&from) {
+                write.holders.push(from);
+            }
         }
         if write.missing.is_empty() {
             self.unacknowledged.remove(&id);
@@ -113,24 +152,21 @@ impl<V: Versioning> Leaderless<V> {
         let (now, ring, mut local_hints) = (cx.now(), self.ring, Vec::new());
         for (&id, write) in self.unacknowledged.iter_mut().filter(|(_, write)| write.deadline <= now) {
             let key = write.key;
-            let mut fallbacks = ring.fallback_replicas(key);
-            for (&replica, fallback) in &mut write.missing {
-                match fallback.or_else(|| fallbacks.next()).unwrap_or(cx.me()) {
-                    me if me == cx.me() => {
-                        *fallback = Some(me);
-                        local_hints.push((id, replica, key, write.versions.clone()));
+            write.add_fallbacks(ring, cx.me());
+            for (&replica, fallbacks) in &write.missing {
+                for &node in fallbacks {
+                    let versions = write.versions.clone();
+                    if node == cx.me() {
+                        local_hints.push((id, replica, key, versions));
+                        continue;
                     }
-                    node => {
-                        *fallback = Some(node);
-                        let versions = write.versions.clone();
-                        cx.note(|| {
-                            format!(
-                                "sends {versions:?} to {node} as a hint for {replica}, which is not responding"
-                            )
-                        });
-                        let hinted = Message::Hinted { id, key, versions, home: replica };
-                        cx.send_after_sync(cx.appended(), node, hinted);
-                    }
+                    cx.note(|| {
+                        format!(
+                            "sends {versions:?} to {node} as a hint for {replica}, which is not responding"
+                        )
+                    });
+                    let hinted = Message::Hinted { id, key, versions, home: replica };
+                    cx.send_after_sync(cx.appended(), node, hinted);
                 }
             }
         }

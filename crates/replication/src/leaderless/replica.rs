@@ -23,11 +23,19 @@ impl<V: Versioning> Leaderless<V> {
     /// Handles a read from a coordinator. The response includes any hints for the key, and waits for a sync
     /// because a crash could lose unsynced versions.
     pub(super) fn on_query(&mut self, from: NodeId, id: RequestId, key: Key, cx: &mut Context<'_, Self>) {
+        cx.send_after_sync(
+            cx.appended(),
+            from,
+            Message::Found { id, versions: self.versions_with_hints(key) },
+        );
+    }
+
+    pub(super) fn versions_with_hints(&self, key: Key) -> VersionsOf<V> {
         let mut versions = self.registers.get(key).clone();
         for hint in self.hints.for_key(key) {
             versions.merge(hint, self.config.order());
         }
-        cx.send_after_sync(cx.appended(), from, Message::Found { id, versions });
+        versions
     }
 
     /// Observes and stores versions received from another node.
