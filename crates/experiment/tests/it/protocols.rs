@@ -3,6 +3,7 @@
 use anachron_experiment::Experiment;
 use anachron_scenario::{Change, Scenario};
 use anachron_sim::Run;
+use anachron_trace::EventKind;
 use anachron_vocabulary::{Outcome, Reply, Value};
 use serde_json::{Value as Json, json};
 
@@ -21,6 +22,16 @@ fn experiment(file: &Json, assignments: &[&str]) -> Experiment {
 fn run(file: &Json, assignments: &[&str]) -> Run {
     let experiment = experiment(file, assignments);
     experiment.strategy.run(&experiment.environment(1))
+}
+
+/// Returns the number of notes in the trace of a run that contain `part`.
+fn count_notes(file: &Json, assignments: &[&str], part: &str) -> usize {
+    let experiment = experiment(file, assignments);
+    let (_, events) = experiment.strategy.run_observed(&experiment.environment(1));
+    events
+        .iter()
+        .filter(|event| matches!(&event.what, EventKind::Note { text, .. } if text.contains(part)))
+        .count()
 }
 
 /// Returns the value that the operation at `index` of the history has read.
@@ -231,4 +242,18 @@ fn sloppy_read_counts_a_coordinator_that_is_a_fallback() {
     });
     assert_eq!(result(&run(&file, &[]), 1), 1.into());
     assert_eq!(result(&run(&file, &["strategy.options.read_repair=blocking"]), 1), 1.into());
+}
+
+#[test]
+fn raft_leader_gives_new_voters_time_to_respond() {
+    let file = json!({
+        "cluster": {"nodes": 5, "network": {"latency": "15ms"}},
+        "strategy": {"name": "raft", "options": {"voters": ["n1", "n2", "n3"], "initial_leader": "n1"}},
+        "clients": [{"name": "c", "count": 2, "workload": {"operations": 60, "think_time": "40ms"}}],
+        "duration": "3s",
+        "operator": [{"at": "1s", "voters": ["n1", "n4", "n5"]}],
+    });
+    assert_eq!(count_notes(&file, &[], "no contact with a majority"), 0);
+    let dead_voters = r#"faults=[{"at": "900ms", "crash": ["n4", "n5"]}]"#;
+    assert_eq!(count_notes(&file, &[dead_voters], "no contact with a majority"), 1);
 }

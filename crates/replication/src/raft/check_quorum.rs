@@ -45,8 +45,11 @@ impl Raft {
         }
         let Role::Leader(leader_state) = &self.role else { return };
         let (me, now) = (cx.me(), cx.now());
-        let last_response =
-            |node: NodeId| if node == me { now } else { leader_state.progress[node.index()].last_response };
+        let last_response = |node: NodeId| {
+            let progress = &leader_state.progress[node.index()];
+            // A new member has had no chance to respond.
+            if node == me { now } else { progress.last_response.max(progress.member_since) }
+        };
         let timeout = self.config.election_timeout_max;
         if !self.configurations.quorum_satisfies(|node| last_response(node) + timeout > now) {
             let last_quorum_contact = self.configurations.quorum_value(last_response);

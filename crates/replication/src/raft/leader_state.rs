@@ -60,6 +60,8 @@ pub(super) struct Progress {
     pub(super) round: Round,
     /// When the follower last responded, by the leader's clock. Initially the time of the election.
     pub(super) last_response: VirtualTime,
+    /// When the leader was elected or, if later, when it added the follower to the cluster.
+    pub(super) member_since: VirtualTime,
     /// When the leader last sent the follower `AppendEntries` (including a heartbeat) or a snapshot.
     pub(super) last_message: VirtualTime,
     /// The snapshot in flight to the follower.
@@ -91,6 +93,7 @@ impl LeaderState {
             is_probing: false,
             round,
             last_response,
+            member_since: now,
             last_message,
             pending_snapshot: None,
         };

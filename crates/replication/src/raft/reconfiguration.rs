@@ -135,6 +135,12 @@ impl Raft {
     }
 
     fn append_configuration(&mut self, configuration: Configuration, cx: &mut Context<'_, Self>) {
+        if let Role::Leader(leader_state) = &mut self.role {
+            let members = self.configurations.current().members();
+            for node in configuration.members().iter().filter(|node| !members.contains(node)) {
+                leader_state.progress[node.index()].member_since = cx.now();
+            }
+        }
         let entry = Entry { term: self.term, command: Command::Configuration(Arc::new(configuration)) };
         self.append_entry(entry, cx);
         if let Role::Leader(leader_state) = &mut self.role {
