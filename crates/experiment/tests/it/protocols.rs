@@ -257,3 +257,21 @@ fn raft_leader_gives_new_voters_time_to_respond() {
     let dead_voters = r#"faults=[{"at": "900ms", "crash": ["n4", "n5"]}]"#;
     assert_eq!(count_notes(&file, &[dead_voters], "no contact with a majority"), 1);
 }
+
+#[test]
+fn raft_follower_catches_up_after_one_slow_snapshot() {
+    let file = json!({
+        "strategy": {"name": "raft", "options": {"initial_leader": "n1", "snapshot_after": 10}},
+        "clients": [{"name": "c", "workload": {"rate": 100, "mix": {"write": 1}}}],
+        "duration": "5s",
+        "faults": [
+            {"at": "200ms", "lasting": "500ms", "crash": "n3"},
+            {"at": "0ms", "slow-messages": {"from": "n1", "to": "n3", "messages": "InstallSnapshot", "extra": "1s"}},
+        ],
+    });
+    assert_eq!(count_notes(&file, &[], "replaces its log with a snapshot"), 1);
+    // While no snapshot arrives, the leader keeps resending it at a steady rate.
+    let never_arrives =
+        ["faults.1.slow-messages.extra=60s", "cluster.network.fifo=false", "recovery.heal=false"];
+    assert!(count_notes(&file, &never_arrives, "sends n3 a snapshot") >= 7);
+}

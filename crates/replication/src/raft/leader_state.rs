@@ -66,6 +66,8 @@ pub(super) struct Progress {
     pub(super) last_message: VirtualTime,
     /// The snapshot in flight to the follower.
     pub(super) pending_snapshot: Option<SnapshotTransfer>,
+    /// Whether the follower has been sent a snapshot, and has not caught up with the applied entries since.
+    pub(super) is_restoring: bool,
 }
 
 /// A client request that is waiting for its entry to be applied.
@@ -96,6 +98,7 @@ impl LeaderState {
             member_since: now,
             last_message,
             pending_snapshot: None,
+            is_restoring: false,
         };
         Self {
             progress: vec![initial; nodes],

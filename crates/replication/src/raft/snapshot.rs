@@ -14,10 +14,10 @@
 //! - Otherwise its log conflicts or is too short, and the snapshot replaces it.
 //!
 //! Snapshots are large, so at most one is in flight to each follower, and none is sent to an unresponsive
-//! follower. An unacknowledged snapshot is resent with exponential backoff, because the leader cannot
-//! distinguish a lost snapshot from a slow one. The leader takes no new snapshot while one is in flight.
-//! Otherwise the entries that follow it could be compacted before it arrives, and the follower might never
-//! catch up.
+//! follower. An unacknowledged snapshot is resent with limited backoff, because the leader cannot
+//! distinguish a lost snapshot from a slow one. The leader takes no new snapshot until the follower has caught up or
+//! stops responding. Otherwise it could compact the entries that follow the snapshot, and the follower would need
+//! one snapshot after another.
 //!
 //! Chunking and copy-on-write are not implemented. The journal is never shortened, whereas a real
 //! implementation would delete the records before the snapshot.
@@ -37,6 +37,9 @@ use super::membership::{Configuration, Configurations};
 use super::messages::{AppendOutcome, Message, Round};
 use super::persistence::Record;
 use super::{Raft, Role};
+
+/// The longest wait before a snapshot is resent, in maximum election timeouts.
+const MAX_RESEND_TIMEOUTS: u64 = 2;
 
 /// The result of applying the log up to and including `last_index`.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -58,7 +61,7 @@ pub(super) struct SnapshotTransfer {
     pub(super) last_index: Index,
     /// When the snapshot is considered lost, by the leader's clock.
     deadline: VirtualTime,
-    /// The timeout of this attempt, which doubles with each retry.
+    /// The timeout of this attempt, which doubles with each retry up to a limit.
     timeout: VirtualDuration,
 }
 
@@ -82,15 +85,16 @@ impl fmt::Debug for Snapshot {
 }
 
 impl Raft {
-    /// Takes a snapshot if enough entries have been applied since the last one and no snapshot is in flight
-    /// to a follower. Called at the end of a step.
+    /// Takes a snapshot if enough entries have been applied since the last one and no follower is being
+    /// restored from it. Called at the end of a step.
     #[inline(never)]
     pub(super) fn compact_log(&mut self, cx: &mut Context<'_, Self>) {
         let Some(threshold) = self.config.snapshot_after else { return };
         // With `raft-apply-on-append`, wait until the applied entries are committed, because a snapshot
         // cannot be rolled back.
         let too_early = self.last_applied > self.commit_index;
-        if too_early || self.last_applied.0 - self.log.base().0 < threshold || self.is_sending_snapshot(cx) {
+        if too_early || self.last_applied.0 - self.log.base().0 < threshold || self.is_restoring_follower(cx)
+        {
             return;
         }
         let last_index = self.last_applied;
@@ -135,10 +139,16 @@ impl Raft {
         })));
     }
 
-    /// Returns whether this node is the leader and has a snapshot in flight to any follower.
-    fn is_sending_snapshot(&self, cx: &Context<'_, Self>) -> bool {
+    /// Returns whether this node is the leader and a follower still needs the entries after its snapshot.
+    fn is_restoring_follower(&self, cx: &Context<'_, Self>) -> bool {
         let Role::Leader(leader_state) = &self.role else { return false };
-        leader_state.progress.iter().any(|progress| progress.has_snapshot_in_flight(cx.now()))
+        leader_state.progress.iter().any(|progress| {
+            let is_responsive = cx.now() < progress.last_response + self.config.election_timeout_max;
+            // Entries that are already on their way need not be kept.
+            let needs_entries = progress.pending_snapshot.is_some() || progress.sent < self.last_applied;
+            progress.has_snapshot_in_flight(cx.now())
+                || progress.is_restoring && is_responsive && needs_entries
+        })
     }
 
     /// Sends the snapshot to a follower that needs compacted entries.
@@ -148,9 +158,11 @@ impl Raft {
         let progress = &mut leader_state.progress[peer.index()];
         let last_index = snapshot.last_index;
         let timeout = match progress.pending_snapshot {
-            Some(lost) => lost.timeout + lost.timeout,
+            Some(lost) => (lost.timeout + lost.timeout)
+                .min(self.config.election_timeout_max.saturating_mul(MAX_RESEND_TIMEOUTS)),
             None => self.config.election_timeout_max,
         };
+        progress.is_restoring = true;
         progress.pending_snapshot =
             Some(SnapshotTransfer { last_index, deadline: cx.now() + timeout, timeout });
         cx.note(|| {
