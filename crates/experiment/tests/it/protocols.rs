@@ -259,7 +259,7 @@ fn raft_leader_gives_new_voters_time_to_respond() {
 }
 
 #[test]
-fn raft_follower_catches_up_after_one_slow_snapshot() {
+fn raft_follower_catches_up_despite_slow_snapshots() {
     let file = json!({
         "strategy": {"name": "raft", "options": {"initial_leader": "n1", "snapshot_after": 10}},
         "clients": [{"name": "c", "workload": {"rate": 100, "mix": {"write": 1}}}],
@@ -269,7 +269,17 @@ fn raft_follower_catches_up_after_one_slow_snapshot() {
             {"at": "0ms", "slow-messages": {"from": "n1", "to": "n3", "messages": "InstallSnapshot", "extra": "1s"}},
         ],
     });
-    assert_eq!(count_notes(&file, &[], "replaces its log with a snapshot"), 1);
+    for delay in [
+        "faults.1.slow-messages.extra=400ms",
+        "faults.1.slow-messages.extra=1s",
+        "faults.1.slow-messages.extra=2s",
+    ] {
+        for order in ["cluster.network.fifo=true", "cluster.network.fifo=false"] {
+            let installed =
+                count_notes(&file, &[delay, order, "duration=9s"], "replaces its log with a snapshot");
+            assert!((1..=2).contains(&installed), "{installed} snapshots with {delay} and {order}");
+        }
+    }
     // While no snapshot arrives, the leader keeps resending it at a steady rate.
     let never_arrives =
         ["faults.1.slow-messages.extra=60s", "cluster.network.fifo=false", "recovery.heal=false"];

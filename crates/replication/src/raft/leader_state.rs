@@ -66,8 +66,8 @@ pub(super) struct Progress {
     pub(super) last_message: VirtualTime,
     /// The snapshot in flight to the follower.
     pub(super) pending_snapshot: Option<SnapshotTransfer>,
-    /// Whether the follower has been sent a snapshot, and has not caught up with the applied entries since.
-    pub(super) is_restoring: bool,
+    /// When the follower was first sent a snapshot, unless it has caught up with the applied entries since.
+    pub(super) restoring_since: Option<VirtualTime>,
 }
 
 /// A client request that is waiting for its entry to be applied.
@@ -98,7 +98,7 @@ impl LeaderState {
             member_since: now,
             last_message,
             pending_snapshot: None,
-            is_restoring: false,
+            restoring_since: None,
         };
         Self {
             progress: vec![initial; nodes],

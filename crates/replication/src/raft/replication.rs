@@ -293,7 +293,9 @@ impl Raft {
                 if progress.pending_snapshot.is_some_and(|transfer| index >= transfer.last_index) {
                     progress.pending_snapshot = None;
                 }
-                progress.is_restoring &= index < self.last_applied;
+                if index >= self.last_applied {
+                    progress.restoring_since = None;
+                }
                 if index > progress.match_index {
                     progress.match_index = index;
                     if self.is_pipelined {

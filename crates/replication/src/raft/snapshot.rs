@@ -71,6 +71,15 @@ impl Progress {
         now < self.last_response + timeout && !self.has_snapshot_in_flight(now)
     }
 
+    /// Returns whether the follower is catching up from a snapshot, and still seems to be alive. A slow snapshot also holds up the
+    /// heartbeats behind it, so the leader's patience grows with the time that the follower has already needed.
+    fn is_restoring(&self, now: VirtualTime, timeout: VirtualDuration) -> bool {
+        self.restoring_since.is_some_and(|start| {
+            let elapsed = self.last_response.max(start).since(start);
+            now < self.last_response + elapsed + timeout
+        })
+    }
+
     /// Returns whether the follower has been sent a snapshot that is unacknowledged and has not timed out.
     fn has_snapshot_in_flight(&self, now: VirtualTime) -> bool {
         self.pending_snapshot.is_some_and(|transfer| now < transfer.deadline)
@@ -143,11 +152,10 @@ impl Raft {
     fn is_restoring_follower(&self, cx: &Context<'_, Self>) -> bool {
         let Role::Leader(leader_state) = &self.role else { return false };
         leader_state.progress.iter().any(|progress| {
-            let is_responsive = cx.now() < progress.last_response + self.config.election_timeout_max;
+            let is_restoring = progress.is_restoring(cx.now(), self.config.election_timeout_max);
             // Entries that are already on their way need not be kept.
             let needs_entries = progress.pending_snapshot.is_some() || progress.sent < self.last_applied;
-            progress.has_snapshot_in_flight(cx.now())
-                || progress.is_restoring && is_responsive && needs_entries
+            progress.has_snapshot_in_flight(cx.now()) || is_restoring && needs_entries
         })
     }
 
@@ -162,7 +170,7 @@ impl Raft {
                 .min(self.config.election_timeout_max.saturating_mul(MAX_RESEND_TIMEOUTS)),
             None => self.config.election_timeout_max,
         };
-        progress.is_restoring = true;
+        progress.restoring_since.get_or_insert(cx.now());
         progress.pending_snapshot =
             Some(SnapshotTransfer { last_index, deadline: cx.now() + timeout, timeout });
         cx.note(|| {
