@@ -18,9 +18,11 @@ use crate::transaction::{NextStep, Transaction};
 use crate::workload::{KeyTable, OperationSource};
 use crate::{AfterTimeout, ClientPlan, NodeChoice, SimulationSettings};
 
+mod circles;
 mod contexts;
 mod locks;
 
+use circles::{Failure, Failures};
 pub(crate) use contexts::Contexts;
 pub(crate) use locks::Grant;
 use locks::HeldLock;
@@ -93,6 +95,13 @@ struct PendingOperation {
     unresolved: bool,
     /// Whether the last attempt was rejected for a reason that no other node would overturn.
     is_denied: bool,
+}
+
+impl PendingOperation {
+    /// Describes the failure of the latest attempt.
+    fn failure(&self, at: VirtualTime, max_attempts: u32) -> Failure {
+        Failure { target: self.target, at, attempts_left: max_attempts.saturating_sub(self.attempts) }
+    }
 }
 
 /// An action that the simulator performs for a client.
@@ -271,7 +280,7 @@ impl<'w> Client<'w> {
             && matches!(response, Answer::Unknown | Answer::Refused(Refusal::Unsupported));
         let is_current = current.target == Some(from) || is_forwarded_error;
         if matches!(response, Answer::Ok(_) | Answer::Refused(Refusal::LockState | Refusal::Conflict)) {
-            self.selector.failed.clear();
+            self.selector.failures.clear();
         }
         match response {
             Answer::Ok(reply) => match &mut current.transaction {
@@ -340,7 +349,7 @@ impl<'w> Client<'w> {
         let retry = &self.plan.retry;
         let current = self.current.as_mut().expect("an operation is in progress");
         current.unresolved = true;
-        self.selector.on_failure(current.target, None);
+        self.selector.on_failure(current.failure(now, retry.attempts), None);
         let exhausted = current.attempts >= retry.attempts || now >= current.deadline;
         let tries_another_node = self.settings.retry_reads
             && current.operation.is_read()
@@ -380,7 +389,7 @@ impl<'w> Client<'w> {
                 self.retry_after(now, delay)
             }
             (Refusal::NotLeader { leader }, _) if attempts_left && in_time => {
-                self.selector.on_failure(current.target, leader);
+                self.selector.on_failure(current.failure(now, retry.attempts), leader);
                 if leader.is_some() {
                     self.retry_after(now, VirtualDuration::ZERO)
                 } else {
@@ -388,7 +397,7 @@ impl<'w> Client<'w> {
                 }
             }
             (Refusal::NoQuorum, _) if attempts_left && in_time => {
-                self.selector.on_failure(current.target, None);
+                self.selector.on_failure(current.failure(now, retry.attempts), None);
                 self.back_off(now)
             }
             _ => {
@@ -434,8 +443,7 @@ impl<'w> Client<'w> {
 /// Selects the node for each attempt.
 struct NodeSelector {
     policy: Policy,
-    /// The targets of the attempts that have failed since the last success, or since every node was tried.
-    failed: Vec<NodeId>,
+    failures: Failures,
 }
 
 enum Policy {
@@ -471,7 +479,7 @@ impl NodeSelector {
                 Policy::Sticky { nodes: list.clone(), current: 0, follow_redirects: true }
             }
         };
-        Self { policy, failed: Vec::new() }
+        Self { policy, failures: Failures::default() }
     }
 
     fn choose(&mut self) -> NodeId {
@@ -486,9 +494,9 @@ impl NodeSelector {
         }
     }
 
-    /// Records that an attempt at `target` failed, possibly with a redirect to `leader`. Without a redirect,
+    /// Records that an attempt failed, possibly with a redirect to `leader`. Without a redirect,
     /// a failure at a node that the selector did not choose leaves its choice unchanged.
-    fn on_failure(&mut self, target: Option<NodeId>, leader: Option<NodeId>) {
+    fn on_failure(&mut self, failure: Failure, leader: Option<NodeId>) {
         if let Policy::Sticky { nodes, current, follow_redirects } = &mut self.policy {
             match leader {
                 Some(leader) if *follow_redirects => {
@@ -497,18 +505,10 @@ impl NodeSelector {
                         nodes.len() - 1
                     });
                 }
-                _ if target == Some(nodes[*current]) => *current = (*current + 1) % nodes.len(),
+                _ if failure.target == Some(nodes[*current]) => *current = (*current + 1) % nodes.len(),
                 _ => return,
             }
-            // Outdated redirects can lead in a circle. One return to a node is normal during a failover, but before a
-            // second, the client tries the nodes outside the circle.
-            self.failed.extend(target);
-            let is_circling = self.failed.iter().filter(|&&node| node == nodes[*current]).count() > 1;
-            match nodes.iter().position(|node| !self.failed.contains(node)) {
-                Some(untried) if is_circling => *current = untried,
-                Some(_) => {}
-                None => self.failed.clear(),
-            }
+            *current = self.failures.steer(failure, nodes, *current);
         }
     }
 }

@@ -167,6 +167,8 @@ fn client_escapes_a_circle_of_removed_nodes() {
         "operator": [{"at": "500ms", "remove": "n2"}, {"at": "1s", "remove": "n1"}],
         "faults": [{"at": "1500ms", "lasting": "100ms", "crash": "n1"}],
     });
+    let one_write = r#"clients=[{"name": "A", "operations": [{"at": "2s", "f": "write", "arg": 1}]}]"#;
+    assert!(all_succeed(&run(&file, &[one_write])));
     let run = run(&file, &[]);
     assert_eq!(run.asked.locked_out, []);
     assert!(run.rest.expect("the run heals").progressed);

@@ -27,6 +27,8 @@ pub(super) enum Phase<V> {
         responses: Vec<(NodeId, V)>,
         /// The element to look up, for a `Contains` operation.
         element: Option<Value>,
+        /// Whether the read has been sent to the other fallback replicas.
+        has_asked_fallbacks: bool,
     },
 }
 
@@ -115,7 +117,12 @@ impl<V: Versioning> Leaderless<V> {
             responses.push((cx.me(), merged.clone()));
         }
         self.start_phase(
-            PendingRequest { id, key, quorum, work: Phase::Read { merged, responses, element } },
+            PendingRequest {
+                id,
+                key,
+                quorum,
+                work: Phase::Read { merged, responses, element, has_asked_fallbacks: false },
+            },
             cx,
         );
     }
@@ -218,7 +225,7 @@ impl<V: Versioning> Leaderless<V> {
         let Some(request) = self.pending.take_if_reached(id) else { return };
         match request.work {
             Phase::Store { reply, .. } => self.respond(id, reply, cx),
-            Phase::Read { merged, responses, element } => {
+            Phase::Read { merged, responses, element, .. } => {
                 cx.fact(|| StepFact::ReadQuorum(responses.iter().map(|(node, _)| *node).collect()));
                 self.contexts.entry((id.client, request.key)).or_default().join(&merged.seen());
                 if self.extension.clients_carry_context {
@@ -294,7 +301,7 @@ impl<V: Versioning> Leaderless<V> {
     }
 
     /// Resends pending requests to the replicas that have not responded. With sloppy quorums, reads also go
-    /// to the fallback replicas, which may include this node.
+    /// to the fallback replicas. If this node is one of them, it counts once the others have had a chance to respond.
     pub(super) fn resend(&mut self, cx: &mut Context<'_, Self>) {
         self.pending.on_timer_fired();
         let ring = self.ring;
@@ -316,7 +323,12 @@ impl<V: Versioning> Leaderless<V> {
             self.track_stalled_writes(cx);
         }
         for (id, key) in local_reads {
-            self.on_found(cx.me(), id, self.versions_with_hints(key), cx);
+            if let Some(PendingRequest { work: Phase::Read { has_asked_fallbacks, .. }, .. }) =
+                self.pending.get_mut(id)
+                && std::mem::replace(has_asked_fallbacks, true)
+            {
+                self.on_found(cx.me(), id, self.versions_with_hints(key), cx);
+            }
         }
     }
 
