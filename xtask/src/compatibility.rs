@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::cargo_tests::run_tests;
 use crate::semver::LAST_RELEASE;
-use crate::step::{Counts, run_command};
+use crate::step::{Counts, command_line, run_command};
 use crate::tools::succeeds;
 use crate::{cargo, target_dir};
 
@@ -72,7 +72,7 @@ pub(crate) fn check_features(root: &Path, sets: &[&str], counts: &mut Counts) ->
     Ok(())
 }
 
-/// Compiles the library with each optional feature, tests the `raft-rs` and `omnipaxos` examples, and compiles the
+/// Compiles the library with each optional feature, tests the `raft-rs` and `omnipaxos` examples, and runs the
 /// programs that were written for a release.
 pub(crate) fn check_dependents(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let cargo_command =
@@ -82,7 +82,62 @@ pub(crate) fn check_dependents(root: &Path, counts: &mut Counts) -> Result<(), S
     for example in EXAMPLE_WORKSPACES {
         run_tests(&mut cargo_command("test", example), counts)?;
     }
-    run_command(cargo_command("check", "xtask/released-programs").args(["--workspace", "--all-targets"]))?;
-    counts.passed += 1;
+    run_released_programs(root, counts)
+}
+
+/// Runs the programs that were written for a release, because one that compiles can still panic.
+pub(crate) fn run_released_programs(root: &Path, counts: &mut Counts) -> Result<(), String> {
+    let manifest = root.join("xtask/released-programs/Cargo.toml");
+    // These programs use deprecated names on purpose, so Cargo's warnings are shown only if it fails.
+    output_of(external_cargo(root, "build", &manifest).args(["--workspace", "--all-targets"]))?;
+    // Whether a racy data structure misbehaves depends on the machine's scheduler.
+    output_of(external_cargo(root, "test", &manifest).args([
+        "--workspace",
+        "--tests",
+        "--",
+        "--skip",
+        "racy",
+    ]))?;
+    for ReleasedRun { program, arguments, expected } in RELEASED_RUNS {
+        let mut command = Command::new(target_dir(root).join("dependents/debug").join(program));
+        let output =
+            output_of(command.current_dir(root).env("PANICS", "1").args(arguments.split_whitespace()))?;
+        if !output.contains(expected) {
+            return Err(format!("`{program} {arguments}` did not print `{expected}`:\n{output}"));
+        }
+        counts.passed += 1;
+    }
     Ok(())
+}
+
+/// A command of a released program, and part of its output.
+struct ReleasedRun {
+    program: &'static str,
+    arguments: &'static str,
+    expected: &'static str,
+}
+
+const RELEASED_RUNS: &[ReleasedRun] = &[
+    ReleasedRun { program: "environment", arguments: "", expected: "leader-saturation: 5 nodes" },
+    ReleasedRun {
+        program: "raftkv",
+        arguments: "sweep scenarios/lamport-1-5-1.json - 3",
+        expected: "0 of 3",
+    },
+    ReleasedRun {
+        program: "raftkv",
+        arguments: "run scenarios/lost-acked-write-on-failover.json -",
+        expected: "\nrun ",
+    },
+];
+
+/// Returns the standard output of a command that must succeed.
+fn output_of(command: &mut Command) -> Result<String, String> {
+    let line = command_line(command);
+    let output = command.output().map_err(|error| format!("cannot run `{line}`: {error}"))?;
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    if !output.status.success() {
+        return Err(format!("`{line}` failed:\n{stdout}{}", String::from_utf8_lossy(&output.stderr)));
+    }
+    Ok(stdout.into_owned())
 }

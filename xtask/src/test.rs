@@ -88,6 +88,11 @@ const SLOW_IDLE_STEPS: &[Step] = &[
         run: |root, counts| compatibility::check_features(root, &["default"], counts),
     },
     Step {
+        name: "released programs",
+        hint: "the programs in xtask/released-programs must work unchanged",
+        run: compatibility::run_released_programs,
+    },
+    Step {
         name: "changed workspaces",
         hint: SEPARATE_WORKSPACES_HINT,
         run: compatibility::lint_changed_workspaces,
@@ -172,7 +177,7 @@ const RELEASE_IDLE_STEPS: &[Step] = &[
     },
     Step {
         name: "dependent programs",
-        hint: "the library must build with any of its features, and programs written for a release must still compile",
+        hint: "the library must build with any of its features, and programs written for a release must still work",
         run: compatibility::check_dependents,
     },
     Step {
