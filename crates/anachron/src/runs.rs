@@ -85,6 +85,8 @@ pub struct Runner<'a> {
     variant: &'a Variant,
     experiment: Experiment,
     seed: u64,
+    /// The seed of the other variants in the HTML report, unless each has its own.
+    shared_seed: Option<u64>,
     limits: Limits,
     full_trace: bool,
     trace_labels: bool,
@@ -107,6 +109,7 @@ impl<'a> Runner<'a> {
             variant,
             experiment,
             seed,
+            shared_seed: None,
             limits,
             full_trace: true,
             trace_labels: false,
@@ -114,9 +117,9 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Sets the seed. The default is the variant's seed.
+    /// Sets the seed, also for the other variants in the HTML report. By default, each variant has its own.
     pub fn seed(self, seed: u64) -> Self {
-        Self { seed, ..self }
+        Self { seed, shared_seed: Some(seed), ..self }
     }
 
     /// Sets the limits for checking and explaining the history.

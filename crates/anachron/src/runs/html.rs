@@ -22,7 +22,7 @@ pub struct Html<'a> {
 }
 
 impl Report<'_> {
-    /// Prepares the HTML report. This runs each of the other variants with its own seed, except for those whose
+    /// Prepares the HTML report. This runs each of the other variants with the [chosen seed](Runner::seed) or its own, except for those whose
     /// strategy lacks an injected bug.
     ///
     /// If the run is long and has no [full trace](Runner::full_trace), the other variants are skipped to save time, and the
@@ -33,13 +33,14 @@ impl Report<'_> {
     pub fn html(&self) -> Result<Html<'_>, Error> {
         let source = self.source();
         let variants = &source.scenario.variants;
-        let Runner { limits, full_trace, .. } = self.runner;
+        let Runner { limits, full_trace, shared_seed, .. } = self.runner;
         let is_cheap = self.run.trace().len() * (variants.len() - 1) <= MAX_OTHER_EVENTS;
         let is_built_in = built_in(&source.scenario.id).is_some();
         let shows_others = full_trace || self.traced_interval().is_none() && (is_cheap || is_built_in);
         let others = variants.iter().filter(|variant| shows_others && variant.name != self.variant().name);
         let others = others.filter(|other| source.has_injected_bugs(other)).map(|other| {
             Runner::new(source, other)?
+                .seed(shared_seed.unwrap_or(other.seed))
                 .limits(limits)
                 .full_trace(full_trace)
                 .trace_labels(true)
@@ -107,7 +108,8 @@ impl Html<'_> {
             if self.others.is_empty() {
                 let others = scenario.variants.iter().filter(|variant| variant.name != report.variant().name);
                 let pending = others.map(|variant| {
-                    (variant.name.clone(), variant.seed, source.run_command(variant, variant.seed))
+                    let seed = report.runner.shared_seed.unwrap_or(variant.seed);
+                    (variant.name.clone(), seed, source.run_command(variant, seed))
                 });
                 coverage.pending_variants = pending.collect();
             }

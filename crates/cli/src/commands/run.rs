@@ -39,11 +39,13 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     }
     let seed = args.seed.unwrap_or(variant.seed);
     let mut runner = Runner::new(&source, variant)?
-        .seed(seed)
         .limits(args.budget.limits())
         .all_levels(args.levels)
         .full_trace(args.trace.is_some() || args.self_check)
         .trace_labels(args.report.is_some());
+    if let Some(seed) = args.seed {
+        runner = runner.seed(seed);
+    }
     source::print_variant_warning(variant);
     let experiment = runner.experiment_mut();
     experiment.own.clone_from(&args.define);

@@ -177,3 +177,17 @@ fn report_opens_at_a_failure_that_the_history_does_not_show() {
         assert!(number(&last_step["to"]) >= at && last_step["kind"] == "event");
     }
 }
+
+#[test]
+fn chosen_seed_applies_to_every_variant() {
+    let dir = TestDir::new();
+    // The other variant of the long run is left to the browser.
+    for (operations, tabs) in [(5, 2), (400, 1)] {
+        let flags = format!("--strategy raft,abd --variant raft --operations {operations} --seed 7");
+        dir.anachron(&format!("run {flags} --report report.html")).run().assert_code(0);
+        let (data, _) = report_data(&dir);
+        assert_eq!(list(&data["views"]).len(), tabs);
+        let variants = list(&data["views"]).iter().chain(data["pending"].as_array().into_iter().flatten());
+        assert_eq!(variants.map(|variant| &variant["seed"]).collect::<Vec<_>>(), ["7", "7"]);
+    }
+}

@@ -228,6 +228,15 @@ export class ReportPage {
     this.header.style.minHeight = `${this.header.offsetHeight}px`;
   }
 
+  /** Names the scenario and, for a simulated run, its variant and seed. */
+  private describeRun(view: View): string {
+    const edited = this.editor?.session.edits.seed;
+    const seed = typeof edited === "string" || typeof edited === "number" ? edited : view.seed;
+    const variant = seed !== null || this.report.views.length > 1 ? view.title : "";
+    const parts = new Set([this.report.title, variant, seed === null ? "" : `seed ${seed}`]);
+    return [...parts].filter(Boolean).join(" · ");
+  }
+
   /** Renders the headline, tabs, toolbar and side panel. */
   private renderText(view: View): void {
     if (this.standalone) document.title = `${view.headline.map((span) => span.text).join("")} · Anachron`;
@@ -253,10 +262,7 @@ export class ReportPage {
     this.stabilizeHeaderHeight(view);
     if (focused) this.header.querySelector<HTMLElement>('[aria-selected="true"]')?.focus();
     const subtitle = document.getElementById("story");
-    if (subtitle !== null)
-      subtitle.textContent = [this.report.title, this.report.views.length > 1 ? view.title : ""]
-        .filter(Boolean)
-        .join(" · ");
+    if (subtitle !== null) subtitle.textContent = this.describeRun(view);
     this.toolbar.replaceChildren(...(this.editor?.renderToolbar() ?? []));
     // A standalone report shows its counterexample immediately. The user is asked for a prediction only on a page
     // with several runs, such as a chapter.
