@@ -50,7 +50,7 @@ pub(crate) use anachron_experiment::intern;
 pub use anachron_experiment::sweep::Summary;
 pub use anachron_report::plot::Axis;
 pub use compare::Comparison;
-pub(crate) use compare::{released_comparison_modes, rename_nodes};
+pub(crate) use compare::released_comparison_modes;
 pub use error::{Error, MergeProblem, Mismatch};
 pub use merge::Merge;
 pub use options::{Options, Parameter, Shard, StopAt, Storage};

@@ -248,8 +248,8 @@ pub(crate) enum Command {
     /// Rerun an artefact or a published experiment
     ///
     /// Given a directory created by `anachron artefact`, this command reruns the artefact's commands and compares their output
-    /// with the saved results. Without a directory, it simulates published experiments on partial quorums and leader election,
-    /// and compares the measurements with the published values.
+    /// with the saved results. Without a directory, it simulates published experiments on partial quorums, leader election,
+    /// load and availability, and compares the measurements with the published values.
     #[command(after_help = shrink::REPRODUCE_HELP)]
     Reproduce(ReproduceArgs),
     /// Test each strategy's guarantees under random faults

@@ -43,9 +43,17 @@ pub(crate) fn open_or_build(
     }
     let mut source = args.to_flags().to_source(crate::strategies())?;
     source.executable = executable(style);
-    let limit = source.scenario.fault_plan.as_ref().map(|plan| usize::from(plan.max_nodes_crashed));
+    let faults = source.scenario.random_faults();
+    if faults.clock_drift_ppm().is_none()
+        && args.to_flags().faults.iter().any(|name| name.contains("clock-drift"))
+    {
+        note(
+            "note: the fault `clock-drift` is brief and at most 1%\nhint: to break a lease, add `--clock-drift 50%`",
+        );
+    }
     if source.scenario.variants.len() > 1
-        && limit.is_some_and(|limit| limit < source.scenario.cluster.nodes.len())
+        && faults.has_recurring()
+        && usize::from(faults.max_crashed) < source.scenario.cluster.nodes.len()
     {
         note(
             "warning: in every variant, only a minority of the nodes ever crashes, because one strategy keeps its log in memory\n\

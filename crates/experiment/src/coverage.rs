@@ -12,6 +12,7 @@ mod checklist;
 mod observer;
 mod programs;
 mod report;
+mod shortfall;
 mod warnings;
 
 use std::collections::BTreeSet;
@@ -65,6 +66,8 @@ struct Counts {
     idle: SortedMap<&'static str, u64>,
     /// For a fault, the numbers of instances that were scheduled and that acted. A fault plan has many in a run.
     instances: [u64; 2],
+    #[serde(default, skip_serializing_if = "shortfall::Shortfalls::is_empty")]
+    shortfalls: shortfall::Shortfalls,
 }
 
 impl Counts {
@@ -116,6 +119,7 @@ impl Coverage {
         }
         for (sum, counts) in self.counts.iter_mut().zip(&other.counts) {
             sum.acted += counts.acted;
+            sum.shortfalls.merge(counts.shortfalls);
             add_pair(&mut sum.instances, counts.instances);
             for (&reason, runs) in &counts.idle {
                 *sum.idle.entry(reason).or_default() += runs;

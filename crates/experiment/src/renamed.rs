@@ -9,9 +9,9 @@ pub mod lower {
     use anachron_sim::plan::FaultPlan;
 
     /// Returns the environment of a scenario's variant.
-    #[deprecated(since = "0.1.0", note = "use `Scenario::environment` instead")]
+    #[deprecated(since = "0.1.0", note = "use `Scenario::environment_and_settings` instead")]
     pub fn world(scenario: &Scenario, variant: &Variant) -> Environment {
-        scenario.environment(variant)
+        scenario.environment_and_settings(variant).0
     }
 
     /// Returns a copy of the fault plan.

@@ -7,8 +7,8 @@ use anachron_checker::explain::{AnomalyKind, Explanation, Subject, explain_withi
 use anachron_checker::{Budget, CheckOptions, Counterexample, HistoryVerdict, Model, VerdictKind, partition};
 use anachron_history::{History, ResponseStats};
 use anachron_scenario::{Bounds, Endpoint, Expectation, Recovery, Scenario, Variant};
-use anachron_sim::plan::FaultPlan;
-use anachron_sim::{ClientPlan, Environment, FinalProbes, PANIC_INVARIANT, Run};
+use anachron_sim::plan::{FaultPlan, PlanSupplement, RandomSchedule, Topology};
+use anachron_sim::{ClientPlan, Environment, FinalProbes, PANIC_INVARIANT, Run, SimulationSettings};
 use anachron_trace::{Activity, BoundedRecorder, Event, MAX_EVENTS, NoopObserver, Trace, TraceLimits};
 use anachron_vocabulary::{Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use anachron_watch::RunObserver;
@@ -55,6 +55,8 @@ pub struct Experiment {
     /// The variant's expectations.
     expect: Expectation,
     checklist: Checklist,
+    plan_supplement: PlanSupplement,
+    settings: SimulationSettings,
     pub(crate) measurement: Setup,
     /// The probes of a scenario without a recovery phase, unless its variant expects a stall.
     skipped_probes: Option<FinalProbes>,
@@ -200,6 +202,10 @@ impl Experiment {
         scenario: &Scenario,
         variant: &Variant,
     ) -> Result<Self, ExperimentError> {
+        let resolved =
+            crate::strategy::names::resolve(strategies, &variant.strategy, &scenario.cluster.nodes)
+                .map(|strategy| Variant { strategy, ..variant.clone() });
+        let variant = resolved.as_ref().unwrap_or(variant);
         let entry = strategies.iter().find(|entry| entry.name == variant.strategy.name).copied();
         crate::strategy::lists::validate(scenario, variant).map_err(ExperimentError::World)?;
         Self::build(scenario, variant, entry, || configure(strategies, scenario, &variant.strategy))
@@ -227,7 +233,7 @@ impl Experiment {
             return Err(ExperimentError::Kind(kind.clone()));
         }
         let keeps_commits = entry.is_some_and(|entry| entry.modes.iter().any(|mode| mode.keeps_commits));
-        let (environment, _) = scenario.environment_and_settings(variant);
+        let (environment, settings) = scenario.environment_and_settings(variant);
         environment.validate().map_err(ExperimentError::World)?;
         // A strategy without an entry may be a recording, which cannot run again with probes.
         let needs_probes = !scenario.afterwards.heal
@@ -237,6 +243,8 @@ impl Experiment {
             strategy: configure().map_err(ExperimentError::Strategy)?,
             world: environment,
             fault_plan: scenario.fault_plan.clone(),
+            plan_supplement: scenario.plan_supplement(),
+            settings,
             options: check_options(scenario),
             weighs_messages: false,
             own: Vec::new(),
@@ -298,23 +306,32 @@ impl Experiment {
     }
 
     /// Returns the environment for a seed, including the random faults generated from that seed.
+    ///
+    /// [`strategy`](Self::strategy) adds the scenario's settings to it. To simulate it in another way, pass the
+    /// [`simulation_settings`](Self::simulation_settings) along.
     pub fn environment(&self, seed: u64) -> Environment {
         self.environment_with_origins(seed).0
     }
 
-    /// Also returns, for each random fault, the entry of the fault plan that has generated it.
-    fn environment_with_origins(&self, seed: u64) -> (Environment, Vec<usize>) {
-        let mut origins = Vec::new();
+    /// Returns the settings that accompany an [`environment`](Self::environment).
+    pub fn simulation_settings(&self) -> &SimulationSettings {
+        &self.settings
+    }
+
+    /// Also returns the schedule from which the random faults have been moved to the environment.
+    fn environment_with_origins(&self, seed: u64) -> (Environment, RandomSchedule) {
         let mut environment = self.world.clone();
         environment.seed = seed;
-        if let Some(plan) = &self.fault_plan {
-            let name = |endpoint| self.endpoint_name(endpoint).to_owned();
-            let clients = ClientPlan::group_by_process(&environment.clients);
-            let faults = plan.generate_with_origins(seed, environment.nodes, &clients, &name);
-            origins.extend(faults.iter().map(|(origin, _)| origin));
-            environment.faults.extend(faults.into_iter().map(|(_, fault)| fault));
-        }
-        (environment, origins)
+        let Some(plan) = &self.fault_plan else { return (environment, RandomSchedule::default()) };
+        let topology = Topology {
+            nodes: environment.nodes,
+            clients: &ClientPlan::group_by_process(&environment.clients),
+            regions: self.regions.values().map(Vec::as_slice).collect(),
+            name: &|endpoint| self.endpoint_name(endpoint).to_owned(),
+        };
+        let mut random = plan.view(&self.plan_supplement).generate(seed, &topology);
+        environment.faults.append(&mut random.faults);
+        (environment, random)
     }
 
     /// Runs and checks one seed. Setting `interrupted` stops both steps early, and [`Run::ending`] shows
@@ -492,7 +509,7 @@ impl Experiment {
         trace_limits: Option<TraceLimits>,
         interrupted: &AtomicBool,
     ) -> (RunResult, Trace, Coverage, TraceDetails) {
-        let (environment, origins) = self.environment_with_origins(seed);
+        let (environment, random) = self.environment_with_origins(seed);
         let inner = self.observer(trace_limits.map(BoundedRecorder::new));
         let mut observer = ActivityObserver { inner, activity: Activity::default() };
         let run = self.strategy.run_until(&environment, &mut observer, interrupted);
@@ -502,7 +519,7 @@ impl Experiment {
         let limits = Limits { memory: limits.memory.saturating_sub(trace_bytes), ..limits };
         let result = self.check_run(seed, run, violations, limits, interrupted);
         let trace = observer.chronicle.map(BoundedRecorder::into_trace).unwrap_or_default();
-        let coverage = self.checklist.account(&result, activity, &origins);
+        let coverage = self.checklist.account(&result, activity, &random);
         let (collected, details) =
             observer.meter.finish_workload(workload_end(&result.run.history, self.world.duration));
         (RunResult { seen: collected, ..result }, trace, coverage, details)

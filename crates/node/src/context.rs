@@ -2,7 +2,7 @@
 
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
-use crate::{Answer, Position, Random, Refusal, Replica, RequestId, StepFact};
+use crate::{Answer, ClockReads, Position, Random, Refusal, Replica, RequestId, StepClocks, StepFact};
 
 /// An action requested by a replica. The driver applies effects in order after the handler returns.
 pub enum Effect<R: Replica> {
@@ -88,8 +88,7 @@ pub enum IgnoredCommand {
 pub struct Context<'a, R: Replica> {
     node: NodeId,
     nodes: u16,
-    now: VirtualTime,
-    wall_clock: i64,
+    clocks: StepClocks<'a>,
     observed: bool,
     appended: &'a mut Position,
     random: &'a mut Random,
@@ -128,8 +127,7 @@ impl<'a, R: Replica> Context<'a, R> {
         Self {
             node,
             nodes,
-            now,
-            wall_clock,
+            clocks: StepClocks { monotonic: now, wall: wall_clock, reads: None },
             observed,
             appended,
             random,
@@ -150,6 +148,19 @@ impl<'a, R: Replica> Context<'a, R> {
     #[must_use]
     pub fn with_facts(self, buffer: Option<&'a mut Vec<StepFact>>) -> Self {
         Self { facts: buffer, ..self }
+    }
+
+    /// Records the replica's reads of its clocks in `reads`, if that is given.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_clock_reads(self, reads: Option<&'a ClockReads>) -> Self {
+        Self { clocks: StepClocks { reads, ..self.clocks }, ..self }
+    }
+
+    /// Returns the clocks without counting that as a read, for the context of a wrapped replica.
+    #[doc(hidden)]
+    pub fn step_clocks(&self) -> StepClocks<'a> {
+        self.clocks
     }
 
     /// Returns what the context of a wrapped replica borrows from this one: the random stream and the buffer for facts.
@@ -179,12 +190,12 @@ impl<'a, R: Replica> Context<'a, R> {
     /// It never goes backwards while the node is up, but it may drift and is unrelated to other nodes'
     /// clocks. After a restart it may be earlier than, equal to or much later than before.
     pub fn now(&self) -> VirtualTime {
-        self.now
+        self.clocks.read_monotonic()
     }
 
     /// Returns the node's wall clock in nanoseconds. It may be skewed, drift, and jump in either direction.
     pub fn wall_clock(&self) -> i64 {
-        self.wall_clock
+        self.clocks.read_wall()
     }
 
     /// Returns the node's random stream.

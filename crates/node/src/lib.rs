@@ -26,6 +26,8 @@
 //! and runs in the same way as the built-in ones.
 
 mod audit;
+mod clocks;
+mod compat;
 mod context;
 mod disk;
 pub mod driver;
@@ -43,6 +45,8 @@ pub mod transaction;
 
 pub use anachron_vocabulary::OperatorCommand;
 pub use audit::{AuditedBallot, AuditedLog, Claim, LogOutline, Voters};
+#[doc(hidden)]
+pub use clocks::{ClockReads, StepClocks};
 pub use context::{Context, ContextParts, Effect, IgnoredCommand};
 pub use disk::{Disk, DiskError, DiskErrorAction, Position};
 pub use fact::{Clock, Command, Datum, Entry, Holder, Property, Version, Writer};

@@ -260,21 +260,11 @@ fn has_stale_notice(copy: &Scenario, variant: &Variant, original: &Scenario) -> 
         Variant { title, notice, expect, ..other.clone() } == *variant
     });
     let setup = |scenario: &Scenario| {
-        let Scenario {
-            model,
-            initial,
-            own_initial,
-            keys,
-            cluster,
-            clients,
-            faults,
-            fault_plan,
-            operator,
-            ..
-        } = scenario.clone();
+        let Scenario { model, initial, own_initial, keys, cluster, clients, faults, operator, .. } =
+            scenario.clone();
         (
             (model, initial, own_initial, keys, cluster),
-            (clients, faults, fault_plan, operator),
+            (clients, faults, scenario.random_faults(), operator),
             scenario.duration,
             scenario.afterwards,
             (scenario.simulation_settings(), scenario.model_name()),

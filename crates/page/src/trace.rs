@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anachron_node::{Clock as LogicalClock, Command, Datum, Naming, Property, State, Version};
 use anachron_report::walkthrough::{Walkthrough, summary};
 use anachron_report::{Contradiction, FailureTrace, ReportInput, Terms, with_node_names};
-use anachron_trace::{Endpoint, Event, EventKind, MessageId};
+use anachron_trace::{Endpoint, Event, EventKind, EventView, MessageId};
 use anachron_vocabulary::{
     ClientId, Key, NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime,
 };
@@ -375,7 +375,7 @@ impl<'a> Builder<'a> {
                     format!("is {role}, {name}, commit index {commit}"),
                 );
             }
-            EventKind::Facts { changed, .. } if anachron_node::StepFact::from_changes(changed).is_some() => {}
+            EventKind::Facts { .. } if matches!(event.what.view(), EventView::StepFact(_)) => {}
             EventKind::Facts { node, changed } => {
                 let Some(state) = self.states.get_mut(node.index()) else { return };
                 state.apply(changed);

@@ -16,12 +16,16 @@
 use std::collections::BTreeMap;
 
 use anachron_vocabulary::VirtualDuration;
-use anachron_world::{ClientSettings, SimulationSettings, Workload};
+use anachron_world::{
+    ClientSettings, FaultPlan, PlanSupplement, RandomEntry, RandomFaults, SimulationSettings, Workload,
+};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 
 use crate::model::FENCING_LOCK;
 use crate::quantity::DurationText;
+use crate::resolve::plan::read_groups;
+use crate::serialize::plan::write_groups;
 use crate::{Model, Scenario, SettingLists};
 
 const KEY: &str = "$extension";
@@ -40,6 +44,33 @@ pub(crate) struct Extension {
     pub(crate) measurement: Measurement,
     /// The fields of the clients that have any, by name. A file has them in its `clients`.
     pub(crate) clients: BTreeMap<String, ClientFields>,
+    /// The random faults that [`Scenario::fault_plan`] cannot hold. A file has them in its `fault_plan` and `cluster`.
+    pub(crate) random_faults: StoredSupplement,
+}
+
+/// The stored form of a [`PlanSupplement`].
+#[derive(Serialize, Deserialize, Default)]
+#[serde(default)]
+pub(crate) struct StoredSupplement {
+    groups: Map<String, Json>,
+    clock_drift_ppm: Option<u32>,
+    unset_max_down: Option<u16>,
+}
+
+impl StoredSupplement {
+    /// Divides random faults between [`Scenario::fault_plan`] and the extension.
+    pub(crate) fn split(faults: &RandomFaults, nodes: &[String]) -> (Option<FaultPlan>, Self) {
+        if faults.entries.is_empty() {
+            return (None, Self::default());
+        }
+        let (plan, supplement) = faults.to_stored(u16::try_from(nodes.len()).unwrap_or(u16::MAX));
+        let stored = Self {
+            groups: write_groups(&supplement.entries, nodes).expect("a file has no nested random faults"),
+            clock_drift_ppm: faults.clock_drift_ppm(),
+            unset_max_down: supplement.unset_max_down,
+        };
+        (Some(plan), stored)
+    }
 }
 
 /// The `measurement` object, which affects only metrics.
@@ -87,6 +118,13 @@ impl Extension {
     pub(crate) fn of(scenario: &Scenario) -> Self {
         let decode = |json| Self::deserialize(json).expect("only this module writes the key");
         let mut extension: Self = scenario.settings.get(KEY).map(decode).unwrap_or_default();
+        // Removing the plan removes all random faults, and changing its limit makes that explicit.
+        match &scenario.fault_plan {
+            None => extension.random_faults = StoredSupplement::default(),
+            Some(plan) => {
+                _ = extension.random_faults.unset_max_down.take_if(|limit| *limit != plan.max_nodes_down)
+            }
+        }
         // Since the file was parsed, a client may have been removed or given a script.
         let mut stored = std::mem::take(&mut extension.clients);
         for client in &scenario.clients {
@@ -101,7 +139,12 @@ impl Extension {
         extension
     }
 
-    /// Returns the fields that are set, for writing them to a file.
+    /// Returns the fields that are set, and that a file has at its top level.
+    pub(crate) fn top_level_fields(self) -> Map<String, Json> {
+        Self { clients: BTreeMap::new(), random_faults: StoredSupplement::default(), ..self }.fields()
+    }
+
+    /// Returns the fields that are set.
     pub(crate) fn fields(&self) -> Map<String, Json> {
         let Json::Object(mut fields) = json!(self) else { unreachable!("a struct is an object") };
         remove_unset(&mut fields);
@@ -144,6 +187,24 @@ impl Scenario {
         settings.service_time = file.service_time.unwrap_or(settings.service_time);
         settings.clients = clients.into_iter().map(|(name, fields)| (name, fields.to_settings())).collect();
         settings
+    }
+
+    /// Returns all faults that the seed decides. [`fault_plan`](Self::fault_plan) has only some of them.
+    #[doc(hidden)]
+    pub fn random_faults(&self) -> RandomFaults {
+        self.fault_plan.as_ref().map(|plan| plan.view(&self.plan_supplement())).unwrap_or_default()
+    }
+
+    /// Returns the random faults that [`fault_plan`](Self::fault_plan) lacks.
+    #[doc(hidden)]
+    pub fn plan_supplement(&self) -> PlanSupplement {
+        let StoredSupplement { groups, clock_drift_ppm, unset_max_down } = Extension::of(self).random_faults;
+        let mut entries = Vec::new();
+        if !groups.is_empty() {
+            entries = read_groups(&Json::Object(groups).to_string(), &self.cluster.nodes);
+        }
+        entries.extend(clock_drift_ppm.map(|max_ppm| RandomEntry::ClockDrift { max_ppm }));
+        PlanSupplement { entries, unset_max_down }
     }
 
     /// Returns the time at the start of a run that metrics ignore.

@@ -127,10 +127,10 @@ impl crate::Scenario {
         self.operator_for(variant)
     }
 
-    #[deprecated(since = "0.1.0", note = "renamed to `environment`")]
+    #[deprecated(since = "0.1.0", note = "use `environment_and_settings` instead")]
     #[doc(hidden)]
     pub fn world(&self, variant: &crate::Variant) -> anachron_world::Environment {
-        self.environment(variant)
+        self.environment_and_settings(variant).0
     }
 }
 

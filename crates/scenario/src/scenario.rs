@@ -16,7 +16,7 @@ const STEP_LIMIT: u64 = 200_000_000;
 
 /// A cluster, its clients, the faults to inject and the strategies to run.
 ///
-/// To build one, start from [`Scenario::new`] and modify its fields, because future versions may add more.
+/// To build one, start from [`Scenario::new`] and modify its fields.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Scenario {
     /// The kebab-case ID. By convention, it is also the file name without `.json`.
@@ -68,6 +68,8 @@ pub struct Scenario {
     /// The scheduled faults, sorted by start time.
     pub faults: Vec<ScheduledFault>,
     /// The plan from which random faults are generated for each seed.
+    ///
+    /// It lacks those that a [`FaultPlan`] cannot represent, such as kills and independent failures. `None` removes them too.
     pub fault_plan: Option<FaultPlan>,
     /// The operator actions, sorted by time. A variant can override them.
     pub operator: Vec<OperatorAction>,
@@ -229,17 +231,14 @@ impl Scenario {
 
     /// Builds the environment for a variant, with the scheduled faults and seed 0.
     ///
-    /// # Panics
-    /// Panics unless the scenario has the settings of engine 3, because an environment cannot represent others. Use
-    /// [`environment_and_settings`](Self::environment_and_settings) for any scenario.
+    /// An environment cannot represent the [`simulation_settings`](Self::simulation_settings), such as final reads or a client's
+    /// `rate`. Simulated alone, it runs with those of engine 3.
+    #[deprecated(
+        since = "0.1.0",
+        note = "this omits the scenario's settings; use `environment_and_settings`"
+    )]
     pub fn environment(&self, variant: &Variant) -> Environment {
-        let (environment, settings) = self.environment_and_settings(variant);
-        assert!(
-            settings == SimulationSettings::default(),
-            "an environment cannot represent the settings of `{}`; use `environment_and_settings`",
-            self.id
-        );
-        environment
+        self.environment_and_settings(variant).0
     }
 
     /// Builds the environment for a variant, with the scheduled faults and seed 0, and the settings that must accompany it.

@@ -44,6 +44,8 @@ mod transaction;
 mod workload;
 
 pub use anachron_trace::PANIC_INVARIANT;
+#[doc(hidden)]
+pub use anachron_world::FaultView;
 pub use anachron_world::{
     AfterTimeout, ClientPlan, ClockSettings, DiskSettings, Distribution, Environment, Fault, FinalProbes,
     Generated, LATEST_ENGINE, Link, LinkOverride, NodeChoice, OperationKind, OperatorAction, Retry,

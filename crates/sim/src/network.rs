@@ -284,6 +284,24 @@ impl Network {
         Transit { arrival, drop_sample: DropSample::eager(drop_sample) }
     }
 
+    /// Returns the time before which no further message may arrive on a FIFO link.
+    pub(crate) fn last_arrival(&mut self, from: usize, to: usize) -> &mut VirtualTime {
+        let index = self.index(from, to).expect("at least one endpoint is a node");
+        &mut self.links[index].last_arrival
+    }
+
+    /// Returns the first time from `earliest` at which a message can arrive in order, and reserves it.
+    pub(crate) fn schedule_arrival(&mut self, from: usize, to: usize, earliest: VirtualTime) -> VirtualTime {
+        let index = self.index(from, to).expect("at least one endpoint is a node");
+        let state = &mut self.links[index];
+        state.schedule_arrival(&self.conditions[state.condition as usize].link, earliest)
+    }
+
+    /// Returns whether a fault delivers its delayed duplicates on a link at this time.
+    pub(crate) fn delivers_duplicates_at(&self, from: NodeId, to: NodeId, time: VirtualTime) -> bool {
+        self.condition(from.index(), to.index()).delayed_duplicates.iter().any(|&(_, end)| end == time)
+    }
+
     /// Returns whether the link is currently guaranteed to deliver arriving messages.
     #[inline]
     pub(crate) fn is_lossless(&self, from: Endpoint, to: Endpoint) -> bool {

@@ -97,6 +97,13 @@ impl<E> Queue<E> {
         self.take(id);
     }
 
+    /// Moves a queued event to another time, and returns its new handle.
+    pub(crate) fn reschedule(&mut self, EventHandle(id): EventHandle, time: VirtualTime) -> EventHandle {
+        self.handles.cancel(id);
+        let event = self.take(id);
+        self.push(time, event)
+    }
+
     #[inline]
     fn take(&mut self, id: u32) -> E {
         self.events[id as usize].take().expect("the handle refers to a queued event")

@@ -15,8 +15,8 @@ use std::fmt::Debug;
 use std::hash::Hash;
 
 use anachron_node::{
-    Answer, Applied, AuditedLog, Claim, Context, ContextParts, Disk, DiskError, DiskErrorAction, Effect,
-    IgnoredCommand, LogOutline, Position, Replica, Request, RequestId, State, Summary, View,
+    Answer, Applied, AuditedLog, Claim, ClockReads, Context, ContextParts, Disk, DiskError, DiskErrorAction,
+    Effect, IgnoredCommand, LogOutline, Position, Replica, Request, RequestId, State, Summary, View,
 };
 use anachron_trace::{FingerprintHasher, TraceLevel};
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualTime};
@@ -378,6 +378,7 @@ impl<R: Replica> TypedReplicas<'_, R> {
 impl<R: Replica> Replicas for TypedReplicas<'_, R> {
     fn step(&mut self, node: NodeId, input: &Input<'_>, simulation: &mut Simulation<'_>) -> bool {
         let (index, wants_notes) = (node.index(), simulation.wants_notes());
+        let clock_reads = simulation.is_watching_clocks().then(ClockReads::default);
         let Process { clock, random, journal, synced, .. } = &mut simulation.processes[index];
         let (local, mut appended) = (clock.local(simulation.now), journal.appended());
         let parts = ContextParts {
@@ -391,7 +392,10 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
             effects: &mut self.effects,
         };
         let facts = (simulation.trace_level >= TraceLevel::State).then_some(&mut simulation.step_facts);
-        let cx = &mut Context::new(parts).with_coverage(&mut self.coverage).with_facts(facts);
+        let cx = &mut Context::new(parts)
+            .with_coverage(&mut self.coverage)
+            .with_facts(facts)
+            .with_clock_reads(clock_reads.as_ref());
         let state = &mut self.nodes[index];
         match (*input, &mut state.replica) {
             (Input::Message { from, message }, Some(replica)) => {
@@ -443,6 +447,9 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
         }
         if !self.effects.is_empty() {
             self.apply_effects(node, local, simulation);
+        }
+        if let Some(reads) = &clock_reads {
+            simulation.note_clock_reads(node, reads);
         }
         changed
     }

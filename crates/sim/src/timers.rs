@@ -70,6 +70,11 @@ impl Timers {
         timer.schedule(now, clock)
     }
 
+    /// Returns whether any timer is set.
+    pub(crate) fn is_any_set(&self) -> bool {
+        self.timers.iter().any(|timer| timer.deadline.is_some())
+    }
+
     pub(crate) fn cancel(&mut self, slot: Slot) {
         self.timers[slot.index()].deadline = None;
     }

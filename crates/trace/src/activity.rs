@@ -35,6 +35,10 @@ pub enum Idle {
     NodeDown,
     /// Its node or client had nothing to process.
     NoInput,
+    /// Its node did not read the wall clock afterwards.
+    WallClockUnread,
+    /// Its node neither read a clock afterwards nor had a timer.
+    ClocksUnread,
     /// Its node did not write to the disk or sync it.
     NoDiskAccess,
     /// Its node did not restart, and so never depended on the contents of its disk.

@@ -12,6 +12,7 @@
 //! strategy.
 
 mod activity;
+mod compat;
 mod event;
 mod fingerprint;
 mod observer;
@@ -22,6 +23,8 @@ mod renamed;
 pub use activity::{Activity, Idle};
 pub use anachron_node::Summary;
 pub use anachron_vocabulary::Endpoint;
+#[doc(hidden)]
+pub use compat::EventView;
 pub use event::{Event, EventKind, Loss, MessageId};
 pub use fingerprint::{Fingerprint, FingerprintError, FingerprintHasher};
 pub use observer::{Audit, NoopObserver, Observer, TraceLevel};

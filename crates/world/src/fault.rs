@@ -15,7 +15,7 @@ use std::borrow::Cow;
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, Ratio, VirtualDuration};
 
 use crate::targets::{Targets, TargetsMut};
-use crate::{Distribution, Field, Fields, UnsyncedTail};
+use crate::{Distribution, FaultView, Field, UnsyncedTail};
 
 /// A fault and its targets.
 ///
@@ -295,7 +295,7 @@ macro_rules! targets {
 
 /// The description of a fault, excluding its targets.
 pub struct FaultDetails<'a> {
-    /// The fault's name in scenario files, one of [`Fault::KINDS`].
+    /// The fault's name in scenario files.
     pub kind: &'static str,
     /// Its fields in a scenario file.
     pub fields: Vec<(&'static str, Field<'a>)>,
@@ -303,117 +303,9 @@ pub struct FaultDetails<'a> {
     pub shown: Cow<'static, str>,
 }
 
-/// Parses one kind of fault from its fields.
-pub(crate) type Parser<T> = fn(&mut dyn Fields) -> T;
-
 impl Fault {
-    /// The name and parser of each kind of fault in scenario files.
-    pub const KINDS: &'static [(&'static str, Parser<Self>)] = &[
-        ("partition", |fields| Self::Partition { groups: fields.groups() }),
-        ("cut", |fields| on_links(fields, &|from, to| Self::Cut { from, to })),
-        ("isolate", |fields| Self::Isolate { alone: fields.endpoints() }),
-        ("slow-link", |fields| {
-            let extra = fields.distribution("extra");
-            on_links(fields, &|from, to| Self::Slow { from, to, extra: extra.clone() })
-        }),
-        ("slow-messages", |fields| {
-            let (messages, extra) = (fields.word("messages"), fields.distribution("extra"));
-            let slow =
-                |from, to| Self::SlowMessages { from, to, messages: messages.clone(), extra: extra.clone() };
-            let fault = on_links(fields, &slow);
-            if fault.endpoints().iter().any(|endpoint| matches!(endpoint, Endpoint::Client(_))) {
-                fields.wrong(
-                    "",
-                    "this fault applies only to links between nodes\nhint: use `slow-link` to delay client links",
-                );
-            }
-            fault
-        }),
-        ("narrow-link", |fields| {
-            let bytes_per_second = fields.number("bytes_per_second", 1, i32::MAX).unsigned_abs();
-            on_links(fields, &|from, to| Self::Narrow { from, to, bytes_per_second })
-        }),
-        ("lossy", |fields| {
-            let drop = fields.probability("drop");
-            on_links(fields, &|from, to| Self::Lossy { from, to, drop })
-        }),
-        ("duplicating", |fields| {
-            let duplicate = fields.probability("duplicate");
-            let fault = on_links(fields, &|from, to| Self::Duplicating { from, to, duplicate });
-            if fault.endpoints().iter().any(|endpoint| matches!(endpoint, Endpoint::Client(_))) {
-                fields.wrong("", "messages cannot be duplicated on client links");
-            }
-            fault
-        }),
-        ("delayed-duplicates", |fields| {
-            let duplicate = nonzero_probability(fields, "duplicate");
-            let fault = on_links(fields, &|from, to| Self::DelayedDuplicates { from, to, duplicate });
-            if fault.endpoints().iter().any(|endpoint| matches!(endpoint, Endpoint::Client(_))) {
-                fields.wrong("", "messages cannot be duplicated on client links");
-            }
-            fault
-        }),
-        ("reordering", |fields| {
-            let reorder = fields.probability("reorder");
-            on_links(fields, &|from, to| Self::Reordering { from, to, reorder })
-        }),
-        ("flapping", |fields| {
-            let (period, down) = (fields.duration("period"), nonzero_probability(fields, "down"));
-            on_links(fields, &|from, to| Self::Flapping { from, to, period, down })
-        }),
-        ("crash", |fields| {
-            let (unsynced, wipe) = (fields.unsynced(), fields.flag("wipe"));
-            if wipe && unsynced.is_some() {
-                fields.wrong("unsynced", "`unsynced` cannot be used with `wipe`, which erases the entire disk\nhint: remove `unsynced`");
-            }
-            fields.ends("restart");
-            on_nodes(fields, &|node| Self::Crash { node, tail: unsynced.unwrap_or_default(), wipe })
-        }),
-        ("crash-writing", |fields| {
-            fields.ends("restart");
-            let tail = fields.unsynced().unwrap_or_default();
-            on_nodes(fields, &|node| Self::CrashWriting { node, tail })
-        }),
-        ("crash-syncing", |fields| {
-            fields.ends("restart");
-            let tail = fields.unsynced().unwrap_or_default();
-            on_nodes(fields, &|node| Self::CrashSyncing { node, tail })
-        }),
-        ("pause", |fields| Self::together(fields.processes().into_iter().map(Self::pause))),
-        ("busy", |fields| {
-            let each = fields.distribution("each");
-            on_nodes(fields, &|node| Self::Busy { node, each: each.clone() })
-        }),
-        ("client-crash", |fields| on_clients(fields, &|client| Self::ClientCrash { client })),
-        ("session-expiry", |fields| on_clients(fields, &|client| Self::SessionExpiry { client })),
-        ("clock-step", |fields| {
-            let by = fields.step("by");
-            on_nodes(fields, &|node| Self::ClockStep { node, by })
-        }),
-        ("clock-drift", |fields| {
-            let ppm = fields.number("drift_ppm", -999_999, 1_000_000);
-            on_nodes(fields, &|node| Self::ClockDrift { node, ppm })
-        }),
-        ("clock-freeze", |fields| on_nodes(fields, &|node| Self::ClockFreeze { node })),
-        ("slow-disk", |fields| {
-            let extra = fields.distribution("extra");
-            on_nodes(fields, &|node| Self::SlowDisk { node, extra: extra.clone() })
-        }),
-        ("lying-sync", |fields| on_nodes(fields, &|node| Self::LyingSync { node })),
-        ("disk-full", |fields| on_nodes(fields, &|node| Self::DiskFull { node })),
-        ("failing-write", |fields| on_nodes(fields, &|node| Self::FailingWrite { node })),
-        ("rot", |fields| {
-            let unnoticed = fields.flag("unnoticed");
-            on_nodes(fields, &|node| Self::Rot { node, unnoticed })
-        }),
-        ("kill", |fields| {
-            fields.ends("restart");
-            on_nodes(fields, &Self::kill)
-        }),
-    ];
-
     pub(crate) fn targets(&self) -> Targets<'_> {
-        if let Some(client) = self.paused_client() {
+        if let FaultView::PauseClient(client) = self.part_view() {
             return Targets::Client(client);
         }
         targets!(Targets, self)
@@ -425,6 +317,10 @@ impl Fault {
 
     /// Returns the fault's name, fields and label, or `None` if it only wraps other faults.
     pub fn details(&self) -> Option<FaultDetails<'_>> {
+        self.part_view().details()
+    }
+
+    pub(crate) fn plain_details(&self) -> Option<FaultDetails<'_>> {
         let details = |kind, fields, label: &'static str| FaultDetails { kind, fields, shown: label.into() };
         let with_field = |kind, field, value, label: String| FaultDetails {
             kind,
@@ -435,7 +331,6 @@ impl Fault {
             ("unsynced", Field::Unsynced(Some(*tail).filter(|tail| *tail != UnsyncedTail::default())))
         };
         Some(match self {
-            _ if self.paused_client().is_some() => details("pause", vec![], "paused"),
             Self::Partition { .. } => details("partition", vec![], "partition"),
             Self::Isolate { .. } => details("isolate", vec![], "isolated"),
             Self::Cut { .. } => details("cut", vec![], "link down"),
@@ -543,48 +438,4 @@ impl Fault {
         };
         !self.parts().is_empty() && self.parts().iter().all(is_instantaneous)
     }
-
-    /// Returns the node that this fault may crash. Does not look inside faults that wrap other faults.
-    pub(crate) fn crash_target(&self) -> Option<NodeId> {
-        match self {
-            Self::Crash { node, .. }
-            | Self::CrashWriting { node, .. }
-            | Self::CrashSyncing { node, .. }
-            | Self::DiskFull { node }
-            | Self::FailingWrite { node } => Some(*node),
-            _ => None,
-        }
-    }
-}
-
-/// Builds one fault for each node listed in `fields`.
-fn on_nodes(fields: &mut dyn Fields, fault: &dyn Fn(NodeId) -> Fault) -> Fault {
-    Fault::together(fields.nodes().into_iter().map(fault))
-}
-
-/// Builds one fault for each client listed in `fields`.
-fn on_clients(fields: &mut dyn Fields, fault: &dyn Fn(ClientId) -> Fault) -> Fault {
-    let endpoints = fields.endpoints();
-    let clients = endpoints
-        .iter()
-        .filter_map(|endpoint| if let Endpoint::Client(client) = endpoint { Some(*client) } else { None });
-    let faults: Vec<Fault> = clients.map(fault).collect();
-    if faults.len() < endpoints.len() {
-        fields.wrong("", "expected clients, found a node");
-    }
-    Fault::together(faults)
-}
-
-/// Builds a fault on the links listed in `fields`, in one or both directions.
-fn on_links(fields: &mut dyn Fields, fault: &dyn Fn(Vec<Endpoint>, Vec<Endpoint>) -> Fault) -> Fault {
-    Fault::together(fields.links().into_iter().map(|(from, to)| fault(from, to)))
-}
-
-/// Parses a probability or fraction that must be greater than zero.
-pub(crate) fn nonzero_probability(fields: &mut dyn Fields, field: &'static str) -> Ratio {
-    let ratio = fields.probability(field);
-    if ratio.is_zero() {
-        fields.wrong(field, "the value must be greater than zero");
-    }
-    ratio
 }

@@ -2,7 +2,6 @@
 
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, Ratio, VirtualDuration};
 
-use crate::fault::{Parser, nonzero_probability};
 use crate::sampling::SampledTargets;
 use crate::{Distribution, Fault, Field, UnsyncedTail};
 
@@ -70,9 +69,9 @@ pub enum FaultKind {
     ClientCrash,
     /// Expires one client's session. Has no effect unless it is wrapped in `AtClients`.
     SessionExpiry,
-    /// Targets the leader at the fault's start time. The kind must be in [`AT_LEADER`](Self::AT_LEADER).
+    /// Targets the leader at the fault's start time. `anachron list faults` shows the kinds that can.
     AtLeader(Box<FaultKind>),
-    /// Targets clients or their links. The kind must be in [`AT_CLIENTS`](Self::AT_CLIENTS).
+    /// Targets clients or their links. `anachron list faults` shows the kinds that can.
     AtClients(Box<FaultKind>),
     /// Omits a kind from some runs. The kind is omitted with this probability. Independently, its whole
     /// [family](Self::family) is omitted with the same probability.
@@ -98,76 +97,6 @@ pub enum FaultFamily {
 }
 
 impl FaultKind {
-    /// The name and parser of each kind in scenario files.
-    pub const KINDS: &'static [(&'static str, Parser<Self>)] = &[
-        ("partition", |_| Self::Split),
-        ("cut", |_| Self::OneWay),
-        ("isolate", |_| Self::Isolate),
-        ("bridge", |_| Self::Bridge),
-        ("slow-link", |fields| Self::Slow(fields.distribution("extra"))),
-        ("lossy", |fields| Self::Lossy(nonzero_probability(fields, "drop"))),
-        ("duplicating", |fields| Self::Duplicating(nonzero_probability(fields, "duplicate"))),
-        ("reordering", |fields| Self::Reordering(nonzero_probability(fields, "reorder"))),
-        ("flapping", |fields| Self::Flapping(fields.duration("period"), nonzero_probability(fields, "down"))),
-        ("crash", |fields| Self::Crash(fields.unsynced())),
-        ("pause", |_| Self::Pause),
-        ("clock-step", |fields| Self::ClockStep(fields.duration("at_most"))),
-        ("clock-drift", |fields| Self::ClockDrift(fields.number("at_most_ppm", 1, 999_999).unsigned_abs())),
-        ("clock-freeze", |_| Self::ClockFreeze),
-        ("slow-disk", |fields| Self::SlowDisk(fields.distribution("extra"))),
-        ("lying-sync", |_| Self::LyingSync),
-        ("crash-writing", |fields| Self::CrashWriting(fields.unsynced())),
-        ("crash-syncing", |fields| Self::CrashSyncing(fields.unsynced())),
-        ("crash-all", |fields| Self::CrashAll(fields.unsynced())),
-        ("disk-full", |_| Self::DiskFull),
-        ("failing-write", |_| Self::FailingWrite),
-        ("rot", |_| Self::Rot),
-        ("deaf", |_| Self::Deaf),
-        ("delayed-duplicates", |fields| Self::DelayedDuplicates(nonzero_probability(fields, "duplicate"))),
-        ("narrow-link", |fields| Self::Narrow(fields.number("bytes_per_second", 1, i32::MAX).unsigned_abs())),
-        ("busy", |fields| Self::Busy(fields.distribution("each"))),
-        ("client-crash", |_| Self::ClientCrash),
-        ("session-expiry", |_| Self::SessionExpiry),
-    ];
-
-    /// The kinds that affect only clients.
-    pub const CLIENT_ONLY: &'static [&'static str] = &["client-crash", "session-expiry"];
-
-    /// The kinds that can target the leader. Each affects one node or its links.
-    pub const AT_LEADER: &'static [&'static str] = &[
-        "cut",
-        "isolate",
-        "deaf",
-        "slow-link",
-        "flapping",
-        "crash",
-        "crash-writing",
-        "crash-syncing",
-        "disk-full",
-        "failing-write",
-        "pause",
-        "clock-step",
-        "clock-drift",
-        "clock-freeze",
-        "slow-disk",
-        "narrow-link",
-        "busy",
-    ];
-
-    /// The kinds that can target clients or their links. A `partition` also assigns each client to a side.
-    pub const AT_CLIENTS: &'static [&'static str] = &[
-        "partition",
-        "cut",
-        "isolate",
-        "slow-link",
-        "lossy",
-        "reordering",
-        "flapping",
-        "narrow-link",
-        "client-crash",
-        "session-expiry",
-    ];
-
     /// Returns the kind's name and fields in scenario files, excluding its timing, or `None` if it wraps
     /// another kind.
     pub fn details(&self) -> Option<(&'static str, Vec<(&'static str, Field<'_>)>)> {
@@ -323,7 +252,7 @@ impl FaultKind {
     }
 
     /// Builds a fault of this kind on clients or the links between clients and nodes.
-    fn instantiate_on_clients(&self, targets: &SampledTargets) -> Fault {
+    pub(crate) fn instantiate_on_clients(&self, targets: &SampledTargets) -> Fault {
         let Some(clients) = &targets.clients else { return Fault::Together(Vec::new()) };
         let endpoints =
             |client_ids: &[ClientId]| client_ids.iter().copied().map(Endpoint::Client).collect::<Vec<_>>();
@@ -345,6 +274,7 @@ impl FaultKind {
                 Fault::Partition { groups }
             }
             Self::Isolate => Fault::Isolate { alone: client },
+            Self::Pause => Fault::together(client.into_iter().map(Fault::pause)),
             Self::OneWay => {
                 let (from, to) = link();
                 Fault::Cut { from, to }

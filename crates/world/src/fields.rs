@@ -32,6 +32,10 @@ pub trait Fields {
     fn ends(&mut self, field: &'static str);
     /// Reads the target nodes from the `nodes` field, or from the fault's value if that lists them directly.
     fn nodes(&mut self) -> Vec<NodeId>;
+    /// Returns every node of the cluster. The default implementation returns none.
+    fn all_nodes(&self) -> Vec<NodeId> {
+        Vec::new()
+    }
     /// Like [`nodes`](Self::nodes), but also accepts clients. The default implementation does not.
     fn processes(&mut self) -> Vec<Endpoint> {
         self.nodes().into_iter().map(Endpoint::Node).collect()

@@ -16,34 +16,47 @@
 
 mod client;
 mod cluster;
+mod compat;
 mod distribution;
 mod fault;
 mod fault_kind;
 mod fields;
-mod kill;
 mod label;
-mod pause;
 mod plan;
+mod random_faults;
 mod renamed;
 mod sampling;
 mod schedule;
 mod separation;
 mod settings;
+mod table;
 mod targets;
 mod validate;
+mod view;
 
 pub use client::{
     AfterTimeout, ClientPlan, Generated, NodeChoice, OperationKind, Retry, ScriptedOperation,
     UNIQUE_VALUES_PER_CLIENT, Values, Workload, zipf_weights,
 };
 pub use cluster::{ClockSettings, DiskSettings, Link, LinkOverride};
+#[doc(hidden)]
+pub use compat::PlanSupplement;
 pub use distribution::Distribution;
 pub use fault::{Fault, FaultDetails};
 pub use fault_kind::{FaultFamily, FaultKind};
 pub use fields::{Field, Fields};
 pub use plan::{FaultPlan, PlannedFault};
+#[doc(hidden)]
+pub use random_faults::{
+    Interval, MAX_FAULTS, RandomEntry, RandomFaults, RandomKind, RandomSchedule, RecurringFault, Scope,
+    Shortfall, Topology,
+};
 pub use schedule::{ScheduledFault, UnsyncedTail};
 pub use settings::{ClientSettings, LATEST_ENGINE, SimulationSettings};
+#[doc(hidden)]
+pub use table::{Assumption, FAULTS, FaultType, TargetType};
+#[doc(hidden)]
+pub use view::FaultView;
 
 use anachron_vocabulary::{Key, NodeId, Operation, OperatorCommand, VirtualDuration, VirtualTime};
 pub use renamed::root::*;

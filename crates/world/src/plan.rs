@@ -1,15 +1,10 @@
-//! Random fault schedules, generated from the seed.
+//! The stored form of random faults whose durations and intervals are exponentially distributed.
 //!
-//! Each kind of fault is a renewal process with a separate random stream. Durations and the intervals between
-//! starts are exponentially distributed, except that a fault waits for the previous one of its kind to end.
-//! Targets are chosen uniformly. A kind's stream depends only on the seed and its index in the plan, so a run
-//! that omits a [`FaultKind::Sometimes`] kind samples the same faults for the other kinds. The limits on
-//! crashed and down nodes are applied afterwards, across all kinds.
+//! `random_faults` generates their schedules.
 
-use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{ClientId, Endpoint, VirtualDuration, VirtualTime};
 
-use crate::sampling::{FaultRng, SampledClients, SampledTargets};
-use crate::{Distribution, Fault, FaultKind, ScheduledFault};
+use crate::{FaultKind, PlanSupplement, ScheduledFault, Topology};
 
 /// The kinds of fault to inject at random, with their rates and limits.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -37,23 +32,6 @@ pub struct PlannedFault {
     pub mean_interval: VirtualDuration,
     /// The mean duration.
     pub mean_duration: VirtualDuration,
-}
-
-impl PlannedFault {
-    /// Returns the entry that offsets each node's wall clock at the start of a run, by an amount that is drawn
-    /// uniformly from `-max` to `max`. It is a clock step that never recurs, and ignores the plan's time limits.
-    ///
-    /// Put it last in a plan, so that the other kinds keep their random streams.
-    pub fn clock_skew(max: VirtualDuration) -> Self {
-        let (mean_interval, mean_duration) = (VirtualDuration(u64::MAX), VirtualDuration::ZERO);
-        Self { kind: FaultKind::ClockStep(max), mean_interval, mean_duration }
-    }
-
-    /// Returns the largest offset, if this entry is a [`clock_skew`](Self::clock_skew).
-    pub fn as_clock_skew(&self) -> Option<VirtualDuration> {
-        let FaultKind::ClockStep(max) = self.kind else { return None };
-        (*self == Self::clock_skew(max)).then_some(max)
-    }
 }
 
 impl FaultPlan {
@@ -107,176 +85,17 @@ impl FaultPlan {
         clients: &[Vec<ClientId>],
         name: &dyn Fn(Endpoint) -> String,
     ) -> Vec<ScheduledFault> {
-        self.generate_with_origins(seed, nodes, clients, name).into_iter().map(|(_, fault)| fault).collect()
-    }
-
-    /// Like [`generate_with_processes`](Self::generate_with_processes), with the index in `kinds` that each fault comes from.
-    #[doc(hidden)]
-    pub fn generate_with_origins(
-        &self,
-        seed: u64,
-        nodes: u16,
-        clients: &[Vec<ClientId>],
-        name: &dyn Fn(Endpoint) -> String,
-    ) -> Vec<(usize, ScheduledFault)> {
-        assert!(nodes > 0, "the cluster must have at least one node");
-        let mut schedule = Vec::new();
-        for (index, planned) in self.kinds.iter().enumerate() {
-            if let Some(max) = planned.as_clock_skew() {
-                schedule.extend(initial_offsets(seed, nodes, max).map(|fault| (index, fault)));
-                continue;
-            }
-            let Some(kind) = enabled_kind(&planned.kind, seed, index) else { continue };
-            let mut rng = FaultRng::new(seed, index);
-            let mut client_rng =
-                matches!(kind, FaultKind::AtClients(_)).then(|| FaultRng::for_clients(seed, index));
-            let interval = Distribution::Exponential { mean: planned.mean_interval };
-            let duration = Distribution::Exponential { mean: planned.mean_duration };
-            let (mut last_start, mut last_end) = (self.from, self.from);
-            loop {
-                // Add a nanosecond to the interval and the duration, so that time advances even if their
-                // means are zero.
-                let at =
-                    last_end.max(last_start + interval.sample([rng.bits(), 0])) + VirtualDuration::nanos(1);
-                let until =
-                    (at + duration.sample([rng.bits(), 0]) + VirtualDuration::nanos(1)).min(self.until);
-                let mut targets = SampledTargets::sample(nodes, &mut rng);
-                targets.clients = client_rng.as_mut().and_then(|rng| SampledClients::sample(clients, rng));
-                if at >= self.until || schedule.len() >= MAX_FAULTS {
-                    break;
-                }
-                (last_start, last_end) = (at, until);
-                let fault = kind.instantiate(&targets);
-                if fault.parts().is_empty() {
-                    break; // a client fault has no target if there are no clients
-                }
-                let until = (!fault.is_instantaneous()).then_some(until);
-                schedule.push((index, ScheduledFault { at, until, fault, label: String::new() }));
-            }
-        }
-        schedule.sort_by_key(|(_, scheduled)| scheduled.at);
-        limit_nodes_crashed(self, nodes, &mut schedule);
-        limit_nodes_down(self, &mut schedule);
-        for (_, scheduled) in &mut schedule {
-            scheduled.label = scheduled.fault.label(name);
-        }
-        schedule
+        let topology = Topology { nodes, clients, regions: Vec::new(), name };
+        self.view(&PlanSupplement::default()).generate(seed, &topology).faults
     }
 }
-
-/// Returns the clock steps that skew the nodes' clocks. For one seed, they are proportional to `max`.
-fn initial_offsets(seed: u64, nodes: u16, max: VirtualDuration) -> impl Iterator<Item = ScheduledFault> {
-    let mut rng = FaultRng::for_clock_skew(seed);
-    (0..nodes).filter_map(move |node| {
-        let by = SampledTargets::sample(1, &mut rng).scale(max);
-        let fault = Fault::ClockStep { node: NodeId(node), by };
-        (by != 0).then(|| ScheduledFault { at: VirtualTime::ZERO, until: None, fault, label: String::new() })
-    })
-}
-
-/// Resolves `Sometimes` for one seed: returns the kind to inject, or `None` if this run omits it.
-fn enabled_kind(kind: &FaultKind, seed: u64, index: usize) -> Option<&FaultKind> {
-    /// The stream index of the first family, which is higher than the stream index of any kind in a plan.
-    const FIRST_FAMILY_INDEX: usize = 1 << 23;
-    let FaultKind::Sometimes(omission_probability, kind) = kind else { return Some(kind) };
-    let family_index = FIRST_FAMILY_INDEX + kind.family() as usize;
-    let is_omitted = [index, family_index]
-        .iter()
-        .any(|&stream| omission_probability.happens(FaultRng::for_omission(seed, stream).bits()));
-    (!is_omitted).then_some(&**kind)
-}
-
-/// Removes the parts of faults for which `keep` returns `false`, and any fault that has no parts left.
-fn retain_parts(
-    schedule: &mut Vec<(usize, ScheduledFault)>,
-    mut keep: impl FnMut(&Fault, VirtualTime, Option<VirtualTime>) -> bool,
-) {
-    schedule.retain_mut(|(_, ScheduledFault { at, until, fault, .. })| {
-        let retained: Vec<Fault> =
-            fault.parts().iter().filter(|part| keep(part, *at, *until)).cloned().collect();
-        if retained.len() < fault.parts().len() {
-            *fault = Fault::together(retained);
-        }
-        !fault.parts().is_empty()
-    });
-}
-
-/// Removes crashes of all but the first `max_nodes_crashed` nodes that crash.
-fn limit_nodes_crashed(plan: &FaultPlan, nodes: u16, schedule: &mut Vec<(usize, ScheduledFault)>) {
-    let limit = usize::from(plan.max_nodes_crashed);
-    let mut crashed: Vec<NodeId> = Vec::new();
-    retain_parts(schedule, |fault, _, _| {
-        let Some(node) = fault.crash_target() else { return true };
-        if !crashed.contains(&node) && crashed.len() < limit {
-            crashed.push(node);
-        }
-        crashed.contains(&node)
-    });
-    // A crash that targets the leader may take effect only if the leader is in `crashed`. Fill `crashed` up
-    // to the limit with other nodes, so that as few of these crashes as possible are disabled.
-    let others: Vec<NodeId> = (0..nodes).map(NodeId).filter(|node| !crashed.contains(node)).collect();
-    crashed.extend(others.into_iter().take(limit.saturating_sub(crashed.len())));
-    for (_, scheduled) in schedule {
-        let Fault::AtLeader(by_leader) = &mut scheduled.fault else { continue };
-        for fault in by_leader
-            .iter_mut()
-            .filter(|fault| fault.crash_target().is_some_and(|node| !crashed.contains(&node)))
-        {
-            *fault = Fault::Together(Vec::new());
-        }
-    }
-}
-
-/// Removes crashes and pauses that would exceed `max_nodes_down` or that target a node which is already down.
-/// Earlier faults take precedence.
-fn limit_nodes_down(plan: &FaultPlan, schedule: &mut Vec<(usize, ScheduledFault)>) {
-    // A node that finds a corrupt record at boot stays down until the record is repaired.
-    let corruptions: Vec<(Fault, VirtualTime, VirtualTime)> = schedule
-        .iter()
-        .filter(|(_, scheduled)| matches!(scheduled.fault, Fault::Rot { .. }))
-        .map(|(_, corruption)| {
-            (corruption.fault.clone(), corruption.at, corruption.until.unwrap_or(VirtualTime::MAX))
-        })
-        .collect();
-    let recovery_time = |node: Option<NodeId>, restart: VirtualTime| {
-        let blocks_boot = |(corruption, at, until): &&(Fault, VirtualTime, VirtualTime)| {
-            (*at..*until).contains(&restart) && node.is_none_or(|node| corruption.nodes().contains(&node))
-        };
-        corruptions.iter().filter(blocks_boot).map(|&(.., until)| until).max().unwrap_or(restart)
-    };
-    // The nodes that are down, with their recovery times. `None` is the leader, which is not known yet.
-    let mut down: Vec<(Option<NodeId>, VirtualTime)> = Vec::new();
-    retain_parts(schedule, |fault, at, until| {
-        let stopped_node = |fault: &Fault| {
-            let paused = if let Fault::Pause { node } = fault { Some(*node) } else { None };
-            fault.crash_target().or(paused)
-        };
-        let node = match fault {
-            Fault::AtLeader(by_leader) if by_leader.iter().any(|fault| stopped_node(fault).is_some()) => None,
-            other => match stopped_node(other) {
-                None => return true,
-                node => node,
-            },
-        };
-        down.retain(|&(_, until)| until > at);
-        let is_same = |other: &Option<NodeId>| other.is_some() && *other == node;
-        let others = down.iter().filter(|(other, _)| !is_same(other)).count();
-        let is_allowed = others < usize::from(plan.max_nodes_down) && down.len() == others;
-        if is_allowed {
-            down.push((node, recovery_time(node, until.unwrap_or(VirtualTime::MAX))));
-        }
-        is_allowed
-    });
-}
-
-/// The limit on a schedule's length, which bounds time and memory if the mean intervals are very short.
-const MAX_FAULTS: usize = 100_000;
 
 #[cfg(test)]
 mod tests {
-    use anachron_vocabulary::Ratio;
+    use anachron_vocabulary::{NodeId, Ratio};
 
     use super::*;
+    use crate::Fault;
 
     fn plan(kinds: Vec<FaultKind>) -> FaultPlan {
         let planned = |kind| PlannedFault {

@@ -151,3 +151,97 @@ impl crate::Environment {
         self.validate()
     }
 }
+
+/// Lists the names of some rows of `FAULTS`, each with a parser.
+macro_rules! parsers {
+    ($parser:ident: $($row:literal)*) => { &[$((crate::FAULTS[$row].name, $parser::<$row>)),*] };
+}
+
+fn parse_scheduled<const ROW: usize>(fields: &mut dyn crate::Fields) -> crate::Fault {
+    (crate::FAULTS[ROW].scheduled)(fields)
+}
+
+fn parse_random<const ROW: usize>(fields: &mut dyn crate::Fields) -> crate::FaultKind {
+    match (crate::FAULTS[ROW].random)(fields) {
+        crate::RandomKind::Plain(kind) => kind,
+        // A `FaultKind` has neither `wipe` nor `unnoticed`.
+        crate::RandomKind::Wipe => crate::FaultKind::Crash(None),
+        crate::RandomKind::UnnoticedRot => crate::FaultKind::Rot,
+        other => unreachable!("`FaultKind::KINDS` does not list {other:?}"),
+    }
+}
+
+impl crate::Fault {
+    #[deprecated(since = "0.1.0", note = "this list is incomplete; `anachron list faults` has every fault")]
+    #[doc(hidden)]
+    pub const KINDS: &'static [(&'static str, crate::table::Parser<Self>)] =
+        parsers!(parse_scheduled: 0 1 2 4 29 24 5 6 23 7 8 9 16 17 10 25 26 27 11 12 13 14 15 19 20 21 28);
+
+    #[deprecated(since = "0.1.0", note = "match on `views` instead")]
+    #[doc(hidden)]
+    pub fn is_kill(&self) -> bool {
+        matches!(self.views().next(), Some(crate::FaultView::Kill(_)))
+    }
+
+    #[deprecated(since = "0.1.0", note = "match on `views` instead")]
+    #[doc(hidden)]
+    pub fn paused_client(&self) -> Option<&anachron_vocabulary::ClientId> {
+        if let crate::FaultView::PauseClient(client) = self.part_view() { Some(client) } else { None }
+    }
+}
+
+impl crate::PlannedFault {
+    #[deprecated(since = "0.1.0", note = "use `Scenario::random_faults` instead")]
+    #[doc(hidden)]
+    pub fn as_clock_skew(&self) -> Option<anachron_vocabulary::VirtualDuration> {
+        if let crate::RandomEntry::ClockSkew(max) = self.view() { Some(max) } else { None }
+    }
+}
+
+impl crate::FaultKind {
+    #[deprecated(since = "0.1.0", note = "this list is incomplete; `anachron list faults` has every fault")]
+    #[doc(hidden)]
+    pub const KINDS: &'static [(&'static str, crate::table::Parser<Self>)] =
+        parsers!(parse_random: 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27);
+
+    #[deprecated(since = "0.1.0", note = "this list is incomplete; `anachron list faults` has every fault")]
+    #[doc(hidden)]
+    pub const CLIENT_ONLY: &'static [&'static str] = &["client-crash", "session-expiry"];
+
+    #[deprecated(since = "0.1.0", note = "this list is incomplete; `anachron list faults` has every fault")]
+    #[doc(hidden)]
+    pub const AT_LEADER: &'static [&'static str] = &[
+        "cut",
+        "isolate",
+        "deaf",
+        "slow-link",
+        "flapping",
+        "crash",
+        "crash-writing",
+        "crash-syncing",
+        "disk-full",
+        "failing-write",
+        "pause",
+        "clock-step",
+        "clock-drift",
+        "clock-freeze",
+        "slow-disk",
+        "narrow-link",
+        "busy",
+    ];
+
+    #[deprecated(since = "0.1.0", note = "this list is incomplete; `anachron list faults` has every fault")]
+    #[doc(hidden)]
+    pub const AT_CLIENTS: &'static [&'static str] = &[
+        "partition",
+        "cut",
+        "isolate",
+        "slow-link",
+        "lossy",
+        "reordering",
+        "flapping",
+        "narrow-link",
+        "client-crash",
+        "session-expiry",
+    ];
+}

@@ -29,6 +29,17 @@ impl FaultRng {
         Self::stream(seed, 0, 3)
     }
 
+    /// Returns the stream of the clocks' lasting drift.
+    pub(crate) fn for_clock_drift(seed: u64) -> Self {
+        Self::stream(seed, 0, 4)
+    }
+
+    /// Returns the stream of one node, link or region that fails independently.
+    pub(crate) fn for_unit(seed: u64, kind_index: usize, unit: u32) -> Self {
+        const FIRST_UNIT_PURPOSE: u64 = 16;
+        Self::stream(seed, kind_index, FIRST_UNIT_PURPOSE + u64::from(unit))
+    }
+
     fn stream(seed: u64, kind_index: usize, purpose: u64) -> Self {
         assert!(kind_index < 1 << 24, "the fault index does not fit in a stream number");
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
@@ -129,6 +140,11 @@ impl SampledTargets {
 
     pub(crate) fn first(&self) -> NodeId {
         self.order[0]
+    }
+
+    /// Returns the first node that satisfies `is_match`, which is a uniform choice among those that do.
+    pub(crate) fn find(&self, is_match: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+        self.order.iter().copied().find(|&node| is_match(node))
     }
 
     pub(crate) fn last(&self) -> NodeId {

@@ -2,7 +2,7 @@
 
 use anachron_vocabulary::{ClientId, Endpoint, NodeId};
 
-use crate::Fault;
+use crate::{Fault, FaultView};
 
 /// A reference to the targets of a fault.
 pub(crate) enum Targets<'a> {
@@ -85,7 +85,7 @@ impl Fault {
     /// Maps the endpoints in place. Returns whether the fault should be kept, which is normally when it still
     /// has a target.
     fn remap(&mut self, map: EndpointMap<'_>) -> bool {
-        if let Some(&client) = self.paused_client() {
+        if let FaultView::PauseClient(&client) = self.part_view() {
             let Some(target) = map(Endpoint::Client(client)) else { return false };
             *self = Self::pause(target);
             return true;

@@ -129,7 +129,7 @@ impl ClusterRun {
             duration: until.unwrap_or(limit),
             step_limit: u64::MAX,
             afterwards: None,
-            ..scenario.environment(&scenario.variants[0])
+            ..scenario.environment_and_settings(&scenario.variants[0]).0
         };
         (extras.effects, extras.epoch) = (plan.effects(), Some(times.epoch));
         (extras.start_limit, extras.settle) = (Some(times.start_limit), times.settle);

@@ -43,9 +43,7 @@ impl TestRun<'_> {
                 .filter(|(_, nemesis)| self.test.scenario_generator.nemeses.contains(nemesis));
             let request = |(name, nemesis): (&str, Nemesis)| {
                 let faults = self.environment.faults.iter().zip(misses.clone());
-                let own = faults.filter(|(scheduled, _)| {
-                    scheduled.fault.parts().iter().any(|part| is_caused_by(part, nemesis))
-                });
+                let own = faults.filter(|(scheduled, _)| is_caused_by(&scheduled.fault, nemesis));
                 Request {
                     name: name.to_owned(),
                     instances: own.map(|(_, miss)| miss).collect(),

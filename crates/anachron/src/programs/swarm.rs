@@ -41,7 +41,7 @@ pub(super) fn reschedule_faults(scenario: &mut Scenario, nemeses: &[Nemesis], se
     for _ in 0..MAX_ATTEMPTS {
         scenario.faults.clear();
         swarm.add_faults(scenario, seeds.bits());
-        let faults = || scenario.faults.iter().flat_map(|scheduled| scheduled.fault.parts());
+        let faults = || scenario.faults.iter().map(|scheduled| &scheduled.fault);
         if required().all(|&nemesis| faults().any(|fault| is_caused_by(fault, nemesis))) {
             break;
         }
@@ -60,13 +60,7 @@ fn kinds(nemesis: Nemesis) -> &'static [Kind] {
 }
 
 pub(super) fn is_caused_by(fault: &Fault, nemesis: Nemesis) -> bool {
-    match nemesis {
-        Nemesis::Partition => matches!(fault, Fault::Partition { .. } | Fault::Cut { .. }),
-        Nemesis::Kill | Nemesis::Restart => matches!(fault, Fault::Crash { .. }),
-        Nemesis::Pause => matches!(fault, Fault::Pause { .. }),
-        Nemesis::Clock => matches!(fault, Fault::ClockStep { .. } | Fault::ClockDrift { .. }),
-        Nemesis::Duplicate => matches!(fault, Fault::Duplicating { .. } | Fault::DelayedDuplicates { .. }),
-    }
+    kinds(nemesis).iter().any(|kind| kind.matches(fault))
 }
 
 #[cfg(test)]
@@ -87,7 +81,7 @@ mod tests {
             scenario.fault_plan =
                 Some(FaultPlan { kinds: Vec::new(), from, until, max_nodes_down: 1, max_nodes_crashed: 3 });
             reschedule_faults(&mut scenario, nemeses, seed);
-            let faults = || scenario.faults.iter().flat_map(|scheduled| scheduled.fault.parts());
+            let faults = || scenario.faults.iter().map(|scheduled| &scheduled.fault);
             assert!(
                 nemeses.iter().all(|&nemesis| faults().any(|fault| is_caused_by(fault, nemesis))),
                 "{nemeses:?} {seed}"

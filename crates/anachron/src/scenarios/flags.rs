@@ -8,6 +8,7 @@ use std::fmt;
 
 use anachron_experiment::strategy::StrategyEntry;
 use anachron_experiment::strategy::mode::{Cluster, Crashes};
+use anachron_experiment::strategy::names::mode_size;
 use anachron_report::Style;
 use anachron_scenario::{Change, LATEST_ENGINE, canonical_json, format_file, parse_duration};
 use anachron_world::Workload;
@@ -58,10 +59,14 @@ pub struct Flags {
     pub duration: Option<String>,
     /// The latency between nodes.
     pub latency: Option<String>,
+    /// The largest random delay that is added to the latency.
+    pub jitter: Option<String>,
     /// The probability that a message between nodes is lost.
     pub loss: Option<String>,
     /// The largest offset of a wall clock.
     pub clock_skew: Option<String>,
+    /// The largest error in the rate of a clock, such as `30%` or `200ppm`.
+    pub clock_drift: Option<String>,
     /// The kinds of random fault, or `none`.
     pub faults: Vec<String>,
 }
@@ -94,18 +99,21 @@ impl Flags {
             "clients": [{"name": "c", "count": DEFAULT_CLIENTS, "workload": {"operations": 1}}],
             "variants": [{"strategy": first.entry.name}],
         });
-        let defaults = [self.cluster(&choices), self.timing(first.mode.cluster)].concat();
-        let mut source =
-            Source::parse(minimal.to_string())?.with_changes(&defaults, &[])?.with_flags(&remaining, &[])?;
-        if source.text.contains("fault_plan")
+        let has_short_leases = !self.holds_leases(first.mode.cluster)
+            && choices.iter().any(|choice| choice.entry.name == "lease-lock");
+        let time_scale = timeouts::time_scale(self.longest_latency(), has_short_leases);
+        let work_scale = if has_short_leases { time_scale } else { 1 };
+        let defaults = [self.cluster(&choices), self.timing(first.mode.cluster, work_scale)].concat();
+        let mut source = Source::parse(minimal.to_string())?;
+        source.strategies = table;
+        source = source.with_changes(&defaults, &[])?.with_scaled_flags(&remaining, &[], time_scale)?;
+        if source.scenario.random_faults().has_recurring()
             && choices.iter().any(|choice| choice.mode.crashes == Crashes::MinorityRestarts)
         {
             let minority = self.nodes.unwrap_or(DEFAULT_NODES).saturating_sub(1) / 2;
             source = source.with_changes(&[change("fault_plan.max_crashed", minority)], &[])?;
         }
-        let latency = self.longest_latency();
-        source = source.with_changes(&timeouts::changes(&source.scenario, latency), &[])?;
-        source.strategies = table;
+        source = source.with_changes(&timeouts::changes(&source.scenario, time_scale), &[])?;
         self.to_string().trim_start().clone_into(&mut source.name);
         source.options.clear();
         Ok(source)
@@ -142,10 +150,10 @@ impl Flags {
         changes
     }
 
-    /// Returns a workload that fills the run, and timeouts that suit the latency.
-    fn timing(&self, cluster: Cluster) -> Vec<Change> {
+    /// Returns a workload that fills the run, and timeouts that suit the latency. `work_scale` stretches the wait for a lock.
+    fn timing(&self, cluster: Cluster, work_scale: u64) -> Vec<Change> {
         // An update also waits while other workers hold the lock.
-        let lock_wait = if cluster == Cluster::Locks { 40_000 } else { 0 };
+        let lock_wait = if cluster == Cluster::Locks { 40_000 * work_scale } else { 0 };
         let latency = self.longest_latency() + lock_wait;
         let pace = PACE.max(6 * latency);
         let duration = micros(self.duration.as_deref());
@@ -167,14 +175,10 @@ impl Flags {
         ]
     }
 
-    /// Returns the latency in microseconds, or the largest parameter of its distribution.
+    /// Returns the latency plus the jitter in microseconds, taking the largest parameter of a distribution.
     fn longest_latency(&self) -> u64 {
-        self.latency
-            .iter()
-            .flat_map(|latency| latency.split('"'))
-            .filter_map(|part| micros(Some(part)))
-            .max()
-            .unwrap_or(0)
+        let delays = self.latency.iter().chain(&self.jitter);
+        delays.filter_map(|delay| delay.split('"').filter_map(|part| micros(Some(part))).max()).sum()
     }
 
     fn holds_leases(&self, cluster: Cluster) -> bool {
@@ -192,7 +196,7 @@ impl Flags {
     }
 
     /// Returns each flag that sets one field, with the field's path and the value.
-    fn fields(&self) -> [(&'static str, &'static str, Option<String>); 9] {
+    fn fields(&self) -> [(&'static str, &'static str, Option<String>); 11] {
         let text = |number: Option<u32>| number.map(|number| number.to_string());
         [
             ("nodes", "cluster.nodes", text(self.nodes.map(u32::from))),
@@ -202,8 +206,10 @@ impl Flags {
             ("model", "model", self.model_name().map(str::to_owned)),
             ("duration", "duration", self.duration.clone()),
             ("latency", "cluster.network.latency", self.latency.clone()),
+            ("jitter", "cluster.network.jitter", self.jitter.clone()),
             ("loss", "cluster.network.drop", self.loss.as_deref().map(without_percent)),
             ("clock-skew", "cluster.clock_skew", self.clock_skew.clone()),
+            ("clock-drift", "cluster.clock_drift_ppm", self.clock_drift.clone()),
         ]
     }
 
@@ -268,10 +274,24 @@ impl Source {
     /// # Errors
     /// Fails if a name is unknown, or if the result is invalid.
     pub fn with_flags(&self, flags: &Flags, changes: &[Change]) -> Result<Self, Error> {
+        self.with_scaled_flags(flags, changes, 1)
+    }
+
+    /// Like [`with_flags`](Self::with_flags), but multiplies the times of the added faults by `time_scale`.
+    fn with_scaled_flags(&self, flags: &Flags, changes: &[Change], time_scale: u64) -> Result<Self, Error> {
         let mut base = self.clone();
-        let fields = flags.fields().into_iter();
-        let mut all: Vec<Change> =
-            fields.filter_map(|(_, path, value)| Some(Change::new(path, &value?))).collect();
+        let mut all = Vec::new();
+        for (flag, path, value) in flags.fields() {
+            let Some(value) = value else { continue };
+            all.push(match flag {
+                "clock-drift" => change(path, drift_ppm(&value)?),
+                // Between regions, a plain duration would be a constant.
+                "jitter" if micros(Some(&value)).is_some() => {
+                    change(path, json!({"uniform": {"low": "0ms", "high": value}}))
+                }
+                _ => Change::new(path, &value),
+            });
+        }
         let is_scripted =
             self.scenario.clients.iter().any(|client| matches!(client.workload, Workload::Script(_)));
         if is_scripted && all.iter().any(|change| change.path.starts_with("clients")) {
@@ -298,7 +318,19 @@ impl Source {
             base.text = Json::Object(file).to_string();
         }
         let duration = micros(flags.duration.as_deref()).unwrap_or(self.scenario.duration.0 / 1_000);
-        all.extend(faults::changes(&kinds, duration, nodes.len()));
+        let mut target =
+            faults::Target { duration, time_scale, nodes: nodes.len(), modes: Vec::new(), minority: 0 };
+        if kinds.iter().any(|kind| kind == faults::ALL) {
+            // What is tolerated depends on the final options, and `changes` may refer to the faults.
+            let draft = base.with_changes(&[&all[..], &target.changes(&kinds), changes].concat(), &[])?;
+            for strategy in draft.scenario.variants.iter().map(|variant| &variant.strategy) {
+                for mode in strategies::possible_modes(self.strategies, strategy) {
+                    target.minority = (mode_size(mode, strategy.options.get("lock_nodes"), &nodes) - 1) / 2;
+                    target.modes.push(mode);
+                }
+            }
+        }
+        all.extend(target.changes(&kinds));
         all.extend_from_slice(changes);
         let mut new = base.with_changes(&all, &[])?;
         new.options = format!("{}{flags}", self.options);
@@ -332,6 +364,21 @@ fn normalize(name: &str) -> String {
 fn without_percent(text: &str) -> String {
     let percent = text.strip_suffix('%').and_then(|number| format!("{number}e-2").parse::<f64>().ok());
     percent.map_or_else(|| text.to_owned(), |probability| probability.to_string())
+}
+
+/// Converts the value of `--clock-drift` to parts per million.
+#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // The range is checked.
+fn drift_ppm(text: &str) -> Result<u32, Error> {
+    let ppm = match text.strip_suffix("ppm") {
+        Some(number) => number.trim().parse::<f64>(),
+        None => without_percent(text).parse().map(|fraction: f64| fraction * 1e6),
+    };
+    match ppm {
+        Ok(ppm) if ppm == 0.0 || (1.0..1e6).contains(&ppm.round()) => Ok(ppm.round() as u32),
+        _ => Err(Error::Flag(format!(
+            "invalid clock drift `{text}`\nhint: expected a rate from 1ppm to below 100%, such as `30%`, `0.3` or `200ppm`"
+        ))),
+    }
 }
 
 /// Returns a duration in microseconds. An invalid one is reported when its field is set.

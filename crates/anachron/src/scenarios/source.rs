@@ -68,7 +68,8 @@ impl Source {
     /// # Errors
     /// Fails if the scenario does not exist, cannot be read or is invalid.
     pub fn load(name: impl AsRef<OsStr>) -> Result<Self, Error> {
-        Self::load_with(name, built_in_strategies())
+        // The caller may still set `strategies`, whose names take precedence over aliases.
+        Self::open(name.as_ref(), built_in_strategies())
     }
 
     /// Like [`load`](Self::load), but looks up each variant's strategy in `strategies`.
@@ -76,7 +77,13 @@ impl Source {
     /// # Errors
     /// Fails if the scenario does not exist, cannot be read or is invalid.
     pub fn load_with(name: impl AsRef<OsStr>, strategies: &'static [StrategyEntry]) -> Result<Self, Error> {
-        let path = Path::new(&name);
+        let mut source = Self::open(name.as_ref(), strategies)?;
+        source.resolve_strategy_names();
+        Ok(source)
+    }
+
+    fn open(name: &OsStr, strategies: &'static [StrategyEntry]) -> Result<Self, Error> {
+        let path = Path::new(name);
         let is_path = path.extension().is_some() || path.components().count() > 1;
         let id = path.to_str().filter(|_| !is_path);
         let generate = |id| {
@@ -89,7 +96,7 @@ impl Source {
             Self { file: built_in_scenario.repository_path(), ..Self::parse(built_in_scenario.text)? }
         } else if let Some(text) = inline.map(str::to_owned).or_else(|| id.and_then(generate)) {
             // Unlike the scenario's ID, the name includes any injected bug.
-            Self { name: quote(name.as_ref(), Style::default()), ..Self::parse(text)? }
+            Self { name: quote(name, Style::default()), ..Self::parse(text)? }
         } else if is_path || path.exists() {
             Self::read(path)?
         } else {
@@ -97,6 +104,18 @@ impl Source {
             return Err(Error::NotFound { suggestion: suggest(path, &name, strategies), name });
         };
         Ok(Self { strategies, ..source })
+    }
+
+    /// Replaces the names of modes and aliases in the variants, but not in the text, with the strategies that they stand for.
+    fn resolve_strategy_names(&mut self) {
+        let Scenario { variants, cluster, .. } = &mut self.scenario;
+        for variant in variants {
+            if let Some(resolved) =
+                strategy::names::resolve(self.strategies, &variant.strategy, &cluster.nodes)
+            {
+                variant.strategy = resolved;
+            }
+        }
     }
 
     /// Parses a scenario that is not in a file. It is named after its ID.
@@ -158,6 +177,7 @@ impl Source {
         new.record_changes(changes);
         new.scenario = Scenario::parse_named(&new.text, &self.scenario.id)
             .map_err(|errors| invalid(&self.name, &errors))?;
+        new.resolve_strategy_names();
         for bug in bugs {
             new.options = format!("{} --inject-bug {}", new.options, quote(bug.as_ref(), Style::default()));
         }

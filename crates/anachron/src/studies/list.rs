@@ -1,4 +1,4 @@
-//! Lists the built-in scenarios, strategies, anomalies, cloud regions and clock sizes.
+//! Lists the built-in scenarios, strategies, faults, anomalies, cloud regions and clock sizes.
 //!
 //! ```
 //! use anachron::studies::Render;
@@ -12,6 +12,7 @@
 //!
 //! Every list implements [`Render`].
 
+mod faults;
 mod strategies;
 
 use anachron_checker::explain::AnomalyKind;
@@ -24,6 +25,7 @@ use serde_json::json;
 use super::{Error, Render};
 use crate::scenarios::{CATALOGUE, Source};
 
+pub use faults::Faults;
 pub use strategies::{Modes, Strategies, StrategyDetails};
 
 /// Built-in scenarios, grouped by theme.

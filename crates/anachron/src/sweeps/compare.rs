@@ -17,7 +17,6 @@ use super::header::{Case, Header};
 use super::plot::display_estimate;
 use super::{Error, Limits, Options, Results, Row, Sweep};
 use crate::scenarios::Source;
-pub(crate) use adapt::rename_nodes;
 
 /// The titles of [`Comparison::METRICS`] in the plot.
 const TITLES: [&str; 6] = [

@@ -34,6 +34,9 @@ pub(crate) struct ListArgs {
     /// List modes (named configurations of strategies) and their guarantees
     #[arg(long, conflicts_with_all = ["anomalies", "strategies", "metrics", "regions", "clocks"])]
     pub modes: bool,
+    /// List the faults that scenarios and `--faults` accept
+    #[arg(long, conflicts_with_all = ["names", "strategies", "modes", "anomalies", "metrics", "regions", "clocks"])]
+    pub faults: bool,
     /// List the anomalies that the checker reports
     #[arg(long)]
     pub anomalies: bool,

@@ -35,15 +35,22 @@ pub(crate) struct FlagArgs {
     /// One-way latency between nodes [default: 2ms]
     #[arg(long, aliases = ["delay", "network-delay"], value_name = "TIME", help_heading = HEADING)]
     latency: Option<String>,
+    /// Largest random delay that is added to the latency, e.g. 10ms
+    #[arg(long, value_name = "TIME", help_heading = HEADING)]
+    jitter: Option<String>,
     /// Probability that a message between nodes is lost, e.g. 0.05 or 5%
     #[arg(long, aliases = ["drop", "drop-rate", "loss-rate", "packet-loss", "message-loss"], value_name = "P", help_heading = HEADING)]
     loss: Option<String>,
     /// Largest random offset of a wall clock, e.g. 50ms
     #[arg(long, alias = "skew", value_name = "TIME", help_heading = HEADING)]
     clock_skew: Option<String>,
+    /// Largest random error in the rate of a clock, e.g. 30% or 200ppm
+    #[arg(long, alias = "drift", value_name = "RATE", help_heading = HEADING)]
+    clock_drift: Option<String>,
     /// Random faults, e.g. pause,leader-crash, or `none` [default: partition,crash]
     ///
-    /// Every kind of fault in a `fault_plan` is accepted. The prefix `leader-` aims one at the leader.
+    /// `anachron list faults` shows the names, and `all` selects those that the strategies tolerate. The prefix `leader-` aims a
+    /// fault at the leader, and `client-` at a client.
     #[arg(long, aliases = ["fault", "nemesis"], value_name = "KINDS", value_delimiter = ',', help_heading = HEADING)]
     faults: Vec<String>,
 }
@@ -59,6 +66,8 @@ impl FlagArgs {
         flags.model.clone_from(&self.model);
         flags.duration.clone_from(&self.duration);
         flags.latency.clone_from(&self.latency);
+        flags.jitter.clone_from(&self.jitter);
+        flags.clock_drift.clone_from(&self.clock_drift);
         flags.loss.clone_from(&self.loss);
         flags.clock_skew.clone_from(&self.clock_skew);
         flags.faults.clone_from(&self.faults);

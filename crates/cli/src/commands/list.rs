@@ -1,9 +1,9 @@
-//! `anachron list`: prints the built-in scenarios, strategies, modes, anomalies, metrics, regions or clock sizes.
+//! `anachron list`: prints the built-in scenarios, strategies, modes, faults, anomalies, metrics, regions or clock sizes.
 
 use anachron::scenarios::{Flags, catalogue_ids, did_you_mean};
 use anachron::studies::Render as _;
 use anachron::studies::list::{
-    Anomalies, ClockSizes, Modes, Regions, Scenarios, Strategies, StrategyDetails,
+    Anomalies, ClockSizes, Faults, Modes, Regions, Scenarios, Strategies, StrategyDetails,
 };
 use anachron_report::number::count;
 
@@ -18,6 +18,7 @@ pub(crate) fn list(args: &ListArgs, output: &mut Output) -> Result<Exit, CliErro
         (args.clocks, "clocks"),
         (args.strategies, "strategies"),
         (args.modes, "modes"),
+        (args.faults, "faults"),
         (args.anomalies, "anomalies"),
         (args.metrics, "metrics"),
         (args.regions, "regions"),
@@ -42,6 +43,7 @@ pub(crate) fn list(args: &ListArgs, output: &mut Output) -> Result<Exit, CliErro
             output.line("")?;
             output.advice("Run `anachron campaign <MODE>` to test a guarantee under random faults.")?;
         }
+        ["faults"] => output.print(&Faults::default())?,
         ["anomalies"] => output.print(&Anomalies)?,
         ["metrics" | "measures"] => super::metrics::list(output)?,
         ["regions"] => output.print(&Regions)?,
@@ -80,7 +82,8 @@ fn list_scenarios(filter: &[&str], output: &mut Output) -> Result<(), CliError> 
     let scenarios = Scenarios::matching(filter)?;
     if scenarios.count() == 0 {
         let filter = filter.join(" ");
-        let mut names = vec!["course", "scenarios", "strategies", "modes", "anomalies", "metrics", "regions"];
+        let mut names =
+            vec!["course", "scenarios", "strategies", "modes", "faults", "anomalies", "metrics", "regions"];
         names.extend(catalogue_ids());
         let hint = did_you_mean(&filter, &names);
         return Err(CliError::usage(format!("no scenario matches {}{hint}", backticked(filter.as_ref())))

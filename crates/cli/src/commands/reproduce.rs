@@ -110,7 +110,7 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
     let drawings = published::Drawing::of(&figures);
     if args.plots.is_some() && drawings.is_empty() {
         return Err(CliError::usage("none of the selected experiments has a plot")
-            .with_hint("select `saturation` or `metastable`"));
+            .with_hint("select `saturation`, `metastable` or `availability`"));
     }
     if let Some(directory) = &args.plots {
         std::fs::create_dir_all(directory).map_err(|error| {

@@ -44,7 +44,10 @@ fn every_kind_of_fault_is_accepted() {
     let error = anachron("run --strategy abd --faults zebra").run().assert_code(2).stderr;
     let kinds = error.lines().find_map(|line| line.strip_prefix("hint: the faults are ")).expect(&error);
     assert!(kinds.split(", ").count() >= 29);
-    let command = format!("new all --faults {},leader-crash,partitions,all", kinds.replace(' ', ""));
+    let command = format!(
+        "new all --faults {},leader-crash,partitions,all",
+        kinds.replace(' ', "").replace("slow-messages", "slow-messages:Vote")
+    );
     TestDir::new().anachron(&command).run().assert_code(0);
 }
 

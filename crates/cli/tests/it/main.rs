@@ -18,6 +18,7 @@ mod crash_safety;
 mod equal_timestamps;
 mod exercised;
 mod explore;
+mod faults;
 mod first_scenario;
 mod flags;
 mod formats;

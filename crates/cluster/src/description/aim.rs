@@ -9,7 +9,7 @@ use anachron_world::{Fault, UnsyncedTail};
 
 use super::fault_settings::FaultSettings;
 use super::plan::{PlannedFault, first_alternative};
-use crate::{CrashPoint, Effect, ServerState};
+use crate::{CrashPoint, Effect, ServerState, compat};
 
 /// The points at which crashes are aimed, each as often as it is listed.
 const POINTS: [CrashPoint; 10] = {
@@ -159,9 +159,12 @@ fn aimed(
         &[UnsyncedTail::Lose, UnsyncedTail::Lose, UnsyncedTail::Torn, UnsyncedTail::Torn, UnsyncedTail::Any],
         random,
     );
-    for_each_alternative(&mut scheduled.fault, |fault| match fault {
-        Fault::Crash { tail, .. } if *tail != UnsyncedTail::Keep => *tail = new_tail,
-        _ => {}
+    for_each_alternative(&mut scheduled.fault, |fault| {
+        if compat::killed_node(fault).is_none()
+            && let Fault::Crash { tail, .. } = fault
+        {
+            *tail = new_tail;
+        }
     });
     // The distribution is roughly log-uniform.
     let bits = random.below(if point == CrashPoint::Call { 9 } else { 5 });

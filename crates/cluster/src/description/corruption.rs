@@ -3,7 +3,7 @@
 use anachron_node::Random;
 use anachron_scenario::ScheduledFault;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-use anachron_world::{Fault, UnsyncedTail};
+use anachron_world::Fault;
 
 use super::aim::pick;
 use super::fault_settings::{FaultSettings, FaultType};
@@ -77,7 +77,7 @@ pub(super) fn add(faults: &mut Vec<PlannedFault>, settings: &FaultSettings, seed
         // At the start, there is little data to lose.
         let at = VirtualTime(end / 5 + random.below(end - end / 5));
         let until = Some(VirtualTime(end).min(at + pick(&DOWNTIMES, random)));
-        let fault = Fault::Crash { node: pick(&victims, random), tail: UnsyncedTail::Keep, wipe: false };
+        let fault = crate::compat::kill(pick(&victims, random));
         let effect = Effect::Corrupt {
             damage: pick(&damages, random),
             file: String::new(),

@@ -4,14 +4,14 @@ use anachron_experiment::swarm::{Kind, Swarm};
 use anachron_node::Random;
 use anachron_scenario::{Link, Model, Scenario, ScheduledFault};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
-use anachron_world::{Distribution, Fault, UnsyncedTail};
+use anachron_world::{Distribution, Fault};
 
 use super::aim::{self, for_each_alternative};
 use super::corruption;
 use super::fault_settings::{Background, FaultSettings, FaultType};
 use super::plan::{Plan, PlannedFault, first_alternative};
 use super::schedule::parse_scenario;
-use crate::{Effect, ServerState};
+use crate::{Effect, ServerState, compat};
 
 /// The ID of the random stream for everything in this module.
 const STREAM: u64 = 0x636c_7573_7465_7200;
@@ -126,7 +126,7 @@ fn convert(mut scheduled: ScheduledFault, settings: &FaultSettings, choice: u64)
         has(FaultType::DiskFull) && (choice >> 63 == 0 || !has(FaultType::Other(Kind::FailingWrite)));
     let mut effect = None;
     for_each_alternative(&mut scheduled.fault, |fault| match (&mut *fault, outage) {
-        (Fault::Crash { tail, .. }, Some(Outage::Kill)) => *tail = UnsyncedTail::Keep,
+        (&mut Fault::Crash { node, .. }, Some(Outage::Kill)) => *fault = compat::kill(node),
         (&mut Fault::Crash { node, .. }, Some(Outage::Planned(planned))) => {
             (*fault, effect) = (Fault::Pause { node }, Some(planned.clone()));
         }
@@ -267,7 +267,7 @@ mod tests {
                             (Some(Effect::Stop), _) => "stop",
                             (Some(Effect::Stall(_)), _) => "stall",
                             (Some(Effect::Action { name, .. }), _) => name,
-                            (_, Fault::Crash { tail: UnsyncedTail::Keep, .. }) => "kill",
+                            _ if compat::killed_node(part).is_some() => "kill",
                             (_, part) => part.details().unwrap().kind,
                         })
                     }));

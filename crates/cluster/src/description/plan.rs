@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use anachron_scenario::{Scenario, ScheduledFault};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-use anachron_world::{Fault, UnsyncedTail};
+use anachron_world::Fault;
 
-use crate::{CrashPoint, Damage, Effect, Outcome, ServerState};
+use crate::{CrashPoint, Damage, Effect, HostCrash, Outcome, ServerState};
 
 /// The names of the points at which a crash can be aimed, and their descriptions in labels.
 pub(super) const CRASH_POINTS: [(&str, CrashPoint, &str); 6] = [
@@ -110,20 +110,15 @@ impl PlannedFault {
     pub(super) fn label(&self, hosts: &[String]) -> String {
         let ScheduledFault { fault, label, .. } = &self.scheduled;
         let names = || fault.nodes().iter().map(|node| &*hosts[node.index()]).collect::<Vec<_>>().join(" ");
-        let describe_crash = |part: &Fault| match *part {
-            Fault::Crash { node, wipe: true, .. } => Some(format!("{} loses its disk", hosts[node.index()])),
-            Fault::Crash { node, tail: UnsyncedTail::Keep, .. } => {
-                Some(format!("{} killed", hosts[node.index()]))
-            }
-            Fault::Crash { node, .. } => Some(format!("{} loses power", hosts[node.index()])),
-            _ => None,
+        let describe_crash = |view| {
+            Some(match HostCrash::of_view(view)? {
+                HostCrash::DiskLoss(node) => format!("{} loses its disk", hosts[node.index()]),
+                HostCrash::Kill(node) => format!("{} killed", hosts[node.index()]),
+                HostCrash::PowerLoss(node) => format!("{} loses power", hosts[node.index()]),
+            })
         };
-        let crashes = fault
-            .parts()
-            .iter()
-            .map(describe_crash)
-            .collect::<Option<Vec<_>>>()
-            .map(|crashes| crashes.join(", "));
+        let crashes =
+            fault.views().map(describe_crash).collect::<Option<Vec<_>>>().map(|crashes| crashes.join(", "));
         match (&self.effect, crashes) {
             (Some(Effect::AimedCrash { point, .. }), Some(crash)) => {
                 let (.., description) =

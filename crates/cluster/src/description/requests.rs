@@ -1,13 +1,12 @@
 //! Attributes the faults of a run to the entries of `faults` and `schedule` that ask for them.
 
-use anachron_experiment::swarm::Kind;
 use anachron_experiment::{Miss, Request};
-use anachron_world::{Fault, UnsyncedTail};
+use anachron_world::Fault;
 
 use super::fault_settings::FaultType;
 use super::file::ClusterFile;
 use super::plan::{Plan, PlannedFault, first_alternative};
-use crate::Effect;
+use crate::{Effect, HostCrash};
 
 impl ClusterFile {
     /// Returns a request for each entry of `schedule` and `faults`. `misses` has the result of each fault of `plan`.
@@ -49,32 +48,22 @@ impl ClusterFile {
 
 impl PlannedFault {
     fn has_type(&self, fault_type: FaultType) -> bool {
-        let is_part = |part: &Fault| match (fault_type, part) {
-            (FaultType::Kill, Fault::Crash { tail, .. }) => *tail == UnsyncedTail::Keep,
-            (FaultType::PowerLoss, Fault::Crash { tail, .. }) => *tail != UnsyncedTail::Keep,
-            (FaultType::DiskFull, Fault::DiskFull { .. }) => true,
-            (FaultType::Other(kind), _) => matches!(
-                (kind, part),
-                (Kind::Partition | Kind::Isolate, Fault::Partition { .. } | Fault::Isolate { .. })
-                    | (Kind::Cut | Kind::Isolate, Fault::Cut { .. })
-                    | (Kind::Flapping, Fault::Flapping { .. })
-                    | (Kind::SlowLink, Fault::Slow { .. })
-                    | (Kind::Lossy, Fault::Lossy { .. })
-                    | (Kind::Pause, Fault::Pause { .. })
-                    | (Kind::ClockStep, Fault::ClockStep { .. })
-                    | (Kind::ClockDrift, Fault::ClockDrift { .. })
-                    | (Kind::SlowDisk, Fault::SlowDisk { .. })
-                    | (Kind::FailingWrite, Fault::FailingWrite { .. })
-            ),
-            _ => false,
-        };
+        let fault = first_alternative(&self.scheduled.fault);
         match (fault_type, &self.effect) {
             (FaultType::Leader, _) => matches!(self.scheduled.fault, Fault::AtLeader(_)),
             (FaultType::Stop, Some(Effect::Stop)) | (FaultType::Stall, Some(Effect::Stall(_))) => true,
             (FaultType::Corruption(wanted), Some(Effect::Corrupt { damage, .. })) => wanted == *damage,
-            (_, None | Some(Effect::AimedCrash { .. })) => {
-                first_alternative(&self.scheduled.fault).parts().iter().any(is_part)
-            }
+            (_, None | Some(Effect::AimedCrash { .. })) => match fault_type {
+                FaultType::Kill => HostCrash::of(fault).any(|crash| matches!(crash, HostCrash::Kill(_))),
+                FaultType::PowerLoss => {
+                    HostCrash::of(fault).any(|crash| !matches!(crash, HostCrash::Kill(_)))
+                }
+                FaultType::DiskFull => {
+                    fault.parts().iter().any(|part| matches!(part, Fault::DiskFull { .. }))
+                }
+                FaultType::Other(kind) => kind.matches(fault),
+                _ => false,
+            },
             _ => false,
         }
     }

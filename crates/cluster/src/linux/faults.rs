@@ -20,14 +20,7 @@ use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use crate::Effect;
-
-/// Returns the node that a fault kills, if it is a kill.
-fn killed_node(fault: &Fault) -> Option<NodeId> {
-    match *fault {
-        Fault::Crash { node, tail: UnsyncedTail::Keep, wipe: false } => Some(node),
-        _ => None,
-    }
-}
+use crate::compat::killed_node;
 
 /// Returns the target of a fault that the host implements instead of the simulator: a disk fault or a kill. Returns
 /// `None` for any other fault.
@@ -429,7 +422,7 @@ mod tests {
     #[test]
     fn boot_numbers_count_kills_and_power_losses() {
         let node = NodeId(0);
-        let fault = Fault::Crash { node, tail: UnsyncedTail::Keep, wipe: false };
+        let fault = crate::compat::kill(node);
         let mut faults = HostFaults {
             schedule: vec![Entry { fault, effect: None, label: String::new(), phase: Phase::Active }],
             hosts: vec![HostState::default()],

@@ -166,10 +166,8 @@ impl SwarmScenarios<'_> {
         scenario.variants[0].seed = seed;
         let Some(plan) = template.fault_plan.as_ref().filter(|_| profile != Profile::Classic) else {
             // Clock skew alone says nothing about when faults end.
-            let plan = template.fault_plan.as_ref();
-            let plan =
-                plan.filter(|plan| !matches!(&plan.kinds[..], [only] if only.as_clock_skew().is_some()));
-            let faults_end = plan.map(|plan| plan.until);
+            let random_faults = template.random_faults();
+            let faults_end = random_faults.has_recurring().then_some(random_faults.until);
             return (scenario, Conditions { meets_timing_assumptions: false, faults_end }, None);
         };
         scenario.fault_plan = None;

@@ -55,11 +55,7 @@ fn replace_crashes(scenario: &mut Scenario, node: NodeId, wipe: bool, [at, until
 
 /// Returns whether a fault may crash `node` as soon as it starts.
 fn crashes(fault: &Fault, node: NodeId) -> bool {
-    match fault {
-        Fault::Crash { node: target, .. } => *target == node,
-        Fault::AtLeader(faults) | Fault::Together(faults) => faults.iter().any(|fault| crashes(fault, node)),
-        _ => false,
-    }
+    fault.any_view(&|view| view.downed_node() == Some(node))
 }
 
 /// Inserts a fault in time order.

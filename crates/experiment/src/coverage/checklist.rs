@@ -5,16 +5,15 @@ use std::sync::Arc;
 
 use anachron_checker::VerdictKind;
 use anachron_history::Record;
-use anachron_scenario::{
-    Completes, Endpoint, Model, OperatorAction, PlannedFault, Scenario, ScheduledFault, Variant,
-};
-use anachron_sim::plan::FaultKind;
+use anachron_scenario::{Completes, Endpoint, Model, OperatorAction, Scenario, ScheduledFault, Variant};
+use anachron_sim::plan::RandomSchedule;
 use anachron_sim::{Fault, OperationKind, Workload};
 use anachron_sorted::SortedMap;
 use anachron_trace::{Activity, Idle};
 use anachron_vocabulary::{Operation, OperatorCommand, Outcome};
 use serde::{Deserialize, Serialize};
 
+use super::shortfall::{self, Shortfalls};
 use super::warnings::{self, reason_name};
 use super::{Counts, Coverage};
 use crate::RunResult;
@@ -67,7 +66,10 @@ enum Evidence {
     /// The fault at this index of the environment.
     Fault(usize),
     /// The faults that the plan's entry at this index has generated.
-    Plan(usize),
+    Plan {
+        entry: usize,
+        is_unbounded: bool,
+    },
     /// These operator actions, which send one command to several nodes.
     Actions(Range<usize>),
     Operation(&'static str),
@@ -111,10 +113,11 @@ impl Checklist {
                 Evidence::Fault(index),
             ));
         }
-        for (index, planned) in scenario.fault_plan.iter().flat_map(|plan| &plan.kinds).enumerate() {
+        for (index, entry) in scenario.random_faults().entries.iter().enumerate() {
+            let defect = shortfall::unreachable_rate(entry);
             entries.push((
-                Subject { is_random: true, ..subject(Kind::RandomFault, &plan_entry_name(planned)) },
-                Evidence::Plan(index),
+                Subject { is_random: true, defect, ..subject(Kind::RandomFault, &entry.name()) },
+                Evidence::Plan { entry: index, is_unbounded: shortfall::is_unbounded(entry) },
             ));
         }
         let mut first = 0;
@@ -159,8 +162,14 @@ impl Checklist {
         Self { subjects: subjects.into(), evidence, is_about_nodes, clients: scenario.clients.len() }
     }
 
-    /// Returns the account of a run. `origins` has the plan's entry for each random fault. Those follow the scheduled faults.
-    pub(crate) fn account(&self, result: &RunResult, mut activity: Activity, origins: &[usize]) -> Coverage {
+    /// Returns the account of a run. Its random faults follow the scheduled ones.
+    pub(crate) fn account(
+        &self,
+        result: &RunResult,
+        mut activity: Activity,
+        random: &RandomSchedule,
+    ) -> Coverage {
+        let origins = &random.origins;
         if self.is_about_nodes || !result.failures().is_empty() {
             for idle in activity.faults.iter_mut().chain(&mut activity.commands) {
                 idle.take_if(|idle| *idle == Idle::TooLate);
@@ -180,9 +189,13 @@ impl Checklist {
             Evidence::Fault(index) => {
                 scheduled.get(index).map(|&idle| Counts::of_instances([idle].into_iter()))
             }
-            Evidence::Plan(entry) => has_activity.then(|| {
+            Evidence::Plan { entry, is_unbounded } => has_activity.then(|| {
                 let instances = planned.iter().zip(origins).filter(|&(_, &origin)| origin == entry);
-                Counts::of_instances(instances.map(|(&idle, _)| idle))
+                let shortfall = random.shortfalls.get(entry).copied().unwrap_or_default();
+                Counts {
+                    shortfalls: Shortfalls::of_run(shortfall, is_unbounded),
+                    ..Counts::of_instances(instances.map(|(&idle, _)| idle))
+                }
             }),
             Evidence::Actions(ref range) => activity
                 .commands
@@ -315,19 +328,6 @@ fn bridged_partition(fault: &Fault, scenario: &Scenario) -> Option<(String, Stri
         }
         _ => None,
     }
-}
-
-/// Returns a name such as `crash` or `at_leader.pause`.
-fn plan_entry_name(planned: &PlannedFault) -> String {
-    fn name(kind: &FaultKind) -> String {
-        match kind {
-            FaultKind::Sometimes(_, kind) => name(kind),
-            FaultKind::AtLeader(kind) => format!("at_leader.{}", name(kind)),
-            FaultKind::AtClients(kind) => format!("at_clients.{}", name(kind)),
-            kind => kind.details().map_or("", |(name, _)| name).to_owned(),
-        }
-    }
-    if planned.as_clock_skew().is_some() { "clock_skew".to_owned() } else { name(&planned.kind) }
 }
 
 /// Returns whether two consecutive actions come from one command that is sent to every node.

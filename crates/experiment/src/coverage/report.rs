@@ -31,6 +31,10 @@ impl Coverage {
         if self.late_faults > 0 {
             parts[0] = format!("{} ({} only after the workload)", parts[0], self.late_faults);
         }
+        let limited: u64 = self.counts.iter().map(|counts| counts.shortfalls.limited).sum();
+        if limited > 0 {
+            parts[0] = format!("{} (the plan's limits cut {limited})", parts[0]);
+        }
         parts.extend((commands[0] > 0).then(|| fraction(commands, "command")));
         parts.extend(self.operations.iter().map(|(name, &counts)| fraction(counts, name)));
         parts.extend(self.final_reads().map(|counts| fraction(counts, "final read")));
@@ -48,6 +52,9 @@ impl Coverage {
                         Kind::RandomFault => {
                             entry["instances"] =
                                 json!({ "scheduled": counts.instances[0], "acted": counts.instances[1] });
+                            if counts.shortfalls.limited > 0 {
+                                entry["limited"] = counts.shortfalls.limited.into();
+                            }
                         }
                         Kind::Option | Kind::Bug => entry["can_act"] = subject.defect.is_none().into(),
                         _ => entry["at_ns"] = subject.at_ns.into(),

@@ -50,6 +50,8 @@ pub(super) fn reason_name(idle: Idle) -> &'static str {
         Idle::Zero => "zero",
         Idle::NodeDown => "node-down",
         Idle::NoInput => "no-input",
+        Idle::WallClockUnread => "wall-clock-unread",
+        Idle::ClocksUnread => "clocks-unread",
         Idle::NoDiskAccess => "no-disk-access",
         Idle::NoRestart => "no-restart",
         Idle::NoMessage => "no-message",
@@ -90,6 +92,15 @@ fn explain(reason: &'static str, subject: &Subject) -> (&'static str, &'static s
         "zero" => ("its probability or delay is zero", "raise it"),
         "node-down" => ("the node was not running", "choose another node or time"),
         "no-input" => ("its target had nothing to process", "make it last longer, or choose another target"),
+        "wall-clock-unread" => (
+            "no node read a wall clock that it had changed",
+            "use a strategy that does, such as `multi-leader-wall-clock`; timeouts and most leases depend only on the rate of a clock, \
+             which `--clock-drift` changes",
+        ),
+        "clocks-unread" => (
+            "its node neither read a clock nor had a timer",
+            "use a strategy that depends on time, such as `raft-lease`",
+        ),
         "no-disk-access" => {
             ("the node did not use its disk", "make it overlap a write that the node stores on disk")
         }
@@ -182,8 +193,10 @@ impl Coverage {
         for (subject, counts) in self.entries().filter(|(subject, _)| subject.allowed.is_none()) {
             let defect = subject
                 .defect
-                .iter()
-                .map(|(problem, hint)| (format!("{} {problem}", subject.title()), hint.clone()));
+                .clone()
+                .into_iter()
+                .chain(counts.shortfalls.defect())
+                .map(|(problem, hint)| (format!("{} {problem}", subject.title()), hint));
             let problems = defect.chain(self.describe_idleness(subject, counts));
             warnings.extend(problems.map(|(text, hint)| CoverageWarning {
                 name: subject.name.clone(),

@@ -2,21 +2,16 @@
 
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::AfterTimeout;
-use anachron_sim::plan::PlannedFault;
 
 /// The strategies whose workers compute for `work_time` between reading and writing.
 const LOCK_STRATEGIES: [&str; 2] = ["lease-lock", "redlock"];
-
-fn planned_faults(scenario: &Scenario) -> impl Iterator<Item = &PlannedFault> {
-    scenario.fault_plan.iter().flat_map(|plan| &plan.kinds)
-}
 
 /// Returns the offsets of the nodes' wall clocks in each search. There is at least one.
 ///
 /// With `clock_skew`, each node in turn is as far ahead of all others as possible, and as far behind.
 pub(super) fn clock_offsets(scenario: &Scenario) -> Vec<Vec<i64>> {
     let clocks = &scenario.cluster.clocks;
-    let skew = planned_faults(scenario).find_map(PlannedFault::as_clock_skew);
+    let skew = scenario.random_faults().clock_skew();
     let skew = skew.map_or(0, |max| i64::try_from(max.0).unwrap_or(i64::MAX));
     let mut searches = Vec::new();
     for shift in [skew, -skew, 0] {
@@ -50,14 +45,19 @@ pub(super) fn ignored(scenario: &Scenario) -> Vec<&'static str> {
     let network = &scenario.cluster.network;
     let mut links = network.exceptions.values().chain([&network.between_nodes]);
     let simulation = scenario.simulation_settings();
+    let random_faults = scenario.random_faults();
     let is_lock = scenario.model == anachron_scenario::Model::Mutex;
     let settings = [
         ("timings", true),
         ("faults", !scenario.faults.is_empty()),
-        ("fault plan", planned_faults(scenario).any(|fault| fault.as_clock_skew().is_none())),
+        ("fault plan", random_faults.has_recurring()),
         ("final reads", simulation.final_reads && scenario.afterwards.heal && !is_lock),
         ("keep-alives of leases", simulation.expire_leases && is_lock),
-        ("clock drift", scenario.cluster.clocks.iter().any(|clock| clock.drift_ppm != 0)),
+        (
+            "clock drift",
+            random_faults.clock_drift_ppm().is_some()
+                || scenario.cluster.clocks.iter().any(|clock| clock.drift_ppm != 0),
+        ),
         ("message duplication", links.any(|link| !link.duplicate.is_zero())),
         (
             "client retries",

@@ -12,7 +12,7 @@
 mod expression;
 mod literals;
 
-use anachron_trace::{Event, EventKind};
+use anachron_trace::{Event, EventKind, EventView};
 use anachron_vocabulary::Endpoint;
 
 use super::clients::{OperationSet, outcome_name};
@@ -257,7 +257,10 @@ fn event_fields<'r>(experiment: &'r Experiment, event: &'r Event) -> [Option<Val
         EventKind::Paused { node: id } => with_node(*id, &mut node, "paused"),
         EventKind::Resumed { node: id } => with_node(*id, &mut node, "resumed"),
         EventKind::Applied { node: id, .. } => with_node(*id, &mut node, "applied"),
-        EventKind::Facts { node: id, .. } => with_node(*id, &mut node, "facts"),
+        EventKind::Facts { node: id, .. } => match event.what.view() {
+            EventView::StepFact(_) => with_node(*id, &mut node, "step-fact"),
+            EventView::StateChanges(_) | EventView::Other => with_node(*id, &mut node, "facts"),
+        },
         EventKind::Note { node: id, .. } => with_node(*id, &mut node, "note"),
         EventKind::Broken { node: id, .. } => with_node(*id, &mut node, "broken"),
         EventKind::Operator { node: id, .. } => with_node(*id, &mut node, "operator"),

@@ -7,7 +7,7 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Endpoint, Scenario, ScheduledFault, ScriptedOperation, Variant};
-use anachron_sim::{Fault, Run, Workload};
+use anachron_sim::{Fault, FaultView, Run, Workload};
 use anachron_vocabulary::{Clause, Interactive, Operation, VirtualTime};
 
 use super::edit;
@@ -93,9 +93,10 @@ fn effective_faults(faults: Vec<ScheduledFault>, scenario: &Scenario) -> Vec<Sch
         }
         // Split the fault by node: each node may have its own parameters, but a fault in a scenario file has
         // only one set.
-        let has_one_endpoint = |part: &Fault| matches!(part.endpoints()[..], [_]);
-        if fault.parts().len() > 1 && !fault.is_kill() && fault.parts().iter().all(has_one_endpoint) {
-            let parts = fault.into_parts().into_iter();
+        let is_separable =
+            |view: FaultView<'_>| !matches!(view, FaultView::Kill(_)) && view.endpoints().len() == 1;
+        if fault.views().count() > 1 && fault.views().all(is_separable) {
+            let parts = fault.views().map(FaultView::to_fault);
             effective.extend(parts.map(|fault| ScheduledFault {
                 at,
                 until,

@@ -20,6 +20,8 @@ mod locks;
 pub mod mode;
 mod multi_leader;
 mod multi_paxos;
+#[doc(hidden)]
+pub mod names;
 mod operations;
 mod options;
 mod prerequisites;

@@ -98,8 +98,9 @@ mod tests {
                 let variant = &scenario.variants[0];
                 let entry = find(&variant.strategy.name).expect("a built-in strategy");
                 let options = Options::new(entry, &scenario, &variant.strategy).expect("known options");
-                let run =
-                    (entry.configure)(&options).expect("valid options").run(&scenario.environment(variant));
+                let run = (entry.configure)(&options)
+                    .expect("valid options")
+                    .run(&scenario.environment_and_settings(variant).0);
                 let succeeds = matches!(run.history.records[0].outcome, Outcome::Ok(_));
                 assert_eq!(Experiment::new(&scenario, variant).is_ok(), succeeds, "{strategy} {update}");
                 refusals += usize::from(!succeeds);

@@ -1,6 +1,7 @@
 //! The kinds of fault that a swarm chooses from, and their relative frequencies.
 
 use anachron_scenario::Scenario;
+use anachron_sim::Fault;
 
 use super::{Rng, Swarm};
 
@@ -114,6 +115,46 @@ impl Kind {
         WEIGHTS.iter().map(|&(kind, _)| kind)
     }
 
+    /// Returns the names in the table of faults of what this kind injects. An operator action has none.
+    #[doc(hidden)]
+    pub fn faults(self) -> &'static [&'static str] {
+        match self {
+            Self::Partition => &["partition", "isolate", "bridge"],
+            Self::Isolate => &["isolate", "partition", "cut"],
+            Self::Cut => &["cut", "deaf"],
+            Self::Flapping => &["flapping"],
+            Self::SlowLink => &["slow-link"],
+            Self::SlowMessages => &["slow-messages"],
+            Self::Lossy => &["lossy"],
+            Self::Duplicates => &["duplicating"],
+            Self::LateDuplicates => &["delayed-duplicates"],
+            Self::Reordering => &["reordering"],
+            Self::NarrowLink => &["narrow-link"],
+            Self::Crash | Self::Restart => &["crash"],
+            Self::RestartInFlight => &["crash", "slow-link"],
+            Self::CrashWriting => &["crash-writing"],
+            Self::CrashSyncing => &["crash-syncing"],
+            Self::CrashAll => &["crash-all", "crash"],
+            Self::FailingWrite => &["failing-write"],
+            Self::Rot => &["rot"],
+            Self::Pause => &["pause"],
+            Self::Suspend => &["pause", "cut", "clock-freeze"],
+            Self::Busy => &["busy"],
+            Self::SlowDisk => &["slow-disk"],
+            Self::ClockStep => &["clock-step"],
+            Self::ClockDrift => &["clock-drift"],
+            Self::ClockFreeze => &["clock-freeze"],
+            Self::Client => &["client-crash", "session-expiry", "slow-link", "cut", "lossy"],
+            Self::Promote | Self::PromoteRepeatedly | Self::Transfer | Self::Membership => &[],
+        }
+    }
+
+    /// Returns whether a fault has an effect of this kind.
+    #[doc(hidden)]
+    pub fn matches(self, fault: &Fault) -> bool {
+        fault.any_view(&|view| view.name().is_some_and(|name| self.faults().contains(&name)))
+    }
+
     /// Samples one of the `allowed` kinds, with a probability proportional to its weight. `allowed` must not be
     /// empty.
     pub(super) fn sample(allowed: &[Self], rng: &mut Rng) -> Self {
@@ -169,5 +210,32 @@ impl Kind {
     /// Returns whether this kind of fault has no duration.
     pub(super) fn is_instantaneous(self) -> bool {
         matches!(self, Self::ClockStep | Self::Promote | Self::Transfer)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use anachron_sim::plan::FaultType;
+    use anachron_vocabulary::VirtualTime;
+
+    use super::*;
+
+    #[test]
+    fn each_kind_injects_the_faults_of_the_table_that_it_names() {
+        let file = r#"{"strategy": "raft", "duration": "5s", "clients": [{"name": "A", "workload": {"operations": 5}}]}"#;
+        for kind in Kind::all() {
+            assert!(kind.faults().iter().all(|name| FaultType::find(name).is_some()), "{kind:?}");
+            let mut injected = 0;
+            for seed in 0..5 {
+                let mut scenario = Scenario::parse(file).unwrap();
+                let mut swarm = Swarm::new(&scenario, VirtualTime::ZERO..VirtualTime(scenario.duration.0));
+                swarm.kinds = vec![kind];
+                swarm.message_types = vec!["AppendEntries".to_owned()];
+                swarm.add_faults(&mut scenario, seed);
+                assert!(scenario.faults.iter().all(|scheduled| kind.matches(&scheduled.fault)), "{kind:?}");
+                injected += scenario.faults.len();
+            }
+            assert_eq!(injected == 0, kind.faults().is_empty(), "{kind:?}");
+        }
     }
 }

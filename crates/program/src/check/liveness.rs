@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_history::{History, Record, Timestamp};
-use anachron_sim::{Environment, Fault, NodeChoice, Run, ScheduledFault};
+use anachron_sim::{Environment, Fault, FaultView, NodeChoice, Run, ScheduledFault};
 use anachron_vocabulary::{
     ClientId, Endpoint, NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime,
 };
@@ -133,10 +133,12 @@ fn is_client(endpoint: Endpoint) -> bool {
 
 /// Returns whether `fault` can keep a client from getting a response that requires no other node. `node` is the client's
 /// node, or `None` if it may use any.
-fn is_outage(fault: &Fault, node: Option<NodeId>) -> bool {
+fn is_outage(fault: FaultView<'_>, node: Option<NodeId>) -> bool {
     match (fault, stopped_node(fault)) {
         (_, Some(stopped)) => node.is_none_or(|node| node == stopped),
-        (Fault::Partition { .. } | Fault::Cut { .. }, _) => fault.endpoints().into_iter().any(is_client),
+        (FaultView::Plain(Fault::Partition { .. } | Fault::Cut { .. }), _) => {
+            fault.endpoints().into_iter().any(is_client)
+        }
         _ => is_disruptive(fault),
     }
 }
@@ -195,7 +197,7 @@ impl Checker<'_> {
     }
 
     /// Returns the faults that were active during an operation.
-    fn faults_during(&self, record: &Record) -> impl Iterator<Item = &Fault> {
+    fn faults_during(&self, record: &Record) -> impl Iterator<Item = FaultView<'_>> {
         let (call, end) = (record.call, self.end(record));
         let overlaps = move |fault: &&ScheduledFault| {
             let is_over = match fault.until {
@@ -204,7 +206,7 @@ impl Checker<'_> {
             };
             timestamp(fault.at.0) <= end && !is_over
         };
-        self.faults.iter().filter(overlaps).flat_map(|fault| fault.fault.parts())
+        self.faults.iter().filter(overlaps).flat_map(|fault| fault.fault.views())
     }
 
     fn failing_kinds(&self, workload: Workload, is_generated: bool) -> Vec<Finding> {

@@ -118,7 +118,7 @@ impl Startup {
         let first_fault = environment.faults.iter().map(|fault| fault.at).min();
         let mut unbooted: BTreeSet<NodeId> = (0..environment.nodes).map(NodeId).collect();
         let initial_faults = environment.faults.iter().filter(|fault| fault.at == VirtualTime::ZERO);
-        for node in initial_faults.flat_map(|fault| fault.fault.parts()).filter_map(stopped_node) {
+        for node in initial_faults.flat_map(|fault| fault.fault.views()).filter_map(stopped_node) {
             unbooted.remove(&node);
         }
         Self {
@@ -401,7 +401,7 @@ mod tests {
     #[test]
     fn only_the_boot_at_the_start_of_the_run_is_initial() {
         let scenario = Scenario::new(crate::Workload::Echo.model(), 2, "program");
-        let mut environment = scenario.environment(&crate::variant(0));
+        let mut environment = scenario.environment_and_settings(&crate::variant(0)).0;
         let fault = Fault::Pause { node: NodeId(1) };
         environment.faults.push(ScheduledFault {
             at: VirtualTime::ZERO,

@@ -102,6 +102,7 @@ impl<C: TimestampClock> Versioning for LastWriterWins<C> {
     type Versions = Timestamped<C::Stamp>;
 
     const NAMES_ACTORS: bool = false;
+    const READS_WALL_CLOCK: bool = C::READS_WALL_CLOCK;
 
     fn new(_: VersioningParams) -> Self {
         Self { clock: C::default() }

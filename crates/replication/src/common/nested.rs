@@ -18,19 +18,21 @@ pub fn nested<I: Replica, O: Replica, T>(
 ) -> (T, Vec<Effect<I>>) {
     let mut effects = Vec::new();
     let mut appended = cx.appended();
-    let (node, now, wall_clock, observed) = (cx.me(), cx.now(), cx.wall_clock(), cx.observed());
+    let (node, observed) = (cx.me(), cx.observed());
+    let clocks = cx.step_clocks();
     let (random, facts) = cx.shared_parts();
     let mut inner = Context::new(ContextParts {
         node,
         nodes,
-        now,
-        wall_clock,
+        now: clocks.monotonic,
+        wall_clock: clocks.wall,
         observed,
         appended: &mut appended,
         random,
         effects: &mut effects,
     })
-    .with_facts(facts);
+    .with_facts(facts)
+    .with_clock_reads(clocks.reads);
     let result = step(&mut inner);
     if let Some(reason) = inner.ignored_command() {
         cx.ignore_command(reason);

@@ -35,6 +35,9 @@ pub trait TimestampClock: Debug + Default {
     /// The timestamp type. Its default value precedes every write.
     type Stamp: Timestamp;
 
+    /// Whether timestamps depend on the wall clock.
+    const READS_WALL_CLOCK: bool = true;
+
     /// Issues a timestamp for a new write.
     fn stamp(&mut self, node: NodeId, wall_clock: i64) -> Self::Stamp;
 
@@ -66,6 +69,8 @@ impl Timestamp for LamportTimestamp {
 
 impl TimestampClock for LamportClock {
     type Stamp = LamportTimestamp;
+
+    const READS_WALL_CLOCK: bool = false;
 
     fn stamp(&mut self, node: NodeId, _: i64) -> LamportTimestamp {
         self.tick(node)

@@ -50,6 +50,7 @@ impl<C: CausalClock> Versioning for Vectors<C> {
     type Versions = Siblings<C>;
 
     const NAMES_ACTORS: bool = true;
+    const READS_WALL_CLOCK: bool = false;
 
     fn new(params: VersioningParams) -> Self {
         Self { disk_id: params.disk, actors: params.actors, clocks: PhantomData }

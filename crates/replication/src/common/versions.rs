@@ -118,6 +118,9 @@ pub trait Versioning: Debug + Sized {
     /// losing its disk.
     const NAMES_ACTORS: bool;
 
+    /// Whether versions depend on [`Write::wall_clock`]. If not, the clock stays unread, and its faults count as idle.
+    const READS_WALL_CLOCK: bool = true;
+
     /// Creates the state at boot.
     fn new(params: VersioningParams) -> Self;
 

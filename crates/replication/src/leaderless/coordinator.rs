@@ -79,7 +79,7 @@ impl<V: Versioning> Leaderless<V> {
         let write = Write {
             node: cx.me(),
             request: id,
-            wall_clock: cx.wall_clock(),
+            wall_clock: if V::READS_WALL_CLOCK { cx.wall_clock() } else { 0 },
             held: stored,
             context: &causal_context,
             counter_floor: self.counter_floor,

@@ -113,7 +113,7 @@ impl<V: Versioning> MultiLeader<V> {
             Write {
                 node: cx.me(),
                 request: request.id,
-                wall_clock: cx.wall_clock(),
+                wall_clock: if V::READS_WALL_CLOCK { cx.wall_clock() } else { 0 },
                 held: stored,
                 context: &causal_context,
                 counter_floor: 0,

@@ -26,7 +26,8 @@ use std::fmt;
 use std::hash::Hash;
 
 use anachron_node::{
-    AuditedLog, Claim, Context, ContextParts, Position, Random, Replica, State, StepFact, Summary, View,
+    AuditedLog, Claim, Context, ContextParts, Position, Random, Replica, State, StepClocks, StepFact,
+    Summary, View,
 };
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
@@ -143,8 +144,7 @@ pub enum Effect<B: Broadcast> {
 pub struct Output<'a, B: Broadcast> {
     me: NodeId,
     nodes: u16,
-    now: VirtualTime,
-    wall_clock: i64,
+    clocks: StepClocks<'a>,
     observed: bool,
     appended: Position,
     random: &'a mut Random,
@@ -156,10 +156,10 @@ impl<'a, B: Broadcast> Output<'a, B> {
     /// Creates an output with no effects, for one step of one node.
     pub fn new<R: Replica>(cx: &'a mut Context<'_, R>) -> Self {
         let nodes = u16::try_from(cx.nodes()).expect("nodes are numbered with 16 bits");
-        let (me, now, wall_clock, observed, appended) =
-            (cx.me(), cx.now(), cx.wall_clock(), cx.observed(), cx.appended());
+        let (me, observed, appended) = (cx.me(), cx.observed(), cx.appended());
+        let clocks = cx.step_clocks();
         let (random, facts) = cx.shared_parts();
-        Self { me, nodes, now, wall_clock, observed, appended, random, facts, effects: Vec::new() }
+        Self { me, nodes, clocks, observed, appended, random, facts, effects: Vec::new() }
     }
 
     /// Runs a step of an inner replica that shares this node's clocks, random stream and journal. Returns the
@@ -175,14 +175,15 @@ impl<'a, B: Broadcast> Output<'a, B> {
             &mut Context::new(ContextParts {
                 node: self.me,
                 nodes: self.nodes,
-                now: self.now,
-                wall_clock: self.wall_clock,
+                now: self.clocks.monotonic,
+                wall_clock: self.clocks.wall,
                 observed: self.observed,
                 appended: &mut appended,
                 random: self.random,
                 effects: &mut effects,
             })
-            .with_facts(self.facts.as_deref_mut()),
+            .with_facts(self.facts.as_deref_mut())
+            .with_clock_reads(self.clocks.reads),
         );
         (result, effects)
     }
@@ -217,7 +218,7 @@ impl<'a, B: Broadcast> Output<'a, B> {
 
     /// Returns the time on the node's monotonic clock.
     pub fn now(&self) -> VirtualTime {
-        self.now
+        self.clocks.read_monotonic()
     }
 
     /// Returns the journal position after the last appended record.

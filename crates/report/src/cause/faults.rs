@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{ClientId, NodeId, OperationId, VirtualTime};
-use anachron_world::Fault;
+use anachron_world::{Fault, FaultView};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
@@ -16,17 +16,10 @@ pub(super) type Faults = BTreeSet<usize>;
 
 type Period = RangeInclusive<VirtualTime>;
 
-/// Returns whether a fault can take a node down.
-fn stops(fault: &Fault) -> bool {
-    matches!(
-        fault,
-        Fault::Crash { .. }
-            | Fault::CrashWriting { .. }
-            | Fault::CrashSyncing { .. }
-            | Fault::DiskFull { .. }
-            | Fault::FailingWrite { .. }
-            | Fault::Rot { .. }
-    )
+/// Returns whether a fault can take a node down, or keep it down.
+fn stops(view: FaultView<'_>, node: NodeId) -> bool {
+    view.crash_target() == Some(node)
+        || matches!(view, FaultView::Plain(Fault::Rot { node: target, .. }) if *target == node)
 }
 
 /// Lists the reasons why messages were lost: `link cut, receiver down`. Empty if none was lost by `until`.
@@ -39,11 +32,21 @@ pub(super) fn loss_reasons(messages: &[&Message<'_>], until: VirtualTime) -> Str
 }
 
 impl<'a> Chain<'a> {
-    /// Returns the faults in a period that have a matching part or, without the environment, that the trace shows to match.
+    /// Like [`find_views`](Self::find_views), for faults other than kills and client pauses.
     fn find(
         &self,
         period: &Period,
         acts: impl Fn(&Fault) -> bool,
+        shows: impl Fn(&FaultSpan<'_>) -> bool,
+    ) -> Faults {
+        self.find_views(period, |view| matches!(view, FaultView::Plain(fault) if acts(fault)), shows)
+    }
+
+    /// Returns the faults in a period that have a matching effect or, without the environment, that the trace shows to match.
+    fn find_views(
+        &self,
+        period: &Period,
+        acts: impl Fn(FaultView<'_>) -> bool,
         shows: impl Fn(&FaultSpan<'_>) -> bool,
     ) -> Faults {
         let is_match = |span: &FaultSpan<'_>| {
@@ -52,10 +55,9 @@ impl<'a> Chain<'a> {
             is_active
                 && match (span.number, self.environment) {
                     (None, _) => false,
-                    (Some(number), Some(environment)) => environment
-                        .faults
-                        .get(number)
-                        .is_some_and(|fault| fault.fault.parts().iter().any(&acts)),
+                    (Some(number), Some(environment)) => {
+                        environment.faults.get(number).is_some_and(|fault| fault.fault.views().any(&acts))
+                    }
                     (Some(_), None) => shows(span),
                 }
         };
@@ -68,11 +70,7 @@ impl<'a> Chain<'a> {
 
     /// Returns the faults that kept a node down at some time in a period.
     pub(super) fn crash_faults(&self, node: NodeId, period: &Period) -> Faults {
-        self.find(
-            period,
-            |fault| stops(fault) && fault.nodes() == [node],
-            |span| span.crashed.contains(&node),
-        )
+        self.find_views(period, |view| stops(view, node), |span| span.crashed.contains(&node))
     }
 
     /// Returns the faults that kept a node's writes from becoming or staying durable in a period.
@@ -194,9 +192,12 @@ impl<'a> Chain<'a> {
 
     /// Says that a client was paused or down in a period, if it was.
     pub(super) fn client_outage(&self, client: ClientId, period: &Period) -> Option<Clause> {
-        let faults = self.find(
+        let faults = self.find_views(
             period,
-            |fault| fault.paused_client() == Some(&client) || *fault == Fault::ClientCrash { client },
+            |view| {
+                view == FaultView::PauseClient(&client)
+                    || view == FaultView::Plain(&Fault::ClientCrash { client })
+            },
             |_| false,
         );
         (!faults.is_empty())

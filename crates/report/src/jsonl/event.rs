@@ -35,7 +35,7 @@ use std::borrow::Cow;
 
 use anachron_history::History;
 use anachron_node::{Naming, Property};
-use anachron_trace::{Endpoint, Event, EventKind};
+use anachron_trace::{Endpoint, Event, EventKind, EventView};
 use anachron_vocabulary::{NodeId, Operation, Outcome};
 use serde_json::{Value as Json, json};
 
@@ -124,8 +124,9 @@ fn event_fields(names: &dyn Naming, kind: &EventKind) -> (&'static str, Json) {
             let digest = format!("{digest:016x}");
             ("applied", json!({ "node": names.node(*node), "changes": changes, "digest": digest }))
         }
-        EventKind::Facts { node, changed } if anachron_node::StepFact::from_changes(changed).is_some() => {
-            let fact = property_to_json(names, changed[0].0, changed[0].1.as_ref());
+        kind @ EventKind::Facts { node, .. } if let EventView::StepFact(fact) = kind.view() => {
+            let (property, datum) = fact.into_property();
+            let fact = property_to_json(names, property, Some(&datum));
             ("step-fact", super::merge_fields(fact, node_only(*node)))
         }
         EventKind::Facts { node, changed } => {

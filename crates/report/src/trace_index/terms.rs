@@ -1,12 +1,12 @@
 //! Names the terms of a run as its protocol does: `term 2`, `view 2` or `ballot 2.n3`.
 
 use anachron_node::{Clock, Naming, StepFact};
-use anachron_trace::{Event, EventKind};
+use anachron_trace::{Event, EventView};
 use anachron_vocabulary::NodeId;
 
 /// Returns the fact that an event states about its step, if it does.
 pub(crate) fn step_fact(event: &Event) -> Option<StepFact> {
-    if let EventKind::Facts { changed, .. } = &event.what { StepFact::from_changes(changed) } else { None }
+    if let EventView::StepFact(fact) = event.what.view() { Some(fact) } else { None }
 }
 
 /// How a protocol names its terms.

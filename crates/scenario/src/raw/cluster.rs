@@ -20,6 +20,7 @@ pub(crate) struct Cluster {
     #[serde(default)]
     pub(crate) clocks: BTreeMap<String, Clock>,
     pub(crate) clock_skew: Option<DurationText>,
+    pub(crate) clock_drift_ppm: Option<i32>,
     #[serde(default)]
     pub(crate) disk: Disk,
 }

@@ -46,6 +46,21 @@ pub(crate) fn resolve(
     Cluster { nodes, network, clocks, disks }
 }
 
+/// Adds a random delay to a fixed latency. A plain duration is the upper bound of a uniform delay.
+fn add_jitter(cx: &mut Context<'_>, path: &Path, latency: &mut Distribution, jitter: &Distribution) {
+    let Distribution::Constant(base) = *latency else {
+        cx.error(
+            path,
+            "`jitter` requires a fixed `latency`\nhint: remove `jitter`, since the latency already varies",
+        );
+        return;
+    };
+    *latency = match jitter {
+        Distribution::Constant(max) => Distribution::Uniform { low: base, high: base + *max },
+        other => Distribution::Shifted { by: base, rest: Box::new(other.clone()) },
+    };
+}
+
 fn resolve_network(
     cx: &mut Context<'_>,
     path: &Path,
@@ -76,6 +91,9 @@ fn resolve_network(
         regions,
         exceptions: BTreeMap::new(),
     };
+    if let (Some(LatencyText(jitter)), None) = (&raw.jitter, &raw.round_trips) {
+        add_jitter(cx, &path.field("jitter"), &mut network.between_nodes.latency, jitter);
+    }
     let member_count: usize = network.regions.members.values().map(Vec::len).sum();
     if !network.regions.round_trips.is_empty()
         && member_count.saturating_mul(names.all_nodes().len()) > MAX_LINKS

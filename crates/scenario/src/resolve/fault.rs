@@ -1,7 +1,7 @@
 //! Resolves scheduled faults.
 
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-use anachron_world::{Distribution, Fault, Fields, ScheduledFault};
+use anachron_world::{Distribution, FAULTS, Fault, FaultType, FaultView, ScheduledFault, TargetType};
 use serde::Deserialize;
 
 use super::context::Context;
@@ -64,14 +64,15 @@ fn resolve_fault<'c>(
     let mut actions = Vec::new();
     let mut has_unknown_field = false;
     for member in members.iter().filter(|member| !COMMON_FIELDS.contains(&&*member.key)) {
-        let Some((kind, read)) = Fault::KINDS.iter().find(|(kind, _)| *kind == member.key) else {
+        let Some(fault_type) = FaultType::find(&member.key) else {
             let known: Vec<&str> = COMMON_FIELDS.into_iter().chain(kind_names()).collect();
             cx.unknown_field(path, member, &known);
             has_unknown_field = true;
             continue;
         };
-        let (fault, end_field) = read_action(cx, &path.field(kind), names, &member.value, *read);
-        actions.push((*kind, fault, end_field, &member.value));
+        let (fault, end_field) =
+            read_action(cx, &path.field(fault_type.name), names, &member.value, fault_type);
+        actions.push((fault_type.name, fault, end_field, &member.value));
     }
     if actions.is_empty() && has_unknown_field {
         return None;
@@ -209,11 +210,17 @@ fn read_action<'c>(
     path: &Path,
     names: &Names,
     value: &'c Node,
-    read: fn(&mut dyn Fields) -> Fault,
+    fault_type: &FaultType,
 ) -> (Fault, Option<&'static str>) {
+    if fault_type.targets == TargetType::Cluster && !matches!(value.kind, Kind::Object(_)) {
+        cx.schema_error(
+            path,
+            format!("this fault has no targets\nhint: write `\"{}\": {{}}`", fault_type.name),
+        );
+    }
     let read_once = |cx: &mut Context<'c>, names: &Names| {
         let mut reader = FieldReader::new(cx, names, path.clone(), value);
-        let fault = read(&mut reader);
+        let fault = (fault_type.scheduled)(&mut reader);
         (fault, reader.finish())
     };
     let has_followers = value.contains_string(FOLLOWERS) && !names.contains(FOLLOWERS);
@@ -266,15 +273,16 @@ fn time_field(cx: &mut Context<'_>, path: &Path, node: &Node, field: &str) -> Op
 }
 
 fn kind_names() -> impl Iterator<Item = &'static str> {
-    Fault::KINDS.iter().map(|(kind, _)| *kind)
+    FAULTS.iter().map(|fault_type| fault_type.name)
 }
 
 /// Checks that no fault crashes a node that is already down. Only crashes of named nodes at fixed times are
 /// compared. A node whose process is killed can still lose power.
 fn check_overlapping_crashes(cx: &mut Context<'_>, faults: &[(Path, ScheduledFault)]) {
     let crashed_nodes = |fault: &Fault| -> Vec<NodeId> {
-        let node = |part: &Fault| if let Fault::Crash { node, .. } = part { Some(*node) } else { None };
-        if fault.is_kill() { Vec::new() } else { fault.parts().iter().filter_map(node).collect() }
+        let node =
+            |view| if let FaultView::Plain(&Fault::Crash { node, .. }) = view { Some(node) } else { None };
+        fault.views().filter_map(node).collect()
     };
     let crashes: Vec<(&Path, &ScheduledFault, Vec<NodeId>)> =
         faults.iter().map(|(path, scheduled)| (path, scheduled, crashed_nodes(&scheduled.fault))).collect();

@@ -167,6 +167,10 @@ impl Fields for FieldReader<'_, '_> {
         names.map_or_else(Vec::new, |names| self.names.nodes(self.cx, &path, &names))
     }
 
+    fn all_nodes(&self) -> Vec<NodeId> {
+        self.names.all_nodes()
+    }
+
     fn processes(&mut self) -> Vec<Endpoint> {
         let (path, Some(names)) = self.target_names() else { return Vec::new() };
         let clients: Vec<Endpoint> =

@@ -12,7 +12,7 @@ mod fields;
 mod latency;
 pub(crate) mod load;
 mod names;
-mod plan;
+pub(crate) mod plan;
 mod regions;
 mod settings;
 mod transaction;
@@ -33,14 +33,11 @@ pub(crate) use self::names::{FOLLOWERS, LEADER, REST};
 pub(crate) use self::variant::DEFAULT_SEED;
 use crate::canonical::{VARIANT_FIELDS, canonicalize};
 use crate::caption::{Participants, split_caption};
-use crate::extension::Extension;
+use crate::extension::{Extension, StoredSupplement};
 use crate::json::{self, Node};
 use crate::path::Path;
 use crate::raw::{self, File};
-use crate::{
-    InPractice, LATEST_ENGINE, Model, PlannedFault, Recovery, Scenario, ScenarioError, ScenarioErrors,
-    Variant,
-};
+use crate::{InPractice, LATEST_ENGINE, Model, Recovery, Scenario, ScenarioError, ScenarioErrors, Variant};
 
 /// Parses and validates the text of a scenario file. `name` is the file stem, which provides the default ID.
 pub(crate) fn parse(text: &str, name: &str) -> Result<Scenario, ScenarioErrors> {
@@ -173,10 +170,8 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
         client::resolve(cx, &root.field("clients"), &names, &mut keys, duration, clients);
     let (initial, initial_by_key) = resolve_initial(cx, &root.field("initial"), model, &keys, file.initial);
     let faults = fault::resolve(cx, &root.field("faults"), &names, duration);
-    let mut fault_plan = plan::resolve(cx, &root.field("fault_plan"), &names, duration);
-    if let Some(max) = file.cluster.clock_skew.filter(|max| max.0 != VirtualDuration::ZERO) {
-        fault_plan.get_or_insert_default().kinds.push(PlannedFault::clock_skew(max.0));
-    }
+    let random_faults = plan::resolve(cx, &names, &file.cluster, duration);
+    let (fault_plan, supplement) = StoredSupplement::split(&random_faults, &cluster.nodes);
     let operator = variant::resolve_operator(cx, &root.field("operator"), &names, duration, &file.operator);
     let recovery = resolve_recovery(cx, &root.field("afterwards"), &file.afterwards);
     check_total_duration(cx, &root, duration, &recovery);
@@ -224,6 +219,7 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
             allow_idle: file.allow_idle,
             measurement: file.measurement,
             clients: client_fields,
+            random_faults: supplement,
         }
         .store(file.settings),
     }

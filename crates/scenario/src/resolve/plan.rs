@@ -1,21 +1,50 @@
 //! Resolves the fault plan, from which random faults are generated.
 
-use anachron_vocabulary::{VirtualDuration, VirtualTime};
-use anachron_world::{FaultKind, FaultPlan, PlannedFault};
+use anachron_vocabulary::{NodeId, Ratio, VirtualDuration, VirtualTime};
+use anachron_world::{
+    Distribution, FAULTS, FaultType, Fields as _, Interval, RandomEntry, RandomFaults, RecurringFault, Scope,
+};
 
 use super::context::Context;
 use super::fields::FieldReader;
 use super::names::Names;
-use crate::json::{Kind, Node};
+use crate::json::{self, Kind, Node};
 use crate::path::Path;
 use crate::quantity::{DurationText, RatioText};
+use crate::raw::{self, CountOrNames};
 
+/// Resolves `fault_plan`, and the fields of `cluster` that give each seed other clocks.
 pub(crate) fn resolve(
+    cx: &mut Context<'_>,
+    names: &Names,
+    cluster: &raw::Cluster,
+    duration: VirtualDuration,
+) -> RandomFaults {
+    let root = Path::default();
+    let path = root.field("fault_plan");
+    // Without a plan, the limits are those of `FaultPlan::default`.
+    let mut faults = resolve_plan(cx, &path, names, duration)
+        .unwrap_or(RandomFaults { max_down: Some(0), ..RandomFaults::default() });
+    if cluster.regions.is_empty() && faults.recurring().any(|fault| fault.scope == Scope::PerRegion) {
+        let message = "the cluster has no regions\nhint: define them in `cluster.regions`";
+        cx.error(&path.field(Scope::PerRegion.field()), message);
+    }
+    if let Some(max) = cluster.clock_skew.filter(|max| max.0 != VirtualDuration::ZERO) {
+        faults.entries.push(RandomEntry::ClockSkew(max.0));
+    }
+    if let Some(max_ppm) = cluster.clock_drift_ppm.filter(|&max_ppm| max_ppm != 0) {
+        cx.check_range(&root.field("cluster").field("clock_drift_ppm"), max_ppm, 0, 999_999);
+        faults.entries.push(RandomEntry::ClockDrift { max_ppm: max_ppm.unsigned_abs() });
+    }
+    faults
+}
+
+fn resolve_plan(
     cx: &mut Context<'_>,
     path: &Path,
     names: &Names,
     duration: VirtualDuration,
-) -> Option<FaultPlan> {
+) -> Option<RandomFaults> {
     let raw = cx.root_field("fault_plan")?;
     if !expect_object(cx, path, raw) {
         return None;
@@ -26,93 +55,118 @@ pub(crate) fn resolve(
         time.map(|time| VirtualTime(time.0.0))
     });
     let node_count = u16::try_from(names.all_nodes().len()).unwrap_or(u16::MAX);
-    let [max_nodes_down, max_nodes_crashed] =
-        [("max_down", node_count.saturating_sub(1) / 2), ("max_crashed", node_count)].map(
-            |(field, default)| {
-                let limit = fields.optional(field).unwrap_or(default);
-                if limit > node_count {
-                    let message = format!("`{field}` is {limit}, but the cluster size is {node_count}");
-                    fields.cx.error(&path.field(field), message);
-                }
-                limit
-            },
-        );
-    let raw = GROUPS.map(|(field, ..)| fields.optional_node(field));
-    if raw.iter().all(Option::is_none) {
-        fields.required_node(GROUPS[0].0);
-    }
-    let omit: Option<RatioText> = fields.optional("omit");
-    fields.finish();
-    cx.check_before_end(&path.field("from"), from.unwrap_or(VirtualTime::ZERO), duration);
+    let [max_down, max_crashed] = ["max_down", "max_crashed"].map(|field| {
+        let limit: u16 = fields.optional(field)?;
+        if limit > node_count {
+            let message = format!("`{field}` is {limit}, but the cluster size is {node_count}");
+            fields.cx.error(&path.field(field), message);
+        }
+        Some(limit)
+    });
+    let entries = resolve_groups(fields, path, names);
     let from = from.unwrap_or(VirtualTime::ZERO);
+    cx.check_before_end(&path.field("from"), from, duration);
     if let Some(until) = until {
         cx.check_end_time(&path.field("until"), from, until, duration);
     }
     let until = until.unwrap_or(VirtualTime(duration.0));
-    let mut kinds = Vec::new();
-    for ((field, allows, with_target), node) in GROUPS.into_iter().zip(raw) {
-        let Some(node) = node else { continue };
-        let faults = self::resolve_kinds(cx, &path.field(field), names, node, allows);
-        kinds.extend(
-            faults.into_iter().map(|planned| PlannedFault { kind: with_target(planned.kind), ..planned }),
-        );
-    }
-    if let Some(RatioText(omit)) = omit {
-        let sometimes = |kind| FaultKind::Sometimes(omit, Box::new(kind));
-        kinds = kinds
-            .into_iter()
-            .map(|planned| PlannedFault { kind: sometimes(planned.kind), ..planned })
-            .collect();
-    }
-    Some(FaultPlan { kinds, from, until, max_nodes_down, max_nodes_crashed })
+    Some(RandomFaults { entries, from, until, max_down, max_crashed: max_crashed.unwrap_or(node_count) })
 }
 
-/// A group of fault kinds: its field name, a predicate for the kinds it allows, and a function that applies
-/// the group's target (the leader or the clients), if it has one, to a kind.
-type Group = (&'static str, fn(&str) -> bool, fn(FaultKind) -> FaultKind);
+/// Reads the groups of a plan that the serializer has written. Ignores any node that the cluster no longer has.
+pub(crate) fn read_groups(text: &str, nodes: &[String]) -> Vec<RandomEntry> {
+    let Ok(tree) = json::parse(text) else { unreachable!("the serializer writes JSON") };
+    let mut cx = Context::new(text, &tree);
+    let mut names = Names::default();
+    let path = Path::default();
+    names.add_nodes(&mut cx, &path, Some(&CountOrNames::Named(nodes.to_vec())));
+    resolve_groups(FieldReader::new(&mut cx, &names, path.clone(), &tree), &path, &names)
+}
 
-const GROUPS: [Group; 3] = [
-    ("kinds", |name| !FaultKind::CLIENT_ONLY.contains(&name), |kind| kind),
-    ("at_leader", |name| FaultKind::AT_LEADER.contains(&name), |kind| FaultKind::AtLeader(Box::new(kind))),
-    ("at_clients", |name| FaultKind::AT_CLIENTS.contains(&name), |kind| FaultKind::AtClients(Box::new(kind))),
-];
-
-/// Resolves the fault kinds of a group. They are returned in the order of `FaultKind::KINDS`, regardless of
-/// their order in the file.
-fn resolve_kinds<'c>(
-    cx: &mut Context<'c>,
-    path: &Path,
-    names: &Names,
-    node: &'c Node,
-    allows: fn(&str) -> bool,
-) -> Vec<PlannedFault> {
-    if !expect_object(cx, path, node) {
-        return Vec::new();
+/// Resolves the entries of all groups, in the order of `Scope::ALL` and `FAULTS`, regardless of their order in the file.
+fn resolve_groups(mut plan: FieldReader<'_, '_>, path: &Path, names: &Names) -> Vec<RandomEntry> {
+    let groups = Scope::ALL.map(|scope| plan.optional_node(scope.field()));
+    if groups.iter().all(Option::is_none) {
+        plan.required_node(Scope::Any.field());
     }
-    let mut faults = Vec::new();
-    for (name, read) in FaultKind::KINDS.iter().filter(|(name, _)| allows(name)) {
-        let (path, Some(node)) = (path.field(name), node.field(name)) else { continue };
-        if !expect_object(cx, &path, node) {
-            continue;
+    let omit = plan.optional("omit").map(|RatioText(probability)| probability);
+    let mut entries = Vec::new();
+    for (scope, group) in Scope::ALL.into_iter().zip(groups) {
+        let path = path.field(scope.field());
+        let Some(group) = group.filter(|group| expect_object(plan.cx, &path, group)) else { continue };
+        let types = || FAULTS.iter().filter(|fault_type| fault_type.scopes.contains(&scope));
+        for fault_type in types() {
+            let path = path.field(fault_type.name);
+            if let Some(node) =
+                group.field(fault_type.name).filter(|node| expect_object(plan.cx, &path, node))
+            {
+                let fields = FieldReader::new(plan.cx, names, path, node);
+                entries.push(RandomEntry::Recurring(resolve_entry(fields, fault_type, scope, omit)));
+            }
         }
-        let mut fields = FieldReader::new(cx, names, path, node);
-        let mean_interval = fields.positive_duration("every");
-        let kind = read(&mut fields);
-        let mean_duration =
-            if kind.is_instantaneous() { VirtualDuration::ZERO } else { fields.positive_duration("lasting") };
-        fields.finish();
-        faults.push(PlannedFault { kind, mean_interval, mean_duration });
+        let Kind::Object(members) = &group.kind else { continue };
+        let known: Vec<&str> = types().map(|fault_type| fault_type.name).collect();
+        for member in members.iter().filter(|member| !known.contains(&&*member.key)) {
+            plan.cx.unknown_field(&path, member, &known);
+        }
+        if members.is_empty() {
+            plan.cx.schema_error(&path, "expected at least one fault type");
+        }
     }
-    let Kind::Object(members) = &node.kind else { return faults };
-    let known: Vec<&str> =
-        FaultKind::KINDS.iter().map(|(name, _)| *name).filter(|name| allows(name)).collect();
-    for member in members.iter().filter(|member| !known.contains(&&*member.key)) {
-        cx.unknown_field(path, member, &known);
+    plan.finish();
+    entries
+}
+
+fn resolve_entry(
+    mut fields: FieldReader<'_, '_>,
+    fault_type: &FaultType,
+    scope: Scope,
+    omit: Option<Ratio>,
+) -> RecurringFault {
+    let interval = if fields.optional_node("uptime").is_some() {
+        if fields.optional_node("every").is_some() {
+            fields.wrong("every", "`every` cannot be used with `uptime`\nhint: remove one of them");
+        }
+        Interval::Uptime(random_time(&mut fields, "uptime"))
+    } else {
+        Interval::Every(random_time(&mut fields, "every"))
+    };
+    let kind = (fault_type.random)(&mut fields);
+    let lasting = if fault_type.is_instantaneous {
+        Distribution::Exponential { mean: VirtualDuration::ZERO }
+    } else {
+        random_time(&mut fields, "lasting")
+    };
+    let nodes = eligible_nodes(&mut fields, fault_type, scope);
+    fields.finish();
+    RecurringFault { kind, scope, nodes, interval, lasting, omit }
+}
+
+/// Reads a distribution, or the mean of an exponential one.
+fn random_time(fields: &mut FieldReader<'_, '_>, field: &'static str) -> Distribution {
+    if !fields.optional_node(field).is_some_and(|node| matches!(node.kind, Kind::Object(_))) {
+        return Distribution::Exponential { mean: fields.positive_duration(field) };
     }
-    if members.is_empty() {
-        cx.schema_error(path, "expected at least one fault type");
+    let errors = fields.cx.error_count();
+    let distribution = fields.distribution(field);
+    if fields.cx.error_count() == errors && distribution.mean() <= 0.0 {
+        fields.wrong("", &format!("`{field}` must be greater than zero"));
     }
-    faults
+    distribution
+}
+
+fn eligible_nodes(
+    fields: &mut FieldReader<'_, '_>,
+    fault_type: &FaultType,
+    scope: Scope,
+) -> Option<Vec<NodeId>> {
+    fields.optional_node("nodes")?;
+    // The types that can be aimed at the leader are those that single out one node.
+    let picks_node = scope == Scope::Any && fault_type.scopes.contains(&Scope::Leader);
+    if !picks_node && !scope.is_independent() {
+        fields.wrong("", "this fault does not choose one node at random\nhint: remove `nodes`");
+    }
+    Some(fields.nodes())
 }
 
 fn expect_object(cx: &mut Context<'_>, path: &Path, node: &Node) -> bool {

@@ -52,10 +52,9 @@ fn resolve_round_trips(cx: &mut Context<'_>, path: &Path, regions: &mut Regions,
     let table_path = path.field("round_trips");
     if let Some(LatencyText(jitter)) = &raw.jitter {
         latency::validate(cx, &path.field("jitter"), jitter);
-        if raw.round_trips.is_none() {
-            cx.error(&path.field("jitter"), "`jitter` requires `round_trips`");
+        if raw.round_trips.is_some() {
+            regions.jitter = Some(jitter.clone());
         }
-        regions.jitter = Some(jitter.clone());
     }
     let Some(table) = &raw.round_trips else { return };
     let initial_errors = cx.error_count();

@@ -13,6 +13,7 @@ mod validator;
 use std::collections::BTreeSet;
 use std::fs;
 
+use anachron_world::{FAULTS, Scope};
 use serde_json::{Value, json};
 
 use self::validator::Validator;
@@ -77,7 +78,38 @@ fn samples(schema: &Value) -> Vec<(String, Value)> {
     for (kind, example) in examples("/$defs/fault-plan/properties/kinds/properties") {
         everything["fault_plan"]["kinds"][kind] = example;
     }
+    add_random_faults(&mut everything["fault_plan"]);
     samples
+}
+
+/// Adds every type of fault to each of its groups that lacks it. The independent ones use the optional fields.
+fn add_random_faults(plan: &mut Value) {
+    for fault in FAULTS {
+        for scope in fault.scopes {
+            let entry = &mut plan[scope.field()][fault.name];
+            if !entry.is_null() {
+                continue;
+            }
+            *entry = if scope.is_independent() {
+                json!({"uptime": "1s", "nodes": "a"})
+            } else {
+                json!({"every": "1s"})
+            };
+            if !fault.is_instantaneous {
+                entry["lasting"] = json!("5ms");
+            }
+            for (name, value) in fault.typical {
+                entry[name] = crate::Change::new(name, value).value;
+            }
+            for (name, value) in [("messages", json!("Vote")), ("wipe", json!(true))] {
+                if fault.parameters.contains(&name) {
+                    entry[name] = value;
+                }
+            }
+        }
+    }
+    plan["per_node"]["kill"]["lasting"] = json!({"constant": "5ms"});
+    plan["at_clients"]["session-expiry"] = json!({"uptime": "1s"});
 }
 
 /// Extracts the list of valid fields from an unknown-field error.
@@ -125,12 +157,12 @@ fn split_sample(mut sample: Value) -> Vec<(Value, String)> {
         part["faults"] = json!([fault]);
         parts.push((part, "/faults".to_owned()));
     }
-    for group in ["kinds", "at_leader", "at_clients"] {
+    for group in Scope::ALL.map(Scope::field) {
         let kinds = plan.as_ref().and_then(|plan| plan.get(group)).and_then(Value::as_object);
         for (number, (kind, settings)) in kinds.into_iter().flatten().enumerate() {
             let mut part = reduced.clone();
             let mut plan = plan.clone().expect("the fault kinds came from this plan");
-            for other in ["kinds", "at_leader", "at_clients"] {
+            for other in Scope::ALL.map(Scope::field) {
                 plan.as_object_mut().expect("a plan").remove(other);
             }
             plan[group] = json!({ kind: settings });
@@ -288,6 +320,8 @@ fn samples_cover_every_schema_field() {
     }
     let mut all = BTreeSet::new();
     validator::collect_properties(&schema, "#", &mut all);
+    // Every random fault has the field `nodes`, but only so that a fault on clients can explain why it is refused.
+    all.remove("#/$defs/recurring-moment/properties/nodes");
     let unused: Vec<_> = all.difference(&used).collect();
     assert!(unused.is_empty(), "no sample uses {unused:?}");
 }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use anachron_vocabulary::{Endpoint, Ratio, VirtualDuration};
-use anachron_world::{ClockSettings, DiskSettings, Link};
+use anachron_vocabulary::{Endpoint, Ratio};
+use anachron_world::{ClockSettings, DiskSettings, Link, RandomFaults};
 use serde_json::{Value as Json, json};
 
 use super::Object;
@@ -12,7 +12,7 @@ use super::quantity::{distribution, duration, ratio, signed};
 use crate::cluster::defaults;
 use crate::{Cluster, Network, Regions};
 
-pub(crate) fn to_json(cluster: &Cluster, clock_skew: Option<VirtualDuration>, names: &Names<'_>) -> Json {
+pub(crate) fn to_json(cluster: &Cluster, random_faults: &RandomFaults, names: &Names<'_>) -> Json {
     let is_numbered =
         cluster.nodes.iter().enumerate().all(|(index, name)| *name == format!("n{}", index + 1));
     let nodes = if is_numbered { json!(cluster.nodes.len()) } else { json!(cluster.nodes) };
@@ -33,7 +33,8 @@ pub(crate) fn to_json(cluster: &Cluster, clock_skew: Option<VirtualDuration>, na
         .with_unless(regions.is_empty(), "regions", regions)
         .with_unless(network.is_empty(), "network", network)
         .with_unless(clocks.is_empty(), "clocks", clocks)
-        .with_some("clock_skew", clock_skew.map(duration))
+        .with_some("clock_skew", random_faults.clock_skew().map(duration))
+        .with_some("clock_drift_ppm", random_faults.clock_drift_ppm())
         .with_unless(disk.is_empty(), "disk", disk)
         .into()
 }

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use anachron_vocabulary::{Endpoint, NodeId, VirtualTime};
-use anachron_world::{Fault, Field, ScheduledFault, UnsyncedTail};
+use anachron_world::{Fault, FaultView, Field, ScheduledFault, UnsyncedTail};
 use serde_json::{Value as Json, json};
 
 use super::names::{FIRST_FOLLOWER_ID, LEADER_ID, Names, REST_ID};
@@ -79,21 +79,20 @@ enum Targets {
 }
 
 fn action(fault: &Fault, names: &Names<'_>) -> Result<Action, WriteError> {
-    if fault.is_kill() {
-        let mut killed = fault.endpoints();
-        killed.dedup();
-        let targets = Targets::Nodes(names.endpoints(&killed));
-        return Ok(Action { kind: "kill", fields: Object::default(), end_field: Some("restart"), targets });
-    }
-    let parts = fault.parts();
-    let first = parts.first().ok_or_else(|| WriteError::new("cannot write a fault that has no target"))?;
+    let first =
+        fault.views().next().ok_or_else(|| WriteError::new("cannot write a fault that has no target"))?;
     let (kind, fields) = kind_and_fields(first)?;
-    if parts.iter().any(|part| {
+    if fault.views().any(|part| {
         kind_and_fields(part)
             .map_or(true, |(other_kind, other_fields)| other_kind != kind || other_fields.0 != fields.0)
     }) {
         return Err(WriteError::new("cannot write a fault whose parts differ in type or parameters"));
     }
+    let end_field = matches!(kind, "crash" | "crash-writing" | "crash-syncing" | "kill").then_some("restart");
+    let FaultView::Plain(first) = first else {
+        let targets: Vec<Endpoint> = fault.views().flat_map(FaultView::endpoints).collect();
+        return Ok(Action { kind, fields, end_field, targets: Targets::Nodes(names.endpoints(&targets)) });
+    };
     let targets = match first {
         Fault::Partition { groups } => {
             let group = |group: &Vec<Endpoint>| {
@@ -112,17 +111,20 @@ fn action(fault: &Fault, names: &Names<'_>) -> Result<Action, WriteError> {
                 let is_reverse = |part: &Fault| part.links() == Some([to, from]);
                 let links =
                     Object::default().with("from", names.endpoints(from)).with("to", names.endpoints(to));
-                Targets::Links(links.with_unless(!parts.get(1).is_some_and(is_reverse), "both_ways", true))
+                Targets::Links(links.with_unless(
+                    !fault.parts().get(1).is_some_and(is_reverse),
+                    "both_ways",
+                    true,
+                ))
             }
             None => Targets::Nodes(names.endpoints(&fault.endpoints())),
         },
     };
-    let end_field = matches!(kind, "crash" | "crash-writing" | "crash-syncing").then_some("restart");
     Ok(Action { kind, fields, end_field, targets })
 }
 
 /// Returns the type of a single fault and its fields other than the targets.
-fn kind_and_fields(fault: &Fault) -> Result<(&'static str, Object), WriteError> {
+fn kind_and_fields(fault: FaultView<'_>) -> Result<(&'static str, Object), WriteError> {
     let details = fault
         .details()
         .ok_or_else(|| WriteError::new("cannot write a fault that is nested in another fault"))?;

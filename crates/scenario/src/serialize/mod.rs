@@ -19,7 +19,7 @@ mod cluster;
 mod fault;
 pub(crate) mod layout;
 mod names;
-mod plan;
+pub(crate) mod plan;
 mod quantity;
 mod variant;
 
@@ -122,7 +122,7 @@ impl serde::Serialize for DurationText {
 fn first_difference(scenario: &Scenario, parsed: &Scenario) -> &'static str {
     match () {
         () if scenario.faults != parsed.faults => "faults",
-        () if scenario.fault_plan != parsed.fault_plan => "fault plan",
+        () if scenario.random_faults() != parsed.random_faults() => "fault plan",
         () if scenario.cluster != parsed.cluster => "links, clocks or disks",
         () if scenario.clients != parsed.clients => "clients",
         () if scenario.keys != parsed.keys => "keys",
@@ -140,8 +140,9 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
     let text = |text: &Option<String>| text.clone();
     let faults: Vec<Json> =
         scenario.faults.iter().map(|fault| fault::to_json(fault, &names)).collect::<Result<_, _>>()?;
-    let (fault_plan, clock_skew) = plan::split_clock_skew(scenario.fault_plan.clone());
-    let fault_plan = fault_plan.map(|plan| plan::to_json(&plan, scenario)).transpose()?;
+    let random_faults = scenario.random_faults();
+    let fault_plan =
+        random_faults.has_recurring().then(|| plan::to_json(&random_faults, scenario)).transpose()?;
     let variants: Vec<Json> =
         scenario.variants.iter().map(|variant| variant::to_json(variant, scenario, &names)).collect();
     let in_practice: Vec<Json> = scenario
@@ -171,7 +172,7 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         .with("model", scenario.model.name())
         .with_some("initial", initial(scenario))
         .with_unless(!with_keys, "keys", scenario.keys.clone())
-        .with("cluster", cluster::to_json(&scenario.cluster, clock_skew, &names))
+        .with("cluster", cluster::to_json(&scenario.cluster, &random_faults, &names))
         .with("clients", client::to_json(scenario, &names))
         .with_unless(faults.is_empty(), "faults", faults)
         .with_some("fault_plan", fault_plan)
@@ -180,7 +181,7 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         .with_unless(scenario.afterwards == Recovery::default(), "afterwards", recovery(&scenario.afterwards))
         .with("variants", variants)
         .with_unless(presets.is_empty(), "settings", presets);
-    file.0.extend(Extension::of(scenario).fields().into_iter().filter(|(name, _)| name != "clients"));
+    file.0.extend(Extension::of(scenario).top_level_fields());
     Ok(file.into())
 }
 

@@ -1,63 +1,63 @@
 //! Serializes the fault plan.
 
-use anachron_vocabulary::{Ratio, VirtualDuration, VirtualTime};
-use anachron_world::{FaultKind, FaultPlan, PlannedFault};
-use serde_json::Value as Json;
+use anachron_vocabulary::VirtualTime;
+use anachron_world::{Distribution, Interval, RandomEntry, RandomFaults, Scope};
+use serde_json::{Map, Value as Json, json};
 
 use super::fault::fields;
-use super::quantity::{duration, ratio, time};
+use super::quantity::{distribution, duration, ratio, time};
 use super::{Object, WriteError};
 use crate::Scenario;
 
-/// Separates a plan from its clock skew, which a file lists under `cluster`.
-pub(crate) fn split_clock_skew(plan: Option<FaultPlan>) -> (Option<FaultPlan>, Option<VirtualDuration>) {
-    let Some(mut plan) = plan else { return (None, None) };
-    let Some(max) = plan.kinds.last().and_then(PlannedFault::as_clock_skew) else {
-        return (Some(plan), None);
-    };
-    plan.kinds.pop();
-    ((!plan.kinds.is_empty()).then_some(plan), Some(max))
+pub(crate) fn to_json(plan: &RandomFaults, scenario: &Scenario) -> Result<Json, WriteError> {
+    let node_count = u16::try_from(scenario.cluster.nodes.len()).unwrap_or(u16::MAX);
+    let mut object = Object::default()
+        .with_unless(plan.from == VirtualTime::ZERO, "from", time(plan.from))
+        .with_unless(plan.until.0 == scenario.duration.0, "until", time(plan.until))
+        .with_some("max_down", plan.max_down.filter(|&limit| !plan.is_default_max_down(limit, node_count)))
+        .with_unless(plan.max_crashed == node_count, "max_crashed", plan.max_crashed);
+    object.0.extend(write_groups(&plan.entries, &scenario.cluster.nodes)?);
+    Ok(object.into())
 }
 
-pub(crate) fn to_json(plan: &FaultPlan, scenario: &Scenario) -> Result<Json, WriteError> {
-    let FaultPlan { kinds, from, until, max_nodes_down, max_nodes_crashed } = plan;
-    let mut groups = [Object::default(), Object::default(), Object::default()];
-    let mut omit: Option<Ratio> = None;
-    for PlannedFault { kind, mean_interval, mean_duration } in kinds {
-        let kind = match kind {
-            FaultKind::Sometimes(probability, kind) => {
-                omit = Some(*probability);
-                &**kind
-            }
-            kind => kind,
-        };
-        let (group, kind) = match kind {
-            FaultKind::AtLeader(kind) => (1, &**kind),
-            FaultKind::AtClients(kind) => (2, &**kind),
-            kind => (0, kind),
-        };
-        let details = kind
+/// Returns the groups of the recurring faults among `entries`, and their probability of being omitted.
+pub(crate) fn write_groups(
+    entries: &[RandomEntry],
+    node_names: &[String],
+) -> Result<Map<String, Json>, WriteError> {
+    let mut groups = Scope::ALL.map(|_| Object::default());
+    let mut omit = None;
+    for entry in entries {
+        let RandomEntry::Recurring(fault) = entry else { continue };
+        let (name, parameters) = fault
+            .kind
             .details()
             .ok_or_else(|| WriteError::new("cannot write a random fault that is nested in another one"))?;
-        let mut entry = Object::default().with("every", duration(*mean_interval)).with_unless(
-            kind.is_instantaneous(),
-            "lasting",
-            duration(*mean_duration),
-        );
-        entry.0.extend(fields(&details.1).0);
-        groups[group].0.insert(details.0.to_owned(), entry.into());
+        let object = match &fault.interval {
+            Interval::Every(every) => Object::default().with("every", random_time(every)),
+            Interval::Uptime(uptime) => Object::default().with("uptime", random_time(uptime)),
+        };
+        let nodes: Option<Json> =
+            fault.nodes.as_ref().map(|nodes| nodes.iter().map(|node| &*node_names[node.index()]).collect());
+        let mut object = object
+            .with_unless(fault.kind.is_instantaneous(), "lasting", random_time(&fault.lasting))
+            .with_some("nodes", nodes);
+        object.0.extend(fields(&parameters).0);
+        groups[fault.scope as usize].0.insert(name.to_owned(), object.into());
+        omit = fault.omit.or(omit);
     }
-    let node_count = u16::try_from(scenario.cluster.nodes.len()).unwrap_or(u16::MAX);
-    let [kinds, at_leader, at_clients] = groups;
-    let has_targeted = !at_leader.is_empty() || !at_clients.is_empty();
-    Ok(Object::default()
-        .with_unless(*from == VirtualTime::ZERO, "from", time(*from))
-        .with_unless(until.0 == scenario.duration.0, "until", time(*until))
-        .with_unless(*max_nodes_down == node_count.saturating_sub(1) / 2, "max_down", *max_nodes_down)
-        .with_unless(*max_nodes_crashed == node_count, "max_crashed", *max_nodes_crashed)
-        .with_some("omit", omit.map(ratio))
-        .with_unless(kinds.is_empty() && has_targeted, "kinds", kinds)
-        .with_unless(at_leader.is_empty(), "at_leader", at_leader)
-        .with_unless(at_clients.is_empty(), "at_clients", at_clients)
-        .into())
+    let mut object = Object::default().with_some("omit", omit.map(ratio));
+    for (scope, group) in Scope::ALL.into_iter().zip(groups) {
+        object = object.with_unless(group.is_empty(), scope.field(), group);
+    }
+    Ok(object.0)
+}
+
+/// Serializes a time of a plan, in which a plain duration is the mean of an exponential distribution.
+fn random_time(time: &Distribution) -> Json {
+    match time {
+        Distribution::Exponential { mean } => duration(*mean).into(),
+        Distribution::Constant(length) => json!({"constant": duration(*length)}),
+        other => distribution(other),
+    }
 }

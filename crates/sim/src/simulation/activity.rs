@@ -3,13 +3,13 @@
 //! The simulator reports an [`Occasion`] wherever a fault could make a difference. Only the active faults that have not acted yet
 //! are compared with it, so most of a run pays for one test of an empty list.
 
-use anachron_node::IgnoredCommand;
+use anachron_node::{ClockReads, IgnoredCommand};
 use anachron_trace::{Activity, Idle, Loss};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualTime};
 
 use super::Simulation;
 use crate::replicas::Replicas;
-use crate::{Distribution, Environment, Fault};
+use crate::{Distribution, Environment, Fault, FaultView};
 
 /// An event that a fault may have caused or changed.
 #[derive(Clone, Copy)]
@@ -42,11 +42,21 @@ pub(super) enum Occasion<'a> {
 /// The time at which a fault or command first acted, or else why it has not acted so far.
 type Status = Result<VirtualTime, Idle>;
 
+/// A clock that a fault has changed. The error remains after the fault, so any later read counts.
+struct UnreadClock {
+    fault: usize,
+    node: NodeId,
+}
+
 pub(super) struct ActivityLog {
     faults: Vec<Status>,
     commands: Vec<Status>,
     /// The active faults that have not acted yet.
     watched: Vec<usize>,
+    /// The steps, which change only a wall clock.
+    unread_steps: Vec<UnreadClock>,
+    /// The drifts and freezes, which change both clocks and the timers.
+    unread_rates: Vec<UnreadClock>,
     message_types: Vec<String>,
     /// Whether a client had operations left when the workload ended.
     pub(super) is_workload_unfinished: bool,
@@ -62,6 +72,8 @@ impl ActivityLog {
             faults: env.faults.iter().map(|scheduled| initial(&scheduled.fault)).collect(),
             commands: vec![Err(Idle::NodeDown); env.operator.len()],
             watched: Vec::new(),
+            unread_steps: Vec::new(),
+            unread_rates: Vec::new(),
             message_types: Vec::new(),
             is_workload_unfinished: false,
         }
@@ -83,8 +95,46 @@ impl ActivityLog {
 impl Simulation<'_> {
     /// Starts watching the fault at `index`, which is about to begin.
     pub(super) fn watch_fault(&mut self, index: usize) {
-        if !self.compare(index, Occasion::Start) {
-            self.activity.watched.push(index);
+        if self.compare(index, Occasion::Start) {
+            return;
+        }
+        for view in self.faults[index].fault.views() {
+            match view {
+                // The final probes restart such a node, but its reads then come too late.
+                FaultView::Plain(
+                    Fault::ClockStep { node, .. }
+                    | Fault::ClockDrift { node, .. }
+                    | Fault::ClockFreeze { node },
+                ) if self.is_down_for_good(*node) => {}
+                FaultView::Plain(&Fault::ClockStep { node, .. }) => {
+                    self.activity.unread_steps.push(UnreadClock { fault: index, node });
+                }
+                FaultView::Plain(&(Fault::ClockDrift { node, .. } | Fault::ClockFreeze { node })) => {
+                    self.activity.unread_rates.push(UnreadClock { fault: index, node });
+                }
+                _ if self.activity.watched.last() == Some(&index) => {}
+                _ => self.activity.watched.push(index),
+            }
+        }
+    }
+
+    /// Returns whether a clock fault is waiting for its clock to be read.
+    #[inline]
+    pub(crate) fn is_watching_clocks(&self) -> bool {
+        !self.activity.unread_steps.is_empty() || !self.activity.unread_rates.is_empty()
+    }
+
+    /// Records which clock faults a node's last step has noticed.
+    pub(crate) fn note_clock_reads(&mut self, node: NodeId, reads: &ClockReads) {
+        let ActivityLog { faults, unread_steps, unread_rates, .. } = &mut self.activity;
+        let timers = &self.processes[node.index()].timers;
+        let rates = unread_rates.extract_if(.., |clock| {
+            let is_timed = self.active_faults[clock.fault] && timers.is_any_set();
+            clock.node == node && (reads.has_wall() || reads.has_monotonic() || is_timed)
+        });
+        let steps = reads.has_wall().then(|| unread_steps.extract_if(.., |clock| clock.node == node));
+        for clock in rates.chain(steps.into_iter().flatten()) {
+            faults[clock.fault] = faults[clock.fault].or(Ok(self.now));
         }
     }
 
@@ -117,10 +167,13 @@ impl Simulation<'_> {
 
     /// Updates the status of the fault at `index`, and returns whether it has acted.
     fn compare(&mut self, index: usize, occasion: Occasion<'_>) -> bool {
-        for part in self.faults[index].fault.parts() {
-            let effect = match occasion {
-                Occasion::Start => self.effect_at_start(part),
-                _ => effect(part, occasion),
+        for view in self.faults[index].fault.views() {
+            let effect = match (view, occasion) {
+                (FaultView::Kill(_), _) => Ok(()),
+                (FaultView::PauseClient(&paused), Occasion::HeldBack(client)) if paused == client => Ok(()),
+                (FaultView::PauseClient(_), _) => Err(Idle::NoInput),
+                (FaultView::Plain(part), Occasion::Start) => self.effect_at_start(part),
+                (FaultView::Plain(part), _) => effect(part, occasion),
             };
             let status = &mut self.activity.faults[index];
             match effect {
@@ -137,7 +190,6 @@ impl Simulation<'_> {
     /// Returns whether starting a fault has an effect, or else what it is waiting for.
     fn effect_at_start(&self, fault: &Fault) -> Result<(), Idle> {
         match fault {
-            _ if fault.paused_client().is_some() => Err(Idle::NoInput),
             _ if is_zero(fault) => Err(Idle::Zero),
             Fault::SlowMessages { .. } => Err(Idle::NoSuchMessage),
             Fault::Partition { .. } | Fault::Isolate { .. } => Err(Idle::NoMessage),
@@ -155,11 +207,16 @@ impl Simulation<'_> {
             | Fault::FailingWrite { .. }
             | Fault::SlowDisk { .. }
             | Fault::LyingSync { .. } => Err(Idle::NoDiskAccess),
-            // Replicas read their clocks unobserved, so a change counts unless the node never runs again.
             Fault::ClockStep { node, .. } | Fault::ClockDrift { node, .. } | Fault::ClockFreeze { node }
                 if self.is_down_for_good(*node) =>
             {
                 Err(Idle::NodeDown)
+            }
+            Fault::ClockStep { .. } => Err(Idle::WallClockUnread),
+            Fault::ClockDrift { node, .. } | Fault::ClockFreeze { node }
+                if !self.processes[node.index()].timers.is_any_set() =>
+            {
+                Err(Idle::ClocksUnread)
             }
             _ => Ok(()),
         }
@@ -167,12 +224,12 @@ impl Simulation<'_> {
 
     /// Returns whether a node stays down for the rest of the history.
     fn is_down_for_good(&self, node: NodeId) -> bool {
-        let is_crash = |part: &Fault| matches!(part, Fault::Crash { node: target, .. } if *target == node);
+        let is_crash = |view: FaultView<'_>| view.downed_node() == Some(node);
         let mut faults = self.faults.iter().zip(&self.active_faults);
         !self.processes[node.index()].is_up
             && !self.settings.final_reads
             && faults.any(|(other, &is_active)| {
-                is_active && other.until.is_none() && other.fault.parts().iter().any(is_crash)
+                is_active && other.until.is_none() && other.fault.views().any(is_crash)
             })
     }
 
@@ -196,16 +253,18 @@ impl Simulation<'_> {
             Err(Idle::NoLeader) if is_leaderless => Some(Idle::Leaderless),
             Err(reason) => Some(reason),
         };
-        let is_unnoticed = |part: &Fault| matches!(part, Fault::LyingSync { node } if self.processes[node.index()].incarnation == 1);
+        let is_unnoticed = |view: FaultView<'_>| matches!(view, FaultView::Plain(Fault::LyingSync { node }) if self.processes[node.index()].incarnation == 1);
         let mut activity = Activity::default();
         activity.faults.reserve_exact(self.faults.len());
         for (&status, scheduled) in self.activity.faults.iter().zip(self.faults.iter()) {
             let idle = match status {
+                // Starting earlier would not help if the strategy does not use the clock.
+                Err(reason @ (Idle::WallClockUnread | Idle::ClocksUnread)) => Some(reason),
                 // A fault that starts after the workload has nothing to act on, whatever it was waiting for.
                 Err(_) if scheduled.at > end && scheduled.at.0 < self.env.duration.0 => {
                     Some(Idle::StartedLate)
                 }
-                Ok(_) if scheduled.fault.parts().iter().all(is_unnoticed) => Some(Idle::NoRestart),
+                Ok(_) if scheduled.fault.views().all(is_unnoticed) => Some(Idle::NoRestart),
                 _ => conclude(status),
             };
             activity.late_faults += u64::from(idle.is_none() && status.is_ok_and(|time| time > end));
@@ -225,7 +284,6 @@ fn effect(fault: &Fault, occasion: Occasion<'_>) -> Result<(), Idle> {
         false => Err(Idle::NotStarted),
     };
     match (fault, occasion) {
-        (_, Occasion::HeldBack(client)) if fault.paused_client() == Some(&client) => Ok(()),
         (
             Fault::Partition { .. } | Fault::Isolate { .. } | Fault::Cut { .. } | Fault::Flapping { .. },
             Occasion::Arrived(link, loss),

@@ -60,7 +60,8 @@ impl Simulation<'_> {
                 let client = Endpoint::Client(ClientId::from_index(index));
                 let (id, transit) = self.send_client_message(client, Endpoint::Node(node), &*request);
                 self.trace_request(id, node, &request);
-                self.queue.push(
+                self.queue_arrival(
+                    (client, Endpoint::Node(node)),
                     transit.arrival,
                     SimEvent::Request {
                         to: node,

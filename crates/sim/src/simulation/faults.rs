@@ -1,6 +1,6 @@
 //! Implements fault injection: updates nodes, disks, clocks and links when a fault begins or ends.
 //!
-//! The effects of an active fault are implemented in `network.rs` for links, `bandwidth.rs` for throttling,
+//! The effects of an active fault are implemented in `network.rs` for links, `simulation/throttling.rs` for throttling,
 //! `simulation/steps.rs` for writes and syncs, `simulation/busy.rs` for processing time, and
 //! [`Simulation::defer`] for pauses.
 
@@ -12,7 +12,7 @@ use crate::journal::Corruption;
 use crate::process::AfterSync;
 use crate::replicas::Replicas;
 use crate::timers::Timers;
-use crate::{Fault, UnsyncedTail};
+use crate::{Fault, FaultView, UnsyncedTail};
 
 /// Returns whether a fault is implemented by [`Network::apply_faults`](crate::network::Network::apply_faults).
 fn is_network_fault(fault: &Fault) -> bool {
@@ -52,7 +52,7 @@ impl Simulation<'_> {
         if is_observed {
             let event = if begins {
                 // Timelines omit a fault if the rows of its nodes show it, but those do not show a client.
-                let pauses_client = fault.parts().iter().any(|part| part.paused_client().is_some());
+                let pauses_client = fault.views().any(|view| matches!(view, FaultView::PauseClient(_)));
                 EventKind::FaultBegins {
                     fault: index,
                     label: self.faults[index].label.clone(),
@@ -65,22 +65,18 @@ impl Simulation<'_> {
             };
             self.observe_at(TraceLevel::Invariants, || event);
         }
-        if fault.is_kill() {
-            for node in fault.nodes() {
-                self.set_crashed(replicas, node, None, false, begins);
-            }
-            return;
-        }
         let mut is_network_updated = false;
-        for part in fault.parts() {
-            // One update of the network covers all parts, such as both directions of a link.
-            let affects_network = is_network_fault(part);
-            if let Some(&client) = part.paused_client() {
-                self.set_client_paused(client, begins);
-            } else if !(affects_network && is_network_updated) {
-                self.apply_fault(replicas, part, begins);
+        for view in fault.views() {
+            match view {
+                FaultView::Kill(node) => self.set_crashed(replicas, node, None, false, begins),
+                FaultView::PauseClient(&client) => self.set_client_paused(client, begins),
+                // One update of the network covers all parts, such as both directions of a link.
+                FaultView::Plain(part) if is_network_updated && is_network_fault(part) => {}
+                FaultView::Plain(part) => {
+                    self.apply_fault(replicas, part, begins);
+                    is_network_updated |= is_network_fault(part);
+                }
             }
-            is_network_updated |= affects_network;
         }
         if begins && fault.is_instantaneous() {
             self.active_faults[index] = false;
@@ -279,16 +275,6 @@ impl Simulation<'_> {
             }
         }
         self.reschedule_timers(node);
-    }
-
-    /// Starts or ends a fault that limits the bandwidth of links.
-    fn throttle(&mut self, from: &[Endpoint], to: &[Endpoint], bytes_per_second: u32, begins: bool) {
-        for (from, to) in from.iter().flat_map(|from| to.iter().map(move |to| (*from, *to))) {
-            let link = (self.network.endpoint_index(from), self.network.endpoint_index(to));
-            if from != to {
-                self.throttled_links.update_limit(link, bytes_per_second, begins);
-            }
-        }
     }
 
     /// Starts or ends a fault that [crashes](Self::crash) a node.

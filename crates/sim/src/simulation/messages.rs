@@ -2,7 +2,7 @@
 
 use anachron_node::{Answer, Refusal, Request};
 use anachron_trace::{Endpoint, EventKind, Loss, MessageId, TraceLevel};
-use anachron_vocabulary::{ClientId, Interactive, NodeId, Operation, VirtualTime};
+use anachron_vocabulary::{ClientId, Interactive, NodeId, Operation};
 use std::hash::Hash;
 
 use super::{Occasion, SimEvent, Simulation};
@@ -188,16 +188,6 @@ impl Simulation<'_> {
         (self.next_message_id(), transit)
     }
 
-    /// Returns the departure time of a message that is sent now. It is later than now only on a throttled
-    /// link.
-    #[inline]
-    fn departure(&mut self, sender: usize, receiver: usize, size: impl FnOnce() -> u64) -> VirtualTime {
-        if self.throttled_links.is_empty() {
-            return self.now;
-        }
-        self.throttled_links.transmit(self.now, (sender, receiver), size())
-    }
-
     /// Counts a message as sent and returns its ID.
     #[inline]
     pub(super) fn next_message_id(&mut self) -> MessageId {
@@ -289,20 +279,21 @@ impl Simulation<'_> {
             self.statistics.duplicated += 1;
             self.trace_duplicate(replicas, id, from, to, message);
             let message = replicas.clone_message(message);
-            self.queue
-                .push(arrival, SimEvent::Message { from, to, drop_sample, deferred: false, id, message });
+            let event = SimEvent::Message { from, to, drop_sample, deferred: false, id, message };
+            if self.network.delivers_duplicates_at(from, to, arrival) {
+                self.queue.push(arrival, event);
+            } else {
+                self.queue_arrival(link, arrival, event);
+            }
         }
         let id = self.next_message_id();
         self.trace_sent(replicas, id, from, to, message);
         let Transit { arrival, drop_sample } = transit;
-        self.queue.push_with(arrival, || SimEvent::Message {
-            from,
-            to,
-            drop_sample,
-            deferred: false,
-            id,
-            message,
-        });
+        self.queue_arrival(
+            link,
+            arrival,
+            SimEvent::Message { from, to, drop_sample, deferred: false, id, message },
+        );
     }
 
     pub(crate) fn respond(&mut self, from: NodeId, response: Box<Response>) {
@@ -334,6 +325,7 @@ impl Simulation<'_> {
         let (id, transit) = self.send_client_message(Endpoint::Node(from), Endpoint::Client(client), result);
         self.trace_response(id, from, *request_id, result);
         let Transit { arrival, drop_sample } = transit;
-        self.queue.push(arrival, SimEvent::Response { from, drop_sample, id, response });
+        let link = (Endpoint::Node(from), Endpoint::Client(client));
+        self.queue_arrival(link, arrival, SimEvent::Response { from, drop_sample, id, response });
     }
 }

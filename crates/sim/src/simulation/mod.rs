@@ -39,6 +39,7 @@ mod leases;
 mod messages;
 mod steps;
 mod stream_pools;
+mod throttling;
 mod tracing;
 
 use activity::{ActivityLog, Occasion};

@@ -414,7 +414,7 @@ impl Simulation<'_> {
             self.observe_at(TraceLevel::State, || EventKind::Facts { node, changed });
         }
         for fact in std::mem::take(&mut self.step_facts) {
-            self.observe_at(TraceLevel::State, || EventKind::Facts { node, changed: fact.into_changes() });
+            self.observe_at(TraceLevel::State, || EventKind::step_fact(node, fact));
         }
     }
 }

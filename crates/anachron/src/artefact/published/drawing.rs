@@ -5,16 +5,16 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
 use super::Figure;
-use crate::scenarios::Source;
+use crate::scenarios::{Change, Source};
 use crate::sweeps::{Error, Limits, Options, Parameter, PlotFiles, PlotStyle, Sweep};
 
 const RATE: &str = "clients.users.workload.rate";
-const DEFAULT_SEEDS: u64 = 5;
 
 /// A sweep of a built-in scenario, and how to plot it.
 pub struct Drawing {
     scenario: &'static str,
-    parameters: &'static [(&'static str, &'static [u32])],
+    seeds: u64,
+    parameters: &'static [(&'static str, &'static [&'static str])],
     metrics: &'static [&'static str],
     versus: Option<&'static str>,
 }
@@ -22,20 +22,36 @@ pub struct Drawing {
 const DRAWINGS: &[Drawing] = &[
     Drawing {
         scenario: "leader-saturation",
-        parameters: &[(RATE, &[100, 300, 500, 700, 800, 900, 950, 980, 1000])],
+        seeds: 5,
+        parameters: &[(RATE, &["100", "300", "500", "700", "800", "900", "950", "980", "1000"])],
         metrics: &["latency.write.ok.mean", "throughput"],
         versus: Some("throughput"),
     },
     Drawing {
         scenario: "metastable-retries",
-        parameters: &[(RATE, &[280, 100])],
+        seeds: 5,
+        parameters: &[(RATE, &["280", "100"])],
         metrics: &["every-1s:throughput"],
+        versus: None,
+    },
+    Drawing {
+        scenario: "quorum-availability",
+        seeds: 20,
+        parameters: &[
+            ("cluster.nodes", &["3", "5", "7"]),
+            ("quorum", &["read-one", "majority", "write-all"]),
+        ],
+        metrics: &["completed"],
         versus: None,
     },
 ];
 
-const LABELS: [(&str, &str); 2] =
-    [("throughput", "Successful operations per second"), ("latency.write.ok.mean", "Mean latency")];
+const LABELS: [(&str, &str); 4] = [
+    ("throughput", "Successful operations per second"),
+    ("latency.write.ok.mean", "Mean latency"),
+    ("completed", "Availability"),
+    ("cluster.nodes", "Nodes"),
+];
 
 impl Drawing {
     /// Returns the plots of these figures' scenarios.
@@ -59,11 +75,13 @@ impl Drawing {
     ) -> Result<Option<PathBuf>, Error> {
         let source = Source::load(self.scenario)?;
         let options = Options {
-            seeds: Some(0..seeds.unwrap_or(DEFAULT_SEEDS)),
+            seeds: Some(0..seeds.unwrap_or(self.seeds)),
             parameters: self
                 .parameters
                 .iter()
-                .map(|(path, values)| Parameter::new(path, values.iter().copied()))
+                .map(|(path, values)| {
+                    Parameter::new(path, values.iter().map(|value| Change::new(path, value).value))
+                })
                 .collect(),
             metrics: self.metrics.iter().map(|&name| name.to_owned()).collect(),
             limits,

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use anachron_vocabulary::{Endpoint, NodeId, VirtualTime};
-use anachron_world::{Fault, ScheduledFault};
+use anachron_world::{Fault, FaultView, ScheduledFault};
 use serde_json::Value as Json;
 
 use super::replicas::{Access, Breach, Observations, Rule, Snapshot, abbreviate};
@@ -41,10 +41,11 @@ pub(super) fn check(observations: &Observations<'_>) -> Result<Option<Breach>, &
 fn is_up(observations: &Observations<'_>, node: NodeId, time: VirtualTime) -> bool {
     let run = observations.run;
     let stops_node = |scheduled: &ScheduledFault| {
-        scheduled.fault.parts().iter().any(|fault| match fault {
-            Fault::Crash { node: crashed, .. } => *crashed == node,
-            Fault::Isolate { alone } => scheduled.until.is_none() && alone.contains(&Endpoint::Node(node)),
-            _ => false,
+        scheduled.fault.views().any(|fault| match fault {
+            FaultView::Plain(Fault::Isolate { alone }) => {
+                scheduled.until.is_none() && alone.contains(&Endpoint::Node(node))
+            }
+            _ => fault.downed_node() == Some(node),
         })
     };
     let faults = run.run.settled_faults.as_ref().unwrap_or(&run.environment.faults);

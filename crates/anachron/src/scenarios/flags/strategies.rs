@@ -2,29 +2,12 @@
 
 use anachron_experiment::campaign::mode_options;
 use anachron_experiment::strategy::mode::Cluster;
-use anachron_experiment::strategy::{Mode, StrategyEntry, modes_in};
+use anachron_experiment::strategy::{Mode, StrategyEntry, modes_in, names};
+use anachron_scenario::Strategy;
 use serde_json::{Value as Json, json};
 
 use super::{DEFAULT_NODES, normalize};
 use crate::scenarios::{Error, Source, did_you_mean};
-use crate::sweeps::rename_nodes;
-
-/// The strategy or mode that other common names stand for.
-const ALIASES: [(&[&str], &str); 13] = [
-    (&["primary-backup", "leader-follower", "leader", "async"], "single-leader"),
-    (&["sync"], "single-leader-synchronous"),
-    (&["isr", "in-sync"], "in-sync-replicas"),
-    (&["multi-master"], "multi-leader"),
-    (&["lww", "last-write-wins", "last-writer-wins", "wall-clock"], "multi-leader-wall-clock"),
-    (&["lamport-clock", "lamport-timestamp"], "lamport"),
-    (&["version-vector", "vector-clock", "dynamo"], "leaderless"),
-    (&["quorum"], "lamport-majorities"),
-    (&["total-order-broadcast", "atomic-broadcast", "tob"], "total-order"),
-    (&["consensus"], "raft"),
-    (&["paxos", "multipaxos"], "multi-paxos"),
-    (&["vr", "vsr"], "viewstamped"),
-    (&["lock", "lease"], "lease-lock"),
-];
 
 /// What one name selects.
 pub(super) struct Choice {
@@ -39,31 +22,15 @@ pub(super) struct Choice {
 impl Choice {
     /// Returns a variant's `strategy` for the mode, on `size` replicas or lock servers.
     pub(super) fn strategy(&self, size: u16, nodes: &[String]) -> Json {
-        let mut options = rename_nodes(mode_options(self.mode, size), nodes);
-        // A sweep may vary the number of nodes.
-        if matches!(self.entry.name, "lamport" | "leaderless") && self.mode.options.contains("$majority") {
-            options["r"] = "quorum".into();
-            options["w"] = "quorum".into();
-        }
-        json!({"name": self.entry.name, "options": options})
+        json!({"name": self.entry.name, "options": names::options(self.entry, self.mode, size, nodes)})
     }
 }
 
 /// Resolves the names of strategies and modes, and their aliases. Drops repetitions.
 pub(super) fn choose(table: &'static [StrategyEntry], typed: &[String]) -> Result<Vec<Choice>, Error> {
-    let exact = |name: &str| {
-        let strategy = table.iter().find(|entry| entry.name == name).map(|entry| (entry, None));
-        strategy.or_else(|| {
-            modes_in(table).find(|(_, mode)| mode.name == name).map(|(entry, mode)| (entry, Some(mode)))
-        })
-    };
-    let resolve = |name: &str| {
-        exact(name).or_else(|| exact(ALIASES.iter().find(|(aliases, _)| aliases.contains(&name))?.1))
-    };
     let mut choices: Vec<Choice> = Vec::new();
     for name in expand(table, typed) {
-        let found = ["", "s", "-replication"].iter().find_map(|suffix| resolve(name.strip_suffix(suffix)?));
-        let (entry, mode) = found.ok_or_else(|| unknown(table, &name))?;
+        let (entry, mode) = names::find(table, &name).ok_or_else(|| unknown(table, &name))?;
         if choices.iter().all(|choice| choice.name != name) {
             choices.push(Choice {
                 name,
@@ -94,7 +61,7 @@ fn unknown(table: &[StrategyEntry], name: &str) -> Error {
     let mut known: Vec<&str> = table.iter().map(|entry| entry.name).collect();
     let strategies = known.join(", ");
     known.extend(modes_in(table).map(|(_, mode)| mode.name));
-    known.extend(ALIASES.iter().flat_map(|(aliases, _)| *aliases));
+    known.extend(names::ALIASES.iter().flat_map(|(aliases, _)| *aliases));
     Error::Flag(format!(
         "unknown strategy `{name}`{}\nhint: the strategies are {strategies}\nhint: a mode is also accepted; run `anachron list --modes` to see them",
         did_you_mean(name, &known),
@@ -125,13 +92,7 @@ pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> R
         } else {
             let choice = choose(source.strategies, std::slice::from_ref(name))?.remove(0);
             let first = &file["variants"][0];
-            let size = match choice.mode.cluster {
-                Cluster::Alike => nodes.len() as u64,
-                Cluster::Locks => first["strategy"]["options"]["lock_nodes"]
-                    .as_u64()
-                    .unwrap_or(nodes.len().saturating_sub(3) as u64),
-            };
-            let size = u16::try_from(size).unwrap_or(u16::MAX);
+            let size = names::mode_size(choice.mode, first["strategy"]["options"].get("lock_nodes"), nodes);
             variant["name"] = choice.name.as_str().into();
             variant["strategy"] =
                 if choice.names_mode { choice.strategy(size, nodes) } else { choice.entry.name.into() };
@@ -146,4 +107,17 @@ pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> R
         }
     }
     Ok(variants.into())
+}
+
+/// Returns the modes that a variant may be running: those of its strategy that make no other choice between named alternatives.
+pub(super) fn possible_modes(table: &[StrategyEntry], strategy: &Strategy) -> Vec<&'static Mode> {
+    let Some(entry) = table.iter().find(|entry| entry.name == strategy.name) else { return Vec::new() };
+    let is_possible = |mode: &&Mode| {
+        let options = mode_options(mode, DEFAULT_NODES);
+        entry.options.iter().filter(|doc| doc.values.starts_with('"')).all(|doc| {
+            let chosen = strategy.options.get(doc.name).and_then(Json::as_str).unwrap_or(doc.default);
+            options[doc.name].as_str().is_none_or(|value| value == chosen)
+        })
+    };
+    entry.campaign_modes().iter().filter(is_possible).collect()
 }

@@ -9,9 +9,16 @@ use super::{change, duration_text, micros};
 /// The longest latency for which the defaults leave a safe margin, in microseconds.
 const MAX_DEFAULT_LATENCY: u64 = 20_000;
 
-/// Returns the changes that scale every duration among the variants' active options to `latency` microseconds.
-pub(super) fn changes(scenario: &Scenario, latency: u64) -> Vec<Change> {
-    let factor = latency.div_ceil(MAX_DEFAULT_LATENCY);
+/// The same for workers that take a lease for each update. They need twelve message delays within one lease.
+const MAX_LEASE_LATENCY: u64 = 12_000;
+
+/// Returns the factor by which timeouts, leases and faults are stretched at a latency of `latency` microseconds.
+pub(super) fn time_scale(latency: u64, has_short_leases: bool) -> u64 {
+    latency.div_ceil(if has_short_leases { MAX_LEASE_LATENCY } else { MAX_DEFAULT_LATENCY }).max(1)
+}
+
+/// Returns the changes that multiply every duration among the variants' active options by `factor`.
+pub(super) fn changes(scenario: &Scenario, factor: u64) -> Vec<Change> {
     let mut changes = Vec::new();
     if factor <= 1 {
         return changes;
@@ -33,7 +40,7 @@ pub(super) fn changes(scenario: &Scenario, latency: u64) -> Vec<Change> {
 }
 
 /// Multiplies a duration or a range of durations. Returns `None` for any other value.
-fn scale(value: &Json, factor: u64) -> Option<Json> {
+pub(super) fn scale(value: &Json, factor: u64) -> Option<Json> {
     match value {
         Json::Array(range) => range.iter().map(|bound| scale(bound, factor)).collect(),
         _ => Some(duration_text(micros(value.as_str())?.saturating_mul(factor)).into()),

@@ -2,6 +2,7 @@
 
 use anachron_experiment::campaign;
 use anachron_experiment::strategy::mode::Retries;
+use anachron_experiment::strategy::names::rename_nodes;
 use anachron_experiment::strategy::{Mode, StrategyEntry};
 use anachron_scenario::{AfterTimeout, Change, NodeChoice, Variant, canonical_json, parse_duration};
 use serde_json::{Value as Json, json};
@@ -136,20 +137,4 @@ fn closest_variant<'a>(
             .filter(|option| variant.strategy.options.get(option.name) != options.get(option.name))
             .count()
     })
-}
-
-/// Replaces `n1`, `n2` and so on in a mode's options with the scenario's node names.
-pub(crate) fn rename_nodes(options: Json, nodes: &[String]) -> Json {
-    match options {
-        Json::String(text) => {
-            let index =
-                text.strip_prefix('n').and_then(|number| number.parse::<usize>().ok()?.checked_sub(1));
-            Json::String(index.and_then(|index| nodes.get(index)).cloned().unwrap_or(text))
-        }
-        Json::Array(items) => items.into_iter().map(|item| rename_nodes(item, nodes)).collect(),
-        Json::Object(fields) => {
-            fields.into_iter().map(|(name, value)| (name, rename_nodes(value, nodes))).collect()
-        }
-        other => other,
-    }
 }

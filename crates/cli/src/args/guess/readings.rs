@@ -126,10 +126,6 @@ fn reformat(name: &str, value: &str) -> Option<Reading> {
             };
             pair(name, &json!({"uniform": {"low": time(low), "high": time(high)}}).to_string())
         }
-        ("jitter", ..) => {
-            let link = json!({"from": "nodes", "to": "nodes", "extra": {"uniform": {"low": "0ms", "high": time(value)}}});
-            Some(set("faults", json!([{"at": "0ms", "slow-link": link}])))
-        }
         ("read-ratio" | "write-ratio", Some(share), _) => {
             let reads = (if name == "read-ratio" { share } else { 1.0 - share } * 100.0).round();
             Some(set(

@@ -9,7 +9,7 @@ use crate::metrics::clients::OUTCOMES;
 use crate::strategy::did_you_mean;
 
 const EVENTS: &str = "call return sent delivered lost timer appended synced crashed booted paused resumed role applied \
-                      facts note broken fault-begins fault-ends operator";
+                      facts step-fact note broken fault-begins fault-ends operator";
 
 /// The number of values that an error lists.
 const MAX_LISTED: usize = 20;

@@ -2,14 +2,14 @@
 
 use anachron_node::OperatorCommand;
 use anachron_scenario::{Cluster, Scenario};
-use anachron_sim::plan::FaultKind;
-use anachron_sim::{AfterTimeout, Fault, Link, Workload};
+use anachron_sim::plan::RandomKind;
+use anachron_sim::{AfterTimeout, Fault, FaultView, Link, Workload};
 
 use super::{Need, Remedy, Subject};
 
 /// The faults after which a node boots again, at the latest when the cluster heals.
-const CRASHES: [&str; 6] =
-    ["crash", "crash-writing", "crash-syncing", "crash-all", "disk-full", "failing-write"];
+const CRASHES: [&str; 7] =
+    ["crash", "kill", "crash-writing", "crash-syncing", "crash-all", "disk-full", "failing-write"];
 
 pub(in crate::strategy) const RESTART: Need = Need::Feature {
     what: "a node that restarts",
@@ -101,18 +101,17 @@ impl Subject<'_> {
 
     /// Returns whether a node may lose data that it has synced.
     pub(in crate::strategy) fn loses_synced_data(self) -> bool {
-        let wipes = |fault: &Fault| matches!(fault, Fault::Crash { wipe: true, .. });
+        let wipes = |view: FaultView<'_>| matches!(view, FaultView::Plain(Fault::Crash { wipe: true, .. }));
         self.has_fault(&["lying-sync", "rot"])
-            || self.scenario.faults.iter().any(|scheduled| any_part(&scheduled.fault, &wipes))
+            || self.scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&wipes))
+            || self.scenario.random_faults().recurring().any(|fault| fault.kind == RandomKind::Wipe)
     }
 
     /// Returns whether a scheduled or random fault is of one of these kinds.
     fn has_fault(self, kinds: &[&str]) -> bool {
-        let is_match = |fault: &Fault| fault.details().is_some_and(|details| kinds.contains(&details.kind));
-        let planned = self.scenario.fault_plan.iter().flat_map(|plan| &plan.kinds);
-        let mut recurring = planned.filter(|planned| planned.as_clock_skew().is_none());
-        recurring.any(|planned| kind_name(&planned.kind).is_some_and(|name| kinds.contains(&name)))
-            || self.scenario.faults.iter().any(|scheduled| any_part(&scheduled.fault, &is_match))
+        let is_match = |view: FaultView<'_>| view.name().is_some_and(|name| kinds.contains(&name));
+        self.scenario.random_faults().recurring().any(|fault| kinds.contains(&fault.kind.name()))
+            || self.scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&is_match))
     }
 
     /// Returns the arguments that inject a fault about four times per run. `size` names its other field.
@@ -120,22 +119,5 @@ impl Subject<'_> {
         let every = self.scenario.duration.0.div_ceil(4_000_000);
         let prefix = format!("--set fault_plan.kinds.{kind}");
         format!("{prefix}.every={every}ms {prefix}.{size}={}ms", every.div_ceil(2))
-    }
-}
-
-fn any_part(fault: &Fault, is_match: &dyn Fn(&Fault) -> bool) -> bool {
-    match fault {
-        Fault::Together(parts) | Fault::AtLeader(parts) => parts.iter().any(|part| any_part(part, is_match)),
-        Fault::AtRandom { fault, .. } | Fault::Acknowledged { fault, .. } => any_part(fault, is_match),
-        _ => is_match(fault),
-    }
-}
-
-fn kind_name(kind: &FaultKind) -> Option<&'static str> {
-    match kind {
-        FaultKind::AtLeader(kind) | FaultKind::AtClients(kind) | FaultKind::Sometimes(_, kind) => {
-            kind_name(kind)
-        }
-        _ => kind.details().map(|(name, _)| name),
     }
 }

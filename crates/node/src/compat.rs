@@ -1,0 +1,88 @@
+//! Encodes a [`StepFact`] as changes of state, because the released trace events have no case for it.
+//!
+//! Only the `compat` module of `anachron-trace` uses this encoding.
+
+use anachron_vocabulary::{ClientId, Value, VirtualDuration, VirtualTime};
+
+use crate::{Change, Datum, Property, StepFact};
+
+impl StepFact {
+    /// Returns the fact as it appears in a trace: a property that is set and at once removed, so that it is no part of the state.
+    #[doc(hidden)]
+    pub fn into_changes(self) -> Vec<Change> {
+        let (property, datum) = self.into_property();
+        vec![(property, Some(datum)), (property, None)]
+    }
+
+    /// Returns the fact's name and data.
+    #[doc(hidden)]
+    pub fn into_property(self) -> (Property, Datum) {
+        let pair = |value: Value, number: i64| Datum::Value([value, number.into()].into_iter().collect());
+        let (name, datum) = match self {
+            Self::ReadQuorum(nodes) => ("read quorum", Datum::Nodes(nodes)),
+            Self::LeaseRead(left) => ("lease read", Datum::Time(VirtualTime(left.0))),
+            Self::LockRequested(client, record) => ("lock requested", pair(record, client.0.into())),
+            Self::LockExpired(record, ttl) => ("lock expired", pair(record, ttl.0.cast_signed())),
+            Self::Validated { reads, writes } => ("validated", pair(i64::from(reads).into(), writes.into())),
+            Self::TermName(name) => ("term name", Datum::Text(name)),
+            Self::VoteRefused(reason) => ("vote refused", Datum::Text(reason)),
+            Self::Ballots(proposers) => ("ballots", Datum::Number(proposers)),
+        };
+        (name.into(), datum)
+    }
+
+    /// Reverses [`into_changes`](Self::into_changes). Returns `None` for changes to the state.
+    #[doc(hidden)]
+    pub fn from_changes(changes: &[Change]) -> Option<Self> {
+        let [(Property::Own(name), Some(datum)), (Property::Own(removed), None)] = changes else {
+            return None;
+        };
+        Some(match (*name, datum) {
+            _ if name != removed => return None,
+            ("read quorum", Datum::Nodes(nodes)) => Self::ReadQuorum(nodes.clone()),
+            ("lease read", Datum::Time(left)) => Self::LeaseRead(VirtualDuration(left.0)),
+            ("term name", Datum::Text(name)) => Self::TermName(name.clone()),
+            ("vote refused", Datum::Text(reason)) => Self::VoteRefused(reason.clone()),
+            ("ballots", Datum::Number(proposers)) => Self::Ballots(*proposers),
+            (_, Datum::Value(Value::List(pair))) => match (*name, &**pair) {
+                ("lock requested", [record, Value::Integer(client)]) => {
+                    Self::LockRequested(ClientId((*client).try_into().ok()?), record.clone())
+                }
+                ("lock expired", [record, Value::Integer(ttl)]) => {
+                    Self::LockExpired(record.clone(), VirtualDuration(ttl.cast_unsigned()))
+                }
+                ("validated", [Value::Integer(reads), Value::Integer(writes)]) => {
+                    Self::Validated { reads: *reads != 0, writes: *writes != 0 }
+                }
+                _ => return None,
+            },
+            _ => return None,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use anachron_vocabulary::NodeId;
+
+    use super::*;
+    use crate::State;
+
+    #[test]
+    fn fact_survives_a_trace_and_leaves_no_state() {
+        for fact in [
+            StepFact::ReadQuorum(vec![NodeId(2), NodeId(0)]),
+            StepFact::LeaseRead(VirtualDuration::millis(3)),
+            StepFact::LockRequested(ClientId(4), 7.into()),
+            StepFact::LockExpired(7.into(), VirtualDuration::millis(300)),
+            StepFact::Validated { reads: false, writes: true },
+            StepFact::TermName("view".to_owned()),
+            StepFact::Ballots(5),
+            StepFact::VoteRefused("its log is newer".to_owned()),
+        ] {
+            let (changes, mut state) = (fact.clone().into_changes(), State::default());
+            state.apply(&changes);
+            assert_eq!((StepFact::from_changes(&changes), state), (Some(fact), State::default()));
+        }
+    }
+}

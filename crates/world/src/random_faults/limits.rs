@@ -1,0 +1,113 @@
+//! Removes the random faults that would exceed `max_crashed` or `max_down`. Earlier faults take precedence.
+
+use anachron_vocabulary::{NodeId, VirtualTime};
+
+use super::generate::Candidate;
+use super::{RandomEntry, RandomFaults, RandomKind};
+use crate::{Fault, FaultView, ScheduledFault};
+
+/// Removes the effects of a fault for which `keep` returns `false`.
+fn retain_views(fault: &mut Fault, mut keep: impl FnMut(FaultView<'_>) -> bool) {
+    let retained: Vec<FaultView<'_>> = fault.views().filter(|&view| keep(view)).collect();
+    if retained.len() < fault.views().count() {
+        *fault = Fault::together(retained.into_iter().map(FaultView::to_fault));
+    }
+}
+
+/// Removes crashes of all but the first `max_crashed` nodes that crash.
+pub(super) fn limit_nodes_crashed(plan: &RandomFaults, nodes: u16, candidates: &mut [Candidate]) {
+    let limit = usize::from(plan.max_crashed);
+    let mut crashed: Vec<NodeId> = Vec::new();
+    for Candidate { scheduled, is_limited, .. } in &mut *candidates {
+        retain_views(&mut scheduled.fault, |view| {
+            let Some(node) = view.crash_target() else { return true };
+            if !crashed.contains(&node) && crashed.len() < limit {
+                crashed.push(node);
+            }
+            *is_limited |= !crashed.contains(&node);
+            crashed.contains(&node)
+        });
+    }
+    // A crash that targets the leader may take effect only if the leader is in `crashed`. Fill `crashed` up
+    // to the limit with other nodes, so that as few of these crashes as possible are disabled.
+    let others: Vec<NodeId> = (0..nodes).map(NodeId).filter(|node| !crashed.contains(node)).collect();
+    crashed.extend(others.into_iter().take(limit.saturating_sub(crashed.len())));
+    for candidate in candidates {
+        let Fault::AtLeader(by_leader) = &mut candidate.scheduled.fault else { continue };
+        for fault in by_leader {
+            retain_views(fault, |view| view.crash_target().is_none_or(|node| crashed.contains(&node)));
+        }
+    }
+}
+
+/// A node that is down or paused.
+struct Outage {
+    /// The node, or `None` for the leader, which is not known yet.
+    node: Option<NodeId>,
+    until: VirtualTime,
+}
+
+/// Removes crashes and pauses that would exceed `max_down`, or that cannot strike a node which is already down.
+pub(super) fn limit_nodes_down(plan: &RandomFaults, nodes: u16, candidates: &mut [Candidate]) {
+    let corruptions: Vec<ScheduledFault> = candidates
+        .iter()
+        .map(|candidate| &candidate.scheduled)
+        .filter(|scheduled| {
+            scheduled.fault.any_view(&|view| matches!(view, FaultView::Plain(Fault::Rot { .. })))
+        })
+        .cloned()
+        .collect();
+    let mut outages: Vec<Outage> = Vec::new();
+    for Candidate { origin, scheduled, is_limited } in candidates {
+        let RandomEntry::Recurring(entry) = &plan.entries[*origin] else { continue };
+        let limit = plan.max_down.unwrap_or(entry.default_max_down(nodes));
+        let is_unlimited = entry.is_unbounded() && plan.max_down.is_none();
+        // A saved schedule merges the overlapping crashes of a node, which would lose a wipe.
+        let may_overlap = (entry.scope.is_independent() || is_unlimited) && entry.kind != RandomKind::Wipe;
+        outages.retain(|outage| outage.until > scheduled.at);
+        let end = scheduled.until.unwrap_or(VirtualTime::MAX);
+        retain_views(&mut scheduled.fault, |view| {
+            let node = match view {
+                FaultView::Plain(fault @ Fault::AtLeader(_))
+                    if fault.any_view(&|view| stopped_node(view).is_some()) =>
+                {
+                    None
+                }
+                _ if stopped_node(view).is_none() => return true,
+                _ => stopped_node(view),
+            };
+            let until = recovery_time(&corruptions, node, end);
+            if let Some(outage) = outages.iter_mut().find(|outage| node.is_some() && outage.node == node) {
+                if may_overlap {
+                    outage.until = outage.until.max(until);
+                }
+                return may_overlap;
+            }
+            if !is_unlimited && outages.len() >= usize::from(limit) {
+                // A limit of all nodes is reached only if the leader counts twice, and the user cannot raise it.
+                *is_limited |= limit < nodes;
+                return false;
+            }
+            outages.push(Outage { node, until });
+            true
+        });
+    }
+}
+
+fn stopped_node(view: FaultView<'_>) -> Option<NodeId> {
+    match view {
+        FaultView::Plain(Fault::Pause { node }) => Some(*node),
+        _ => view.crash_target(),
+    }
+}
+
+/// Returns when a node is up again. If it finds a corrupt record at its restart, it stays down until that is repaired.
+fn recovery_time(corruptions: &[ScheduledFault], node: Option<NodeId>, restart: VirtualTime) -> VirtualTime {
+    corruptions
+        .iter()
+        .filter(|corruption| corruption.at <= restart)
+        .filter(|corruption| corruption.until.is_none_or(|until| restart < until))
+        .filter(|corruption| node.is_none_or(|node| corruption.fault.nodes().contains(&node)))
+        .map(|corruption| corruption.until.unwrap_or(VirtualTime::MAX))
+        .fold(restart, Ord::max)
+}
