@@ -18,8 +18,10 @@ use crate::transaction::{NextStep, Transaction};
 use crate::workload::{KeyTable, OperationSource};
 use crate::{AfterTimeout, ClientPlan, NodeChoice, SimulationSettings};
 
+mod contexts;
 mod locks;
 
+pub(crate) use contexts::Contexts;
 pub(crate) use locks::Grant;
 use locks::HeldLock;
 
@@ -53,6 +55,7 @@ pub(crate) struct Client<'w> {
     /// The sequence number of the latest request ID.
     serial: u64,
     current: Option<PendingOperation>,
+    pub(crate) contexts: Contexts,
     /// The nodes that hold leases on behalf of clients.
     workers: Vec<NodeId>,
     /// The locks that this client holds or may hold, in acquisition order.
@@ -147,6 +150,7 @@ impl<'w> Client<'w> {
             pool: None,
             serial: 0,
             current: None,
+            contexts: Contexts::default(),
             workers: Vec::new(),
             held_locks: Vec::new(),
             abandoned_grants: Vec::new(),
@@ -266,9 +270,15 @@ impl<'w> Client<'w> {
         let is_forwarded_error = self.plan.retry.attempts == 1
             && matches!(response, Answer::Unknown | Answer::Refused(Refusal::Unsupported));
         let is_current = current.target == Some(from) || is_forwarded_error;
+        if matches!(response, Answer::Ok(_) | Answer::Refused(Refusal::LockState | Refusal::Conflict)) {
+            self.selector.failed.clear();
+        }
         match response {
             Answer::Ok(reply) => match &mut current.transaction {
-                None => self.complete(now, Outcome::Ok(reply)),
+                None => {
+                    self.contexts.accept(from, request, current.key);
+                    self.complete(now, Outcome::Ok(reply))
+                }
                 Some(transaction) => match transaction.on_reply(&current.operation, &reply) {
                     NextStep::Complete(reply) => self.complete(now, Outcome::Ok(reply)),
                     NextStep::Send(operation) => {
@@ -424,6 +434,8 @@ impl<'w> Client<'w> {
 /// Selects the node for each attempt.
 struct NodeSelector {
     policy: Policy,
+    /// The targets of the attempts that have failed since the last success, or since every node was tried.
+    failed: Vec<NodeId>,
 }
 
 enum Policy {
@@ -459,7 +471,7 @@ impl NodeSelector {
                 Policy::Sticky { nodes: list.clone(), current: 0, follow_redirects: true }
             }
         };
-        Self { policy }
+        Self { policy, failed: Vec::new() }
     }
 
     fn choose(&mut self) -> NodeId {
@@ -486,7 +498,16 @@ impl NodeSelector {
                     });
                 }
                 _ if target == Some(nodes[*current]) => *current = (*current + 1) % nodes.len(),
-                _ => {}
+                _ => return,
+            }
+            // Outdated redirects can lead in a circle. One return to a node is normal during a failover, but before a
+            // second, the client tries the nodes outside the circle.
+            self.failed.extend(target);
+            let is_circling = self.failed.iter().filter(|&&node| node == nodes[*current]).count() > 1;
+            match nodes.iter().position(|node| !self.failed.contains(node)) {
+                Some(untried) if is_circling => *current = untried,
+                Some(_) => {}
+                None => self.failed.clear(),
             }
         }
     }

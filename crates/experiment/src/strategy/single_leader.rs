@@ -2,17 +2,22 @@
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_node::OperatorCommand;
+use anachron_replication::common::Extended;
 use anachron_replication::single_leader::{
     Config, Durability, Failover, Fencing, InjectedBug, Reads, Rejoin, Replication, SingleLeader,
 };
 use anachron_vocabulary::VirtualDuration;
 
+use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
+use super::draw::Range::{Millis, Node, OneOf};
+use super::draw::{BATCH_SIZE, DURABILITY, FLAG, HEARTBEAT, RESEND};
 use super::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::prerequisites::Need::{Any, Bug, Feature, Is};
 use super::prerequisites::features::{READ, RESTART, RETRY};
-use super::prerequisites::{Need, Rule};
+use super::prerequisites::{Need, Rule, Subject};
+use super::promises::{Declaration, Promises, Survives};
 use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -32,6 +37,13 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
             values: "a positive number",
             default: "1",
             meaning: "number of followers that must store a write under semi-synchronous replication",
+        },
+        OptionDoc {
+            name: "replication_delay",
+            values: "a duration",
+            default: "none",
+            meaning: "how long the leader waits before it sends a write to its followers; under asynchronous \
+                replication, a crash in that time loses the acknowledged write in the failover",
         },
         OptionDoc {
             name: "durability",
@@ -107,6 +119,64 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
     configure,
 };
+
+pub(super) const DECLARATION: Declaration = Declaration {
+    draws: &[
+        ("replication", DefinesMode),
+        ("followers", DefinesMode),
+        ("reads", DefinesMode),
+        ("failover", DefinesMode),
+        ("sessions", DefinesMode),
+        // Only an injected bug reads this option.
+        ("fallback_timeout", DefinesMode),
+        ("durability", ChangesPromises(DURABILITY)),
+        ("fencing", ChangesPromises(FLAG)),
+        ("rejoin", ChangesPromises(OneOf(&["truncate", "merge"]))),
+        ("heartbeat_interval", HEARTBEAT),
+        ("suspicion_timeout", Tunes(Millis(150, 200))),
+        ("initial_leader", Tunes(Node)),
+        ("replication_delay", Tunes(Millis(1, 40))),
+        ("resend_interval", RESEND),
+        ("entries_per_message", BATCH_SIZE),
+    ],
+    promises,
+};
+
+fn promises(subject: Subject<'_>) -> Promises {
+    let nodes = subject.nodes();
+    let copies = match subject.choice("replication") {
+        Some("synchronous") => nodes,
+        Some("semi-synchronous") => subject.count("followers").unwrap_or(1) + 1,
+        _ => 1,
+    };
+    let elects = AUTOMATIC.is_met(subject);
+    let has_one_leader = !FAILOVER.is_met(subject);
+    let is_fenced = subject.is("fencing", "true");
+    let catches_up = has_one_leader || is_fenced && subject.is("rejoin", "truncate");
+    // A write survives a failover if one of the nodes that choose the new leader has it.
+    let electors = if elects { nodes / 2 + 1 } else { 1 };
+    let survives_failover = has_one_leader || catches_up && copies + electors > nodes;
+    let syncs = WAITS_FOR_DISK.is_met(subject);
+    let deduplicates = subject.is("sessions", "true");
+    let ordered_updates = survives_failover && (syncs || !subject.loses_memory()) && deduplicates;
+    // A deposed leader serves stale reads, unless its successor can commit nothing without it.
+    let has_fresh_reads = subject.is("reads", "leader") && (has_one_leader || copies == nodes);
+    Promises {
+        writes_survive: match (survives_failover, syncs) {
+            (false, _) => Survives::Nothing,
+            (true, false) => Survives::NetworkFaults,
+            (true, true) => Survives::AnyCrashes,
+        },
+        ordered_updates,
+        ordered_per_node: ordered_updates,
+        catches_up,
+        stable_leader: elects && is_fenced,
+        tolerates_minority: elects && is_fenced && copies <= electors,
+        spare_nodes: if elects { nodes.saturating_sub(copies.max(electors)) } else { 0 },
+        deduplicates,
+        ..Promises::state_machine(ordered_updates && has_fresh_reads)
+    }
+}
 
 pub(super) const PREREQUISITES: &[Rule] = &[
     (&["followers"], &[Is("replication", &["semi-synchronous"])]),
@@ -215,5 +285,8 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),
     };
     config.check(options.nodes()).map_err(|message| options.error("options", message))?;
-    Ok(Box::new(BuiltIn::<SingleLeader>(config)))
+    Ok(match options.duration("replication_delay", VirtualDuration::ZERO)? {
+        VirtualDuration::ZERO => Box::new(BuiltIn::<SingleLeader>(config)),
+        delay => Box::new(BuiltIn::<Extended<SingleLeader>>((config, delay))),
+    })
 }

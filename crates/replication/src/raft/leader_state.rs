@@ -31,8 +31,8 @@ pub(super) struct LeaderState {
     pub(super) lease: Lease,
     /// The leadership transfer in progress.
     pub(super) transfer: Option<Transfer>,
-    /// The promotion in progress, in which a learner catches up to become a voter.
-    pub(super) promotion: Option<Promotion>,
+    /// The promotions in progress, in each of which a learner catches up to become a voter.
+    pub(super) promotions: Vec<Promotion>,
     /// Whether the leader may have to act once the latest configuration commits, by leaving joint consensus
     /// or by stepping down if it has been removed.
     pub(super) config_change_pending: bool,
@@ -60,10 +60,14 @@ pub(super) struct Progress {
     pub(super) round: Round,
     /// When the follower last responded, by the leader's clock. Initially the time of the election.
     pub(super) last_response: VirtualTime,
+    /// When the leader was elected or, if later, when it added the follower to the cluster.
+    pub(super) member_since: VirtualTime,
     /// When the leader last sent the follower `AppendEntries` (including a heartbeat) or a snapshot.
     pub(super) last_message: VirtualTime,
     /// The snapshot in flight to the follower.
     pub(super) pending_snapshot: Option<SnapshotTransfer>,
+    /// Whether the follower has been sent a snapshot, and has not caught up with the applied entries since.
+    pub(super) is_restoring: bool,
 }
 
 /// A client request that is waiting for its entry to be applied.
@@ -91,8 +95,10 @@ impl LeaderState {
             is_probing: false,
             round,
             last_response,
+            member_since: now,
             last_message,
             pending_snapshot: None,
+            is_restoring: false,
         };
         Self {
             progress: vec![initial; nodes],
@@ -102,7 +108,7 @@ impl LeaderState {
             reads: VecDeque::new(),
             lease: Lease::default(),
             transfer: None,
-            promotion: None,
+            promotions: Vec::new(),
             config_change_pending: true,
             batch: (Index::ZERO, Entries::default()),
         }
@@ -111,7 +117,8 @@ impl LeaderState {
     /// Returns whether there is a read, leadership transfer, promotion or configuration change to advance at
     /// the end of a step.
     pub(super) fn has_pending_work(&self) -> bool {
-        let is_changing = self.transfer.is_some() || self.promotion.is_some() || self.config_change_pending;
+        let is_changing =
+            self.transfer.is_some() || !self.promotions.is_empty() || self.config_change_pending;
         is_changing || !self.reads.is_empty()
     }
 }

@@ -3,7 +3,7 @@
 use anachron_node::OperatorCommand;
 use anachron_scenario::{Cluster, Scenario};
 use anachron_sim::plan::RandomKind;
-use anachron_sim::{AfterTimeout, Fault, FaultView, Link, Workload};
+use anachron_sim::{AfterTimeout, Fault, FaultView, Link, ScheduledFault, Workload};
 
 use super::{Need, Remedy, Subject};
 
@@ -99,6 +99,19 @@ impl Subject<'_> {
         Remedy::Edit(format!("add a `{command}` command to {owner}`operator`"))
     }
 
+    /// Returns whether a node may crash while it is running. A crash at time zero only delays its first boot.
+    pub(in crate::strategy) fn loses_memory(self) -> bool {
+        let faults = match &self.scenario.faults[..] {
+            [first, rest @ ..]
+                if first.at.0 == 0 && first.fault.views().all(|view| view.downed_node().is_some()) =>
+            {
+                rest
+            }
+            all => all,
+        };
+        self.has_fault_among(faults, &CRASHES)
+    }
+
     /// Returns whether a node may lose data that it has synced.
     pub(in crate::strategy) fn loses_synced_data(self) -> bool {
         let wipes = |view: FaultView<'_>| matches!(view, FaultView::Plain(Fault::Crash { wipe: true, .. }));
@@ -109,9 +122,13 @@ impl Subject<'_> {
 
     /// Returns whether a scheduled or random fault is of one of these kinds.
     fn has_fault(self, kinds: &[&str]) -> bool {
+        self.has_fault_among(&self.scenario.faults, kinds)
+    }
+
+    fn has_fault_among(self, faults: &[ScheduledFault], kinds: &[&str]) -> bool {
         let is_match = |view: FaultView<'_>| view.name().is_some_and(|name| kinds.contains(&name));
         self.scenario.random_faults().recurring().any(|fault| kinds.contains(&fault.kind.name()))
-            || self.scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&is_match))
+            || faults.iter().any(|scheduled| scheduled.fault.any_view(&is_match))
     }
 
     /// Returns the arguments that inject a fault about four times per run. `size` names its other field.
