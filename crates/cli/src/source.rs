@@ -48,7 +48,8 @@ pub(crate) fn open_or_build(
         && args.to_flags().faults.iter().any(|name| name.contains("clock-drift"))
     {
         note(
-            "note: the fault `clock-drift` is brief and at most 1%\nhint: to break a lease, add `--clock-drift 50%`",
+            "note: the fault `clock-drift` is brief and at most 1%\n\
+             hint: for drift that can break a lease, use `--clock-drift 80% --faults leader-isolate`",
         );
     }
     if source.scenario.variants.len() > 1

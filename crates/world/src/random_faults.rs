@@ -82,7 +82,7 @@ pub enum RandomKind {
     },
 }
 
-/// How a recurring fault finds its targets.
+/// How a recurring fault finds its targets. The order determines random streams, so only append to it.
 #[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Scope {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anachron_program::Test as TestGenerator;
 use anachron_vocabulary::VirtualDuration;
-use anachron_world::{FaultView, RandomEntry, Scope};
+use anachron_world::{Fault, FaultKind, FaultView, RandomEntry, RandomKind, Scope};
 
 use super::{Error, Nemesis, Test};
 
@@ -55,6 +55,7 @@ impl Test {
 
     /// Returns whether a fault pauses a node or changes its clock.
     pub(super) fn needs_virtual_time(&self) -> bool {
+        use FaultKind::{ClockDrift, ClockFreeze, ClockStep, Pause};
         let Some(scenario) = &self.scenario else {
             return self
                 .scenario_generator
@@ -63,19 +64,28 @@ impl Test {
                 .any(|nemesis| matches!(nemesis, Nemesis::Clock | Nemesis::Pause));
         };
         let is_random = scenario.random_faults().entries.iter().any(|entry| match entry {
-            RandomEntry::Recurring(fault) => fault.scope != Scope::Clients && affects_time(fault.kind.name()),
+            RandomEntry::Recurring(fault) => {
+                fault.scope != Scope::Clients
+                    && matches!(
+                        fault.kind,
+                        RandomKind::Plain(Pause | ClockStep(_) | ClockDrift(_) | ClockFreeze)
+                    )
+            }
             RandomEntry::ClockSkew(_) | RandomEntry::ClockDrift { .. } => true,
         });
-        let is_match = |view: FaultView<'_>| {
-            !matches!(view, FaultView::PauseClient(_)) && view.name().is_some_and(affects_time)
-        };
-        is_random || scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&is_match))
+        is_random || scenario.faults.iter().any(|scheduled| affects_time(&scheduled.fault))
     }
 }
 
-/// Returns whether a type of fault pauses its node or changes its clock.
-fn affects_time(name: &str) -> bool {
-    matches!(name, "pause" | "clock-step" | "clock-drift" | "clock-freeze")
+/// Returns whether `fault`, or any fault inside it, pauses a node or changes its clock.
+fn affects_time(fault: &Fault) -> bool {
+    use Fault::{ClockDrift, ClockFreeze, ClockStep, Pause};
+    fault.any_view(&|view| {
+        matches!(
+            view,
+            FaultView::Plain(Pause { .. } | ClockStep { .. } | ClockDrift { .. } | ClockFreeze { .. })
+        )
+    })
 }
 
 /// Checks that the names are unique, differ from those of clients and services, and are valid as file names.

@@ -99,12 +99,18 @@ fn a_file_accepts_the_names_that_the_flag_does() {
         );
     };
     write("other.json", json!("abd"));
-    for name in
-        ["version-vectors", "paxos", "raft-lease", "quorum", "single-leader-synchronous", "chain-replication"]
-    {
-        write("named.json", json!(name));
-        let by_flag = run(&dir, &format!("other.json --strategy {name}"));
-        assert_eq!(run(&dir, "named.json")["fingerprint"], by_flag["fingerprint"], "{name}");
+    for name in ["version-vectors", "paxos", "raft-lease", "quorum", "primary-backup", "chain-replication"] {
+        dir.anachron(&format!("new {name} --strategy {name} --operations 10")).run().assert_code(0);
+        let mut file: Json =
+            serde_json::from_str(&anachron_scenario::canonical_json(&dir.read(&format!("{name}.json"))))
+                .unwrap();
+        file["variants"][0]["strategy"] = name.into();
+        dir.write("named.json", file.to_string());
+        assert_eq!(
+            run(&dir, "named.json")["fingerprint"],
+            run(&dir, &format!("{name}.json"))["fingerprint"],
+            "{name}"
+        );
     }
     write("named.json", json!({"name": "quorum", "options": {"r": 1}}));
     let overridden = run(&dir, "other.json --strategy quorum --set strategy.options.r=1");

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use anachron_checker::VerdictKind;
 use anachron_history::Record;
 use anachron_scenario::{Completes, Endpoint, Model, OperatorAction, Scenario, ScheduledFault, Variant};
-use anachron_sim::plan::RandomSchedule;
+use anachron_sim::plan::{RandomEntry, RandomSchedule};
 use anachron_sim::{Fault, OperationKind, Workload};
 use anachron_sorted::SortedMap;
 use anachron_trace::{Activity, Idle};
@@ -116,7 +116,11 @@ impl Checklist {
         for (index, entry) in scenario.random_faults().entries.iter().enumerate() {
             let defect = shortfall::unreachable_rate(entry);
             entries.push((
-                Subject { is_random: true, defect, ..subject(Kind::RandomFault, &entry.name()) },
+                Subject {
+                    is_random: matches!(entry, RandomEntry::Recurring(_)),
+                    defect,
+                    ..subject(Kind::RandomFault, &entry.name())
+                },
                 Evidence::Plan { entry: index, is_unbounded: shortfall::is_unbounded(entry) },
             ));
         }
@@ -191,7 +195,10 @@ impl Checklist {
             }
             Evidence::Plan { entry, is_unbounded } => has_activity.then(|| {
                 let instances = planned.iter().zip(origins).filter(|&(_, &origin)| origin == entry);
-                let shortfall = random.shortfalls.get(entry).copied().unwrap_or_default();
+                let mut shortfall = random.shortfalls.get(entry).copied().unwrap_or_default();
+                // Whether `max_crashed` protects the leader is known only during the run.
+                shortfall.limited +=
+                    instances.clone().filter(|(idle, _)| **idle == Some(Idle::Excluded)).count() as u64;
                 Counts {
                     shortfalls: Shortfalls::of_run(shortfall, is_unbounded),
                     ..Counts::of_instances(instances.map(|(&idle, _)| idle))

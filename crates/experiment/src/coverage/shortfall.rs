@@ -51,7 +51,8 @@ impl Shortfalls {
             );
             Some((
                 problem,
-                "set `fault_plan.max_down` and `fault_plan.max_crashed` to the number of nodes".to_owned(),
+                "set `fault_plan.max_down` and `fault_plan.max_crashed` to the number of nodes, if the strategy \
+                 tolerates that; one that keeps its log in memory does not".to_owned(),
             ))
         } else {
             None

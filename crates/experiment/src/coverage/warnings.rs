@@ -70,7 +70,7 @@ fn explain(reason: &'static str, subject: &Subject) -> (&'static str, &'static s
     match reason {
         "not-started" if subject.kind == Kind::RandomFault => (
             "the plan generated none",
-            "shorten `every`, or raise `max_down` and `max_crashed` if it stops nodes",
+            "shorten its `every` or `uptime`, or raise `max_down` and `max_crashed` if it stops nodes",
         ),
         "not-started" => ("the run ended before its start", "start it earlier, or increase `duration`"),
         "not-triggered" => {

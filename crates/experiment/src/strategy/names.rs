@@ -49,13 +49,25 @@ fn find_exact<'t>(
 pub fn resolve(table: &[StrategyEntry], written: &Strategy, nodes: &[String]) -> Option<Strategy> {
     let (entry, mode) = find(table, &written.name).filter(|(entry, _)| entry.name != written.name)?;
     let mut strategy = Strategy { name: entry.name.to_owned(), ..written.clone() };
-    if let Some(mode) = mode {
-        let size = mode_size(mode, written.options.get("lock_nodes"), nodes);
-        for (name, value) in options(entry, mode, size, nodes).as_object()? {
-            strategy.options.entry(name.clone()).or_insert_with(|| value.clone());
-        }
+    let mode = mode.unwrap_or_else(|| typical_mode(entry));
+    let size = mode_size(mode, written.options.get("lock_nodes"), nodes);
+    for (name, value) in options(entry, mode, size, nodes).as_object()? {
+        strategy.options.entry(name.clone()).or_insert_with(|| value.clone());
     }
     Some(strategy)
+}
+
+/// Returns the first of the modes that change the fewest defaults. Unlike the defaults, a mode recovers from faults without an
+/// operator.
+pub fn typical_mode(entry: &StrategyEntry) -> &'static Mode {
+    let changed = |mode: &&Mode| {
+        let options = mode_options(mode, 3);
+        let differs = |value: &Json, default| value.to_string().trim_matches('"') != default;
+        // Only a choice between named alternatives selects another algorithm.
+        let choices = entry.options.iter().filter(|doc| doc.values.starts_with('"'));
+        choices.filter(|doc| options.get(doc.name).is_some_and(|value| differs(value, doc.default))).count()
+    };
+    entry.campaign_modes().iter().min_by_key(changed).expect("every strategy has a mode")
 }
 
 /// Returns the number of replicas or lock servers among `nodes`.

@@ -111,3 +111,12 @@ fn a_rate_that_cannot_be_reached_is_reported() {
     assert!(account(&plan).warnings()[0].hint.contains("`per_node`"));
     assert_eq!(account(&json!({"per_node": {"crash": {"uptime": "1s", "lasting": "1s"}}})).warnings(), []);
 }
+
+#[test]
+fn crash_all_also_strikes_paused_and_killed_nodes() {
+    let timing = json!({"every": "1s", "lasting": "500ms"});
+    let plan = json!({"max_down": 3, "kinds": {"crash-all": timing, "pause": timing, "kill": timing}, "at_leader": {"pause": timing}});
+    let mut crashes = schedule("100s", &plan);
+    crashes.retain(|fault| fault.label.ends_with("down"));
+    assert!(crashes.len() > 50 && crashes.iter().all(|crash| crash.fault.nodes().len() == 3));
+}

@@ -45,6 +45,8 @@ struct Outage {
     /// The node, or `None` for the leader, which is not known yet.
     node: Option<NodeId>,
     until: VirtualTime,
+    /// The time until which the node has no power, as opposed to being paused, killed or due to crash at its next write.
+    powerless_until: VirtualTime,
 }
 
 /// Removes crashes and pauses that would exceed `max_down`, or that cannot strike a node which is already down.
@@ -61,9 +63,11 @@ pub(super) fn limit_nodes_down(plan: &RandomFaults, nodes: u16, candidates: &mut
     for Candidate { origin, scheduled, is_limited } in candidates {
         let RandomEntry::Recurring(entry) = &plan.entries[*origin] else { continue };
         let limit = plan.max_down.unwrap_or(entry.default_max_down(nodes));
-        let is_unlimited = entry.is_unbounded() && plan.max_down.is_none();
+        // A plan with `omit` thins its faults on purpose, so there any outage may exempt a node.
+        let is_unlimited =
+            entry.is_unbounded() && limit >= nodes && (entry.omit.is_none() || plan.max_down.is_none());
         // A saved schedule merges the overlapping crashes of a node, which would lose a wipe.
-        let may_overlap = (entry.scope.is_independent() || is_unlimited) && entry.kind != RandomKind::Wipe;
+        let may_overlap = entry.scope.is_independent() && entry.kind != RandomKind::Wipe;
         outages.retain(|outage| outage.until > scheduled.at);
         let end = scheduled.until.unwrap_or(VirtualTime::MAX);
         retain_views(&mut scheduled.fault, |view| {
@@ -76,19 +80,23 @@ pub(super) fn limit_nodes_down(plan: &RandomFaults, nodes: u16, candidates: &mut
                 _ if stopped_node(view).is_none() => return true,
                 _ => stopped_node(view),
             };
+            let is_crash = matches!(view, FaultView::Plain(Fault::Crash { .. }));
+            let powerless_until = if is_crash { end } else { VirtualTime::ZERO };
             let until = recovery_time(&corruptions, node, end);
             if let Some(outage) = outages.iter_mut().find(|outage| node.is_some() && outage.node == node) {
-                if may_overlap {
+                let strikes = may_overlap || is_unlimited && outage.powerless_until <= scheduled.at;
+                if strikes {
                     outage.until = outage.until.max(until);
+                    outage.powerless_until = outage.powerless_until.max(powerless_until);
                 }
-                return may_overlap;
+                return strikes;
             }
             if !is_unlimited && outages.len() >= usize::from(limit) {
                 // A limit of all nodes is reached only if the leader counts twice, and the user cannot raise it.
                 *is_limited |= limit < nodes;
                 return false;
             }
-            outages.push(Outage { node, until });
+            outages.push(Outage { node, until, powerless_until });
             true
         });
     }

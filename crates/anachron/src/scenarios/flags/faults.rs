@@ -3,7 +3,7 @@
 use anachron_experiment::strategy::Mode;
 use anachron_experiment::strategy::mode::{Clocks, Crashes};
 use anachron_scenario::Change;
-use anachron_world::{Assumption, FAULTS, FaultType, Scope};
+use anachron_world::{Assumption, FAULTS, FaultType, Scope, TargetType};
 use serde_json::{Value as Json, json};
 
 use super::{change, duration_text, normalize, timeouts};
@@ -77,7 +77,16 @@ fn find_type(name: &str) -> Option<&'static FaultType> {
 
 /// Resolves aliases and plurals to the names that a fault plan uses, with a prefix for those at the leader or the clients.
 pub(super) fn names(typed: &[String]) -> Result<Vec<String>, Error> {
-    typed.iter().map(|typed| resolve(typed)).collect()
+    let names: Vec<String> = typed.iter().map(|typed| resolve(typed)).collect::<Result<_, _>>()?;
+    let with_types = || names.iter().filter_map(|name| name.split_once(':'));
+    for (fault, messages) in with_types() {
+        if with_types().any(|(other, other_messages)| other == fault && other_messages != messages) {
+            return Err(Error::Flag(format!(
+                "`{fault}` can delay only one type of message\nhint: run one sweep for each type"
+            )));
+        }
+    }
+    Ok(names)
 }
 
 fn resolve(typed: &str) -> Result<String, Error> {
@@ -121,24 +130,24 @@ impl Target {
     /// Returns the changes that add faults, as [`names`] returns them.
     pub(super) fn changes(&self, names: &[String]) -> Vec<Change> {
         let mut changes =
-            if names.iter().any(|name| name == ALL) { self.all_tolerated() } else { Vec::new() };
+            if names.iter().any(|name| name == ALL) { self.all_tolerated(names) } else { Vec::new() };
         for request in names.iter().filter_map(|name| Request::parse(name)) {
             changes.push(self.entry(request, 1));
             // By default a majority stays up, which would rule these crashes out.
-            if request.fault_type.violates == Some(Assumption::MinorityCrashes) || self.nodes < 3 {
+            if request.fault_type.targets == TargetType::Cluster || self.nodes < 3 {
                 changes.push(change("fault_plan.max_down", self.nodes));
             }
         }
         changes
     }
 
-    fn all_tolerated(&self) -> Vec<Change> {
+    fn all_tolerated(&self, named: &[String]) -> Vec<Change> {
         let mut changes = Vec::new();
         for request in FAULTS.iter().map(Request::of).filter(|request| !request.needs_messages()) {
             if !request.fault_type.violates.is_some_and(|assumption| self.assumes(assumption)) {
                 changes.push(self.entry(request, RARITY_OF_ALL));
                 let reason = "`--faults all` includes the faults that a strategy is immune to.";
-                if request.scope == Scope::Any {
+                if request.scope == Scope::Any && !named.contains(&request.name()) {
                     changes.push(change(&format!("allow_idle.{}", request.fault_type.name), reason));
                 }
             }

@@ -2,6 +2,7 @@
 
 use anachron_experiment::campaign::mode_options;
 use anachron_experiment::strategy::mode::Cluster;
+use anachron_experiment::strategy::names::typical_mode;
 use anachron_experiment::strategy::{Mode, StrategyEntry, modes_in, names};
 use anachron_scenario::Strategy;
 use serde_json::{Value as Json, json};
@@ -66,19 +67,6 @@ fn unknown(table: &[StrategyEntry], name: &str) -> Error {
         "unknown strategy `{name}`{}\nhint: the strategies are {strategies}\nhint: a mode is also accepted; run `anachron list --modes` to see them",
         did_you_mean(name, &known),
     ))
-}
-
-/// Returns the first of the modes that change the fewest defaults. Unlike the defaults, a mode recovers from faults without an
-/// operator.
-fn typical_mode(entry: &StrategyEntry) -> &'static Mode {
-    let changed = |mode: &&Mode| {
-        let options = mode_options(mode, DEFAULT_NODES);
-        let differs = |value: &Json, default| value.to_string().trim_matches('"') != default;
-        // Only a choice between named alternatives selects another algorithm.
-        let choices = entry.options.iter().filter(|doc| doc.values.starts_with('"'));
-        choices.filter(|doc| options.get(doc.name).is_some_and(|value| differs(value, doc.default))).count()
-    };
-    entry.campaign_modes().iter().min_by_key(changed).expect("every strategy has a mode")
 }
 
 /// Returns the variants that run an existing scenario on `nodes`. New ones keep the routing, commands and seed of its first.
