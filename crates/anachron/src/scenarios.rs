@@ -16,6 +16,7 @@
 //! A [`Source`] is a parsed scenario together with its text (used to locate errors) and the strategies that it may name.
 //! The built-in scenarios are compiled into the library, so they need no files at run time.
 
+mod chaos;
 mod delays;
 mod directory;
 mod error;
@@ -28,7 +29,9 @@ mod source;
 
 use anachron_scenario::{Scenario, ScenarioErrors};
 
+pub use anachron_experiment::campaign::CHAOS_VERSION;
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
+pub(crate) use chaos::undrawable;
 pub use delays::delay_files;
 #[doc(hidden)]
 pub use directory::is_path;

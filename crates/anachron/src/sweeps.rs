@@ -28,6 +28,7 @@
 //! A complete sweep file has the same bytes regardless of the number of threads, shards and interrupts. A crash loses about a
 //! second of work. Memory use does not grow with the number of seeds.
 
+mod chaos;
 mod compare;
 mod error;
 mod file;

@@ -16,6 +16,7 @@ use clap_complete::Shell;
 
 mod campaign;
 mod catalogue;
+mod chaos;
 mod check;
 mod cluster;
 mod explore;
@@ -36,6 +37,7 @@ mod values;
 
 pub(crate) use campaign::{CampaignArgs, MatrixArgs};
 pub(crate) use catalogue::{CatalogueArgs, ExplainArgs, Language, ListArgs, NewArgs};
+pub(crate) use chaos::ChaosArg;
 use check::{CHECK_HELP, VERIFY_HELP, check_long_help, verify_long_help};
 pub(crate) use check::{CheckArgs, VerifyArgs};
 pub(crate) use cluster::ClusterArgs;

@@ -9,6 +9,7 @@
 //! This module is shared between Anachron's crates, and is not a stable interface.
 
 mod driver;
+mod promised;
 mod simulation;
 
 use anachron_checker::VerdictKind;
@@ -21,6 +22,7 @@ use crate::run_failure::RunFailure;
 use crate::watch::{InvariantViolation, invariant_title};
 
 pub use driver::{Retry, SeedSearch, Subject, judge};
+pub use promised::Promised;
 pub use simulation::{Checked, Requirements};
 
 /// The rule of a finding about the linearizability verdict.

@@ -10,6 +10,7 @@
 //! scenario from them for each seed, depending on its [`Generator`].
 
 mod behavior;
+mod chaos;
 mod check;
 mod coverage;
 mod focus;
@@ -39,6 +40,8 @@ use crate::{Experiment, ExperimentError};
 pub use crate::Coverage;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::campaign::*;
+pub use chaos::CHAOS_VERSION;
+pub(crate) use check::is_probe_client;
 pub use check::{Cause, SeedReport, incomplete_after_healing};
 pub(crate) use coverage::CoverageObserver;
 pub use generator::Generator;

@@ -45,7 +45,7 @@ pub enum RunFailure {
     Incomplete(Vec<String>),
     /// A run of a campaign reached its step limit.
     StepLimit,
-    /// A failure of a node program or a cluster.
+    /// A failure of a node program, of a cluster, or of one of a scenario's `checks`.
     #[doc(hidden)]
     Other(Box<crate::assess::Finding>),
 }

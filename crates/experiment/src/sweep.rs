@@ -317,7 +317,8 @@ pub fn run_seed(
 }
 
 /// Summarizes the result of a run.
-fn summarize(Checked { result, anomaly, .. }: &Checked) -> Outcome {
+#[doc(hidden)]
+pub fn summarize(Checked { result, anomaly, .. }: &Checked) -> Outcome {
     let violation = result.verdict().first_violation(&result.run.history);
     let counterexample_size = violation.map_or(0, |(_, counterexample)| counterexample.operations.len());
     let final_state = result.run.rest.as_ref();

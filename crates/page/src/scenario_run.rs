@@ -129,6 +129,9 @@ impl<'a> ScenarioRun<'a> {
                 RunFailure::Stuck | RunFailure::LockedOut(_) | RunFailure::StepLimit => {
                     Failure::liveness(None, text)
                 }
+                RunFailure::Other(finding) if finding.kind == anachron_experiment::assess::Kind::Liveness => {
+                    Failure::liveness(None, text)
+                }
                 RunFailure::Diverged => Failure::divergence(text),
                 RunFailure::Vanished(_) => Failure::lost_write(text),
                 _ => return None,

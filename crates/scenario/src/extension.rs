@@ -38,6 +38,7 @@ pub(crate) struct Extension {
     pub(crate) simulation: Simulation,
     pub(crate) allow_idle: BTreeMap<String, String>,
     pub(crate) measurement: Measurement,
+    pub(crate) checks: Option<crate::Checks>,
     /// The fields of the clients that have any, by name. A file has them in its `clients`.
     pub(crate) clients: BTreeMap<String, ClientFields>,
 }
@@ -75,7 +76,7 @@ impl ClientFields {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Simulation {
     final_reads: Option<bool>,
-    wait_for_leader: Option<bool>,
+    pub(crate) wait_for_leader: Option<bool>,
     retry_reads: Option<bool>,
     release_locks: Option<bool>,
     expire_leases: Option<bool>,

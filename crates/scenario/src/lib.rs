@@ -24,6 +24,7 @@ mod canonical;
 mod caption;
 mod caption_lint;
 mod change;
+mod checks;
 mod claims;
 mod cluster;
 mod error;
@@ -47,6 +48,8 @@ pub use canonical::canonical_json;
 #[doc(hidden)]
 pub use canonical::documented_name;
 pub use change::Change;
+#[doc(hidden)]
+pub use checks::{Check, Checks};
 pub use claims::Claims;
 pub use cluster::{Cluster, LinkChange, Network};
 pub use error::{ScenarioError, ScenarioErrors};

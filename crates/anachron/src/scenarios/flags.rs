@@ -13,6 +13,7 @@ use anachron_scenario::{Change, LATEST_ENGINE, canonical_json, format_file, pars
 use anachron_world::Workload;
 use serde_json::{Value as Json, json};
 
+use super::chaos::Named;
 use super::{Error, Source, quote};
 use strategies::Choice;
 
@@ -108,6 +109,7 @@ impl Flags {
         source.strategies = table;
         self.to_string().trim_start().clone_into(&mut source.name);
         source.options.clear();
+        source.named = Named::only_flags(self);
         Ok(source)
     }
 
@@ -192,7 +194,7 @@ impl Flags {
     }
 
     /// Returns each flag that sets one field, with the field's path and the value.
-    fn fields(&self) -> [(&'static str, &'static str, Option<String>); 9] {
+    pub(super) fn fields(&self) -> [(&'static str, &'static str, Option<String>); 9] {
         let text = |number: Option<u32>| number.map(|number| number.to_string());
         [
             ("nodes", "cluster.nodes", text(self.nodes.map(u32::from))),
@@ -302,6 +304,7 @@ impl Source {
         all.extend_from_slice(changes);
         let mut new = base.with_changes(&all, &[])?;
         new.options = format!("{}{flags}", self.options);
+        new.named.add_flags(flags);
         new.record_changes(changes);
         Ok(new)
     }

@@ -55,6 +55,7 @@ pub struct Source {
     pub(crate) program_args: String,
     /// The node program that the strategy `program` refers to.
     pub(crate) program: Option<ProgramFactory>,
+    pub(super) named: super::chaos::Named,
     injected_bugs: Vec<String>,
 }
 
@@ -123,6 +124,7 @@ impl Source {
             options: String::new(),
             program_args: String::new(),
             program: None,
+            named: super::chaos::Named::default(),
             injected_bugs: Vec::new(),
         }
     }
@@ -179,6 +181,7 @@ impl Source {
     /// Adds changes to the replay commands.
     pub(super) fn record_changes(&mut self, changes: &[Change]) {
         for change in changes {
+            self.named.add_change(change);
             self.options =
                 format!("{} --set {}", self.options, quote(change.to_string().as_ref(), Style::default()));
         }
@@ -222,6 +225,7 @@ impl Source {
             let errors = vec![self.locate(variant, &error.fields(), error.message())];
             Error::Invalid { name: self.name.clone(), errors }
         })?;
+        self.validate_checks()?;
         experiment.requirements = Requirements::of_scenario(self.strategies, &self.scenario, variant);
         if !self.has_duration() {
             experiment.ignore_duration();

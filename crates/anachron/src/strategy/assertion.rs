@@ -196,7 +196,10 @@ impl Campaign {
 /// Returns the generator that `ANACHRON_GENERATOR` names, or `None` if it is unset or empty. Fails if there is no such generator.
 pub(crate) fn replayed_generator() -> Result<Option<Generator>, String> {
     let Some(text) = env::var_os(GENERATOR_VARIABLE).filter(|text| !text.is_empty()) else { return Ok(None) };
-    let found = Generator::NAMED.into_iter().find(|(name, _)| text == *name);
+    let found = Generator::NAMED
+        .into_iter()
+        .chain([(Generator::Chaos.name(), Generator::Chaos)])
+        .find(|(name, _)| text == *name);
     found.map(|(_, generator)| Some(generator)).ok_or_else(|| {
         let names = Generator::NAMED.map(|(name, _)| name).join(", ");
         format!("{GENERATOR_VARIABLE} must be one of {names}, but is `{}`", text.display())

@@ -5,7 +5,6 @@ mod render;
 use std::ops::{ControlFlow, Range};
 use std::time::{Duration, Instant};
 
-use anachron_experiment::ENGINE;
 use anachron_experiment::assess::{Kind, Severity};
 use anachron_experiment::campaign::{Cause, Coverage, Generator, Runner, SeedReport, SeedResult, Tally};
 use anachron_experiment::shrink::{Settings, ShrinkError, Shrunk, Size};
@@ -238,7 +237,12 @@ impl Evaluator<'_> {
                 if report.cause.is_some() {
                     self.emit(Event::Failed);
                 }
-                self.emit(Event::Result(&RunRecord { mode, report: &report, scenario: &scenario }));
+                self.emit(Event::Result(&RunRecord {
+                    mode,
+                    report: &report,
+                    scenario: &scenario,
+                    engine: options.generator.engine(),
+                }));
                 result.tally.add(&report.result);
                 result.coverage.merge(&report.coverage);
                 result.add_failure(report, scenario, self.executable);
@@ -348,7 +352,8 @@ impl ModeResult {
         };
         let expect =
             result.fingerprint.map(|fingerprint| format!(" --expect-run {fingerprint}")).unwrap_or_default();
-        let replay = format!("{executable} run {scenario} --seed {} --engine {ENGINE}{expect}", result.seed);
+        let engine = self.generator.engine();
+        let replay = format!("{executable} run {scenario} --seed {} --engine {engine}{expect}", result.seed);
         self.failures.push(FailureGroup { cause, runs: 1, first: result, scenario, replay, shrunk: None });
     }
 

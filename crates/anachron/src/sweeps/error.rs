@@ -169,6 +169,8 @@ pub enum Mismatch {
     Seeds(Range<u64>),
     #[error("it was created by a release with other definitions of these metrics: {}", .0.join(", "))]
     Definitions(Vec<String>),
+    #[error("it was created {}", .0.map_or("without `--chaos`".to_owned(), |version| format!("with `--chaos={version}`")))]
+    Chaos(Option<u32>),
 }
 
 fn host_simulation(version: Option<u32>) -> String {

@@ -13,7 +13,7 @@ use serde_json::{Map, Value as Json};
 use super::options::change;
 use super::provenance::FileHashes;
 use super::{Error, Mismatch, Options, Shard, StopAt, identity};
-use crate::scenarios::{Change, Source};
+use crate::scenarios::{CHAOS_VERSION, Change, Source};
 
 /// The version of the definitions of [`REVISED_METRICS`].
 pub(super) const METRIC_VERSION: u32 = 2;
@@ -29,6 +29,9 @@ pub(crate) struct Header {
     /// The version of the host simulation. Absent unless the sweep runs programs, and from the files of earlier builds.
     #[serde(rename = "host_simulation", default, skip_serializing_if = "Option::is_none")]
     pub host: Option<u32>,
+    /// The version of `--chaos`, if the sweep uses it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub chaos: Option<u32>,
     /// The scripts of a node program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scripts: Option<FileHashes>,
@@ -136,11 +139,13 @@ pub(super) fn last_segment(path: &str) -> &str {
 impl Header {
     /// Describes the sweep that `options` request. Options that are unset come from `resumed`. The caller expands the metrics.
     pub(super) fn new(source: &Source, options: &Options, resumed: Option<&Self>) -> Result<Self, Error> {
-        let hashes = identity::hashes(source);
+        let is_chaos = options.chaos || resumed.is_some_and(|old| old.chaos.is_some());
+        let hashes = if is_chaos { identity::chaos_hashes(source) } else { identity::hashes(source) };
         let titled = source.scenario.variants.iter().filter(|variant| variant.title != variant.name);
         Ok(Self {
             titles: titled.map(|variant| (variant.name.clone(), variant.title.clone())).collect(),
             engine: source.scenario.engine_version(),
+            chaos: is_chaos.then_some(CHAOS_VERSION),
             behavior_hash: Some(hashes.behavior),
             cases: match resumed {
                 Some(old)
@@ -184,6 +189,7 @@ impl Header {
             titles: BTreeMap::new(),
             engine: ENGINE,
             host: None,
+            chaos: None,
             scripts: None,
             scenario: name.to_owned(),
             text_hash: digest.to_owned(),
@@ -287,6 +293,7 @@ impl Header {
                 self.host.zip(other.host).is_none_or(|(own, other)| own == other),
                 Mismatch::HostSimulation { found: other.host, expected: self.host },
             ),
+            (self.chaos == other.chaos, Mismatch::Chaos(other.chaos)),
             (changed.is_none(), Mismatch::Program(changed.unwrap_or_default())),
             (same_scenario || self.host.is_none(), Mismatch::Settings),
             (same_scenario, Mismatch::Scenario { id: other.scenario.clone(), hash: other.text_hash.clone() }),

@@ -58,6 +58,13 @@ pub(super) fn hashes(source: &Source) -> Hashes {
     Hashes { text, behavior: hash(&scenario) }
 }
 
+/// Like [`hashes`], but also covers which fields are named, because naming a default keeps it from being drawn.
+pub(super) fn chaos_hashes(source: &Source) -> Hashes {
+    let Hashes { text, behavior } = hashes(source);
+    let with_paths = |base: String| hash(&serde_json::json!([base, source.overridden_paths()]));
+    Hashes { text: with_paths(text), behavior: with_paths(behavior) }
+}
+
 /// Replaces each description that is unchanged from the built-in scenario `id` with its text from early
 /// development builds.
 fn restore_descriptions(id: &str, scenario: &mut Json) {

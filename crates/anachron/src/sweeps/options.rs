@@ -28,6 +28,8 @@ pub struct Options {
     /// Variants that run on a larger cluster than the others, each with the number of nodes to add. This gives a strategy
     /// with a dedicated master the same number of replicas as the rest.
     pub extra_nodes: Vec<(String, u16)>,
+    /// Whether each seed also draws everything that the scenario does not name, as in [`Source::with_chaos`](crate::scenarios::Source::with_chaos).
+    pub chaos: bool,
     /// The bugs to inject into every variant.
     pub injected_bugs: Vec<String>,
     /// The verdict that counts as a pass, such as `not-linearizable:stale-read`. The default is `linearizable`.

@@ -142,6 +142,11 @@ pub(super) fn summary_json(row: Row<'_>) -> String {
             extra_fields["differences"] = statistics.into_iter().filter_map(difference).map(entry).collect();
         }
     }
+    if let Some(broken) = row.broken_guarantees() {
+        extra_fields["chaos"] = header.chaos.into();
+        extra_fields["broken_guarantees"] = broken.into();
+        extra_fields["states"] = row.states().collect();
+    }
     if !row.caveats().is_empty() {
         extra_fields["caveats"] = row.caveats().into();
     }

@@ -10,7 +10,7 @@ use serde_json::{Map, Value as Json};
 use super::file::StoredSweep;
 use super::header::{Case, Header};
 use super::metrics::{Estimate, Statistic};
-use super::tally::{SavedCase, Tally};
+use super::tally::{BROKEN_GUARANTEE, EMPTY_RUN, SavedCase, Tally};
 use super::{Error, RunIdentity, Summary, records};
 use crate::runs::{Coverage, Status};
 
@@ -226,6 +226,31 @@ impl<'a> Row<'a> {
         let Summary { seeds, unsound, nothing_observed, .. } = *self.summary();
         // Earlier releases did not save the overlap.
         unsound.saturating_add(nothing_observed).saturating_sub(self.tally().failed_and_vacuous).min(seeds)
+    }
+
+    /// Returns the number of runs that broke a guarantee of their own configuration, which need not include linearizability.
+    /// Only a sweep with [`chaos`](super::Options::chaos) checks that.
+    pub fn broken_guarantees(self) -> Option<u64> {
+        self.header().chaos.map(|_| self.count(BROKEN_GUARANTEE))
+    }
+
+    /// Returns the states of interest that the runs of a chaos sweep reached, each with its number of runs.
+    #[doc(hidden)]
+    pub fn states(self) -> impl Iterator<Item = (&'a str, u64)> {
+        let counts = self.tally().counts.iter().map(|(name, &runs)| (name.as_str(), runs));
+        counts.filter(move |&(name, _)| self.header().chaos.is_some() && name != BROKEN_GUARANTEE)
+    }
+
+    /// Returns the first seed of a scenario with which no operation succeeded.
+    #[doc(hidden)]
+    pub fn first_empty_seed(self) -> Option<u64> {
+        self.first_seeds().get(EMPTY_RUN).copied()
+    }
+
+    /// Returns whether some runs had no successful operation, but too few to keep the row from passing.
+    #[doc(hidden)]
+    pub fn has_few_empty_runs(self) -> bool {
+        self.tally().has_few_empty_runs()
     }
 
     /// Returns what the runs have exercised. It omits any runs that an earlier release has saved.

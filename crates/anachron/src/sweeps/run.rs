@@ -11,6 +11,7 @@ use anachron_experiment::assess::{Expectation, SeedSearch};
 use anachron_experiment::metrics::{Selection, statistic_names};
 use anachron_experiment::sweep::{Outcome, run_seed};
 
+use super::chaos::{self, ChaosRow};
 use super::file::{StoredSweep, SweepFile};
 use super::header::{Case, Header, METRIC_VERSION};
 use super::metrics::{self, CustomMetric};
@@ -43,6 +44,8 @@ pub struct Sweep {
     results: Results,
     /// The scenario and experiment of each row.
     experiments: Vec<(Source, Experiment)>,
+    /// The generator of each row, if the seeds draw their scenarios.
+    chaos: Vec<ChaosRow>,
     /// The function that runs the seeds of a sweep without experiments. Such a sweep has a single row.
     runner: Option<Runner>,
     /// If runs depend on earlier ones, the number of runs that may be unfinished when the run at an index starts.
@@ -81,12 +84,13 @@ impl Sweep {
             }
             experiments.push((source, experiment));
         }
+        let chaos = chaos::rows(&header, &experiments)?;
         let sweep = Self::from_experiments(header, experiments, options.limits)?;
         let metrics = &sweep.results.header.metrics;
         warnings.extend(
             sweep.experiments.iter().find_map(|(_, row)| row.measurement_warning(metrics)).map(str::to_owned),
         );
-        Self { warnings, ..sweep }.with_storage(options, resumed)
+        Self { chaos, warnings, ..sweep }.with_storage(options, resumed)
     }
 
     /// Plans a sweep of something other than a scenario, which `name` and `digest` identify. Its file must not overwrite
@@ -191,6 +195,7 @@ impl Sweep {
         Ok(Self {
             results,
             experiments: Vec::new(),
+            chaos: Vec::new(),
             runner: None,
             lookahead: None,
             expectation,
@@ -277,6 +282,13 @@ impl Sweep {
             return self.drive(true, interrupted, &work, |records, _| observer(records));
         }
         let (experiments, limits) = (std::mem::take(&mut self.experiments), self.limits.per_thread());
+        if !self.chaos.is_empty() {
+            let rows = std::mem::take(&mut self.chaos);
+            let work = |row: usize, seed| Some((rows[row].run(seed, limits, interrupted)?, ()));
+            let mut results = self.drive(false, interrupted, &work, |records, _| observer(records))?;
+            results.replay_commands = chaos::replay_commands(&results, rows)?;
+            return Ok(results);
+        }
         let (names, has_expectation) = (self.results.header.metrics.clone(), self.expectation.is_some());
         let variants: Vec<String> = self.results.rows().map(|row| row.variant().to_owned()).collect();
         let selections: Vec<_> =
@@ -303,7 +315,7 @@ impl Sweep {
             }
             let metrics = selections[row].measure(experiment, &result, Some(&details));
             Some((
-                Entry { metrics, coverage, excused: assessment.excused(), ..Entry::of_outcome(outcome) },
+                Entry { metrics, coverage, excused: assessment.excused(), ..Entry::of_scenario(outcome) },
                 (),
             ))
         };

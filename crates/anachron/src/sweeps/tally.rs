@@ -14,6 +14,15 @@ use serde::{Deserialize, Serialize};
 use super::Error;
 use super::provenance::{FileHashes, RunIdentity};
 
+/// The milestone of a scenario's run in which no operation succeeded.
+pub(super) const EMPTY_RUN: &str = "no successful operation";
+
+/// The count of the chaos runs that broke a guarantee of their own configuration.
+pub(super) const BROKEN_GUARANTEE: &str = "broken guarantee";
+
+/// The share of a scenario's runs in which random faults may block every operation, before the sweep counts as having tested little.
+const MAX_EMPTY_PERCENT: u64 = 20;
+
 /// Parses the verdict that counts as a pass.
 pub(super) fn parse_expectation(text: &str) -> Result<Expectation, Error> {
     let verdicts = [VerdictKind::Linearizable, VerdictKind::NotLinearizable, VerdictKind::Undecided];
@@ -69,6 +78,11 @@ impl Entry {
         }
     }
 
+    pub(super) fn of_scenario(outcome: Outcome) -> Self {
+        let milestones = outcome.observes_nothing.then(|| EMPTY_RUN.to_owned()).into_iter().collect();
+        Self { milestones, ..Self::of_outcome(outcome) }
+    }
+
     pub(super) fn of_outcome(outcome: Outcome) -> Self {
         Self {
             outcome,
@@ -118,6 +132,13 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
+    /// Returns whether the runs without a successful operation are those of a scenario, and too few to matter.
+    pub(super) fn has_few_empty_runs(&self) -> bool {
+        self.first_seeds.contains_key(EMPTY_RUN)
+            && self.summary.nothing_observed.saturating_mul(100)
+                <= self.summary.seeds.saturating_mul(MAX_EMPTY_PERCENT)
+    }
+
     /// Returns the most severe result of any run.
     pub(super) fn severity(&self, has_expectation: bool) -> Severity {
         let Summary { violations, undecided, unsound, nothing_observed, .. } = self.summary;
@@ -125,7 +146,8 @@ impl Tally {
             (Severity::Violation, if has_expectation { self.unexpected } else { violations }),
             (Severity::Failure, unsound),
             (Severity::Undecided, if has_expectation { self.unconfirmed } else { undecided }),
-            (Severity::Empty, nothing_observed),
+            (Severity::Failure, self.counts.get(BROKEN_GUARANTEE).copied().unwrap_or(0)),
+            (Severity::Empty, if self.has_few_empty_runs() { 0 } else { nothing_observed }),
             (Severity::Empty, self.coverage.has_reached_no_fault().into()),
         ];
         counts

@@ -54,8 +54,11 @@ pub(crate) struct CampaignArgs {
     /// `swarm` picks a small random subset of the fault types for each seed, and mixes short and long runs. `classic` injects
     /// most fault types in every run, at fixed rates. `full` adds to `swarm` every operation that the strategy supports,
     /// several keys, process kills followed by a power loss, and disk loss where the strategy tolerates it.
-    #[arg(long, value_name = "NAME", default_value = Generator::default().name(), value_parser = parse_generator())]
+    #[arg(long, value_name = "NAME", default_value = Generator::default().name(), value_parser = parse_generator(), conflicts_with = "chaos")]
     pub generator: Generator,
+    /// Whether the seed draws the scenario.
+    #[command(flatten)]
+    pub chaos: super::ChaosArg,
     /// Write the results as a Markdown report
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,

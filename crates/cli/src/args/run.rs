@@ -33,6 +33,9 @@ pub(crate) struct RunArgs {
     /// The flags that build or modify the scenario.
     #[command(flatten)]
     pub flags: super::FlagArgs,
+    /// Whether the seed draws the scenario.
+    #[command(flatten)]
+    pub chaos: super::ChaosArg,
     /// Variant to run [default: the first]
     ///
     /// In a built-in scenario, the first variant is the one that demonstrates the failure. `anachron explain <SCENARIO>` lists

@@ -27,6 +27,9 @@ pub(crate) struct ShrinkArgs {
     /// The flags that build or modify the scenario.
     #[command(flatten)]
     pub flags: super::FlagArgs,
+    /// Whether the seed draws the scenario.
+    #[command(flatten)]
+    pub chaos: super::ChaosArg,
     /// Scenario variant of the failing run [default: the first]
     #[arg(long, value_name = "NAME")]
     pub variant: Option<String>,

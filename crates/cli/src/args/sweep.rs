@@ -38,6 +38,9 @@ pub(crate) struct SweepArgs {
     /// The flags that build or modify the scenario.
     #[command(flatten)]
     pub flags: super::FlagArgs,
+    /// Whether the seed draws the scenario.
+    #[command(flatten)]
+    pub chaos: super::ChaosArg,
     /// The seeds.
     #[command(flatten)]
     pub seeds: SeedArgs,
@@ -144,6 +147,7 @@ impl SweepArgs {
         options.default_metrics.extend(self.plot.as_ref().map(|_| "violations".to_owned()));
         options.custom_metrics = self.define.iter().map(|metric| metric.text.clone()).collect();
         options.baseline.clone_from(&self.against);
+        options.chaos = self.chaos.is_set();
         options.every_run = self.every_run;
         options.limits = self.budget.limits();
         options

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Instant;
 
-use anachron::studies::{CampaignOptions, Status};
+use anachron::studies::{CampaignOptions, Generator, Status};
 
 use crate::args::CampaignArgs;
 use crate::exit::{CliError, Context, Exit};
@@ -20,13 +20,16 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
     if modes.is_empty() {
         modes = study::evaluator().modes();
         // Some bugs show only in a mode whose histories cannot be checked.
-        modes.retain(|(_, mode)| args.all || args.bug.is_some() || mode.promise.is_checkable());
+        modes.retain(|(_, mode)| {
+            args.all || args.chaos.is_set() || args.bug.is_some() || mode.promise.is_checkable()
+        });
     }
     let mut options = CampaignOptions::default();
     let search = args.search.options(args.seeds.selected())?;
     let cases = args.cases.as_deref().or(search.time.map(|_| Path::new(DEFAULT_CASES)));
     cases.map_or(Ok(()), check_directory)?;
-    (options.generator, options.shrinks) = (args.generator, cases.is_some());
+    options.generator = if args.chaos.is_set() { Generator::Chaos } else { args.generator };
+    options.shrinks = cases.is_some();
     options.bug.clone_from(&args.bug);
     super::sweep::ensure_distinct(args.search.file(), [&args.report])?;
     let report = args.report.as_deref().map(|path| OutputTarget::open(path, &[])).transpose()?;

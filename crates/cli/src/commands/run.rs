@@ -31,6 +31,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     let mut source =
         source.with_flags(&flags, &args.overrides.set)?.with_changes(&[], &args.overrides.bugs)?;
     let program = program::install(&args.program, &mut source, style)?;
+    let source = args.chaos.apply(source, args.variant.as_deref(), args.seed)?;
     let (id, variant) = (&source.scenario.id, source.variant(args.variant.as_deref())?);
     if args.variant.is_none() && args.flags.to_flags().strategies.len() > 1 {
         note(

@@ -25,6 +25,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
     let mut source =
         source.with_flags(&flags, &args.overrides.set)?.with_changes(&[], &args.overrides.bugs)?;
     let program = program::install(&args.program, &mut source, output.style)?;
+    let source = args.chaos.apply(source, args.variant.as_deref(), args.seed)?;
     let variant = source.variant(args.variant.as_deref())?;
     let seed = args.seed.unwrap_or(variant.seed);
     let runner = Runner::new(&source, variant)?.seed(seed).limits(args.budget.limits());

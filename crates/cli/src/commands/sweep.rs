@@ -7,10 +7,11 @@ use std::ops::ControlFlow;
 use std::path::{PathBuf, absolute};
 use std::time::Instant;
 
+use anachron::runs::Status;
 use anachron::scenarios::{self, Change, Flags, Number, Source};
 use anachron::sweeps::{Error, PlotFiles, Results, Sweep};
 use anachron_report::number::{count, thousands};
-use anachron_report::{jsonl, verdict};
+use anachron_report::{Style, jsonl, text, verdict};
 
 use super::format_throughput;
 use crate::args::SweepArgs;
@@ -28,6 +29,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         let (source, flags) = source::open_or_build(args.scenario.as_deref(), &args.flags, output.style)?;
         with_overrides(&source, &flags, args)?
     };
+    let advice = chaos_advice(&source, args, output.style);
     // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
     let (sweep, plot) = exit_on_signal(move || {
         let mut sweep = Sweep::new(&source, &args.to_options())?;
@@ -50,6 +52,10 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     for command in results.replay_commands() {
         output.line(&format!("Replay: {command}"))?;
     }
+    let is_plain = results.rows().all(|row| row.broken_guarantees().is_none());
+    if let Some(advice) = advice.filter(|_| is_plain && results.status() == Status::Pass) {
+        output.verbatim(&advice)?;
+    }
     output.flush()?;
     render::note_harmless_replays(&results, output.style);
     match plot.zip(args.plot.as_deref()) {
@@ -60,6 +66,21 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     note(&format_throughput(results.runs() - stored_runs, start.elapsed()));
     // Only the merged results show whether something was idle too often.
     Ok(Exit::of_search(&results).strict_sweep(args.strict && !results.is_shard(), &results))
+}
+
+/// Returns what a search with a random workload holds fixed, and the command that draws it.
+fn chaos_advice(source: &Source, args: &SweepArgs, style: Style) -> Option<String> {
+    // A measurement or a comparison holds its environment fixed on purpose.
+    let measures = !args.metrics.is_empty() || !args.define.is_empty() || args.plot.is_some();
+    if measures || !args.vary.is_empty() || !args.extra_nodes.is_empty() || args.expect.is_some() {
+        return None;
+    }
+    let source = source.with_changes(&[], &args.overrides.bugs).ok()?;
+    let fixed = source.held_fixed()?;
+    let variants =
+        args.variant.iter().map(|name| format!(" --variant {}", source::quote(name.as_ref(), style)));
+    let command = variants.fold(source.chaos_command(), |command, variant| command + &variant);
+    Some(format!("{}Vary them: {command}\n", text::paragraph("Held fixed: ", &fixed, style)))
 }
 
 /// Fails if two values of a field are the same number, such as `0.01` and `1/100`. Data files could not tell their rows apart.

@@ -11,7 +11,9 @@ use anachron_history::History;
 use anachron_sim::{Environment, FinalState};
 use anachron_vocabulary::{Key, Value, VirtualTime};
 
-use super::{Assessment, Expectation, Finding, Kind, LINEARIZABILITY, Retry, Severity, Subject, judge};
+use super::{
+    Assessment, Expectation, Finding, Kind, LINEARIZABILITY, Promised, Retry, Severity, Subject, judge,
+};
 use crate::campaign::incomplete_after_healing;
 use crate::check::Limits;
 use crate::run_failure::{RunFailure, summary_lines};
@@ -39,6 +41,8 @@ pub struct Requirements {
     /// Whether `run` and `sweep` fail a history that meets the mode's guarantee but is not linearizable. Released exit codes
     /// require this for the scenarios of the swarm and classic generators.
     pub rejects_weak_histories: bool,
+    /// The further checks of a scenario that has a `checks` object.
+    pub promised: Option<Promised>,
 }
 
 impl Requirements {
@@ -51,6 +55,7 @@ impl Requirements {
             has_probes: true,
             serves_every_client: false,
             rejects_weak_histories: false,
+            promised: None,
         }
     }
 }
@@ -90,7 +95,7 @@ impl Experiment {
         interrupted: &AtomicBool,
     ) -> (Checked, Assessment) {
         let subject = Simulation { experiment: self, requirements, limits, interrupted };
-        let Ok((mut checked, assessment)) = judge(&subject, subject.check(result, anomaly));
+        let Ok((mut checked, assessment)) = judge(&subject, subject.check(result, anomaly, None));
         if requirements.is_some() {
             let result = &mut checked.result;
             result.troubles.retain(|failure| assessment.findings().contains(&failure.into()));
@@ -129,6 +134,13 @@ impl Assessment {
             Kind::Empty => is_vacuous,
             // Outside a campaign, a scenario in which nothing ever succeeds is reported as empty rather than as stuck.
             _ if is_vacuous => experiment.requirements.is_some(),
+            // A weak history does not excuse a broken promise.
+            _ if experiment
+                .requirements
+                .is_some_and(|required| required.promised.is_some() && !required.mode.is_linearizable()) =>
+            {
+                true
+            }
             // The bug behind an expected violation may have other symptoms.
             _ => verdict != VerdictKind::NotLinearizable,
         };
@@ -165,8 +177,13 @@ struct Simulation<'a> {
 }
 
 impl Simulation<'_> {
-    /// Applies the checks that only a campaign's scenarios have.
-    fn check(&self, mut result: RunResult, anomaly: Option<AnomalyKind>) -> Checked {
+    /// Applies the checks that only a campaign's scenarios have. A retry passes the environment that it has `changed`.
+    fn check(
+        &self,
+        mut result: RunResult,
+        anomaly: Option<AnomalyKind>,
+        changed: Option<Environment>,
+    ) -> Checked {
         let Some(requirements) = &self.requirements else { return Checked { result, anomaly, level: None } };
         let (mode, options) = (&requirements.mode, &self.experiment.options);
         let level = match mode.checker_level(self.experiment.world.keys.len()) {
@@ -192,9 +209,33 @@ impl Simulation<'_> {
         // A panic ends the run early, so the run says nothing about liveness or convergence.
         if result.panic().is_none() {
             self.check_recovery(&mut result, requirements);
+            self.check_promises(&mut result, requirements, changed);
         }
         result.troubles.extend(result.expected_breaches.drain(..).map(RunFailure::Broken));
         Checked { result, anomaly, level }
+    }
+
+    fn check_promises(
+        &self,
+        result: &mut RunResult,
+        requirements: &Requirements,
+        changed: Option<Environment>,
+    ) {
+        let Some((promised, faults_end)) = requirements.promised.zip(requirements.faults_end) else { return };
+        let Self { experiment, limits, interrupted, .. } = *self;
+        let environment = changed.unwrap_or_else(|| experiment.environment(result.seed));
+        let mut findings = promised.check_progress(experiment, &environment, &result.run, faults_end);
+        // A linearizable history keeps every weaker promise.
+        if !requirements.mode.is_linearizable() && result.verdict_kind() != VerdictKind::Linearizable {
+            findings.extend(promised.check_history(
+                experiment,
+                &environment,
+                &result.run,
+                limits,
+                interrupted,
+            ));
+        }
+        result.troubles.extend(findings.into_iter().map(|finding| RunFailure::Other(finding.into())));
     }
 
     /// Replaces the scenario's liveness and convergence checks with the campaign's. No strategy stays available under every
@@ -227,7 +268,7 @@ impl Subject for Simulation<'_> {
 
     fn execute(&self, environment: Environment) -> Result<Checked, Infallible> {
         let (result, _) = self.experiment.run_with_coverage(&environment, self.limits, self.interrupted);
-        Ok(self.check(result, None))
+        Ok(self.check(result, None, Some(environment)))
     }
 
     fn assess(&self, Checked { result, anomaly, level }: &Checked) -> Assessment {

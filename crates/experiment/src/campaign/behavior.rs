@@ -3,7 +3,9 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_sim::{Environment, OperatorAction, Statistics, catch_panic};
+use anachron_sim::{
+    Environment, Fault, OperatorAction, ScheduledFault, Statistics, UnsyncedTail, catch_panic,
+};
 use anachron_sorted::SortedSet;
 use anachron_trace::{Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
@@ -80,6 +82,29 @@ pub(super) fn message_types(prepare: &dyn Fn() -> Option<Experiment>) -> Vec<Str
     let environment =
         Environment { duration: SAMPLE_DURATION, afterwards: None, ..experiment.environment(0) };
     run_observed(&experiment, &environment, TraceLevel::Everything).0.message_types.into_iter().collect()
+}
+
+/// Returns the types of the messages that nodes send only because a follower has been down.
+pub(super) fn recovery_messages(prepare: &dyn Fn() -> Option<Experiment>) -> Vec<String> {
+    let Some(experiment) = prepare() else { return Vec::new() };
+    let mut environment = Environment {
+        duration: SAMPLE_DURATION,
+        afterwards: None,
+        faults: Vec::new(),
+        operator: Vec::new(),
+        ..experiment.world.clone()
+    };
+    let usual = run_observed(&experiment, &environment, TraceLevel::Everything).0.message_types;
+    let fault = Fault::Crash { node: NodeId(1), tail: UnsyncedTail::Lose, wipe: false };
+    let at = VirtualTime::ZERO + REACTION;
+    environment.faults.push(ScheduledFault {
+        at,
+        until: Some(at + STARTUP + STARTUP),
+        fault,
+        label: String::new(),
+    });
+    let all = run_observed(&experiment, &environment, TraceLevel::Everything).0.message_types;
+    all.into_iter().filter(|name| !usual.contains(name)).collect()
 }
 
 /// Runs the strategy, and returns the observer and the run's statistics. The statistics are `None` if a panic

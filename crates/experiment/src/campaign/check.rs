@@ -159,6 +159,7 @@ fn seed_result(Checked { result, anomaly, level }: &Checked, faults: usize) -> S
     for failure in result.failures() {
         match failure {
             RunFailure::Broken(_) | RunFailure::Vanished(_) => broken.push(failure.to_string()),
+            RunFailure::Other(finding) if finding.kind != Kind::Liveness => broken.push(failure.to_string()),
             RunFailure::Diverged => at_rest = false,
             RunFailure::Incomplete(operations) => stuck = [operations.clone(), stuck].concat(),
             RunFailure::Stuck => stuck.push("the final liveness probe".to_owned()),
@@ -203,9 +204,12 @@ fn panic_report(seed: u64, panic: &Panic, faults: usize) -> SeedReport {
     SeedReport { result, cause: Cause::of(&assessment), coverage: Coverage::default(), assessment }
 }
 
+pub(crate) fn is_probe_client(name: &str) -> bool {
+    PROBE_CLIENTS.iter().any(|prefix| name.starts_with(prefix))
+}
+
 /// Describes each unsuccessful operation of the probe clients, which send their requests after healing.
 pub fn incomplete_after_healing(history: &History) -> Vec<String> {
-    let is_probe_client = |name: &str| PROBE_CLIENTS.iter().any(|prefix| name.starts_with(prefix));
     let incomplete = history.records.iter().filter(|record| {
         is_probe_client(history.client_name(record.client)) && !matches!(record.outcome, Outcome::Ok(_))
     });

@@ -1,5 +1,6 @@
 //! The generators that turn a campaign's seeds into scenarios.
 
+use std::ops::Range;
 use std::sync::OnceLock;
 
 use anachron_scenario::{Expectation, ExpectedVerdict, Model, Scenario, Variant};
@@ -8,10 +9,10 @@ use anachron_sim::{
 };
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
-use super::behavior::{Behavior, message_types};
+use super::behavior::{Behavior, message_types, recovery_messages};
 use super::focus::Focus;
 use super::support::{Prepare, Support};
-use super::{CampaignScenario, restarts, workload};
+use super::{CampaignScenario, workload};
 use crate::strategy::Mode;
 use crate::strategy::mode::{Clocks, Cluster, Consistency, Convergence, Level, Retries};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
@@ -30,13 +31,16 @@ pub enum Generator {
     /// followed by a power loss, and the loss of a disk if the strategy tolerates it.
     #[default]
     Full,
+    /// Extends `Full` with the strategy's options, with runs in which only a quorum is healthy, and with checks of everything that
+    /// the drawn configuration promises. Unlike the others, it may change between releases, so its name ends with a version.
+    Chaos,
 }
 
 impl Generator {
-    /// All generators, with their names on the command line and in JSON.
+    /// The generators whose runs never change, with their names on the command line and in JSON.
     pub const NAMED: [(&'static str, Self); 3] = [("full", Self::Full), Self::ALL[0], Self::ALL[1]];
 
-    /// The generators that differ in how they schedule faults. [`NAMED`](Self::NAMED) lists all generators.
+    /// The generators that differ in how they schedule faults.
     pub const ALL: [(&'static str, Self); 2] = [("swarm", Self::Swarm), ("classic", Self::Classic)];
 
     /// Returns the generator's name.
@@ -45,13 +49,20 @@ impl Generator {
             Self::Swarm => "swarm",
             Self::Classic => "classic",
             Self::Full => "full",
+            Self::Chaos => super::chaos::NAME,
         }
+    }
+
+    /// Returns the engine version of the generator's scenarios.
+    #[doc(hidden)]
+    pub fn engine(self) -> u32 {
+        if self == Self::Chaos { anachron_scenario::LATEST_ENGINE } else { crate::ENGINE }
     }
 }
 
 /// The shape of a swarm run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Profile {
+pub(super) enum Profile {
     /// A run of at most a few seconds, with faults until the end. Only safety is checked.
     Short,
     /// Like `Short`, followed by healing and one probe.
@@ -60,6 +71,21 @@ enum Profile {
     Long,
     /// The classic scenario with its own fault plan, which exposes a few bugs sooner than swarm faults do.
     Classic,
+}
+
+/// The first choices of a run, on which the others depend.
+#[derive(Clone, Copy)]
+pub(super) struct Shape {
+    pub(super) profile: Profile,
+    pub(super) focus: Focus,
+    /// The index of the classic scenario from which the run is derived.
+    pub(super) template: usize,
+}
+
+impl Shape {
+    pub(super) fn is_short(self) -> bool {
+        matches!(self.profile, Profile::Short | Profile::ShortHealed)
+    }
 }
 
 /// The time that the operator gets to restore the membership after the faults.
@@ -82,6 +108,7 @@ pub(super) struct Cache {
     short_templates: OnceLock<Vec<Scenario>>,
     behavior: OnceLock<Behavior>,
     message_types: OnceLock<Vec<String>>,
+    recovery_messages: OnceLock<Vec<String>>,
     pub(super) support: OnceLock<Support>,
 }
 
@@ -108,30 +135,66 @@ impl SwarmScenarios<'_> {
         if generator != Generator::Full {
             return (scenario, conditions);
         }
-        let support = self.cache.support.get_or_init(|| Support::of(self.mode, &self.templates[0], prepare));
-        let rng = |stream| Rng::unscaled(self.mode_seed(seed), stream);
-        if let Some(operations) = &support.operations {
-            workload::vary(&mut scenario, operations, &mut rng(Stream::Workload));
-            if self.mode.convergence() == Convergence::MajorityAgrees {
-                workload::probe_every_key(&mut scenario);
-            }
-        }
+        let support = self.support(prepare);
+        self.vary_workload(&mut scenario, support, self.mode_seed(seed));
         if let Some(swarm) = swarm.filter(|_| !conditions.meets_timing_assumptions) {
-            let rng = &mut rng(Stream::Restarts);
-            if rng.percent(20) {
-                restarts::add_kills(&mut scenario, &swarm, rng);
-            }
-            if support.tolerates_disk_loss && rng.percent(30) {
-                restarts::add_disk_loss(&mut scenario, &swarm, rng);
-            }
+            support.add_restarts(&mut scenario, &swarm, self.mode_seed(seed));
         }
         (scenario, conditions)
+    }
+
+    pub(super) fn support(&self, prepare: Prepare<'_>) -> &Support {
+        self.cache.support.get_or_init(|| Support::of(self.mode, &self.templates[0], prepare))
+    }
+
+    pub(super) fn behavior(&self) -> &Behavior {
+        self.cache.behavior.get_or_init(|| Behavior::observe(self.prepare_without_bugs))
+    }
+
+    pub(super) fn recovery_messages(&self) -> &[String] {
+        self.cache.recovery_messages.get_or_init(|| recovery_messages(self.prepare_without_bugs))
+    }
+
+    pub(super) fn vary_workload(&self, scenario: &mut Scenario, support: &Support, seed: u64) {
+        if let Some(operations) = &support.operations {
+            workload::vary(scenario, operations, &mut Rng::unscaled(seed, Stream::Workload));
+            if self.mode.convergence() == Convergence::MajorityAgrees {
+                workload::probe_every_key(scenario);
+            }
+        }
     }
 
     /// Returns the swarm scenario of a seed, its conditions and, unless it has a fault plan, the limits of its faults.
     fn generate_swarm(&self, seed: u64) -> (Scenario, Conditions, Option<Swarm>) {
         let mode_seed = self.mode_seed(seed);
-        let mut rng = Rng::unscaled(mode_seed, Stream::Scenario);
+        let rng = &mut Rng::unscaled(mode_seed, Stream::Scenario);
+        let shape = self.sample_shape(rng);
+        let (mut scenario, window) = self.instantiate(shape, rng);
+        scenario.variants[0].seed = seed;
+        let plan = self.templates[shape.template].scenario.fault_plan.as_ref();
+        if plan.is_none() || shape.profile == Profile::Classic {
+            // Clock skew alone says nothing about when faults end.
+            let plan =
+                plan.filter(|plan| !matches!(&plan.kinds[..], [only] if only.as_clock_skew().is_some()));
+            let faults_end = plan.map(|plan| plan.until);
+            return (scenario, Conditions { meets_timing_assumptions: false, faults_end }, None);
+        }
+        let mut swarm = self.swarm(&scenario, shape, window, self.behavior(), rng);
+        vary_options(&mut scenario.variants[0], shape.profile, rng);
+        if !shape.is_short() && !has_learners(&scenario) && rng.percent(35) {
+            scenario.operator.clear();
+        }
+        let meets_timing_assumptions = self.inject(&mut scenario, &mut swarm, mode_seed, true, rng);
+        if scenario.afterwards.heal && !has_learners(&scenario) {
+            restore_membership(&mut scenario, swarm.window.end);
+        }
+        scenario.story = describe_setup(&scenario, shape.profile, swarm.window.end);
+        "The scenario depends on the seed in its ID. Another `--seed` changes only latencies and timeouts."
+            .clone_into(&mut scenario.notice);
+        (scenario, Conditions { meets_timing_assumptions, faults_end: Some(swarm.window.end) }, Some(swarm))
+    }
+
+    pub(super) fn sample_shape(&self, rng: &mut Rng) -> Shape {
         let profile = rng.choose(&[
             (Profile::Short, 41),
             (Profile::ShortHealed, 43),
@@ -156,34 +219,50 @@ impl SwarmScenarios<'_> {
         } else {
             rng.choose(&[(0, 20), (1, 49), (2, 22), (3, 10)])
         };
-        let index = index % self.templates.len();
-        let template = &self.templates[index].scenario;
+        Shape { profile, focus, template: index % self.templates.len() }
+    }
+
+    /// Returns a copy of a template with the clients and the length of a shape, and the window for its random faults.
+    pub(super) fn instantiate(&self, shape: Shape, rng: &mut Rng) -> (Scenario, Range<VirtualTime>) {
+        let template = &self.templates[shape.template].scenario;
         let short_templates =
             || self.templates.iter().map(|template| to_short_template(&template.scenario)).collect();
-        let mut scenario =
-            if is_short { &self.cache.short_templates.get_or_init(short_templates)[index] } else { template }
-                .clone();
-        scenario.variants[0].seed = seed;
-        let Some(plan) = template.fault_plan.as_ref().filter(|_| profile != Profile::Classic) else {
-            // Clock skew alone says nothing about when faults end.
-            let plan = template.fault_plan.as_ref();
-            let plan =
-                plan.filter(|plan| !matches!(&plan.kinds[..], [only] if only.as_clock_skew().is_some()));
-            let faults_end = plan.map(|plan| plan.until);
-            return (scenario, Conditions { meets_timing_assumptions: false, faults_end }, None);
-        };
-        scenario.fault_plan = None;
-        let window = if profile == Profile::Long {
-            plan.from..plan.until
+        let mut scenario = if shape.is_short() {
+            &self.cache.short_templates.get_or_init(short_templates)[shape.template]
         } else {
-            self.shorten(&mut scenario, profile == Profile::ShortHealed, focus, &mut rng)
+            template
+        }
+        .clone();
+        if shape.profile == Profile::Long {
+            scenario.fault_plan = None;
+        }
+        let window = match &template.fault_plan {
+            None => VirtualTime::ZERO..VirtualTime::ZERO + scenario.duration,
+            Some(_) if shape.is_short() => {
+                self.shorten(&mut scenario, shape.profile == Profile::ShortHealed, shape.focus, rng)
+            }
+            Some(plan) => plan.from..plan.until,
         };
-        let mut swarm = Swarm::new(&scenario, window);
-        swarm.max_crashed = plan.max_nodes_crashed;
-        let behavior = self.cache.behavior.get_or_init(|| Behavior::observe(self.prepare_without_bugs));
+        (scenario, window)
+    }
+
+    /// Returns the limits of the faults that the mode tolerates, and that can affect a strategy with this behaviour.
+    pub(super) fn swarm(
+        &self,
+        scenario: &Scenario,
+        shape: Shape,
+        window: Range<VirtualTime>,
+        behavior: &Behavior,
+        rng: &mut Rng,
+    ) -> Swarm {
+        let Shape { profile, focus, template } = shape;
+        let mut swarm = Swarm::new(scenario, window);
+        if let Some(plan) = &self.templates[template].scenario.fault_plan {
+            swarm.max_crashed = plan.max_nodes_crashed;
+        }
         swarm.has_leader = behavior.has_leader;
         swarm.kinds.retain(|kind| !behavior.ignored.contains(kind));
-        focus.apply(&mut swarm, &mut rng);
+        focus.apply(&mut swarm, rng);
         if focus == Focus::None && rng.percent(20) {
             swarm.message_types.clone_from(
                 self.cache.message_types.get_or_init(|| message_types(self.prepare_without_bugs)),
@@ -197,55 +276,55 @@ impl SwarmScenarios<'_> {
             swarm.max_drift_ppm = i32::try_from(ppm).unwrap_or(i32::MAX).min(swarm.max_drift_ppm);
             swarm.kinds.retain(|&kind| kind != Kind::ClockFreeze);
         }
-        let options = &mut scenario.variants[0].strategy.options;
         // The final probes of the cluster with learners depend on its membership and its operator.
-        let has_learners = options.contains_key("learners");
-        if has_learners && profile != Profile::Short || self.mode.cluster != Cluster::Alike {
+        if has_learners(scenario) && profile != Profile::Short || self.mode.cluster != Cluster::Alike {
             swarm.kinds.retain(|&kind| kind != Kind::Membership);
         }
-        vary_options(&mut scenario.variants[0], profile, &mut rng);
-        if !is_short && !has_learners && rng.percent(35) {
-            scenario.operator.clear();
-        }
+        swarm
+    }
+
+    /// Adds the delays and faults of a seed, and returns whether they meet the mode's timing assumptions.
+    pub(super) fn inject(
+        &self,
+        scenario: &mut Scenario,
+        swarm: &mut Swarm,
+        seed: u64,
+        may_be_on_time: bool,
+        rng: &mut Rng,
+    ) -> bool {
         let has_timing_assumptions =
             matches!(self.mode.promise, Consistency::Less { level: Level::OnTime, .. });
-        let meets_timing_assumptions = has_timing_assumptions && rng.percent(50);
+        let meets_timing_assumptions = has_timing_assumptions && may_be_on_time && rng.percent(50);
         if meets_timing_assumptions {
-            swarm.targets = self.server_count(&scenario);
+            swarm.targets = self.server_count(scenario);
             let affects_clocks =
                 |kind| matches!(kind, Kind::ClockStep | Kind::ClockDrift | Kind::ClockFreeze);
             swarm.kinds.retain(|&kind| !kind.is_crash() && !affects_clocks(kind));
         }
-        swarm.vary_environment(&mut scenario, mode_seed);
+        swarm.vary_environment(scenario, seed);
         if meets_timing_assumptions {
             // A lock service's worker leaves a margin for clock drift, and its write must reach the protected
             // resource within that margin.
             scenario.cluster.network.between_nodes.latency =
                 Distribution::Constant(VirtualDuration::micros(200));
-            delay_responses_to_workers(&mut scenario, &swarm, &mut rng);
+            delay_responses_to_workers(scenario, swarm, rng);
             // Under many faults, the workers rarely acquire the lock.
             swarm.max_patterns = rng.choose(&[(0, 35), (2, 30), (usize::MAX, 35)]);
         }
-        swarm.add_faults(&mut scenario, mode_seed);
-        if scenario.afterwards.heal && !has_learners {
-            restore_membership(&mut scenario, swarm.window.end);
-        }
-        scenario.story = describe_setup(&scenario, profile, swarm.window.end);
-        "The scenario depends on the seed in its ID. Another `--seed` changes only latencies and timeouts."
-            .clone_into(&mut scenario.notice);
-        (scenario, Conditions { meets_timing_assumptions, faults_end: Some(swarm.window.end) }, Some(swarm))
+        swarm.add_faults(scenario, seed);
+        meets_timing_assumptions
     }
 
     /// Returns the seed from which the mode's scenario is sampled.
     ///
     /// A campaign runs the same seeds in every mode. The modes of a strategy share most of their code, so they would repeat each
     /// other's tests if they had the same faults.
-    fn mode_seed(&self, seed: u64) -> u64 {
+    pub(super) fn mode_seed(&self, seed: u64) -> u64 {
         self.mode.name.bytes().fold(seed, |hash, byte| hash.rotate_left(5) ^ u64::from(byte))
     }
 
     /// Returns the number of replicas or lock servers.
-    fn server_count(&self, scenario: &Scenario) -> u16 {
+    pub(super) fn server_count(&self, scenario: &Scenario) -> u16 {
         // A cluster with no servers consists of only the auxiliary nodes, such as a lock service's workers.
         let auxiliary_nodes = self.mode.cluster.names(0).len();
         u16::try_from(scenario.cluster.nodes.len() - auxiliary_nodes)
@@ -259,7 +338,7 @@ impl SwarmScenarios<'_> {
         heals: bool,
         focus: Focus,
         rng: &mut Rng,
-    ) -> std::ops::Range<VirtualTime> {
+    ) -> Range<VirtualTime> {
         scenario.duration = focus.sample_duration(rng);
         scenario.afterwards.heal = heals;
         let expect = &mut scenario.variants[0].expect;
@@ -330,6 +409,10 @@ impl SwarmScenarios<'_> {
     }
 }
 
+fn has_learners(scenario: &Scenario) -> bool {
+    scenario.variants[0].strategy.options.contains_key("learners")
+}
+
 /// Delays the responses that the workers of a lock service receive from the lock servers and from the resource.
 ///
 /// The timing assumptions allow this, because a worker checks its lock's expiry after each response. Late responses expose a
@@ -391,7 +474,7 @@ pub(super) fn removed_nodes(scenario: &Scenario) -> Vec<NodeId> {
 ///
 /// A command may be lost or rejected, and a strategy may support only one of `SetVoters` and `AddVoter`, so both
 /// are sent repeatedly. The scenario is extended if necessary.
-fn restore_membership(scenario: &mut Scenario, after: VirtualTime) {
+pub(super) fn restore_membership(scenario: &mut Scenario, after: VirtualTime) {
     let removed = removed_nodes(scenario);
     if removed.is_empty() {
         return;

@@ -27,8 +27,9 @@ impl<'a> CaseId<'a> {
             return Some(Self { generator: Generator::Classic, name, seed: None, is_reduced });
         }
         let (prefix, rest) = id.split_once('-')?;
-        let generator =
-            [Generator::Full, Generator::Swarm].into_iter().find(|generator| generator.name() == prefix)?;
+        let generator = [Generator::Full, Generator::Swarm, Generator::Chaos]
+            .into_iter()
+            .find(|generator| generator.name() == prefix)?;
         let (name, seed) = rest.rsplit_once('-')?;
         Some(Self { generator, name, seed: Some(seed.parse().ok()?), is_reduced })
     }

@@ -48,6 +48,17 @@ impl Requirements {
     /// Returns whether a correct strategy that recovers in `original` can also recover in `smaller`, which lacks some of its
     /// elements.
     pub(crate) fn allows_recovery(&self, original: &Scenario, smaller: &Scenario) -> bool {
+        if let Some(promised) = self.promised {
+            // The promises depend on the size of the cluster, and a leader may refuse any single command.
+            let late_commands = |scenario: &Scenario| {
+                scenario.operator.iter().filter(|action| Some(action.at) >= self.faults_end).count()
+            };
+            if smaller.cluster.nodes.len() != original.cluster.nodes.len()
+                || promised.membership && ![0, late_commands(original)].contains(&late_commands(smaller))
+            {
+                return false;
+            }
+        }
         let removed = removed_nodes(smaller);
         // The operator repeats these commands because any one of them may be rejected.
         let restores = |action: &&OperatorAction| {

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Model, Scenario, Variant};
 
+use super::chaos::{Chaos, Given};
 use super::check::SeedReport;
 use super::generator::{Cache, Conditions, SwarmScenarios, without_bugs};
 use super::id::CaseId;
@@ -37,6 +38,8 @@ pub struct Runner<'a> {
     templates: Vec<CampaignScenario>,
     prepare: Prepare<'a>,
     cache: Cache,
+    /// What the user has fixed in a chaos run.
+    given: Option<Given>,
 }
 
 /// The scenario of one seed, prepared to run.
@@ -106,7 +109,40 @@ impl<'a> Runner<'a> {
             Ok(CampaignScenario { experiment: prepare(&scenario, &scenario.variants[0])?, scenario })
         };
         let templates = scenarios.into_iter().map(template).collect::<Result<_, ExperimentError>>()?;
-        Ok(Self { mode: *mode, generator, templates, prepare: Box::new(prepare), cache: Cache::default() })
+        Ok(Self {
+            mode: *mode,
+            generator,
+            templates,
+            prepare: Box::new(prepare),
+            cache: Cache::default(),
+            given: None,
+        })
+    }
+
+    /// Creates a chaos runner that keeps the `named` fields of a variant. Their paths omit the selectors of variants and clients.
+    ///
+    /// # Errors
+    /// Fails if the strategy rejects the campaign's clusters.
+    #[doc(hidden)]
+    pub fn around(
+        entry: &StrategyEntry,
+        scenario: &Scenario,
+        variant: &Variant,
+        named: Vec<String>,
+    ) -> Result<Self, ExperimentError> {
+        let given = Given::new(entry, scenario, variant, named);
+        let clusters = given
+            .size()
+            .map_or_else(|| cluster_configs(entry).to_vec(), |size| vec![scenario::cluster_of(size)]);
+        let parse =
+            |cluster| scenario::parse(&scenario::mode_scenario_text(entry, &given.mode, cluster, None));
+        let templates = clusters.into_iter().map(parse).collect::<Result<_, _>>()?;
+        let table = [*entry];
+        let runner =
+            Self::with_scenarios(&given.mode, Generator::Chaos, templates, move |scenario, variant| {
+                Experiment::with_strategies(&table, scenario, variant)
+            })?;
+        Ok(Self { given: Some(given), ..runner })
     }
 
     /// Returns the scenario in which `seed` runs.
@@ -116,6 +152,17 @@ impl<'a> Runner<'a> {
         if self.generator == Generator::Classic {
             return classic;
         }
+        // A custom strategy may reject the generated scenario, for example because of a short timeout. In that
+        // case, fall back to the classic one.
+        self.generated_case(seed).unwrap_or(classic)
+    }
+
+    /// Like [`case`](Self::case), without falling back to a classic scenario.
+    ///
+    /// # Errors
+    /// Fails if the strategy rejects the generated scenario.
+    #[doc(hidden)]
+    pub fn generated_case(&self, seed: u64) -> Result<Case<'_>, ExperimentError> {
         let first = &self.templates[0];
         let prepare_without_bugs = &|| (self.prepare)(&first.scenario, &without_bugs(first.variant())).ok();
         let scenarios = SwarmScenarios {
@@ -124,15 +171,27 @@ impl<'a> Runner<'a> {
             prepare_without_bugs,
             cache: &self.cache,
         };
-        let (scenario, conditions) = scenarios.generate(self.generator, seed, &*self.prepare);
-        // A custom strategy may reject the generated scenario, for example because of a short timeout. In that
-        // case, fall back to the classic one.
-        self.prepare_case(scenario, seed, conditions).unwrap_or(classic)
+        let (scenario, conditions) = if self.generator == Generator::Chaos {
+            let chaos = Chaos {
+                full: &scenarios,
+                support: scenarios.support(&*self.prepare),
+                given: self.given.as_ref(),
+            };
+            (chaos.generate(seed), Conditions::default())
+        } else {
+            scenarios.generate(self.generator, seed, &*self.prepare)
+        };
+        self.prepare_case(scenario, seed, conditions)
     }
 
-    fn prepare_case(&self, scenario: Scenario, seed: u64, conditions: Conditions) -> Option<Case<'_>> {
-        let experiment = (self.prepare)(&scenario, &scenario.variants[0]).ok()?;
-        Some(Case {
+    fn prepare_case(
+        &self,
+        scenario: Scenario,
+        seed: u64,
+        conditions: Conditions,
+    ) -> Result<Case<'_>, ExperimentError> {
+        let experiment = (self.prepare)(&scenario, &scenario.variants[0])?;
+        Ok(Case {
             seed,
             prepared: Prepared::Generated(Box::new(CampaignScenario { scenario, experiment })),
             conditions,
@@ -142,7 +201,7 @@ impl<'a> Runner<'a> {
     /// Returns the same case without its injected bug, or `None` if the strategy rejects the resulting scenario.
     pub fn without_bug(&self, case: &Case<'_>) -> Option<Case<'_>> {
         let scenario = Scenario { variants: vec![without_bugs(case.variant())], ..case.scenario.clone() };
-        self.prepare_case(scenario, case.seed, case.conditions)
+        self.prepare_case(scenario, case.seed, case.conditions).ok()
     }
 
     /// Runs a case and checks the mode's guarantees. A panic in a replica counts as an invariant violation.
@@ -156,6 +215,11 @@ impl<'a> Runner<'a> {
     /// Returns what the campaign requires of a case.
     #[doc(hidden)]
     pub fn requirements(&self, case: &Case<'_>) -> Requirements {
+        if self.generator == Generator::Chaos
+            && let Some(checks) = case.scenario.checks()
+        {
+            return Requirements::of_checks(&self.mode, &checks, &case.scenario, case.variant());
+        }
         Requirements {
             meets_timing_assumptions: case.conditions.meets_timing_assumptions,
             faults_end: case.conditions.faults_end,
@@ -193,11 +257,17 @@ impl<'a> Runner<'a> {
 }
 
 impl Requirements {
-    /// Returns the requirements of the campaign case that a scenario's ID names, if there is one for the variant's strategy.
+    /// Returns the requirements that a scenario's `checks` list or of the campaign case that its ID names, if there is one for the variant's strategy.
     ///
     /// A variant whose expectation is not the one that the campaign wrote has none, so that its own expectation applies.
     pub fn of_scenario(table: &[StrategyEntry], scenario: &Scenario, variant: &Variant) -> Option<Self> {
-        let CaseId { generator, name, seed, is_reduced } = CaseId::parse(&scenario.id)?;
+        if let Some(checks) = scenario.checks() {
+            let (entry, mode) = super::find_mode(table, &checks.mode)?;
+            return (entry.name == variant.strategy.name)
+                .then(|| Self::of_checks(mode, &checks, scenario, variant));
+        }
+        let CaseId { generator, name, seed, is_reduced } =
+            CaseId::parse(&scenario.id).filter(|id| id.generator != Generator::Chaos)?;
         let mut modes = modes_in(table).filter(|(entry, _)| entry.name == variant.strategy.name);
         let (entry, mode, cluster) = modes.find_map(|(entry, mode)| {
             let suffix = name.strip_prefix(mode.name)?;

@@ -156,14 +156,16 @@ pub fn scenarios(mode: &Mode, model: Model, nodes: Option<u16>) -> Result<Vec<Sc
     let clusters = match nodes {
         None => CLUSTERS[..3].to_vec(),
         Some(0) => return Err(ExperimentError::World("a cluster needs at least one node".to_owned())),
-        Some(nodes) => {
-            let standard =
-                CLUSTERS.into_iter().chain(FALLBACK_CLUSTERS).find(|cluster| cluster.nodes == nodes);
-            vec![standard.unwrap_or(ClusterConfig { nodes, ..FIVE_NODES })]
-        }
+        Some(nodes) => vec![cluster_of(nodes)],
     };
     let strategy = Subject { name: mode.name, summary: "a custom strategy", model, injected_bug: None };
     clusters.into_iter().map(|cluster| parse(&generate_json(strategy, mode, cluster))).collect()
+}
+
+/// Returns the configuration for a cluster of this size.
+pub(super) fn cluster_of(nodes: u16) -> ClusterConfig {
+    let standard = CLUSTERS.into_iter().chain(FALLBACK_CLUSTERS).find(|cluster| cluster.nodes == nodes);
+    standard.unwrap_or(ClusterConfig { nodes, ..FIVE_NODES })
 }
 
 pub(super) fn parse(text: &str) -> Result<Scenario, ExperimentError> {

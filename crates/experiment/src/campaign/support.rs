@@ -11,13 +11,13 @@ use anachron_scenario::{Model, Scenario, Strategy, Variant};
 use anachron_sim::{Distribution, NodeChoice, ScriptedOperation, Workload, catch_panic};
 use anachron_vocabulary::{Key, Operation, Outcome, VirtualDuration, VirtualTime};
 
-use super::CampaignScenario;
 use super::generator::without_bugs;
 use super::workload::Operations::{self, ListTransactions, Of, Strings};
+use super::{CampaignScenario, restarts};
 use crate::check::Limits;
 use crate::run::REPLY_INVARIANT;
 use crate::strategy::{Mode, supports};
-use crate::swarm::{Rng, Stream};
+use crate::swarm::{Rng, Stream, Swarm};
 use crate::{Experiment, ExperimentError};
 
 /// Builds the experiment for a scenario.
@@ -72,6 +72,17 @@ impl Support {
             untested.clear();
         }
         Self { operations, untested, tolerates_disk_loss }
+    }
+
+    /// Sometimes adds process kills and, if the strategy tolerates it, the loss of a disk.
+    pub(super) fn add_restarts(&self, scenario: &mut Scenario, swarm: &Swarm, seed: u64) {
+        let rng = &mut Rng::unscaled(seed, Stream::Restarts);
+        if rng.percent(20) {
+            restarts::add_kills(scenario, swarm, rng);
+        }
+        if self.tolerates_disk_loss && rng.percent(30) {
+            restarts::add_disk_loss(scenario, swarm, rng);
+        }
     }
 }
 

@@ -158,7 +158,7 @@ fn sample_mix(model: Model, rng: &mut Rng) -> Vec<(u32, OperationKind)> {
 }
 
 /// Returns the longest pause between a client's operations.
-fn max_think_time(workload: &Generated) -> VirtualDuration {
+pub(super) fn max_think_time(workload: &Generated) -> VirtualDuration {
     workload.think_time.sample([u64::MAX; 2])
 }
 

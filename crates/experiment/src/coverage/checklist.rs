@@ -91,6 +91,8 @@ pub(crate) struct Checklist {
 impl Checklist {
     pub(crate) fn new(scenario: &Scenario, variant: &Variant) -> Self {
         let allowed = scenario.allowed_idle();
+        // Nobody chose the faults of a drawn scenario, so an idle one is not a mistake.
+        let drawn = scenario.checks().map(|_| "A seed has drawn the scenario.".to_owned());
         let subject = |kind, name: &str| Subject {
             kind,
             name: name.to_owned(),
@@ -99,7 +101,7 @@ impl Checklist {
             engine: scenario.engine_version(),
             can_read_keys: scenario.afterwards.heal && scenario.model != Model::Mutex,
             defect: None,
-            allowed: allowed.get(name).cloned(),
+            allowed: allowed.get(name).or(drawn.as_ref()).cloned(),
         };
         let mut entries = Vec::new();
         for (index, ScheduledFault { at, fault, label, .. }) in scenario.faults.iter().enumerate() {

@@ -70,7 +70,7 @@ fn to_request(operation: &Operation) -> Operation {
 
 /// Returns the faults that took effect, in time order. A fault that consists of several single-node parts is
 /// split into one fault per node, and overlapping crashes are merged.
-fn effective_faults(faults: Vec<ScheduledFault>, scenario: &Scenario) -> Vec<ScheduledFault> {
+pub(crate) fn effective_faults(faults: Vec<ScheduledFault>, scenario: &Scenario) -> Vec<ScheduledFault> {
     let end = VirtualTime(scenario.duration.0);
     let mut effective = Vec::new();
     for ScheduledFault { at, until, mut fault, label } in faults {

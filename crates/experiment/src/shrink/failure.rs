@@ -93,6 +93,9 @@ impl Failure {
         let other = self.trouble.map(|other| match other {
             "diverged" => "The replicas do not converge after healing.".to_owned(),
             "vanished" => "A write is lost even though no later write superseded it.".to_owned(),
+            "stable-leader" => "A healthy leader is deposed.".to_owned(),
+            "catch-up" => "A follower never catches up.".to_owned(),
+            "membership" => "A membership change never completes.".to_owned(),
             _ => "Clients stop receiving responses.".to_owned(),
         });
         anomaly.into_iter().chain(invariant).chain(other).collect::<Vec<_>>().join(" ")
@@ -110,7 +113,8 @@ fn describe_run_failure(name: &str) -> &str {
     match name {
         "diverged" => "replica divergence",
         "vanished" => "lost write",
-        "silent" | "stuck" | "locked-out" | "unanswered" | "incomplete" | "Liveness" => "liveness failure",
+        "silent" | "stuck" | "locked-out" | "unanswered" | "incomplete" | "Liveness" | "completion"
+        | "stable-leader" | "catch-up" | "membership" => "liveness failure",
         other => other,
     }
 }

@@ -30,6 +30,7 @@ use anachron_sim::Run;
 pub use custom::{CustomChecker, RuleViolation, shrink_by, shrink_faults, shrink_schedule};
 pub use describe::expect_observed;
 pub(crate) use describe::{describe_scenario, expecting_success};
+pub(crate) use explicit::effective_faults;
 pub use explicit::make_explicit;
 pub use failure::Failure;
 

@@ -4,7 +4,7 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::Ordering;
 
 use anachron_checker::VerdictKind;
-use anachron_scenario::{Scenario, Variant};
+use anachron_scenario::{Check, Scenario, Variant};
 use anachron_sim::{Ending, Fault, catch_panic};
 
 use super::search::Search;
@@ -144,6 +144,7 @@ impl Shrinker<'_> {
             let message = "cannot shrink a run that reaches its step limit".to_owned();
             return Err(ShrinkError::Experiment(ExperimentError::World(message)));
         }
+        let scenario = &with_needed_checks(scenario, requirements.is_some());
         let start = explicit::from_run(scenario, variant, &experiment, seed, &result.run);
         let max_steps = result.run.statistics.steps * 4 + 100_000;
         let mut oracle = Oracle {
@@ -211,6 +212,16 @@ impl Shrinker<'_> {
         (search.best, search.evidence) = (smallest, evidence);
         source_seed
     }
+}
+
+/// Returns a copy whose `checks` are removed, or limited to the mode's own guarantees if the failure needs those.
+fn with_needed_checks(scenario: &Scenario, is_needed: bool) -> Scenario {
+    let mut copy = scenario.clone();
+    if let Some(mut checks) = scenario.checks() {
+        checks.require.retain(|&check| check != Check::Linearizable);
+        copy.set_checks(is_needed.then_some(checks));
+    }
+    copy
 }
 
 /// Returns the variant without its injected bugs.

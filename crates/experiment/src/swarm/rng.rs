@@ -18,6 +18,16 @@ pub(crate) enum Stream {
     Workload,
     /// The faults that the full generator adds.
     Restarts,
+    /// What a chaos run tests, and its periods without faults.
+    Theme,
+    /// The kinds and the time scale of its faults.
+    Limits,
+    /// The values that its clients use.
+    Clients,
+    /// The options of its strategy.
+    Options,
+    /// The faults and commands under which it must stay live.
+    Liveness,
 }
 
 /// A random stream whose durations are whole microseconds, which keeps scenario files readable.

@@ -223,6 +223,7 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
             simulation: file.simulation,
             allow_idle: file.allow_idle,
             measurement: file.measurement,
+            checks: file.checks,
             clients: client_fields,
         }
         .store(file.settings),

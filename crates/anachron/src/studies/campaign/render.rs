@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_checker::levels::State;
-use anachron_experiment::ENGINE;
 use anachron_experiment::campaign::{Coverage, SeedReport, report};
 use anachron_experiment::strategy::Mode;
 use anachron_report::number::{count, thousands};
@@ -22,6 +21,7 @@ pub(super) struct RunRecord<'a> {
     pub(super) mode: &'a Mode,
     pub(super) report: &'a SeedReport,
     pub(super) scenario: &'a str,
+    pub(super) engine: u32,
 }
 
 impl CampaignResults {
@@ -224,7 +224,7 @@ impl Render for ModeResult {
             "called": tally.called, "answered": tally.answered, "faults": tally.faults,
             "violations": tally.violations, "undecided": tally.undecided, "graded": tally.graded, "holds": tally.holds,
             "broken": tally.broken, "diverged": tally.diverged, "stuck": tally.stuck,
-            "digest": tally.digest().to_string(), "engine": ENGINE, "generator": self.generator.name(),
+            "digest": tally.digest().to_string(), "engine": self.generator.engine(), "generator": self.generator.name(),
             "coverage": self.coverage.states().collect::<Json>(),
             "operation_coverage": self.coverage.operations_json(),
             "untested_models": self.untested_models.iter().map(|model| model.name()).collect::<Json>(),
@@ -237,14 +237,14 @@ impl Render for ModeResult {
 
 impl Render for RunRecord<'_> {
     fn json_lines(&self) -> Vec<String> {
-        let Self { mode, report, scenario } = self;
+        let Self { mode, report, scenario, engine } = self;
         let run = &report.result;
         let fields = json!({
             "mode": mode.name, "seed": run.seed, "verdict": run.decision.name(),
             "promised": run.level.map(State::name), "anomaly": run.kind.map(AnomalyKind::name),
             "broken": run.broken, "at_rest": run.at_rest, "stuck": run.stuck,
             "called": run.called, "answered": run.answered, "faults": run.faults,
-            "fingerprint": run.fingerprint.map(|fingerprint| fingerprint.to_string()), "engine": ENGINE,
+            "fingerprint": run.fingerprint.map(|fingerprint| fingerprint.to_string()), "engine": engine,
             "clean": report.cause.is_none(), "scenario": scenario, "cause": report.cause.as_ref().map(ToString::to_string),
             "excused": report.assessment.excused(),
         });

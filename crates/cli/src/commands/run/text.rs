@@ -93,7 +93,11 @@ pub(super) fn next_steps(report: &Report<'_>, args: &RunArgs, style: Style) -> S
         lines.push(format!("Trace: {}", quote_path(path, style)));
     }
     lines.push(format!("Replay: {}", report.replay_command()));
-    let advice = if args.verbose {
+    let advice = if args.verbose && args.chaos.is_set() {
+        // `--set` changes the user's scenario, which has other paths than the drawn one.
+        let options = serde_json::Value::Object(report.variant().strategy.options.clone());
+        paragraph("Options: ", &options.to_string(), style)
+    } else if args.verbose {
         parameters(report, style) + &format_other_variants(report, args.seed, style)
     } else if args.scenario.is_none() && report.status() == Status::Pass {
         paragraph("", "Try `sweep` in place of `run` to test many seeds, or `-v` for details.", style)

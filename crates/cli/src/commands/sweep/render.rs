@@ -68,7 +68,8 @@ fn verdict<'a>(results: &'a Results, style: Style) -> String {
     let runs = count(total, "run");
     let (pass, fail) = if style.ascii { ("ok", "X") } else { ("✓", "✗") };
     // Tests and campaigns, whose runs have causes, may require other models than linearizability.
-    let violation = if results.rows().all(|row| row.causes().is_empty()) {
+    let violation = if results.rows().all(|row| row.causes().is_empty() || row.broken_guarantees().is_some())
+    {
         "NOT LINEARIZABLE"
     } else {
         "Consistency violation"
@@ -79,13 +80,18 @@ fn verdict<'a>(results: &'a Results, style: Style) -> String {
         (fail, "Unexpected verdict", sum(Row::unexpected)),
         (fail, violation, if has_expectation { 0 } else { sum(|row| row.summary().violations) }),
         (fail, "Invariant, liveness or convergence failure", sum(|row| row.summary().unsound)),
+        (fail, "Guarantee broken", sum(|row| row.broken_guarantees().unwrap_or(0))),
         ("?", "Undecided", sum(|row| row.summary().undecided)),
         (
             "?",
             "INCONCLUSIVE: none of the listed faults occurred",
             sum(|row| if row.coverage().has_reached_no_fault() { row.summary().seeds } else { 0 }),
         ),
-        ("?", "No successful operations", sum(|row| row.summary().nothing_observed)),
+        (
+            "?",
+            "No successful operations",
+            sum(|row| if row.has_few_empty_runs() { 0 } else { row.summary().nothing_observed }),
+        ),
     ];
     let line = match problems.into_iter().find(|(_, _, times)| *times > 0) {
         Some((mark, problem, times)) => format!("{mark} {problem} in {} of {runs}\n", thousands(times)),
@@ -100,7 +106,39 @@ fn verdict<'a>(results: &'a Results, style: Style) -> String {
     }
 }
 
+/// Returns the number of failed runs, without a few in which the faults merely blocked every operation.
+fn failed(row: Row<'_>) -> u64 {
+    if row.has_few_empty_runs() { row.summary().unsound } else { row.failed() }
+}
+
+/// Returns the table of a chaos sweep, which separates the anomalies that a strategy allows from its bugs.
+fn chaos_table(results: &Results, style: Style) -> String {
+    let cross = if style.ascii { "X" } else { "✗" };
+    let mut cells = vec![["variant", "seeds", cross, "?", "broken", "result"].map(str::to_owned)];
+    for row in results.rows() {
+        let summary = row.summary();
+        let broken = row.broken_guarantees().unwrap_or(0);
+        let result = match () {
+            () if broken > 0 => "broke its own guarantee",
+            () if summary.undecided > 0 => "undecided",
+            () if summary.violations > 0 => "not linearizable, as expected",
+            () if summary.seeds == 0 || failed(row) > 0 => "too little tested",
+            () => "passed",
+        };
+        let [seeds, violations, undecided, broken] =
+            [summary.seeds, summary.violations, summary.undecided, broken].map(thousands);
+        cells.push([row.label(), seeds, violations, undecided, broken, result.to_owned()]);
+    }
+    let legend = format!(
+        "({cross}: runs that are not linearizable; ?: undecided runs; broken: runs that break a guarantee of their own configuration)"
+    );
+    table(&cells, style) + &paragraph("", &legend, style)
+}
+
 fn summary_table(results: &Results, style: Style) -> String {
+    if results.rows().any(|row| row.broken_guarantees().is_some()) {
+        return chaos_table(results, style);
+    }
     let (dash, cross) = (dash(style), if style.ascii { "X" } else { "✗" });
     let heading =
         ["variant", "seeds", cross, "per 1,000 (95%)", "?", "first", "size", "diverged", "stuck", "failed"];
@@ -123,7 +161,7 @@ fn summary_table(results: &Results, style: Style) -> String {
             summary.smallest_core.map_or(dash.to_owned(), |size| size.to_string()),
             thousands(summary.diverged),
             thousands(summary.stuck),
-            thousands(row.failed()),
+            thousands(failed(row)),
         ]);
     }
     let legend = format!(
@@ -137,9 +175,15 @@ fn summary_table(results: &Results, style: Style) -> String {
 
 /// Returns a line for each passing row that says what it has exercised.
 pub(crate) fn exercised(results: &Results, style: Style) -> String {
-    let has_passed = |row: &Row<'_>| row.summary().violations + row.failed() == 0;
+    let has_passed = |row: &Row<'_>| row.summary().violations + failed(*row) == 0;
     let line = |row: Row<'_>| {
         let coverage = row.coverage();
+        if row.broken_guarantees().is_some() {
+            let operations = coverage.operations().map(|(_, _, succeeded)| succeeded).sum();
+            let mut parts = vec![count(operations, "successful operation")];
+            parts.extend(row.states().map(|(state, runs)| format!("{state} in {}", count(runs, "run"))));
+            return paragraph("Exercised: ", &format!("{}: {}", row.label(), parts.join(", ")), style);
+        }
         let scope = match row.summary().seeds.saturating_sub(coverage.runs()) {
             0 => String::new(),
             runs => format!(" (without {} that an earlier release saved)", count(runs, "run")),
@@ -232,8 +276,10 @@ fn caveats(results: &Results, row: Row<'_>) -> Vec<String> {
         .collect();
     remarks.extend(row.caveats().iter().map(|caveat| format!("{name}: {caveat}")));
     if summary.nothing_observed > 0 {
+        let first =
+            row.first_empty_seed().map(|seed| format!(", starting with seed {seed}")).unwrap_or_default();
         remarks.push(format!(
-            "{name}: {} had no successful operations to check",
+            "{name}: {} had no successful operations to check{first}",
             count(summary.nothing_observed, "run")
         ));
     }

@@ -1,0 +1,169 @@
+//! Tracks which fields of a scenario the user has named, and lets a seed draw the others.
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+
+use anachron_experiment::campaign::{CHAOS_VERSION, Runner, find_mode, is_case_id};
+use anachron_scenario::{Change, Variant, canonical_json};
+use anachron_world::Workload;
+use serde_json::Value as Json;
+
+use super::{Error, Flags, Source};
+
+/// The fields that flags and overrides have named.
+#[derive(Clone, Default)]
+pub(super) struct Named {
+    paths: BTreeSet<String>,
+    /// Whether flags generated the text, so that its other fields are only defaults.
+    ignores_text: bool,
+}
+
+impl Named {
+    pub(super) fn only_flags(flags: &Flags) -> Self {
+        let mut named = Self { paths: BTreeSet::new(), ignores_text: true };
+        named.add_flags(flags);
+        named
+    }
+
+    pub(super) fn add_flags(&mut self, flags: &Flags) {
+        self.paths
+            .extend(flags.fields().into_iter().filter_map(|(_, path, value)| value.map(|_| path.to_owned())));
+        self.paths.extend(flags.faults.first().map(|_| "fault_plan".to_owned()));
+    }
+
+    pub(super) fn add_change(&mut self, change: &Change) {
+        self.add_value(change.path.replace('[', ".").replace(']', ""), &change.value);
+    }
+
+    fn add_value(&mut self, path: String, value: &Json) {
+        for (name, field) in value.as_object().into_iter().flatten() {
+            self.add_value(format!("{path}.{name}"), field);
+        }
+        for (index, item) in
+            value.as_array().into_iter().flatten().enumerate().filter(|(_, item)| item.is_object())
+        {
+            self.add_value(format!("{path}.{index}"), item);
+        }
+        if !value.is_object() {
+            self.paths.insert(path);
+        }
+    }
+}
+
+impl Source {
+    /// Returns the scenario that a seed draws for a variant, as `--chaos` does. Whatever the file, the flags and the changes name is kept.
+    ///
+    /// The result has only that variant, with that seed. It may differ between releases; see [`CHAOS_VERSION`].
+    ///
+    /// ```
+    /// use anachron::scenarios::Flags;
+    ///
+    /// let mut flags = Flags::default();
+    /// flags.strategies = vec!["raft".into()];
+    /// flags.nodes = Some(5);
+    /// let source = flags.to_source(anachron::strategy::built_in_strategies())?;
+    /// let drawn = source.with_chaos(source.variant(None)?, 7)?;
+    /// assert_eq!(drawn.scenario.cluster.nodes.len(), 5);
+    /// # Ok::<(), anachron::scenarios::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Fails if the variant is invalid, runs a node program, or rejects what the seed has drawn.
+    pub fn with_chaos(&self, variant: &Variant, seed: u64) -> Result<Self, Error> {
+        let runner = self.chaos_runner(variant)?;
+        let case = runner.generated_case(seed).map_err(|error| undrawable(seed, &error))?;
+        let mut drawn = self.with_chaos_option();
+        drawn.text = case.scenario.to_json().map_err(|error| undrawable(seed, &error))?;
+        drawn.scenario.clone_from(&case.scenario);
+        drawn.original = None;
+        drawn.named = Named::default();
+        Ok(drawn)
+    }
+
+    /// Returns a copy whose replay commands have `--chaos`.
+    pub(crate) fn with_chaos_option(&self) -> Self {
+        let mut copy = self.clone();
+        copy.options = format!("{} --chaos={CHAOS_VERSION}", self.options);
+        copy
+    }
+
+    pub(crate) fn chaos_runner(&self, variant: &Variant) -> Result<Runner<'static>, Error> {
+        self.experiment(variant)?;
+        let entry = self.strategies.iter().find(|entry| entry.name == variant.strategy.name).ok_or_else(|| {
+            Error::Flag("`--chaos` does not apply to a node program\nhint: `anachron test` draws its faults from the seed".to_owned())
+        })?;
+        Runner::around(entry, &self.scenario, variant, self.named_paths(variant)).map_err(|error| {
+            Error::Flag(format!("`--chaos` cannot run `{}` on this cluster: {error}", entry.name))
+        })
+    }
+
+    pub(crate) fn overridden_paths(&self) -> &BTreeSet<String> {
+        &self.named.paths
+    }
+
+    /// Returns the named fields that apply to a variant, without the selectors of variants and clients.
+    fn named_paths(&self, variant: &Variant) -> Vec<String> {
+        let mut named = self.named.clone();
+        if !named.ignores_text
+            && let Ok(Json::Object(fields)) = serde_json::from_str(&canonical_json(&self.text))
+        {
+            for (name, value) in fields {
+                named.add_value(name, &value);
+            }
+        }
+        let index = self.variant_index(variant).to_string();
+        let paths = named.paths.iter().filter_map(|path| match path.splitn(3, '.').collect::<Vec<_>>()[..] {
+            ["variants", selector, rest] => {
+                ["*", &index, &variant.name].contains(&selector).then(|| rest.to_owned())
+            }
+            ["clients", _, rest] => Some(format!("clients.{rest}")),
+            ["recovery", field] => Some(format!("afterwards.{field}")),
+            _ => Some(path.clone()),
+        });
+        paths.collect()
+    }
+
+    /// Lists what every seed has in common although the user has not named it. Returns `None` unless the workload is random.
+    #[doc(hidden)]
+    pub fn held_fixed(&self) -> Option<String> {
+        let scenario = &self.scenario;
+        let is_random =
+            scenario.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
+        if !is_random || is_case_id(&scenario.id) {
+            return None;
+        }
+        let named = self.named_paths(&scenario.variants[0]);
+        let parts = [
+            ("cluster.network.latency", "delays"),
+            ("fault", "kinds of fault"),
+            ("clients.workload", "workload"),
+            ("clients.retry", "retries"),
+        ];
+        let unnamed =
+            parts.into_iter().filter(|(field, _)| !named.iter().any(|path| path.starts_with(field)));
+        Some(unnamed.map(|(_, part)| part).chain(["strategy options"]).collect::<Vec<_>>().join(", "))
+    }
+
+    /// Returns the shell command that sweeps this scenario with `--chaos`.
+    #[doc(hidden)]
+    pub fn chaos_command(&self) -> String {
+        format!("{} sweep {}{} --chaos", self.executable, self.name, self.options)
+    }
+
+    /// Fails if the scenario's `checks` name an unknown mode, which would leave them unchecked.
+    pub(super) fn validate_checks(&self) -> Result<(), Error> {
+        match self.scenario.checks() {
+            Some(checks) if find_mode(self.strategies, &checks.mode).is_none() => Err(Error::Flag(format!(
+                "checks.mode: unknown mode `{}`\nhint: run `anachron list --modes` to see them",
+                checks.mode.escape_debug()
+            ))),
+            _ => Ok(()),
+        }
+    }
+}
+
+pub(crate) fn undrawable(seed: u64, error: &dyn Display) -> Error {
+    Error::Flag(format!(
+        "`--chaos` drew an invalid scenario for seed {seed}: {error}\nhint: set the field yourself, so that it is not drawn"
+    ))
+}

@@ -1,0 +1,108 @@
+//! Derives the checks of a scenario that has a `checks` object from its configuration.
+
+mod history;
+mod progress;
+
+use anachron_checker::explain::AnomalyKind;
+use anachron_scenario::{Check, Checks, Model, Scenario, Variant};
+use anachron_sim::{AfterTimeout, ClientPlan, NodeChoice, Values, Workload};
+use anachron_vocabulary::Operation;
+
+use super::Requirements;
+use crate::strategy::mode::{Consistency, Convergence, Level, Violation};
+use crate::strategy::{Mode, Promises, promises};
+
+/// What a configuration promises beyond the guarantee of its mode.
+#[derive(Clone, Copy, Debug)]
+#[allow(clippy::struct_excessive_bools)] // the checks are independent
+pub struct Promised {
+    /// The promises about operations. A custom strategy declares none, and a client that repeats its updates voids them.
+    operations: Option<Promises>,
+    completion: bool,
+    stable_leader: bool,
+    catch_up: bool,
+    pub(crate) membership: bool,
+}
+
+impl Requirements {
+    /// Returns the requirements of a variant that resembles `mode`, but may have other options and clients.
+    pub(crate) fn of_checks(mode: &Mode, checks: &Checks, scenario: &Scenario, variant: &Variant) -> Self {
+        let requires = |check| checks.require.contains(&check);
+        let has_probes = requires(Check::Probes);
+        let promises = promises(scenario, variant);
+        let clients = scenario.clients_for(variant);
+        // A probe retries only after a failure of liveness.
+        let workers =
+            clients.iter().filter(|client| !(has_probes && crate::campaign::is_probe_client(&client.name)));
+        let repeats_updates = workers.clone().any(|client| match client.retry.after_timeout {
+            AfterTimeout::GiveUp => false,
+            AfterTimeout::SameRequest => promises.is_some_and(|promises| !promises.deduplicates),
+            AfterTimeout::NewRequest => true,
+        });
+        let has_sessions = workers.clone().all(|client| home(client).is_some())
+            && scenario.model == Model::Register
+            && has_unique_values(&clients);
+        let mut mode = *mode;
+        mode.at_rest = match mode.at_rest {
+            Convergence::MajorityAgrees if !has_probes => Convergence::MayDiffer,
+            Convergence::AllAgree if promises.is_some_and(|promises| !promises.catches_up) => {
+                Convergence::MayDiffer
+            }
+            convergence => convergence,
+        };
+        let is_kept = match mode.promise {
+            Consistency::Linearizable => promises.is_none_or(|promises| promises.linearizable),
+            Consistency::Less { level: Level::Sequential, .. } => {
+                has_sessions && promises.is_none_or(|promises| promises.causal && promises.ordered_updates)
+            }
+            Consistency::Less { level: Level::Causal, .. } => {
+                has_sessions && promises.is_none_or(|promises| promises.causal)
+            }
+            Consistency::Less { .. } => true,
+        };
+        if repeats_updates || !is_kept {
+            let level = if mode.at_rest == Convergence::AllAgree { Level::Eventual } else { Level::Nothing };
+            mode.promise = Consistency::Less {
+                level,
+                shown_by: Violation { seed: variant.seed, kind: AnomalyKind::StaleRead },
+            };
+        } else if promises.is_some_and(|promises| promises.linearizable) {
+            mode.promise = Consistency::Linearizable;
+        }
+        Self {
+            mode,
+            meets_timing_assumptions: requires(Check::Timing),
+            faults_end: Some(checks.faults_end()),
+            has_probes,
+            serves_every_client: true,
+            rejects_weak_histories: requires(Check::Linearizable),
+            promised: Some(Promised {
+                operations: if repeats_updates { None } else { promises },
+                completion: requires(Check::Completion),
+                stable_leader: requires(Check::StableLeader),
+                catch_up: requires(Check::CatchUp),
+                membership: requires(Check::Membership),
+            }),
+        }
+    }
+}
+
+/// Returns the node that receives all of a client's requests, if there is one.
+fn home(client: &ClientPlan) -> Option<anachron_vocabulary::NodeId> {
+    let NodeChoice::Fixed(node) = client.choice else { return None };
+    let Workload::Script(script) = &client.workload else { return Some(node) };
+    script.iter().all(|scripted| scripted.node.is_none_or(|first| first == node)).then_some(node)
+}
+
+fn has_unique_values(clients: &[ClientPlan]) -> bool {
+    let mut written = Vec::new();
+    clients.iter().all(|client| match &client.workload {
+        Workload::Generated(workload) => workload.values == Values::Unique,
+        Workload::Script(script) => script.iter().all(|scripted| {
+            let Operation::Write(value) = &scripted.operation else { return true };
+            let is_new = !written.contains(&(scripted.key, value));
+            written.push((scripted.key, value));
+            is_new
+        }),
+    })
+}

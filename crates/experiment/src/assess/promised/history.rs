@@ -1,0 +1,167 @@
+//! Checks what a configuration that is not linearizable still promises about its operations.
+
+use std::sync::atomic::AtomicBool;
+
+use anachron_checker::VerdictKind;
+use anachron_history::{History, Record};
+use anachron_sim::{Environment, Fault, Run};
+use anachron_sorted::SortedMap;
+use anachron_vocabulary::{Key, NodeId, Operation, Outcome, Reply, Value};
+
+use super::{Promised, home};
+use crate::Experiment;
+use crate::assess::{Finding, Kind};
+use crate::check::{Limits, check_history};
+use crate::run_failure::workload_records;
+use crate::strategy::{Promises, Survives};
+
+const UPDATE_ORDER: &str = "Update Order";
+const READ_VALIDITY: &str = "Read Validity";
+const QUORUM_FRESHNESS: &str = "Quorum Freshness";
+const DURABILITY: &str = "Write Durability";
+
+impl Promised {
+    /// Returns the first promise about operations that a run breaks.
+    pub(in crate::assess) fn check_history(
+        self,
+        experiment: &Experiment,
+        environment: &Environment,
+        run: &Run,
+        limits: Limits,
+        interrupted: &AtomicBool,
+    ) -> Option<Finding> {
+        let promises = self.operations?;
+        let keeps_disks = !environment.faults.iter().any(|scheduled| loses_synced_data(&scheduled.fault));
+        // Only then does a final read show the state of every replica.
+        let has_settled = run.rest.as_ref().is_some_and(|state| state.converged && state.progressed);
+        let history = &run.history;
+        let workload = workload_records(history, environment.duration).len();
+        let records = history.records.iter().enumerate();
+        for (key, records) in SortedMap::grouped(records.map(|entry| (entry.1.key, entry))) {
+            let initial = experiment.options.initial_of(key);
+            let register = Register { history, environment, promises, key, initial, records: &records };
+            let rule_for = |index: usize| match () {
+                () if !keeps_disks || promises.writes_survive != Survives::AnyCrashes => None,
+                () if index >= workload && has_settled => Some(DURABILITY),
+                () => promises.fresh_reads.then_some(QUORUM_FRESHNESS),
+            };
+            if let Some(finding) = register.check(&rule_for) {
+                return Some(finding);
+            }
+        }
+        if !promises.ordered_updates || !keeps_disks {
+            return None;
+        }
+        let is_kept = |&(index, record): &(usize, &Record)| {
+            !record.operation.is_read() || index >= workload && has_settled
+        };
+        let records = history.records.iter().enumerate().filter(is_kept).map(|(_, record)| record.clone());
+        let updates = History { records: records.collect(), ..history.clone() };
+        match check_history(&updates, &experiment.options, limits, interrupted).ok()?.kind() {
+            VerdictKind::Linearizable => None,
+            VerdictKind::Undecided => Some(Finding::undecided(UPDATE_ORDER)),
+            VerdictKind::NotLinearizable => {
+                let text = "the updates and the final reads are not linearizable, although only other reads may be stale";
+                Some(Finding::new(Kind::Consistency, UPDATE_ORDER, text))
+            }
+        }
+    }
+}
+
+fn loses_synced_data(fault: &Fault) -> bool {
+    match fault {
+        Fault::Crash { wipe, .. } => *wipe,
+        Fault::Rot { unnoticed, .. } => *unnoticed,
+        Fault::LyingSync { .. } => true,
+        Fault::Together(faults) | Fault::AtLeader(faults) => faults.iter().any(loses_synced_data),
+        Fault::Acknowledged { fault, .. } | Fault::AtRandom { fault, .. } => loses_synced_data(fault),
+        _ => false,
+    }
+}
+
+/// The operations on one key.
+struct Register<'a> {
+    history: &'a History,
+    environment: &'a Environment,
+    promises: Promises,
+    key: Key,
+    initial: &'a Value,
+    /// Each with its index in the history.
+    records: &'a [(usize, &'a Record)],
+}
+
+impl Register<'_> {
+    /// Checks that each read returns a value that was written and, if `rule_for` its index says so, not yet superseded.
+    fn check(&self, rule_for: &dyn Fn(usize) -> Option<&'static str>) -> Option<Finding> {
+        // A list could not be told from a set of siblings.
+        let is_plain = |operation: &Operation| match operation {
+            Operation::Write(value) => !matches!(value, Value::List(_)),
+            other => matches!(other, Operation::Read | Operation::Delete),
+        };
+        let has_write =
+            self.records.iter().any(|(_, record)| matches!(record.operation, Operation::Write(_)));
+        if !has_write
+            || matches!(self.initial, Value::List(_))
+            || !self.records.iter().all(|(_, record)| is_plain(&record.operation))
+        {
+            return None;
+        }
+        self.records.iter().find_map(|&(index, read)| {
+            let (Operation::Read, Outcome::Ok(Reply::Value(result))) = (&read.operation, &read.outcome)
+            else {
+                return None;
+            };
+            let siblings =
+                if let Value::List(siblings) = result { &siblings[..] } else { std::slice::from_ref(result) };
+            let (rule, problem) = if siblings.iter().any(|value| self.sources(read, value).next().is_none()) {
+                (READ_VALIDITY, "which no operation had written")
+            } else {
+                let rule = rule_for(index)?;
+                let mut sources = siblings.iter().flat_map(|value| self.sources(read, value));
+                sources
+                    .all(|source| self.is_superseded(source, read))
+                    .then_some((rule, "which an acknowledged write had superseded"))?
+            };
+            let client = self.history.client_name(read.client);
+            let key = &self.environment.keys[self.key.index()];
+            let finding = Finding::new(
+                Kind::Consistency,
+                rule,
+                format!("{rule} violated: {client} read {key}={result}, {problem}"),
+            );
+            Some(finding.shown_by(self.history, [anachron_vocabulary::OperationId::from_index(index)]))
+        })
+    }
+
+    fn updates(&self) -> impl Iterator<Item = &Record> {
+        self.records.iter().map(|&(_, record)| record).filter(|record| record.operation != Operation::Read)
+    }
+
+    /// Returns the updates from which a read may have its value. `None` stands for the initial value.
+    fn sources<'s>(&'s self, read: &'s Record, value: &'s Value) -> impl Iterator<Item = Option<&'s Record>> {
+        let updates = self.updates().filter(move |update| {
+            let written =
+                if let Operation::Write(written) = &update.operation { written } else { &Value::Null };
+            written == value && update.outcome != Outcome::Failed && Some(update.call) <= read.end
+        });
+        updates.map(Some).chain((value == self.initial).then_some(None))
+    }
+
+    /// Returns whether an update that must win over `source` was acknowledged before `read` began.
+    fn is_superseded(&self, source: Option<&Record>, read: &Record) -> bool {
+        let precedes = |first: &Record, second: &Record| {
+            matches!(first.outcome, Outcome::Ok(_)) && first.end.is_some_and(|end| end < second.call)
+        };
+        self.updates().filter(|update| precedes(update, read)).any(|update| {
+            source.is_none_or(|source| {
+                self.promises.ordered_per_node
+                    && precedes(source, update)
+                    && self.node_of(source).is_some_and(|node| self.node_of(update) == Some(node))
+            })
+        })
+    }
+
+    fn node_of(&self, record: &Record) -> Option<NodeId> {
+        home(self.environment.clients.get(record.client.index())?)
+    }
+}

@@ -1,0 +1,205 @@
+//! Checks the kinds of progress that a new request after healing does not show.
+
+use std::sync::atomic::AtomicBool;
+
+use anachron_sim::{Environment, Fault, Run};
+use anachron_trace::{Audit, Event, EventKind, Observer, TraceLevel};
+use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
+
+use super::Promised;
+use crate::Experiment;
+use crate::assess::{Finding, Kind};
+
+/// The time for which a leader must have been in office, so that no rival's election is still under way.
+const TENURE: VirtualDuration = VirtualDuration::millis(300);
+
+/// The lag within which a follower counts as having caught up. It covers a heartbeat interval and a round trip.
+const MAX_LAG: VirtualDuration = VirtualDuration::millis(250);
+
+/// The final part of the workload, at some point of which each follower must have caught up.
+const CATCH_UP_PERIOD: VirtualDuration = VirtualDuration::secs(2);
+
+impl Promised {
+    /// Returns the required kinds of progress that a run lacks. This may repeat the run, to observe its nodes.
+    pub(in crate::assess) fn check_progress(
+        self,
+        experiment: &Experiment,
+        environment: &Environment,
+        run: &Run,
+        faults_end: VirtualTime,
+    ) -> Vec<Finding> {
+        let mut problems = Vec::new();
+        if self.completion {
+            problems.push(("completion", pending_operation(environment, run, faults_end)));
+        }
+        if self.stable_leader || self.catch_up || self.membership {
+            let nodes = vec![Node::default(); environment.nodes.into()];
+            let mut progress = Progress { environment, names: &experiment.nodes, nodes, voters: Vec::new() };
+            experiment.strategy.run_until(environment, &mut progress, &AtomicBool::new(false));
+            problems
+                .extend(self.stable_leader.then(|| ("stable-leader", progress.deposed_leader(faults_end))));
+            problems.extend(self.catch_up.then(|| ("catch-up", progress.lagging_follower())));
+            problems.extend(self.membership.then(|| ("membership", progress.unfinished_change())));
+        }
+        problems
+            .into_iter()
+            .filter_map(|(rule, text)| Some(Finding::new(Kind::Liveness, rule, text?)))
+            .collect()
+    }
+}
+
+fn pending_operation(environment: &Environment, run: &Run, faults_end: VirtualTime) -> Option<String> {
+    let pending = run.history.records.iter().find(|record| {
+        let crash = Fault::ClientCrash { client: record.client };
+        record.end.is_none()
+            && record.call.0.unsigned_abs() <= faults_end.0
+            && !environment.faults.iter().any(|scheduled| scheduled.fault.parts().contains(&crash))
+            // A client that stays with one node only waits until its attempts run out.
+            && environment.clients.get(record.client.index()).is_some_and(|client| super::home(client).is_none())
+    })?;
+    let client = run.history.client_name(pending.client);
+    let call = VirtualTime(pending.call.0.unsigned_abs());
+    Some(format!(
+        "the {} that {client} called at {call} never ends, although the faults end at {faults_end}",
+        pending.operation.name()
+    ))
+}
+
+#[derive(Clone, Default)]
+struct Node {
+    /// Each change of the term in which it leads, if any.
+    offices: Vec<(VirtualTime, Option<u64>)>,
+    /// Each change of the number of updates that it has applied.
+    applied: Vec<(VirtualTime, u64)>,
+}
+
+impl Node {
+    fn office(&self) -> Option<u64> {
+        self.offices.last()?.1
+    }
+
+    fn applied_by(&self, time: VirtualTime) -> u64 {
+        self.applied[..self.applied.partition_point(|&(at, _)| at <= time)]
+            .last()
+            .map_or(0, |&(_, count)| count)
+    }
+}
+
+struct Progress<'a> {
+    environment: &'a Environment,
+    names: &'a [String],
+    nodes: Vec<Node>,
+    /// The latest leader's sets of voters, of which joint consensus has two.
+    voters: Vec<Vec<NodeId>>,
+}
+
+impl Progress<'_> {
+    fn end(&self) -> VirtualTime {
+        VirtualTime::ZERO + self.environment.duration
+    }
+
+    fn deposed_leader(&self, since: VirtualTime) -> Option<String> {
+        self.nodes.iter().enumerate().find_map(|(index, node)| {
+            let (before, after) = node.offices.split_at(node.offices.partition_point(|&(at, _)| at <= since));
+            let &(elected, office) = before.last()?;
+            let &(deposed, _) = after.first()?;
+            let must_stay = office.is_some()
+                && elected + TENURE <= since
+                && deposed < self.end()
+                && !self.is_disturbed(NodeId::from_index(index), since);
+            must_stay.then(|| {
+                format!(
+                    "{} stops leading at {deposed}, although it and a majority are healthy",
+                    self.names[index]
+                )
+            })
+        })
+    }
+
+    /// Returns whether a fault or command after `since` is aimed at a leader.
+    fn is_disturbed(&self, leader: NodeId, since: VirtualTime) -> bool {
+        let mut faults =
+            self.environment.faults.iter().filter(|fault| fault.until.is_none_or(|until| until > since));
+        let mut commands = self.environment.operator.iter().filter(|action| action.at >= since);
+        faults.any(|scheduled| match scheduled.fault.links() {
+            // A fault between one node and all others is aimed at the one.
+            Some([from, to]) => {
+                (if from.len() < to.len() { from } else { to }).contains(&Endpoint::Node(leader))
+            }
+            None => scheduled.fault.nodes().contains(&leader),
+        }) || commands.any(|action| match &action.command {
+            OperatorCommand::SetVoters { voters } => !voters.contains(&leader),
+            OperatorCommand::RemoveNode { node } | OperatorCommand::AddLearner { node } => *node == leader,
+            OperatorCommand::AddVoter { .. } => false,
+            _ => true,
+        })
+    }
+
+    fn lagging_follower(&self) -> Option<String> {
+        let end = self.end();
+        let start = VirtualTime(end.0.saturating_sub(CATCH_UP_PERIOD.0));
+        let is_current = |node: &Node, time: VirtualTime| {
+            let earlier = VirtualTime(time.0.saturating_sub(MAX_LAG.0));
+            self.nodes.iter().all(|other| other.applied_by(earlier) <= node.applied_by(time))
+        };
+        let index = self.nodes.iter().position(|node| {
+            let times = node.applied.iter().map(|&(at, _)| at).filter(|at| (start..end).contains(at));
+            // A node that never applies an update, such as a master, is not a replica.
+            node.applied.iter().any(|&(_, count)| count > 0)
+                && !times.chain([start]).any(|time| is_current(node, time))
+        })?;
+        Some(format!(
+            "{} never catches up: from {start} to {end}, it is always more than {MAX_LAG} behind",
+            self.names[index]
+        ))
+    }
+
+    fn unfinished_change(&self) -> Option<String> {
+        let has_effect = |command: &OperatorCommand, current: &[NodeId]| match command {
+            OperatorCommand::SetVoters { voters } => {
+                Some(voters.len() == current.len() && voters.iter().all(|voter| current.contains(voter)))
+            }
+            OperatorCommand::AddVoter { node } => Some(current.contains(node)),
+            OperatorCommand::RemoveNode { node } => Some(!current.contains(node)),
+            _ => None,
+        };
+        let current = self.voters.first()?;
+        let mut actions = self.environment.operator.iter().rev();
+        let (at, is_done) =
+            actions.find_map(|action| Some((action.at, has_effect(&action.command, current)?)))?;
+        (!is_done || self.voters.len() > 1)
+            .then(|| format!("the membership change that was requested at {at} never completes"))
+    }
+}
+
+impl Observer for Progress<'_> {
+    fn attention(&self) -> TraceLevel {
+        TraceLevel::Invariants
+    }
+
+    fn wants_faults(&self) -> bool {
+        false
+    }
+
+    fn observe(&mut self, event: Event) {
+        match event.what {
+            EventKind::Role { node, term, leads, .. } => {
+                let node = &mut self.nodes[node.index()];
+                let office = leads.then_some(term);
+                if node.office() != office {
+                    node.offices.push((event.time, office));
+                }
+            }
+            EventKind::Applied { node, changes, .. } => {
+                self.nodes[node.index()].applied.push((event.time, changes))
+            }
+            _ => {}
+        }
+    }
+
+    fn audit(&mut self, audit: &Audit<'_>) {
+        if audit.time >= self.end() && self.nodes[audit.node.index()].office().is_some() {
+            self.voters = audit.log.voters_in_force();
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! Adjusts the clients of the full generator, so that their histories say more.
+
+use anachron_scenario::{Model, Scenario};
+use anachron_sim::{AfterTimeout, Distribution, Generated, NodeChoice, Values, Workload};
+use anachron_vocabulary::VirtualDuration;
+
+use super::divide;
+use crate::campaign::workload::max_think_time;
+use crate::strategy::Mode;
+use crate::strategy::mode::Cluster;
+use crate::swarm::Rng;
+
+/// The number of operations for which each client has time, however short the run is.
+const MIN_OPERATIONS: u64 = 8;
+
+const MAX_OPERATIONS: u64 = 200;
+
+/// The share of runs in which sticky clients never move, so that the history shows which node served them.
+const FIXED_PERCENT: u64 = 50;
+
+const GIVE_UP_PERCENT: u64 = 10;
+
+/// The time that an operation under a lock may take without any fault.
+const MIN_LOCK_TIMEOUT: VirtualDuration = VirtualDuration::millis(400);
+
+/// Makes the clients of a short run last until its end, and draws their retries and routing.
+pub(super) fn adapt(scenario: &mut Scenario, mode: &Mode, rng: &mut Rng) {
+    let is_fixed = rng.percent(FIXED_PERCENT);
+    let gives_up = rng.percent(GIVE_UP_PERCENT);
+    let backoff = rng.choose_millis(&[(4, 25), (20, 75)]);
+    for (index, client) in scenario.clients.iter_mut().enumerate() {
+        let Workload::Generated(workload) = &mut client.workload else { continue };
+        let operations = 2 * scenario.duration.0 / max_think_time(workload).0.max(1);
+        spread(workload, operations.clamp(MIN_OPERATIONS, MAX_OPERATIONS), scenario.duration);
+        client.retry.backoff = Distribution::Constant(backoff);
+        if gives_up {
+            client.retry.after_timeout = AfterTimeout::GiveUp;
+        }
+        if mode.cluster == Cluster::Locks {
+            client.timeout = client.timeout.max(MIN_LOCK_TIMEOUT);
+        }
+        if let NodeChoice::Sticky(nodes) = &client.choice
+            && is_fixed
+        {
+            client.choice = NodeChoice::Fixed(nodes[index % nodes.len()]);
+        }
+    }
+}
+
+/// Gives a workload this many operations, whose think times add up to about `duration`.
+pub(super) fn spread(workload: &mut Generated, operations: u64, duration: VirtualDuration) {
+    workload.operations = u32::try_from(operations).unwrap_or(u32::MAX);
+    let high = divide(duration.saturating_mul(2), operations);
+    workload.think_time = Distribution::Uniform { low: VirtualDuration::ZERO, high };
+}
+
+/// Uses so few values that a compare-and-set often finds the one that it expects.
+pub(super) fn favor_swaps(scenario: &mut Scenario, rng: &mut Rng) {
+    if scenario.model != Model::CasRegister {
+        return;
+    }
+    let values = Values::Below(rng.pick(&[2, 3]));
+    for client in &mut scenario.clients {
+        if let Workload::Generated(workload) = &mut client.workload {
+            workload.values = values;
+        }
+    }
+}

@@ -1,0 +1,442 @@
+//! Overrides the drawn parts of a scenario with those that the user has named.
+
+use anachron_scenario::{Change, Scenario, Variant, parse_duration};
+use anachron_sim::plan::FaultPlan;
+use anachron_sim::{ClientPlan, Distribution, Workload};
+use anachron_vocabulary::{VirtualDuration, VirtualTime};
+use serde_json::Value as Json;
+
+use super::{COMMANDS, Draft, clients, divide};
+use crate::campaign::options;
+use crate::strategy::mode::{Clocks, Cluster, Crashes, Retries};
+use crate::strategy::{Mode, StrategyEntry, promises};
+use crate::swarm::{Kind, Rng, Swarm};
+
+/// The fields that describe a run, as opposed to its strategy, texts and expectations.
+const ENVIRONMENT: [&str; 11] = [
+    "cluster",
+    "clients",
+    "faults",
+    "fault_plan",
+    "operator",
+    "duration",
+    "afterwards",
+    "model",
+    "initial",
+    "keys",
+    "simulation",
+];
+
+/// The fields that mean the same in a cluster of any size.
+const SIZE_INDEPENDENT: [&str; 10] = [
+    "cluster.network.latency",
+    "cluster.network.drop",
+    "cluster.clock_skew",
+    "clients.count",
+    "clients.workload",
+    "clients.timeout",
+    "clients.retry",
+    "duration",
+    "afterwards",
+    "model",
+];
+
+/// The longest delay of a link or disk that the generator's durations allow for.
+const NOMINAL_DELAY: VirtualDuration = VirtualDuration::millis(20);
+
+/// The longest timeout of a strategy that they allow for.
+const NOMINAL_OPTION: VirtualDuration = VirtualDuration::millis(500);
+
+/// The time to recover in a cluster whose speed the user has chosen.
+const SETTLE: VirtualDuration = VirtualDuration::secs(6);
+
+/// One variant of the user's scenario, and the fields that the user has named.
+pub(in crate::campaign) struct Given {
+    scenario: Scenario,
+    /// Paths without the selectors of variants and clients, such as `clients.timeout` and `strategy.options.r`.
+    named: Vec<String>,
+    /// The mode that is closest to the variant's options.
+    pub(in crate::campaign) mode: Mode,
+}
+
+fn is_within(path: &str, parent: &str) -> bool {
+    path.strip_prefix(parent).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
+/// Returns the value of an option that is a duration, or the end of one that is a range of durations.
+fn as_duration(value: &Json) -> Option<VirtualDuration> {
+    let last = value.as_array().map_or(Some(value), |range| range.last())?;
+    parse_duration(last.as_str()?).ok()
+}
+
+/// Returns the number of replicas or lock servers.
+fn servers(scenario: &Scenario, cluster: Cluster) -> u16 {
+    let servers = scenario.cluster.nodes.len().saturating_sub(cluster.names(0).len());
+    u16::try_from(servers.max(1)).expect("nodes are numbered with 16 bits")
+}
+
+/// Returns the mode whose options differ least from a variant's, with the variant's own assumptions.
+fn closest_mode(entry: &StrategyEntry, scenario: &Scenario, variant: &Variant) -> Mode {
+    let value = |option: &str, explicit: Option<&Json>| {
+        let default = || {
+            entry.options.iter().find(|doc| doc.name == option).map(|doc| Change::new("", doc.default).value)
+        };
+        let value = explicit.cloned().or_else(default)?;
+        Some(if value == "quorum" { (scenario.cluster.nodes.len() / 2 + 1).into() } else { value })
+    };
+    let own = |option: &str| value(option, variant.strategy.options.get(option));
+    let distance = |mode: &&Mode| {
+        let options = options(mode, servers(scenario, mode.cluster));
+        let differing =
+            entry.options.iter().filter(|doc| own(doc.name) != value(doc.name, options.get(doc.name)));
+        // A choice between named alternatives selects another algorithm, whereas a number only tunes it.
+        (differing.clone().filter(|doc| doc.values.starts_with('"')).count(), differing.count())
+    };
+    let mut mode = *entry.campaign_modes().iter().min_by_key(distance).expect("every strategy has a mode");
+    if let (Clocks::DriftWithin(ppm), Some(bound)) = (&mut mode.clocks, own("clock_drift_bound_ppm")) {
+        *ppm = serde_json::from_value(bound).unwrap_or(0);
+    }
+    if promises(scenario, variant).is_some_and(|promises| !promises.deduplicates) {
+        mode.retries = Retries::GiveUp;
+    }
+    mode
+}
+
+impl Given {
+    pub(in crate::campaign) fn new(
+        entry: &StrategyEntry,
+        scenario: &Scenario,
+        variant: &Variant,
+        mut named: Vec<String>,
+    ) -> Self {
+        let mode = closest_mode(entry, scenario, variant);
+        // Flags stretch the mode's timeouts to suit the latency that they name.
+        let usual = options(&mode, servers(scenario, mode.cluster));
+        for (name, value) in &variant.strategy.options {
+            if as_duration(value).is_some() && usual.get(name) != Some(value) {
+                named.push(format!("strategy.options.{name}"));
+            }
+        }
+        named.extend(variant.node_choices.first().map(|_| "clients.node".to_owned()));
+        named.retain(|path| {
+            is_within(path, "strategy.options") || ENVIRONMENT.iter().any(|field| is_within(path, field))
+        });
+        let scenario = Scenario {
+            clients: scenario.clients_for(variant),
+            operator: scenario.operator_for(variant).to_vec(),
+            variants: vec![variant.clone()],
+            ..scenario.clone()
+        };
+        Self { scenario, named, mode }
+    }
+
+    /// Returns whether the user has named a field, or any part of it.
+    pub(super) fn names(&self, field: &str) -> bool {
+        self.named.iter().any(|path| is_within(path, field))
+    }
+
+    fn names_any(&self, fields: &[&str]) -> bool {
+        fields.iter().any(|field| self.names(field))
+    }
+
+    fn names_only(&self, fields: &[&str]) -> bool {
+        self.named.iter().all(|path| fields.iter().any(|field| is_within(path, field)))
+    }
+
+    fn named_options(&self) -> impl Iterator<Item = (&String, &Json)> {
+        let options = self.scenario.variants[0].strategy.options.iter();
+        options.filter(|(name, _)| self.names(&format!("strategy.options.{name}")))
+    }
+
+    /// Returns the names of the options that must not be drawn.
+    pub(super) fn options(&self) -> Vec<String> {
+        self.named_options().map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Returns the number of servers, unless nothing that the user has named can depend on it.
+    pub(in crate::campaign) fn size(&self) -> Option<u16> {
+        let is_free = |path: &String| {
+            path == "fault_plan" || SIZE_INDEPENDENT.iter().any(|field| is_within(path, field))
+        };
+        (!self.named.iter().all(is_free)).then(|| servers(&self.scenario, self.mode.cluster))
+    }
+
+    /// Returns whether the generator's deadlines and its knowledge of the nodes' roles still hold.
+    pub(super) fn leaves_timing_free(&self) -> bool {
+        let is_node = |value: &Json| self.scenario.cluster.nodes.iter().any(|node| value == node);
+        self.names_only(&["cluster.nodes", "strategy.options"])
+            && servers(&self.scenario, self.mode.cluster) >= 3
+            && self
+                .named_options()
+                .all(|(_, value)| !value.is_array() && as_duration(value).is_none() && !is_node(value))
+    }
+
+    /// Returns whether the probes of the mode's classic scenarios must succeed.
+    pub(super) fn allows_scripted_probes(&self) -> bool {
+        self.names_only(&["cluster.nodes"])
+            && self.size().is_none_or(|size| {
+                (3..=5).contains(&size) && self.scenario.cluster.nodes == self.mode.cluster.names(size)
+            })
+    }
+
+    pub(super) fn heals(&self) -> Option<bool> {
+        self.names("afterwards.heal").then_some(self.scenario.afterwards.heal)
+    }
+
+    pub(super) fn fixes_faults(&self) -> bool {
+        self.names_any(&["faults", "fault_plan"])
+    }
+
+    /// Returns whether the user has named when faults happen, and not only their kinds.
+    fn fixes_schedule(&self) -> bool {
+        self.names("faults") || self.named.iter().any(|path| path.starts_with("fault_plan."))
+    }
+
+    /// Returns whether the data type and the keys are the user's.
+    pub(super) fn fixes_data(&self) -> bool {
+        self.names_any(&["model", "initial", "keys", "clients.workload", "clients.operations"])
+    }
+
+    /// Returns the factor by which the user's delays and timeouts exceed the generator's.
+    fn slowdown(&self) -> u64 {
+        let cluster = &self.scenario.cluster;
+        let network = &cluster.network;
+        let links = network.exceptions.values().chain([&network.between_nodes, &network.with_clients]);
+        let disks = cluster.disks.iter().flat_map(|disk| [&disk.sync, &disk.write]);
+        let median = |delay: &Distribution| delay.sample([u64::MAX / 2; 2]);
+        let delays = links
+            .map(|link| &link.latency)
+            .chain(disks)
+            .map(|delay| median(delay).0.div_ceil(NOMINAL_DELAY.0));
+        delays.max().unwrap_or(1).max(1)
+    }
+
+    /// Returns the time to recover, which grows with the user's delays and timeouts.
+    fn settle(&self) -> VirtualDuration {
+        if self.names("afterwards.settle") {
+            return self.scenario.afterwards.settle;
+        }
+        // A timeout of hours turns a feature off, and is not worth waiting for.
+        let timeouts = self.named_options().filter_map(|(_, value)| as_duration(value));
+        let factor = timeouts.map(|timeout| timeout.0.div_ceil(NOMINAL_OPTION.0).min(20));
+        SETTLE.saturating_mul(factor.fold(self.slowdown(), Ord::max))
+    }
+
+    /// Overrides everything on which the faults depend: the cluster, the strategy, the duration and the clients.
+    pub(super) fn apply(&self, draft: &mut Draft) {
+        let given = &self.scenario;
+        let scenario = &mut draft.scenario;
+        let variant = &mut scenario.variants[0];
+        variant.name.clone_from(&given.variants[0].name);
+        variant.strategy.weakenings.clone_from(&given.variants[0].strategy.weakenings);
+        scenario.engine = given.engine;
+        scenario.settings.clone_from(&given.settings);
+        if self.allows_scripted_probes() {
+            return;
+        }
+        let fifo = scenario.cluster.network.between_nodes.fifo;
+        if self.size().is_some() {
+            variant.strategy.options.clone_from(&given.variants[0].strategy.options);
+            if scenario.cluster.nodes != given.cluster.nodes {
+                // The delayed boot refers to the template's nodes.
+                scenario.faults.clear();
+            }
+            scenario.cluster.clone_from(&given.cluster);
+        }
+        scenario.cluster.network.clone_from(&given.cluster.network);
+        if !self.names("cluster.network.fifo") && given.cluster.network.exceptions.is_empty() {
+            scenario.cluster.network.between_nodes.fifo = fifo;
+        }
+        if !self.leaves_timing_free() {
+            scenario.afterwards.settle = self.settle();
+        }
+        if self.fixes_data() {
+            scenario.model = given.model;
+            scenario.keys.clone_from(&given.keys);
+            scenario.initial.clone_from(&given.initial);
+            scenario.own_initial.clone_from(&given.own_initial);
+        }
+        self.apply_duration(draft);
+        self.apply_clients(&mut draft.scenario);
+    }
+
+    fn apply_duration(&self, draft: &mut Draft) {
+        let has_times = self.fixes_schedule()
+            || self.names_any(&[
+                "duration",
+                "operator",
+                "clients.operations",
+                "clients.workload.operations",
+                "clients.workload.think_time",
+                "clients.workload.start",
+                "clients.workload.rate",
+            ]);
+        let drawn = draft.scenario.duration;
+        let duration = if has_times { self.scenario.duration } else { drawn.saturating_mul(self.slowdown()) };
+        let scale = |time: VirtualTime| {
+            let nanos = u128::from(time.0) * u128::from(duration.0) / u128::from(drawn.0);
+            VirtualTime(u64::try_from(nanos / 1_000 * 1_000).expect("the time is within the run"))
+        };
+        // The nodes boot before the first fault.
+        draft.window = scale(draft.window.start).max(VirtualTime(2_000_000))..scale(draft.window.end);
+        draft.scenario.duration = duration;
+    }
+
+    fn apply_clients(&self, scenario: &mut Scenario) {
+        let given = &self.scenario.clients;
+        let drawn = std::mem::take(&mut scenario.clients);
+        // Faults, links and settings may refer to a client by its name.
+        let keeps_clients = self.names_any(&[
+            "clients.name",
+            "clients.count",
+            "clients.streams",
+            "clients.workload.rate",
+            "clients.retry",
+        ]) || self.fixes_schedule()
+            || !self.scenario.cluster.network.exceptions.is_empty();
+        for index in 0..if keeps_clients { given.len() } else { drawn.len() } {
+            let own = &given[index % given.len()];
+            let mut client = drawn[index % drawn.len()].clone();
+            if keeps_clients {
+                client.name.clone_from(&own.name);
+            }
+            self.apply_requests(own, &mut client);
+            self.apply_workload(&own.workload, &mut client.workload, scenario.duration);
+            scenario.clients.push(client);
+        }
+        // A file describes the streams of a client together.
+        for streams in ClientPlan::group_by_process(&scenario.clients).into_iter().filter(|_| keeps_clients) {
+            let first = scenario.clients[streams[0].index()].clone();
+            for stream in streams {
+                let client = &mut scenario.clients[stream.index()];
+                if matches!(client.workload, Workload::Generated(_)) {
+                    *client = ClientPlan { name: client.name.clone(), ..first.clone() };
+                }
+            }
+        }
+    }
+
+    fn apply_requests(&self, own: &ClientPlan, client: &mut ClientPlan) {
+        // Only the user's scenario knows which of its nodes are workers.
+        if self.names("clients.node") || self.mode.cluster == Cluster::Locks && self.size().is_some() {
+            client.choice.clone_from(&own.choice);
+        }
+        client.timeout = if self.names("clients.timeout") {
+            own.timeout
+        } else if self.names("cluster.network") {
+            client.timeout.saturating_mul(self.slowdown()).max(own.timeout)
+        } else {
+            client.timeout
+        };
+        if self.names("clients.retry") {
+            client.retry.clone_from(&own.retry);
+        }
+    }
+
+    fn apply_workload(&self, own: &Workload, drawn: &mut Workload, duration: VirtualDuration) {
+        let (Workload::Generated(own), Workload::Generated(workload)) = (own, &mut *drawn) else {
+            return drawn.clone_from(own);
+        };
+        if self.names("clients.workload.rate") {
+            return workload.clone_from(own);
+        }
+        if self.names("clients.workload.operations") {
+            // The other half of the time is for the operations themselves.
+            clients::spread(workload, own.operations.into(), divide(duration, 2));
+        } else {
+            clients::spread(workload, workload.operations.into(), duration);
+        }
+        if self.names("clients.workload.think_time") {
+            workload.think_time.clone_from(&own.think_time);
+        }
+        if self.fixes_data() {
+            let has_same_kinds = own.mix.len() == workload.mix.len()
+                && own.mix.iter().all(|(_, kind)| workload.mix.iter().any(|(_, other)| kind == other));
+            if self.names("clients.workload.mix") || !has_same_kinds {
+                workload.mix.clone_from(&own.mix);
+            }
+            workload.keys.clone_from(&own.keys);
+            workload.values = own.values;
+            workload.start = own.start;
+        }
+    }
+
+    /// Removes the kinds of fault that would change something that the user has named.
+    pub(super) fn limit(&self, swarm: &mut Swarm, heals: bool) {
+        swarm.timeout = swarm.timeout.saturating_mul(self.slowdown());
+        let fixes_clocks = self.named.iter().any(|path| path.starts_with("cluster.clock"));
+        // Restoring the members would prolong the run.
+        let fixes_members = self.names_any(&["strategy.options.voters", "strategy.options.learners"])
+            || heals && self.names("duration");
+        swarm.kinds.retain(|kind| match kind {
+            _ if self.fixes_faults() => false,
+            Kind::ClockStep | Kind::ClockDrift | Kind::ClockFreeze => !fixes_clocks,
+            Kind::Membership if fixes_members => false,
+            _ => !(COMMANDS.contains(kind) && self.names("operator")),
+        });
+    }
+
+    /// Overrides the drawn delays, faults and commands.
+    pub(super) fn restore_environment(&self, draft: &mut Draft, rng: &mut Rng) {
+        let given = &self.scenario;
+        let scenario = &mut draft.scenario;
+        let network = &mut scenario.cluster.network;
+        // The exceptions have inherited their other settings from the default links.
+        let has_exceptions = !network.exceptions.is_empty();
+        if has_exceptions || self.names_any(&["cluster.network.latency", "cluster.network.jitter"]) {
+            network.between_nodes.latency.clone_from(&given.cluster.network.between_nodes.latency);
+        }
+        if has_exceptions || self.named.iter().any(|path| path.starts_with("cluster.network.client")) {
+            network.with_clients.clone_from(&given.cluster.network.with_clients);
+        }
+        if self.names_any(&["cluster.disk", "cluster.disks"]) {
+            scenario.cluster.disks.clone_from(&given.cluster.disks);
+        }
+        if self.names("operator") {
+            scenario.operator.clone_from(&given.operator);
+        }
+        if self.fixes_faults() {
+            scenario.faults.clone_from(&given.faults);
+        }
+        if self.fixes_schedule() {
+            scenario.fault_plan.clone_from(&given.fault_plan);
+            draft.window.end = VirtualTime::ZERO + scenario.duration;
+        } else if let Some(plan) = &given.fault_plan {
+            self.apply_plan(plan, draft, rng);
+        }
+    }
+
+    /// Keeps the clock skew of a plan and, if the user has named them, its kinds of fault at a drawn pace.
+    fn apply_plan(&self, plan: &FaultPlan, draft: &mut Draft, rng: &mut Rng) {
+        let scenario = &mut draft.scenario;
+        let nodes = u16::try_from(scenario.cluster.nodes.len()).expect("nodes are numbered with 16 bits");
+        let (lasting, mut kinds): (Vec<_>, Vec<_>) =
+            plan.kinds.iter().cloned().partition(|kind| kind.as_clock_skew().is_some());
+        let name = |endpoint| scenario.endpoint_name(endpoint).to_owned();
+        let offsets =
+            FaultPlan { kinds: lasting, ..plan.clone() }.generate_with_names(draft.seed, nodes, &name);
+        let offsets = crate::shrink::effective_faults(offsets, scenario);
+        scenario.faults.splice(0..0, offsets);
+        if !self.fixes_faults() || kinds.is_empty() || draft.window.is_empty() {
+            return;
+        }
+        for kind in &mut kinds {
+            kind.mean_interval = rng.millis(60, 700).saturating_mul(self.slowdown());
+            if kind.mean_duration > VirtualDuration::ZERO {
+                kind.mean_duration = divide(kind.mean_interval, rng.pick(&[2, 2, 4, 30]));
+            }
+        }
+        let max_nodes_crashed = match self.mode.crashes {
+            Crashes::Restart => nodes,
+            Crashes::MinorityRestarts => (servers(scenario, self.mode.cluster) - 1) / 2,
+        };
+        let window = &draft.window;
+        scenario.fault_plan = Some(FaultPlan {
+            kinds,
+            from: window.start,
+            until: window.end,
+            max_nodes_down: nodes,
+            max_nodes_crashed,
+        });
+    }
+}

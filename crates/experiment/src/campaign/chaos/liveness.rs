@@ -1,0 +1,300 @@
+//! Builds the runs that test liveness.
+//!
+//! Healing every fault hides the bugs that a restart or a returning node happens to cure. These runs therefore keep a quorum healthy
+//! while the other nodes are not, as the simulator of `TigerBeetle` does.
+
+use anachron_scenario::{Check, Model, Scenario};
+use anachron_sim::{
+    AfterTimeout, ClientPlan, Distribution, Fault, NodeChoice, OperationKind, OperatorAction, ScheduledFault,
+    ScriptedOperation, UnsyncedTail, Workload,
+};
+use anachron_vocabulary::{Endpoint, Key, NodeId, Operation, OperatorCommand, VirtualDuration, VirtualTime};
+
+use super::{Chaos, Draft, clients, divide};
+use crate::campaign::scenario::PROBE_CLIENTS;
+use crate::strategy::mode::{Cluster, Crashes, RequiredLinks, Retries};
+use crate::strategy::{Promises, promises};
+use crate::swarm::{Kind, Rng, Stream};
+
+/// The time in which a cluster elects a leader, even after several split votes.
+const RECOVERY: VirtualDuration = VirtualDuration::millis(2_500);
+
+/// The time by which a healthy cluster has a leader.
+const STARTUP: VirtualTime = VirtualTime(800_000_000);
+
+/// The mean time between the operations of a steady load, which a follower can outpace with one entry per message.
+const STEADY_INTERVAL: VirtualDuration = VirtualDuration::millis(40);
+
+/// The share of bare quorums that lack as many nodes as the strategy can spare.
+const ALL_SPARES_PERCENT: u64 = 70;
+
+/// A way in which a node fails.
+#[derive(Clone, Copy)]
+enum Outage {
+    Crash,
+    Pause,
+    Isolation,
+    /// It sends messages, but receives none.
+    Deafness,
+    /// It receives messages, but sends none.
+    Muteness,
+}
+
+impl Outage {
+    const TOTAL: [Self; 3] = [Self::Crash, Self::Pause, Self::Isolation];
+    const ALL: [Self; 5] = [Self::Crash, Self::Pause, Self::Isolation, Self::Deafness, Self::Muteness];
+
+    fn of(self, node: NodeId, scenario: &Scenario) -> Fault {
+        let alone = vec![Endpoint::Node(node)];
+        match self {
+            Self::Crash => Fault::Crash { node, tail: UnsyncedTail::Lose, wipe: false },
+            Self::Pause => Fault::Pause { node },
+            Self::Isolation => Fault::Isolate { alone },
+            Self::Deafness => Fault::Cut { from: peers(node, scenario), to: alone },
+            Self::Muteness => Fault::Cut { from: alone, to: peers(node, scenario) },
+        }
+    }
+}
+
+fn peers(node: NodeId, scenario: &Scenario) -> Vec<Endpoint> {
+    scenario.node_ids().filter(|&other| other != node).map(Endpoint::Node).collect()
+}
+
+fn schedule(scenario: &mut Scenario, fault: Fault, at: VirtualTime, until: Option<VirtualTime>) {
+    let label = fault.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned());
+    scenario.faults.push(ScheduledFault { at, until, fault, label });
+}
+
+fn promises_of(scenario: &Scenario) -> Promises {
+    promises(scenario, &scenario.variants[0]).expect("only built-in strategies get these runs")
+}
+
+/// Ends a run at `end`, and keeps its clients busy until then.
+fn load_until(scenario: &mut Scenario, end: VirtualTime) {
+    scenario.duration = end.since(VirtualTime::ZERO);
+    let operations = scenario.duration.0 / STEADY_INTERVAL.0 / scenario.clients.len() as u64;
+    for client in &mut scenario.clients {
+        if let Workload::Generated(workload) = &mut client.workload {
+            clients::spread(workload, operations, scenario.duration);
+            for (weight, kind) in &mut workload.mix {
+                *weight = if *kind == OperationKind::Read { 1 } else { 6 };
+            }
+        }
+    }
+}
+
+impl Chaos<'_> {
+    /// Returns the number of nodes, starting with the first, that are replicas or lock servers rather than a master.
+    fn replicas(&self, scenario: &Scenario) -> u16 {
+        let has_master = self.full.mode.required_links() == Some(RequiredLinks::Keeper);
+        self.full.server_count(scenario) - u16::from(has_master)
+    }
+
+    /// Returns how many of those nodes may fail for good.
+    fn spare_nodes(&self, scenario: &Scenario) -> usize {
+        let promises = promises_of(scenario);
+        let replicas = usize::from(self.replicas(scenario));
+        match self.full.mode.required_links() {
+            _ if self.full.mode.cluster == Cluster::Locks => (replicas - 1) / 2,
+            Some(RequiredLinks::Keeper) if promises.tolerates_minority => replicas - 1,
+            _ => promises.spare_nodes,
+        }
+    }
+
+    /// Lets the clients retry until they get a response.
+    pub(super) fn add_patience(&self, draft: &mut Draft) {
+        let scenario = &mut draft.scenario;
+        scenario.duration = (draft.window.end + RECOVERY + RECOVERY).since(VirtualTime::ZERO);
+        if self.full.mode.retries != Retries::SameRequest {
+            return;
+        }
+        for client in &mut scenario.clients {
+            // A client that stays with a follower may be redirected forever.
+            if !matches!(client.choice, NodeChoice::Fixed(_)) {
+                client.retry.attempts = 100_000;
+                client.retry.after_timeout = AfterTimeout::SameRequest;
+                client.timeout = client.timeout.max(VirtualDuration::millis(150));
+            }
+        }
+        draft.checks.push(Check::Completion);
+    }
+
+    /// Makes some nodes fail for good after the random faults, and adds a probe client for each of the others.
+    pub(super) fn leave_bare_quorum(&self, draft: &mut Draft) {
+        let rng = &mut draft.rng(Stream::Liveness);
+        let mode = self.full.mode;
+        let scenario = &mut draft.scenario;
+        let promised = promises_of(scenario);
+        let spare = self.spare_nodes(scenario);
+        let mut failed: Vec<NodeId> = (0..self.replicas(scenario)).map(NodeId).collect();
+        rng.shuffle(&mut failed);
+        failed.truncate(if rng.percent(ALL_SPARES_PERCENT) { spare } else { spare.min(1) });
+        // In these modes, a node that is still rejoining counts as failed.
+        let must_rejoin =
+            mode.crashes == Crashes::MinorityRestarts || mode.required_links() == Some(RequiredLinks::Keeper);
+        let start = if must_rejoin { draft.window.end + RECOVERY } else { draft.window.end };
+        let masks_one_way_links = promised.tolerates_minority && mode.required_links().is_some();
+        for &node in &failed {
+            let outage = rng.pick(if masks_one_way_links { &Outage::ALL[..] } else { &Outage::TOTAL });
+            schedule(scenario, outage.of(node, scenario), start, None);
+            // A crash may cost a configuration its guarantee, or exceed the nodes that can lose their memory.
+            if matches!(outage, Outage::Crash)
+                && (promises_of(scenario) != promised || mode.crashes == Crashes::MinorityRestarts)
+            {
+                scenario.faults.pop();
+                schedule(scenario, Fault::Pause { node }, start, None);
+            }
+        }
+        let mut healthy: Vec<NodeId> = scenario.node_ids().filter(|node| !failed.contains(node)).collect();
+        if mode.cluster == Cluster::Locks {
+            // The last node is a worker. A lock serves one client at a time, so the others must be done by then.
+            healthy.drain(..healthy.len() - 1);
+            for client in &mut scenario.clients {
+                if let Workload::Generated(workload) = &mut client.workload {
+                    clients::spread(workload, 2, draft.window.end.since(VirtualTime::ZERO));
+                }
+            }
+        }
+        for node in healthy {
+            let probe = self.probe(scenario, node, start + RECOVERY);
+            scenario.clients.push(probe);
+        }
+        scenario.duration = (start + RECOVERY + RECOVERY).since(VirtualTime::ZERO);
+        draft.checks.push(Check::Probes);
+    }
+
+    /// Returns a client that updates and reads the first key at `node`, or wherever that node redirects it.
+    fn probe(&self, scenario: &Scenario, node: NodeId, at: VirtualTime) -> ClientPlan {
+        let [.., prefix] = PROBE_CLIENTS;
+        let number = i64::from(node.0) + 1;
+        let update = if scenario.model == Model::List {
+            Operation::Append(number.into())
+        } else {
+            Operation::Write(number.into())
+        };
+        let script = [update, Operation::Read].map(|operation| ScriptedOperation {
+            at,
+            key: Key(0),
+            operation,
+            node: None,
+        });
+        let mut client =
+            scenario.cluster.client(&format!("{prefix}{number}"), Workload::Script(script.into()));
+        client.choice = NodeChoice::Leader(vec![node]);
+        client.timeout = VirtualDuration::secs(1);
+        client.retry.attempts = 100;
+        client.retry.backoff = Distribution::Constant(VirtualDuration::millis(20));
+        if self.full.mode.retries == Retries::SameRequest {
+            client.retry.after_timeout = AfterTimeout::SameRequest;
+        }
+        client
+    }
+
+    /// Prepares a run in which the cluster is healthy, except for what is added later.
+    pub(super) fn make_steady(&self, draft: &mut Draft) {
+        let latency = draft.rng(Stream::Environment).millis(3, 10);
+        let scenario = &mut draft.scenario;
+        let link = &mut scenario.cluster.network.between_nodes;
+        link.latency = Distribution::Uniform { low: divide(latency, 2), high: latency };
+        // A delayed message must not hold up the heartbeats behind it.
+        link.fifo = false;
+        scenario.clients.truncate(3);
+        let nodes: Vec<NodeId> = scenario.node_ids().collect();
+        for client in &mut scenario.clients {
+            client.timeout = VirtualDuration::millis(150);
+            if self.full.mode.is_linearizable() {
+                client.choice = NodeChoice::Leader(nodes.clone());
+            }
+        }
+        draft.window = STARTUP..STARTUP;
+        draft.checks.push(Check::StableLeader);
+    }
+
+    fn sample_follower(&self, scenario: &Scenario, rng: &mut Rng) -> NodeId {
+        NodeId(1 + rng.node(self.replicas(scenario) - 1).0)
+    }
+
+    pub(super) fn add_flaky_follower(&self, draft: &mut Draft) {
+        let rng = &mut draft.rng(Stream::Liveness);
+        let scenario = &mut draft.scenario;
+        let follower = self.sample_follower(scenario, rng);
+        let mut at = STARTUP + rng.millis(1, 100);
+        while at < STARTUP + RECOVERY {
+            let until = at + rng.choose_millis(&[(10, 20), (200, 30), (600, 50)]);
+            schedule(scenario, rng.pick(&Outage::ALL).of(follower, scenario), at, Some(until));
+            at = until + rng.millis(20, 400);
+        }
+        load_until(scenario, at);
+    }
+
+    pub(super) fn add_slow_recovery(&self, draft: &mut Draft) {
+        let rng = &mut draft.rng(Stream::Liveness);
+        let scenario = &mut draft.scenario;
+        let follower = self.sample_follower(scenario, rng);
+        let at = STARTUP + rng.millis(1, 100);
+        let until = at + rng.millis(400, 900);
+        schedule(scenario, rng.pick(&Outage::TOTAL).of(follower, scenario), at, Some(until));
+        // A transfer of state takes longer than an ordinary message.
+        let extra = Distribution::Constant(rng.millis(300, 700));
+        for messages in self.full.recovery_messages().iter().cloned() {
+            let from = peers(follower, scenario);
+            let fault = Fault::SlowMessages {
+                from,
+                to: vec![Endpoint::Node(follower)],
+                messages,
+                extra: extra.clone(),
+            };
+            schedule(scenario, fault, at, None);
+        }
+        load_until(scenario, until + RECOVERY + RECOVERY);
+        draft.checks.push(Check::CatchUp);
+    }
+
+    /// Removes the checks of what the drawn configuration does not promise.
+    pub(super) fn omit_unpromised(&self, draft: &mut Draft) {
+        let scenario = &mut draft.scenario;
+        let changes_members = !self.full.behavior().ignored.contains(&Kind::Membership);
+        if draft.checks.contains(&Check::StableLeader) && !changes_members {
+            scenario.operator.clear();
+        }
+        let promises = promises(scenario, &scenario.variants[0]);
+        draft.checks.retain(|check| match check {
+            Check::StableLeader => promises.is_some_and(|promises| promises.stable_leader),
+            Check::CatchUp => {
+                promises.is_some_and(|promises| promises.catches_up)
+                    && self.full.mode.required_links().is_some()
+            }
+            Check::Membership => changes_members && promises.is_some_and(|promises| promises.stable_leader),
+            _ => true,
+        });
+    }
+}
+
+/// Changes the members several times, always keeping the first node.
+pub(super) fn add_reconfigurations(draft: &mut Draft) {
+    const VOTER_PERCENT: u64 = 50;
+    let rng = &mut draft.rng(Stream::Liveness);
+    let scenario = &mut draft.scenario;
+    let mut at = STARTUP + rng.millis(1, 100);
+    let mut commands = Vec::new();
+    for _ in 0..8 {
+        let node = NodeId::from_index(1 + rng.index(scenario.cluster.nodes.len() - 1));
+        let voters = scenario.node_ids().filter(|node| node.0 == 0 || rng.percent(VOTER_PERCENT)).collect();
+        let command = match rng.index(6) {
+            0 => OperatorCommand::RemoveNode { node },
+            1 => OperatorCommand::AddVoter { node },
+            _ => OperatorCommand::SetVoters { voters },
+        };
+        commands.push((at, command));
+        at += rng.millis(320, 500);
+    }
+    // A leader refuses a change while another is in progress, so the operator repeats the last one.
+    at += RECOVERY;
+    commands.extend(commands.last().map(|(_, command)| (at, command.clone())));
+    for (at, command) in commands {
+        let actions = scenario.node_ids().map(|node| OperatorAction { at, node, command: command.clone() });
+        scenario.operator.extend(actions);
+    }
+    load_until(scenario, at + VirtualDuration::millis(300));
+    draft.checks.push(Check::Membership);
+}
