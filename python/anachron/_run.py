@@ -28,12 +28,15 @@ def run(
     variant: str | None = None,
     set: Mapping[str, object] | None = None,
     inject_bug: str | Sequence[str] = (),
+    chaos: bool = False,
     options: Sequence[str] = (),
 ) -> Run:
     """Runs a scenario, given as a name from the catalogue, a file, or a dict with a file's fields.
 
     `set` overrides scenario fields, for example `{"cluster.network.latency": "5ms"}`. `inject_bug` names one
     or more bugs to inject into the strategy. `options` are extra arguments for `anachron run`.
+
+    With `chaos`, the seed draws everything that the scenario and `set` do not name.
     """
     arguments = ["run", _parameters.scenario_argument(scenario)]
     if seed is not None:
@@ -43,6 +46,8 @@ def run(
     arguments += _parameters.set_arguments(set)
     for name in [inject_bug] if isinstance(inject_bug, str) else inject_bug:
         arguments += ["--weaken", name]
+    if chaos:
+        arguments.append("--chaos")
     return Run([*arguments, *options])
 
 

@@ -40,6 +40,7 @@ def sweep(
     metric: str | Sequence[str] = (),
     define: Mapping[str, str] | None = None,
     inject_bug: str | Sequence[str] = (),
+    chaos: bool = False,
     every_run: bool = False,
     directory: str | os.PathLike[str] | None = None,
     executor: _shards.Executor | None = None,
@@ -50,7 +51,7 @@ def sweep(
 ) -> Sweep:
     """Runs a scenario with many seeds, for every variant or only those in `variant`.
 
-    `scenario` and `set` are as for `run`.
+    `scenario`, `set` and `chaos` are as for `run`.
 
     `seeds` is a range, or a count starting from seed 0. `vary` maps fields to the values to try, for example
     `{"cluster.network.latency": ["1ms", "5ms"]}`, and every combination is run. The scenario's `settings`
@@ -84,7 +85,7 @@ def sweep(
     for option, names in (("--variant", variant), ("--measure", metric), ("--weaken", inject_bug)):
         for name in [names] if isinstance(names, str) else names:
             arguments += [option, name]
-    arguments += ["--every-run"] * every_run + list(options)
+    arguments += ["--chaos"] * chaos + ["--every-run"] * every_run + list(options)
 
     temporary = Directory() if directory is None else None
     output_dir = Path(temporary.name if temporary else os.fspath(directory or ".")).resolve()
@@ -158,6 +159,7 @@ class Sweep(Renderable):
         `violations` is a number of runs, and `rate` is their share. A metric's column whose name is taken gets the
         prefix `metric.`, as in `metric.violations`. `failed` counts the runs with an invariant, liveness or convergence
         failure or without successful operations, and `warnings` counts the row's entries in `Sweep.warnings`.
+        With `chaos`, `broken_guarantees` counts the runs that broke a guarantee of their own configuration.
         """
         fixed = ["variant", *self._varied, *COUNT_COLUMNS, *RATE_COLUMNS]
         fields = {"value": "", "low": "_low", "high": "_high"}
@@ -173,6 +175,8 @@ class Sweep(Renderable):
             record["warnings"] = len(_warnings(record))
             rows.append({**record, "seeds": record["judged"], **record.get("point", {}), **values})
         failures = [name for name in FAILURE_COLUMNS if name not in (*fixed, *metrics)]
+        if "chaos" in self._header:
+            failures.append("broken_guarantees")
         columns = [*fixed, *metrics, *failures]
         return self._frame(rows, columns, [*COUNT_COLUMNS, *failures], [*RATE_COLUMNS, *metrics])
 

@@ -131,3 +131,13 @@ def test_array_jobs(tmp_path: Path) -> None:
     """
     subprocess.run(["sh", "-ec", script], cwd=tmp_path, check=True, capture_output=True)
     assert (tmp_path / "all.jsonl").read_bytes() == single.file.read_bytes()
+
+
+def test_chaos_separates_anomalies_from_broken_guarantees() -> None:
+    scenario = {"strategy": "lamport", "clients": [{"name": "c", "count": 3, "workload": {"operations": 20}}]}
+    row = an.sweep(scenario, seeds=10, chaos=True).summary.iloc[0]
+    assert row["violations"] > 0
+    assert row["broken_guarantees"] == 0
+    run = an.run(scenario, seed=int(row["first_violation"]), chaos=True)
+    assert run.verdict == "not-linearizable"
+    assert "--chaos=1" in run.replay

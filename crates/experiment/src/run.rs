@@ -155,6 +155,15 @@ fn discard_invalid_replies(history: &mut History, options: &CheckOptions) -> Opt
     violation
 }
 
+/// Returns a number of steps that only a storm of messages reaches, so that a search reports one instead of hanging.
+fn storm_limit(environment: &Environment) -> u64 {
+    let operations: u64 = environment.clients.iter().map(|client| client.workload.operations() as u64).sum();
+    let endpoints = u64::from(environment.nodes) + environment.clients.len() as u64;
+    // Each link may carry a message every millisecond, and several for each operation.
+    let per_link = environment.duration.0 / 1_000_000 + 10 * operations;
+    per_link.saturating_mul(endpoints * u64::from(environment.nodes)).saturating_add(1_000_000)
+}
+
 /// A run with at most this many operations is short enough to show all of them.
 const MAX_SHOWN_OPERATIONS: usize = 40;
 
@@ -251,6 +260,9 @@ impl Experiment {
             skipped_probes: needs_probes
                 .then(|| scenario.final_probes(scenario.afterwards.settle.max(Recovery::default().settle))),
         };
+        if scenario.checks().is_some() {
+            experiment.world.step_limit = experiment.world.step_limit.min(storm_limit(&experiment.world));
+        }
         experiment.prepare_for(variant.expect.measures.iter().map(|bounds| &*bounds.measure));
         for bounds @ Bounds { measure: metric, .. } in &experiment.expect.measures {
             if !metrics::statistic_names(&experiment, std::slice::from_ref(metric)).contains(metric) {

@@ -130,7 +130,7 @@ impl<'a> ScenarioRun<'a> {
                     Failure::liveness(None, text)
                 }
                 RunFailure::Other(finding) if finding.kind == anachron_experiment::assess::Kind::Liveness => {
-                    Failure::liveness(None, text)
+                    Failure::invariant(finding.rule, finding.at, text)
                 }
                 RunFailure::Diverged => Failure::divergence(text),
                 RunFailure::Vanished(_) => Failure::lost_write(text),

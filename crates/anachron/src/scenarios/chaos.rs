@@ -28,7 +28,10 @@ impl Named {
     pub(super) fn add_flags(&mut self, flags: &Flags) {
         self.paths
             .extend(flags.fields().into_iter().filter_map(|(_, path, value)| value.map(|_| path.to_owned())));
-        self.paths.extend(flags.faults.first().map(|_| "fault_plan".to_owned()));
+        // The seed already draws from all the faults that a strategy tolerates.
+        if flags.faults.iter().any(|name| name != "all") {
+            self.paths.insert("fault_plan".to_owned());
+        }
     }
 
     pub(super) fn add_change(&mut self, change: &Change) {

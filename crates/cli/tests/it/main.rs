@@ -7,6 +7,7 @@ mod budget;
 mod campaign;
 mod catalogue;
 mod certificates;
+mod chaos;
 mod check;
 mod ci;
 mod claims;

@@ -230,6 +230,8 @@ impl Chaos<'_> {
                 _ => Kind::Membership,
             })
         });
+        // A single node has no links.
+        scenario.faults.retain(|scheduled| scheduled.fault.links().is_none_or(|[from, _]| !from.is_empty()));
         if behavior.has_leader || self.given.is_none() {
             return;
         }
@@ -262,6 +264,10 @@ impl Chaos<'_> {
         if matches!(theme, Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration) {
             // These runs spare the first node, which leads by default.
             fixed.push("initial_leader".to_owned());
+        }
+        if !draft.scenario.variants[0].expect.keeps.is_empty() {
+            // The probes write concurrently by isolating every node, so each node must be a replica.
+            fixed.push("n".to_owned());
         }
         let preserve = if draft.scenario.afterwards.heal { Preserve::Liveness } else { Preserve::Safety };
         let rng = &mut draft.rng(Stream::Options);

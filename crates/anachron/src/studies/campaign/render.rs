@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_checker::levels::State;
-use anachron_experiment::campaign::{Coverage, SeedReport, report};
+use anachron_experiment::campaign::{Coverage, Generator, SeedReport, report};
 use anachron_experiment::strategy::Mode;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, table};
@@ -199,7 +199,10 @@ impl FailureGroup {
             symptoms.push("the replicas did not converge as guaranteed after healing".to_owned());
         }
         if !first.stuck.is_empty() {
-            symptoms.push(format!("operations did not complete after healing: {}", first.stuck.join(", ")));
+            // A chaos run also checks other kinds of progress.
+            let is_chaos = self.scenario.starts_with(Generator::Chaos.name());
+            let lead = if is_chaos { "liveness failed" } else { "operations did not complete after healing" };
+            symptoms.push(format!("{lead}: {}", first.stuck.join(", ")));
         }
         symptoms.join("; ")
     }

@@ -28,27 +28,33 @@ impl Promised {
         run: &Run,
         faults_end: VirtualTime,
     ) -> Vec<Finding> {
-        let mut problems = Vec::new();
+        let mut findings = Vec::new();
         if self.completion {
-            problems.push(("completion", pending_operation(environment, run, faults_end)));
+            findings.extend(pending_operation(environment, run, faults_end));
         }
         if self.stable_leader || self.catch_up || self.membership {
             let nodes = vec![Node::default(); environment.nodes.into()];
             let mut progress = Progress { environment, names: &experiment.nodes, nodes, voters: Vec::new() };
             experiment.strategy.run_until(environment, &mut progress, &AtomicBool::new(false));
-            problems
-                .extend(self.stable_leader.then(|| ("stable-leader", progress.deposed_leader(faults_end))));
-            problems.extend(self.catch_up.then(|| ("catch-up", progress.lagging_follower())));
-            problems.extend(self.membership.then(|| ("membership", progress.unfinished_change())));
+            if self.stable_leader {
+                findings.extend(progress.deposed_leader(faults_end));
+            }
+            if self.catch_up {
+                findings.extend(progress.lagging_follower());
+            }
+            if self.membership {
+                findings.extend(progress.unfinished_change());
+            }
         }
-        problems
-            .into_iter()
-            .filter_map(|(rule, text)| Some(Finding::new(Kind::Liveness, rule, text?)))
-            .collect()
+        findings
     }
 }
 
-fn pending_operation(environment: &Environment, run: &Run, faults_end: VirtualTime) -> Option<String> {
+fn finding(rule: &'static str, at: VirtualTime, text: String) -> Finding {
+    Finding { at, detail: rule.to_owned(), ..Finding::new(Kind::Liveness, rule, text) }
+}
+
+fn pending_operation(environment: &Environment, run: &Run, faults_end: VirtualTime) -> Option<Finding> {
     let pending = run.history.records.iter().find(|record| {
         let crash = Fault::ClientCrash { client: record.client };
         record.end.is_none()
@@ -59,9 +65,13 @@ fn pending_operation(environment: &Environment, run: &Run, faults_end: VirtualTi
     })?;
     let client = run.history.client_name(pending.client);
     let call = VirtualTime(pending.call.0.unsigned_abs());
-    Some(format!(
-        "the {} that {client} called at {call} never ends, although the faults end at {faults_end}",
-        pending.operation.name()
+    Some(finding(
+        "completion",
+        call,
+        format!(
+            "the {} that {client} called at {call} never ends, although the faults end at {faults_end}",
+            pending.operation.name()
+        ),
     ))
 }
 
@@ -98,7 +108,7 @@ impl Progress<'_> {
         VirtualTime::ZERO + self.environment.duration
     }
 
-    fn deposed_leader(&self, since: VirtualTime) -> Option<String> {
+    fn deposed_leader(&self, since: VirtualTime) -> Option<Finding> {
         self.nodes.iter().enumerate().find_map(|(index, node)| {
             let (before, after) = node.offices.split_at(node.offices.partition_point(|&(at, _)| at <= since));
             let &(elected, office) = before.last()?;
@@ -108,9 +118,13 @@ impl Progress<'_> {
                 && deposed < self.end()
                 && !self.is_disturbed(NodeId::from_index(index), since);
             must_stay.then(|| {
-                format!(
-                    "{} stops leading at {deposed}, although it and a majority are healthy",
-                    self.names[index]
+                finding(
+                    "stable-leader",
+                    deposed,
+                    format!(
+                        "{} stops leading at {deposed}, although it and a majority are healthy",
+                        self.names[index]
+                    ),
                 )
             })
         })
@@ -135,7 +149,7 @@ impl Progress<'_> {
         })
     }
 
-    fn lagging_follower(&self) -> Option<String> {
+    fn lagging_follower(&self) -> Option<Finding> {
         let end = self.end();
         let start = VirtualTime(end.0.saturating_sub(CATCH_UP_PERIOD.0));
         let is_current = |node: &Node, time: VirtualTime| {
@@ -148,13 +162,17 @@ impl Progress<'_> {
             node.applied.iter().any(|&(_, count)| count > 0)
                 && !times.chain([start]).any(|time| is_current(node, time))
         })?;
-        Some(format!(
-            "{} never catches up: from {start} to {end}, it is always more than {MAX_LAG} behind",
-            self.names[index]
+        Some(finding(
+            "catch-up",
+            end,
+            format!(
+                "{} never catches up: from {start} to {end}, it is always more than {MAX_LAG} behind",
+                self.names[index]
+            ),
         ))
     }
 
-    fn unfinished_change(&self) -> Option<String> {
+    fn unfinished_change(&self) -> Option<Finding> {
         let has_effect = |command: &OperatorCommand, current: &[NodeId]| match command {
             OperatorCommand::SetVoters { voters } => {
                 Some(voters.len() == current.len() && voters.iter().all(|voter| current.contains(voter)))
@@ -167,8 +185,13 @@ impl Progress<'_> {
         let mut actions = self.environment.operator.iter().rev();
         let (at, is_done) =
             actions.find_map(|action| Some((action.at, has_effect(&action.command, current)?)))?;
-        (!is_done || self.voters.len() > 1)
-            .then(|| format!("the membership change that was requested at {at} never completes"))
+        (!is_done || self.voters.len() > 1).then(|| {
+            finding(
+                "membership",
+                at,
+                format!("the membership change that was requested at {at} never completes"),
+            )
+        })
     }
 }
 
@@ -198,7 +221,7 @@ impl Observer for Progress<'_> {
     }
 
     fn audit(&mut self, audit: &Audit<'_>) {
-        if audit.time >= self.end() && self.nodes[audit.node.index()].office().is_some() {
+        if audit.time + MAX_LAG >= self.end() && self.nodes[audit.node.index()].office().is_some() {
             self.voters = audit.log.voters_in_force();
         }
     }

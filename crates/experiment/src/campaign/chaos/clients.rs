@@ -7,7 +7,7 @@ use anachron_vocabulary::VirtualDuration;
 use super::divide;
 use crate::campaign::workload::max_think_time;
 use crate::strategy::Mode;
-use crate::strategy::mode::Cluster;
+use crate::strategy::mode::{Cluster, Retries};
 use crate::swarm::Rng;
 
 /// The number of operations for which each client has time, however short the run is.
@@ -20,12 +20,16 @@ const FIXED_PERCENT: u64 = 50;
 
 const GIVE_UP_PERCENT: u64 = 10;
 
+/// The attempts and the timeout with which a client reaches the leader of a healthy cluster.
+const MIN_ATTEMPTS: u32 = 5;
+const MIN_TIMEOUT: VirtualDuration = VirtualDuration::millis(60);
+
 /// The time that an operation under a lock may take without any fault.
 const MIN_LOCK_TIMEOUT: VirtualDuration = VirtualDuration::millis(400);
 
 /// Makes the clients of a short run last until its end, and draws their retries and routing.
 pub(super) fn adapt(scenario: &mut Scenario, mode: &Mode, rng: &mut Rng) {
-    let is_fixed = rng.percent(FIXED_PERCENT);
+    let is_fixed = rng.percent(FIXED_PERCENT) && mode.retries == Retries::GiveUp;
     let gives_up = rng.percent(GIVE_UP_PERCENT);
     let backoff = rng.choose_millis(&[(4, 25), (20, 75)]);
     for (index, client) in scenario.clients.iter_mut().enumerate() {
@@ -44,6 +48,19 @@ pub(super) fn adapt(scenario: &mut Scenario, mode: &Mode, rng: &mut Rng) {
         {
             client.choice = NodeChoice::Fixed(nodes[index % nodes.len()]);
         }
+    }
+    // The others may all be stuck with a follower, so one client looks for the leader, unless the guarantee forbids moving.
+    if mode.cluster == Cluster::Alike
+        && mode.retries == Retries::SameRequest
+        && mode.promise.checker_level().is_none()
+    {
+        let nodes = scenario.node_ids().collect();
+        let first = &mut scenario.clients[0];
+        if matches!(first.choice, NodeChoice::Fixed(_)) || first.retry.attempts < MIN_ATTEMPTS {
+            first.choice = NodeChoice::Leader(nodes);
+            first.retry.attempts = first.retry.attempts.max(MIN_ATTEMPTS);
+        }
+        first.timeout = first.timeout.max(MIN_TIMEOUT);
     }
 }
 

@@ -55,6 +55,8 @@ pub(in crate::campaign) struct Given {
     scenario: Scenario,
     /// Paths without the selectors of variants and clients, such as `clients.timeout` and `strategy.options.r`.
     named: Vec<String>,
+    /// Whether a promotion takes effect without an election, so that only a careful operator avoids two leaders.
+    has_manual_failover: bool,
     /// The mode that is closest to the variant's options.
     pub(in crate::campaign) mode: Mode,
 }
@@ -75,13 +77,14 @@ fn servers(scenario: &Scenario, cluster: Cluster) -> u16 {
     u16::try_from(servers.max(1)).expect("nodes are numbered with 16 bits")
 }
 
+fn default_of(entry: &StrategyEntry, option: &str) -> Option<Json> {
+    entry.options.iter().find(|doc| doc.name == option).map(|doc| Change::new("", doc.default).value)
+}
+
 /// Returns the mode whose options differ least from a variant's, with the variant's own assumptions.
 fn closest_mode(entry: &StrategyEntry, scenario: &Scenario, variant: &Variant) -> Mode {
     let value = |option: &str, explicit: Option<&Json>| {
-        let default = || {
-            entry.options.iter().find(|doc| doc.name == option).map(|doc| Change::new("", doc.default).value)
-        };
-        let value = explicit.cloned().or_else(default)?;
+        let value = explicit.cloned().or_else(|| default_of(entry, option))?;
         Some(if value == "quorum" { (scenario.cluster.nodes.len() / 2 + 1).into() } else { value })
     };
     let own = |option: &str| value(option, variant.strategy.options.get(option));
@@ -127,7 +130,14 @@ impl Given {
             variants: vec![variant.clone()],
             ..scenario.clone()
         };
-        Self { scenario, named, mode }
+        let failover =
+            variant.strategy.options.get("failover").cloned().or_else(|| default_of(entry, "failover"));
+        Self {
+            scenario,
+            named,
+            has_manual_failover: failover.is_some_and(|failover| failover == "manual"),
+            mode,
+        }
     }
 
     /// Returns whether the user has named a field, or any part of it.
@@ -197,7 +207,7 @@ impl Given {
         self.names_any(&["model", "initial", "keys", "clients.workload", "clients.operations"])
     }
 
-    /// Returns the factor by which the user's delays and timeouts exceed the generator's.
+    /// Returns the factor by which the user's delays exceed the generator's.
     fn slowdown(&self) -> u64 {
         let cluster = &self.scenario.cluster;
         let network = &cluster.network;
@@ -372,7 +382,7 @@ impl Given {
             _ if self.fixes_faults() => false,
             Kind::ClockStep | Kind::ClockDrift | Kind::ClockFreeze => !fixes_clocks,
             Kind::Membership if fixes_members => false,
-            _ => !(COMMANDS.contains(kind) && self.names("operator")),
+            _ => !(COMMANDS.contains(kind) && (self.names("operator") || self.has_manual_failover)),
         });
     }
 

@@ -1,0 +1,210 @@
+//! `--chaos`: what it keeps, what it draws and what it checks.
+
+use std::collections::BTreeSet;
+
+use anachron::Scenario;
+use anachron::scenarios::{Change, Flags, Source};
+use anachron::strategy::built_in_strategies;
+use anachron_experiment::campaign::{Generator, Runner};
+use anachron_experiment::strategy::modes_in;
+use serde_json::{Value as Json, json};
+
+use crate::harness::{TestDir, anachron, runs_all_cases};
+
+fn source(strategy: &str, edit: impl FnOnce(&mut Flags)) -> Source {
+    let mut flags = Flags::default();
+    flags.strategies = vec![strategy.to_owned()];
+    edit(&mut flags);
+    flags.to_source(built_in_strategies()).unwrap()
+}
+
+fn draw(source: &Source, seed: u64) -> Scenario {
+    let drawn = source.with_chaos(source.variant(None).unwrap(), seed);
+    drawn.unwrap_or_else(|error| panic!("{source:?}: {error}")).scenario
+}
+
+#[test]
+fn named_fields_are_fixed_and_the_others_vary() {
+    let source = source("raft", |flags| {
+        flags.nodes = Some(4);
+        flags.clients = Some(2);
+        flags.latency = Some("3ms".into());
+        flags.faults = vec!["none".into()];
+    });
+    let source = source.with_changes(&[Change::new("strategy.options.snapshot_after", "9")], &[]).unwrap();
+    let mut options = BTreeSet::new();
+    let mut timeouts = BTreeSet::new();
+    for seed in 0..8 {
+        let drawn = draw(&source, seed);
+        assert_eq!((drawn.cluster.nodes.len(), drawn.clients.len()), (4, 2));
+        assert_eq!(
+            drawn.cluster.network.between_nodes.latency,
+            source.scenario.cluster.network.between_nodes.latency
+        );
+        assert!(drawn.faults.is_empty() && drawn.fault_plan.is_none() && drawn.operator.is_empty());
+        assert_eq!(drawn.variants[0].strategy.options["snapshot_after"], 9);
+        options.insert(json!(drawn.variants[0].strategy.options).to_string());
+        timeouts.insert(drawn.clients[1].timeout);
+    }
+    assert!(options.len() > 4 && timeouts.len() > 1, "{options:?} {timeouts:?}");
+}
+
+#[test]
+fn a_file_keeps_its_script_and_its_faults() {
+    let source = Source::load("lost-acked-write-on-failover").unwrap();
+    let drawn = draw(&source, 3);
+    assert_eq!(drawn.faults, source.scenario.faults);
+    assert_eq!(drawn.clients[0].workload, source.scenario.clients[0].workload);
+    assert_ne!(drawn.cluster.disks, source.scenario.cluster.disks);
+}
+
+#[test]
+fn variants_share_their_delays_and_partitions() {
+    let sources = ["single-leader", "lamport", "raft"].map(|name| source(name, |_| ()));
+    let mut partitions = 0;
+    for seed in 0..8 {
+        let [first, second, third] = sources.each_ref().map(|source| {
+            let mut drawn = draw(source, seed);
+            drawn.faults.retain(|scheduled| {
+                scheduled.fault.details().is_some_and(|details| details.kind == "partition")
+            });
+            (drawn.cluster, drawn.faults)
+        });
+        assert!(first == second && second == third, "seed {seed}");
+        partitions += first.1.len();
+    }
+    assert!(partitions > 0);
+}
+
+#[test]
+fn every_case_keeps_its_guarantee_and_can_be_saved() {
+    for (entry, mode) in modes_in(built_in_strategies()) {
+        let source = source(mode.name, |_| ());
+        let campaign = Runner::new(entry, mode, None, Generator::Chaos).unwrap();
+        let sweep =
+            Runner::around(entry, &source.scenario, &source.scenario.variants[0], Vec::new()).unwrap();
+        for seed in 0..if runs_all_cases() { 40 } else { 3 } {
+            for runner in [&campaign, &sweep] {
+                let case = runner.generated_case(seed).unwrap();
+                let required = runner.requirements(&case).mode;
+                assert_eq!(required.name, mode.name);
+                assert!(required.promise == mode.promise || required.is_linearizable(), "{}", case.name());
+                assert_eq!(case.scenario.to_json().err(), None, "{}", case.name());
+            }
+        }
+    }
+}
+
+#[test]
+fn no_mode_raises_a_false_alarm() {
+    anachron("campaign --chaos --seed-count 200").run().assert_code(0);
+}
+
+#[test]
+fn weak_strategies_fail_as_expected_and_replay() {
+    let command = "sweep --strategy single-leader,lamport,version-vectors,raft --chaos --seed-count 20";
+    let output = anachron(command).run().assert_code(1);
+    assert_eq!(output.stdout.matches("not linearizable, as expected").count(), 3, "{}", output.stdout);
+    assert!(output.find_line("raft ").ends_with("passed"));
+    let replays: Vec<_> =
+        output.stdout.lines().filter_map(|line| line.strip_prefix("Replay: anachron ")).collect();
+    assert_eq!(replays.len(), 3);
+    for replay in replays {
+        anachron(replay).run().assert_code(1);
+        anachron(&replay.replace("--chaos=1", "--chaos=0")).run().assert_code(2);
+    }
+}
+
+#[test]
+fn the_advice_of_a_plain_sweep_exposes_replication_lag() {
+    let output = anachron("sweep --strategy lamport --faults none --seed-count 5").run().assert_code(0);
+    let command = output.stdout.lines().find_map(|line| line.strip_prefix("Vary them: anachron ")).unwrap();
+    anachron(&format!("{command} --fail-fast")).run().assert_code(1).assert_stdout_has("as expected");
+}
+
+#[test]
+fn a_saved_sweep_remembers_what_was_drawn() {
+    let dir = TestDir::new();
+    let sweep = |flags: &str| dir.anachron(&format!("sweep --strategy abd --seed-count 3 {flags}")).run();
+    sweep("--chaos --out a.jsonl").assert_code(0);
+    sweep("--resume a.jsonl").assert_code(0).assert_stdout_has("passed");
+    sweep("--out a.jsonl").assert_code(2).assert_stderr_has("`--chaos=1`");
+    sweep("--chaos --nodes 3 --resume a.jsonl").assert_code(2);
+    sweep("--chaos --metric messages").assert_code(2).assert_stderr_has("remove `--chaos`");
+}
+
+#[test]
+fn swaps_often_succeed() {
+    let mut results = Vec::new();
+    for seed in 0..5 {
+        let output =
+            anachron(&format!("run --strategy raft --model cas --chaos --seed {seed} --output jsonl")).run();
+        let swaps = output.json_objects().into_iter().filter(|record| record["f"] == "cas");
+        results.extend(swaps.filter_map(|record| record["ret"].as_bool()));
+    }
+    assert!(results.iter().filter(|&&swapped| swapped).count() * 5 > results.len(), "{results:?}");
+}
+
+#[test]
+fn a_few_empty_runs_do_not_fail_a_sweep() {
+    let output =
+        anachron("sweep --strategy raft --nodes 2 --operations 10 --seed-count 200").run().assert_code(0);
+    output.assert_stdout_has("had no successful operations to check, starting with seed");
+}
+
+/// Asserts that a Raft scenario passes a check, and fails it with the flags in `defect`.
+fn assert_catches(check: &str, mut scenario: Json, defect: &str, message: &str) {
+    scenario["strategy"] = json!({"name": "raft", "options": {"initial_leader": "n1"}});
+    scenario["checks"] = json!({"mode": "raft-read-index", "faults_end": "800ms", "require": [check]});
+    scenario["duration"] = "4s".into();
+    scenario["recovery"] = json!({"heal": false});
+    scenario["clients"] = json!([{
+        "name": "still", "count": 2, "timeout": "200ms", "retry": {"attempts": 1000, "after_timeout": "same-request"},
+        "workload": {"operations": if check == "probes" { 30 } else { 200 }, "think_time": "20ms", "mix": {"write": 1}},
+    }]);
+    let dir = TestDir::new();
+    dir.write("a.json", scenario.to_string());
+    dir.anachron("run a.json").run().assert_code(0);
+    dir.anachron(&format!("run a.json {defect} --output jsonl"))
+        .run()
+        .assert_code(6)
+        .assert_stdout_has(message);
+}
+
+#[test]
+fn a_returning_follower_must_not_depose_the_leader() {
+    let scenario = json!({"faults": [{"at": "1s", "lasting": "1s", "isolate": "n3"}]});
+    assert_catches(
+        "stable-leader",
+        scenario,
+        "--inject-bug raft-no-prevote-no-checkquorum",
+        "n1 stops leading",
+    );
+}
+
+#[test]
+fn a_follower_must_catch_up_under_load() {
+    let slow = json!({"at": "0ms", "slow-link": {"from": "n1", "to": "n3", "extra": "40ms"}});
+    assert_catches(
+        "catch-up",
+        json!({"faults": [slow]}),
+        "--set strategy.options.entries_per_message=1",
+        "n3 never catches up",
+    );
+}
+
+#[test]
+fn a_quorum_must_replace_a_deaf_leader() {
+    let deaf = json!({"at": "400ms", "cut": {"from": ["n2", "n3"], "to": "n1", "both_ways": false}});
+    let scenario = json!({"faults": [deaf], "operator": [{"at": "2s", "remove": "n1"}]});
+    for (check, message) in [("probes", "do not complete"), ("completion", "never ends")] {
+        assert_catches(check, scenario.clone(), "--inject-bug raft-no-prevote-no-checkquorum", message);
+    }
+}
+
+#[test]
+fn a_membership_change_must_complete() {
+    let deaf = json!({"at": "400ms", "cut": {"from": ["n2", "n3"], "to": "n1", "both_ways": false}});
+    let scenario = json!({"faults": [deaf], "operator": [{"at": "2s", "voters": ["n2", "n3"]}]});
+    assert_catches("membership", scenario, "--inject-bug raft-no-prevote-no-checkquorum", "never completes");
+}
