@@ -93,7 +93,7 @@ impl<V: Versioning> Leaderless<V> {
         // version for another write. The copy counts towards the quorum only on a preferred replica.
         self.store(key, &versions, cx);
         let local_position = self.ring.is_preferred(cx.me(), key).then(|| cx.appended());
-        self.track_write(id, key, &versions, cx);
+        self.track_write(id, key, &versions, Vec::new(), cx);
         let phase = Phase::Store { versions, local_position, reply: Reply::Done };
         self.start_phase(
             PendingRequest { id, key, quorum: Quorum::new(self.config.write_quorum.into()), work: phase },
@@ -120,10 +120,10 @@ impl<V: Versioning> Leaderless<V> {
         );
     }
 
-    /// Registers a pending request, and sends it to the other replicas unless it already has its quorum.
+    /// Registers a pending request, and sends it to the other replicas unless it needs none of their responses.
     fn start_phase(&mut self, request: PendingRequest<Phase<VersionsOf<V>>>, cx: &mut Context<'_, Self>) {
         let id = request.id;
-        if !request.quorum.is_reached() {
+        if !request.quorum.is_reached() || self.extension.repairs_late_responses {
             self.send_to_replicas(&request, cx);
         }
         self.pending.insert(request);
@@ -196,6 +196,7 @@ impl<V: Versioning> Leaderless<V> {
         cx: &mut Context<'_, Self>,
     ) {
         self.observe(&versions);
+        self.repair_late_response(from, id, &versions, cx);
         let order = self.config.order();
         let (ring, sloppy) = (self.ring, self.config.has_sloppy_quorums());
         let Some(request) =
@@ -220,6 +221,9 @@ impl<V: Versioning> Leaderless<V> {
             Phase::Read { merged, responses, element } => {
                 cx.fact(|| StepFact::ReadQuorum(responses.iter().map(|(node, _)| *node).collect()));
                 self.contexts.entry((id.client, request.key)).or_default().join(&merged.seen());
+                if self.extension.clients_carry_context {
+                    self.read_contexts.insert(id.client, (id, merged.seen()));
+                }
                 let initial = self.registers.initial(request.key);
                 let reply = match element {
                     None => Reply::Value(self.config.reading.read(&merged, initial)),
@@ -229,6 +233,7 @@ impl<V: Versioning> Leaderless<V> {
                     ReadRepair::Never => self.respond(id, reply, cx),
                     ReadRepair::Background => {
                         self.repair(id, request.key, &merged, &responses, cx);
+                        self.await_late_responses(id, request.key, merged, &responses);
                         self.respond(id, reply, cx);
                     }
                     ReadRepair::Blocking => self.write_back(id, request.key, merged, &responses, reply, cx),
@@ -289,24 +294,34 @@ impl<V: Versioning> Leaderless<V> {
     }
 
     /// Resends pending requests to the replicas that have not responded. With sloppy quorums, reads also go
-    /// to the fallback replicas.
+    /// to the fallback replicas, which may include this node.
     pub(super) fn resend(&mut self, cx: &mut Context<'_, Self>) {
         self.pending.on_timer_fired();
         let ring = self.ring;
+        let mut local_reads = Vec::new();
         for request in self.pending.iter() {
             self.send_to_replicas(request, cx);
             let &PendingRequest { id, key, .. } = request;
             if self.config.has_sloppy_quorums() && matches!(request.work, Phase::Read { .. }) {
-                let me = cx.me();
-                for node in ring.fallback_replicas(key).filter(|&node| node != me) {
-                    cx.send(node, Message::Query { id, key });
+                for node in ring.fallback_replicas(key) {
+                    if node == cx.me() {
+                        local_reads.push((id, key));
+                    } else {
+                        cx.send(node, Message::Query { id, key });
+                    }
                 }
             }
+        }
+        if self.config.has_sloppy_quorums() {
+            self.track_stalled_writes(cx);
+        }
+        for (id, key) in local_reads {
+            self.on_found(cx.me(), id, self.versions_with_hints(key), cx);
         }
     }
 
     /// Completes the pending writes that `tombstone` supersedes. The tombstone is about to be purged, so
-    /// resending them could resurrect the key.
+    /// resending them, or the result of an earlier read, could resurrect the key.
     pub(super) fn complete_superseded_writes(
         &mut self,
         key: Key,
@@ -315,6 +330,7 @@ impl<V: Versioning> Leaderless<V> {
     ) {
         let order = self.config.order();
         let is_superseded = |versions: &VersionsOf<V>| !tombstone.clone().merge(versions, order);
+        self.answered_reads.retain(|read| read.key != key);
         let superseded = self.pending.iter().filter(|request| request.key == key).filter_map(|request| {
             match &request.work {
                 Phase::Store { versions, .. } if is_superseded(versions) => Some(request.id),

@@ -288,11 +288,12 @@ impl Raft {
         let progress = &mut leader_state.progress[from.index()];
         match outcome {
             AppendOutcome::Matched { index } => {
-                let (index, is_promoting) = (index.min(last_index), leader_state.promotion.is_some());
+                let (index, is_promoting) = (index.min(last_index), !leader_state.promotions.is_empty());
                 progress.next_index = progress.next_index.max(index.next());
                 if progress.pending_snapshot.is_some_and(|transfer| index >= transfer.last_index) {
                     progress.pending_snapshot = None;
                 }
+                progress.is_restoring &= index < self.last_applied;
                 if index > progress.match_index {
                     progress.match_index = index;
                     if self.is_pipelined {

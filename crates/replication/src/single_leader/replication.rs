@@ -11,6 +11,13 @@ use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::{Durability, Entry, EntryId, Epoch, Index, InjectedBug, Message, Role, SingleLeader, Timer};
 
+/// The number of rejections that a leader answers with several messages, until the follower has caught up. If the network
+/// reorders them, each causes further rejections, so without a limit their number would grow exponentially.
+const MAX_BULK_RESENDS: u8 = 16;
+
+/// The number of resend intervals for which a follower must reject entries that it had acknowledged before they count as lost.
+const LOSS_INTERVALS: u64 = 2;
+
 /// The leader's view of a follower's progress.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Progress {
@@ -23,13 +30,24 @@ pub(super) struct Progress {
     has_acked: bool,
     /// The local time of the follower's last response, initially the start of the epoch.
     last_response: VirtualTime,
+    /// The number of rejections answered with several messages. At the limit, each response gets one message.
+    bulk_resends: u8,
+    /// The local time since which the follower has only rejected entries that it had acknowledged.
+    lacking_since: Option<VirtualTime>,
 }
 
 impl Progress {
     /// Creates the progress of a follower whose log is optimistically assumed to match the leader's up to
     /// `end`.
     pub(super) fn new(end: Index, has_acked: bool, now: VirtualTime) -> Self {
-        Self { sent: end, match_index: Index::ZERO, has_acked, last_response: now }
+        Self {
+            sent: end,
+            match_index: Index::ZERO,
+            has_acked,
+            last_response: now,
+            bulk_resends: 0,
+            lacking_since: None,
+        }
     }
 
     /// Returns whether the follower has responded at or after `time`.
@@ -51,29 +69,39 @@ impl SingleLeader {
     /// Sends a follower the entries that it has not been sent yet. With `force`, sends a message even if
     /// there are none.
     fn ship(&mut self, to: NodeId, force: bool, cx: &mut Context<'_, Self>) {
-        let end = self.log.end();
+        let end = self.shippable_end();
         let Role::Leader(leader) = &mut self.role else { return };
         let progress = leader.followers.get_mut(&to).expect("every peer is a follower");
+        let mut sent = progress.sent;
+        progress.sent = sent.max(end);
         let mut must_send = force;
-        while progress.sent < end || must_send {
+        while sent < end || must_send {
             must_send = false;
-            let entries = self.log.entries_after(progress.sent, self.config.entries_per_message);
-            let previous = self.log.entry_id(progress.sent).expect("a leader's log only grows");
-            progress.sent = Index(progress.sent.0 + entries.len() as u64);
-            let message = Message::Append { epoch: self.epoch, previous, entries, end };
-            // With `SyncThenAcknowledge`, sync the entries before shipping them, so that a leader cannot
-            // restart behind its own followers. Otherwise wait only for the epoch record to be synced.
-            let position = match self.config.durability {
-                Durability::SyncThenAcknowledge => cx.appended(),
-                Durability::AcknowledgeThenSync => leader.epoch_position,
-            };
-            cx.send_after_sync(position, to, message);
+            sent = self.send_batch(to, sent, cx);
         }
+    }
+
+    /// Sends a follower one message with the entries that follow `after`, and returns the last index in it.
+    fn send_batch(&self, to: NodeId, after: Index, cx: &mut Context<'_, Self>) -> Index {
+        let Role::Leader(leader) = &self.role else { unreachable!("only a leader ships its log") };
+        let end = self.shippable_end();
+        let unsent = usize::try_from(end.0.saturating_sub(after.0)).unwrap_or(usize::MAX);
+        let entries = self.log.entries_after(after, unsent.min(self.config.entries_per_message));
+        let previous = self.log.entry_id(after).expect("a leader's log only grows");
+        let last = Index(after.0 + entries.len() as u64);
+        // With `SyncThenAcknowledge`, sync the entries before shipping them, so that a leader cannot
+        // restart behind its own followers. Otherwise wait only for the epoch record to be synced.
+        let position = match self.config.durability {
+            Durability::SyncThenAcknowledge => cx.appended(),
+            Durability::AcknowledgeThenSync => leader.epoch_position,
+        };
+        cx.send_after_sync(position, to, Message::Append { epoch: self.epoch, previous, entries, end });
+        last
     }
 
     /// Keeps the `Resend` timer set while any follower may be missing entries.
     fn update_resend_timer(&mut self, cx: &mut Context<'_, Self>) {
-        let end = self.log.end();
+        let end = self.shippable_end();
         let Role::Leader(leader) = &mut self.role else { return };
         let needs_resend =
             leader.followers.values().any(|follower| !follower.has_acked || follower.match_index < end);
@@ -88,7 +116,7 @@ impl SingleLeader {
     /// Resends unacknowledged entries. A follower that has acknowledged nothing in this epoch is instead
     /// probed with an `Append` that follows the last entry sent to it.
     pub(super) fn resend(&mut self, cx: &mut Context<'_, Self>) {
-        let end = self.log.end();
+        let end = self.shippable_end();
         let Role::Leader(leader) = &mut self.role else { return };
         leader.resend_timer_set = false;
         let mut lagging = Vec::new();
@@ -127,10 +155,24 @@ impl SingleLeader {
         }
         let Role::Leader(leader) = &mut self.role else { return };
         let follower = leader.followers.get_mut(&from).expect("every peer is a follower");
+        if upto > self.log.end() {
+            // A leader whose disk has lost the start of an epoch leads that epoch again.
+            let text = format!("has lost entry {}, which {from} acknowledges in the same epoch", upto.0);
+            return cx.report_violation("Leader Append-Only", text);
+        }
         follower.has_acked = true;
         follower.last_response = cx.now();
+        if upto >= follower.match_index {
+            follower.lacking_since = None;
+        }
+        let has_advanced = upto > follower.match_index;
         follower.match_index = follower.match_index.max(upto);
         follower.sent = follower.sent.max(follower.match_index);
+        if follower.match_index == follower.sent {
+            follower.bulk_resends = 0;
+        } else if has_advanced && follower.bulk_resends == MAX_BULK_RESENDS {
+            self.send_batch(from, upto, cx);
+        }
         self.ship(from, false, cx);
         self.update_resend_timer(cx);
         self.advance_commit(cx);
@@ -150,9 +192,23 @@ impl SingleLeader {
         let Role::Leader(leader) = &mut self.role else { return };
         let follower = leader.followers.get_mut(&from).expect("every peer is a follower");
         follower.last_response = cx.now();
+        // A rejection of acknowledged entries is usually just delayed. If they keep coming, the follower has lost the entries.
+        if hint < follower.match_index {
+            let since = *follower.lacking_since.get_or_insert(cx.now());
+            if cx.now().since(since) >= self.config.resend_interval.saturating_mul(LOSS_INTERVALS) {
+                cx.note(|| format!("resends the entries after {}, which {from} has lost", hint.0));
+                *follower = Progress::new(follower.sent, false, cx.now());
+            }
+        }
         // Back up only if the hint is within the unacknowledged range. Otherwise treat the rejection as
         // outdated.
         if hint >= follower.match_index && hint < follower.sent {
+            if follower.bulk_resends == MAX_BULK_RESENDS {
+                self.send_batch(from, hint, cx);
+                return;
+            }
+            follower.bulk_resends +=
+                u8::from(follower.sent.0 - hint.0 > self.config.entries_per_message as u64);
             follower.sent = hint;
             self.ship(from, true, cx);
             self.update_resend_timer(cx);
