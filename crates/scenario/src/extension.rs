@@ -42,6 +42,7 @@ pub(crate) struct Extension {
     pub(crate) simulation: Simulation,
     pub(crate) allow_idle: BTreeMap<String, String>,
     pub(crate) measurement: Measurement,
+    pub(crate) checks: Option<crate::Checks>,
     /// The fields of the clients that have any, by name. A file has them in its `clients`.
     pub(crate) clients: BTreeMap<String, ClientFields>,
     /// The random faults that [`Scenario::fault_plan`] cannot hold. A file has them in its `fault_plan` and `cluster`.
@@ -106,7 +107,7 @@ impl ClientFields {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Simulation {
     final_reads: Option<bool>,
-    wait_for_leader: Option<bool>,
+    pub(crate) wait_for_leader: Option<bool>,
     retry_reads: Option<bool>,
     release_locks: Option<bool>,
     expire_leases: Option<bool>,
@@ -193,6 +194,14 @@ impl Scenario {
     #[doc(hidden)]
     pub fn random_faults(&self) -> RandomFaults {
         self.fault_plan.as_ref().map(|plan| plan.view(&self.plan_supplement())).unwrap_or_default()
+    }
+
+    /// Replaces all faults that the seed decides.
+    #[doc(hidden)]
+    pub fn set_random_faults(&mut self, faults: &RandomFaults) {
+        let mut extension = Extension::of(self);
+        (self.fault_plan, extension.random_faults) = StoredSupplement::split(faults, &self.cluster.nodes);
+        self.settings = extension.store(self.presets());
     }
 
     /// Returns the random faults that [`fault_plan`](Self::fault_plan) lacks.
