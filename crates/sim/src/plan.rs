@@ -2,7 +2,7 @@
 
 #[doc(hidden)]
 pub use anachron_world::{
-    FAULTS, FaultType, MAX_FAULTS, PlanSupplement, RandomEntry, RandomFaults, RandomKind, RandomSchedule,
-    RecurringFault, Scope, Shortfall, Topology,
+    FAULTS, FaultType, Interval, MAX_FAULTS, PlanSupplement, RandomEntry, RandomFaults, RandomKind,
+    RandomSchedule, RecurringFault, Scope, Shortfall, Topology,
 };
 pub use anachron_world::{FaultKind, FaultPlan, PlannedFault};
