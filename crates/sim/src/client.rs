@@ -280,7 +280,7 @@ impl<'w> Client<'w> {
             && matches!(response, Answer::Unknown | Answer::Refused(Refusal::Unsupported));
         let is_current = current.target == Some(from) || is_forwarded_error;
         if matches!(response, Answer::Ok(_) | Answer::Refused(Refusal::LockState | Refusal::Conflict)) {
-            self.selector.failures.clear();
+            self.selector.failures.on_result(now);
         }
         match response {
             Answer::Ok(reply) => match &mut current.transaction {

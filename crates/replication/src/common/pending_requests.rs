@@ -72,6 +72,11 @@ impl<W> PendingRequests<W> {
         }
     }
 
+    /// Returns whether the journal is durable up to `position`.
+    pub(crate) fn is_synced(&self, position: Position) -> bool {
+        position <= self.synced
+    }
+
     /// Adds a request, replacing any pending request from the same client.
     pub fn insert(&mut self, request: PendingRequest<W>) {
         self.pending.insert(request.id.client, request);

@@ -4,8 +4,8 @@
 //! The coordinator tracks each write even after acknowledging it. If a preferred replica has not responded
 //! within `hint_after`, the coordinator picks a fallback replica: the next node on the ring after the
 //! preferred replicas, or itself if none is left (as in Cassandra). The fallback persists the hint separately
-//! from its own registers, and resends it until the preferred replica acknowledges it. If the fallback does not
-//! respond either, the coordinator also asks the next one, and so reaches the first `n` healthy nodes.
+//! from its own registers, and resends it until the preferred replica acknowledges it. If a sloppy quorum waits for a fallback
+//! that does not respond either, the coordinator also asks the next one, and so reaches the first `n` healthy nodes.
 //!
 //! With *sloppy* quorums, a hint counts towards `w`. A write can then succeed without reaching any node that
 //! a read will query, so `r + w > n` does not guarantee that the quorums overlap.
@@ -14,7 +14,7 @@
 //! hints by age instead, which needs a clock that keeps running across restarts. The coordinator tracks
 //! writes only in memory, so after a crash it relies on anti-entropy.
 
-use anachron_node::{Context, RequestId};
+use anachron_node::{Context, Position, RequestId};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, NodeId, VirtualTime};
 
@@ -22,6 +22,9 @@ use super::coordinator::Phase;
 use super::ring::Ring;
 use super::{Leaderless, Message, Record, Timer, VersionsId, VersionsOf};
 use crate::common::{VersionOrder, Versioning, Versions};
+
+/// The number of times that a fallback is asked before another one is.
+const ROUNDS_PER_FALLBACK: u8 = 2;
 
 /// The hints that a node stores for other replicas.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -69,6 +72,10 @@ pub(super) struct UnacknowledgedWrite<V> {
     missing: SortedMap<NodeId, Vec<NodeId>>,
     /// The nodes that have stored the write or a hint for it.
     holders: Vec<NodeId>,
+    /// The journal position at which the write is durable. No hint leaves the coordinator before that.
+    position: Position,
+    /// The number of times that hints have gone out while a sloppy quorum was waiting, since fallbacks were last added.
+    rounds: u8,
 }
 
 impl<V> UnacknowledgedWrite<V> {
@@ -110,8 +117,18 @@ impl<V: Versioning> Leaderless<V> {
             cx.set_timer(Timer::Hint, timeout);
         }
         let deadline = cx.now() + timeout;
-        self.unacknowledged
-            .insert(id, UnacknowledgedWrite { key, versions: versions.clone(), deadline, missing, holders });
+        self.unacknowledged.insert(
+            id,
+            UnacknowledgedWrite {
+                key,
+                versions: versions.clone(),
+                deadline,
+                missing,
+                holders,
+                position: cx.appended(),
+                rounds: 0,
+            },
+        );
     }
 
     /// Tracks the writes that still lack a sloppy quorum, although an unused fallback could join it. Such a write is the write-back
@@ -152,7 +169,12 @@ impl<V: Versioning> Leaderless<V> {
         let (now, ring, mut local_hints) = (cx.now(), self.ring, Vec::new());
         for (&id, write) in self.unacknowledged.iter_mut().filter(|(_, write)| write.deadline <= now) {
             let key = write.key;
-            write.add_fallbacks(ring, cx.me());
+            if write.rounds == ROUNDS_PER_FALLBACK || write.missing.values().all(Vec::is_empty) {
+                write.add_fallbacks(ring, cx.me());
+                write.rounds = 0;
+            }
+            let is_waiting = self.config.has_sloppy_quorums() && self.pending.get_mut(id).is_some();
+            write.rounds += u8::from(is_waiting && self.pending.is_synced(write.position));
             for (&replica, fallbacks) in &write.missing {
                 for &node in fallbacks {
                     let versions = write.versions.clone();
