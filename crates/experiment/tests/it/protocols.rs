@@ -287,3 +287,25 @@ fn raft_follower_catches_up_despite_slow_snapshots() {
         ["faults.1.slow-messages.extra=60s", "cluster.network.fifo=false", "recovery.heal=false"];
     assert!(count_notes(&file, &never_arrives, "sends n3 a snapshot") >= 7);
 }
+
+#[test]
+fn write_that_survives_only_as_a_hint_keeps_its_dot() {
+    let file = json!({
+        "strategy": {"name": "leaderless", "options": {"hint_after": "5ms"}},
+        "cluster": {"nodes": 2, "disk": {"sync": "30ms"}},
+        "clients": [
+            {"name": "A", "node": "n1", "operations": [
+                {"at": "10ms", "f": "write", "arg": 10}, {"at": "200ms", "f": "write", "arg": 200}, {"at": "600ms", "f": "write", "arg": 600}, {"at": "900ms", "f": "write", "arg": 900}]},
+        ],
+        "faults": [
+            {"at": "20ms", "lasting": "5ms", "crash": "n1"},
+            {"at": "620ms", "lasting": "5ms", "crash": {"nodes": "n1", "unsynced": "all-but-one"}},
+        ],
+    });
+    let experiment = experiment(&file, &[]);
+    for seed in 0..10 {
+        let (run, monitor) = experiment.strategy.run_watched(&experiment.environment(seed));
+        assert_eq!(monitor.into_violations(false), [], "seed {seed}");
+        assert!(converges(&run), "seed {seed}");
+    }
+}

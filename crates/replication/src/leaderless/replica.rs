@@ -4,7 +4,7 @@ use anachron_node::{Context, RequestId};
 use anachron_vocabulary::{Key, NodeId};
 
 use super::{InjectedBug, Leaderless, Message, Record, VersionsOf};
-use crate::common::{StorePolicy, Versioning, Versions};
+use crate::common::{Actor, StorePolicy, Versioning, Versions};
 
 impl<V: Versioning> Leaderless<V> {
     /// Handles a write or read repair from a coordinator.
@@ -88,6 +88,13 @@ impl<V: Versioning> Leaderless<V> {
             Record::Hint { home: replica, key, versions } => {
                 self.hints.insert(*replica, *key, versions, self.config.order());
                 self.observe(versions);
+                // A crash can keep the hint for one of this node's writes and lose the write, whose dot must not be reused.
+                let actor = Actor::Node { node: me, disk: self.disk.id() };
+                if versions.seen().get(actor)
+                    > self.registers.get(*key).seen().get(actor).max(self.counter_floor)
+                {
+                    self.registers.store(*key, versions, self.config.store_policy());
+                }
             }
             Record::HintEnded { home: replica, key } => self.hints.remove(*replica, *key),
             Record::Purged { key, versions } => self.remove_register(*key, versions, me),
