@@ -309,3 +309,14 @@ fn write_that_survives_only_as_a_hint_keeps_its_dot() {
         assert!(converges(&run), "seed {seed}");
     }
 }
+
+#[test]
+fn lease_renewals_do_not_suppress_resends_to_the_resource() {
+    let file = json!({
+        "strategy": {"name": "lease-lock", "options": {"ttl": "300ms", "resend_interval": "150ms"}},
+        "cluster": {"nodes": 6},
+        "clients": [{"name": "A", "node": "n5", "timeout": "1s", "operations": [{"at": "100ms", "f": "write", "arg": 1}]}],
+        "faults": [{"at": "0ms", "until": "200ms", "isolate": "n4"}],
+    });
+    assert!(all_succeed(&run(&file, &[])));
+}

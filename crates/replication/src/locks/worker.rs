@@ -384,11 +384,7 @@ impl Worker {
                     self.followed_hint = false;
                     self.lock_node = self.layout.next_lock_node(self.lock_node);
                 }
-                if cx.now().since(job.sent_at) >= self.settings.ttl {
-                    self.on_resource_timeout(client, cx);
-                } else {
-                    self.send_to_resource(client, cx);
-                }
+                self.resend_to_resource(client, cx);
             }
             JobTimer::Renew if job.is_client_silent && matches!(job.stage, Stage::Holding) => {
                 if cx.now() < job.lock.valid_until() {
@@ -399,6 +395,14 @@ impl Worker {
                 }
                 cx.note(|| "lets the lease of an unresponsive client expire".to_owned());
                 return self.finish_job(client, cx);
+            }
+            // Each renewal restarts the `Again` timer, which never fires if renewals are more frequent.
+            JobTimer::Renew
+                if self.settings.resend_interval.0 > self.settings.ttl.0 / 3
+                    && cx.now().since(job.sent_at) >= self.settings.resend_interval =>
+            {
+                self.with_lock(client, cx, |lock, lock_cx, cx| lock.on_timer(kind, lock_cx, cx));
+                return self.resend_to_resource(client, cx);
             }
             JobTimer::Retry | JobTimer::Renew | JobTimer::Look => {}
         }
@@ -493,6 +497,15 @@ impl Worker {
         };
         cx.send(self.layout.resource(), message);
         cx.set_timer(super::Timer::Job(client, JobTimer::Again), self.settings.resend_interval);
+    }
+
+    /// Resends the job's pending request to the resource, if it has one, or gives up after an entire TTL.
+    fn resend_to_resource<L: Replica>(&mut self, client: ClientId, cx: &mut Context<'_, LockSystem<L>>) {
+        if cx.now().since(self.jobs[&client].sent_at) >= self.settings.ttl {
+            self.on_resource_timeout(client, cx);
+        } else {
+            self.send_to_resource(client, cx);
+        }
     }
 
     /// Abandons a job after the resource has not responded for an entire TTL. The client's request is
