@@ -267,7 +267,7 @@ impl Replica for SingleLeader {
 
     fn state(&self, state: &mut anachron_node::State) {
         state.set_optional(Property::Follows, self.leader.filter(|_| !self.is_leader()));
-        state.set_optional("first delayed entry", self.first_delayed().map(|entry| entry.index.0));
+        state.set_optional(Property::FIRST_DELAYED_ENTRY, self.first_delayed().map(|entry| entry.index.0));
         state.log(0, self.log.display_entries());
         self.state.show(state);
     }

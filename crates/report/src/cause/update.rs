@@ -455,7 +455,7 @@ impl Chain<'_> {
         let end =
             trace.steps_of(leader, logged..=last).find(|(_, step)| step.after.down || !step.after.is_leader);
         let in_office = end.map_or(last, |(end, _)| end.saturating_sub(1));
-        let first_delayed = trace.fact(leader, "first delayed entry".into(), in_office)?;
+        let first_delayed = trace.fact(leader, Property::FIRST_DELAYED_ENTRY, in_office)?;
         if !matches!(*first_delayed, Datum::Number(first) if first <= index) {
             return None;
         }
