@@ -42,7 +42,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Scenario, "SCENARIO"),
             (Output, "--report --history --trace"),
             (Value, "--variant --seed --expect --expect-run --engine --set --inject-bug --metric --define"),
-            (Value, "--self-check --verify --levels --full --steps --small --strict"),
+            (Value, "--self-check --verify --levels --full --steps --small --strict --chaos"),
         ],
     ),
     (
@@ -54,7 +54,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Value, "--seeds --variant --vary --set --against --inject-bug --metric --define --expect"),
             (Value, "--until-violation --fail-fast --replace --every-run --shard --label --axis --title"),
             (Value, "--seed --seed-count --keep-going"),
-            (Value, "--extra-nodes --strict --versus"),
+            (Value, "--extra-nodes --strict --versus --chaos"),
         ],
     ),
     (
@@ -89,7 +89,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
         "campaign",
         &[
             (Output, "--cases --report --out --resume"),
-            (Value, "MODE --all --inject-bug --seeds --generator"),
+            (Value, "MODE --all --inject-bug --seeds --generator --chaos"),
             (Value, "--seed --seed-count --keep-going --fail-fast --replace --shard"),
         ],
     ),
@@ -109,7 +109,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Value, EXPERIMENT),
             (Scenario, "SCENARIO"),
             (Output, "--out"),
-            (Value, "--seed --variant --max-runs --set --inject-bug"),
+            (Value, "--seed --variant --max-runs --set --inject-bug --chaos"),
         ],
     ),
     (

@@ -115,9 +115,13 @@ impl Report<'_> {
 
     /// Returns a headline if the history violates the guarantee of a mode that does not promise linearizability.
     fn guarantee_headline(&self, style: Style) -> String {
-        let mode = self.weaker_mode().filter(|_| self.assessment.find(Kind::Consistency).is_some());
+        let Some((mode, finding)) = self.weaker_mode().zip(self.assessment.find(Kind::Consistency)) else {
+            return String::new();
+        };
+        // A promise of the configuration, unlike the level of its mode, is among the run's failures.
+        let is_promise = self.run.trial.failures().iter().any(|failure| failure.name() == finding.rule);
         let lead = format!("{} GUARANTEE VIOLATED: ", style.verdict(false));
-        mode.map(|mode| paragraph(&lead, mode.promise.label(), style)).unwrap_or_default()
+        paragraph(&lead, if is_promise { finding.rule } else { mode.promise.label() }, style)
     }
 
     /// Renders only the verdict, the timeline, the evidence and the cause, to illustrate a scenario's description.
@@ -254,7 +258,11 @@ impl Report<'_> {
         let mut text: String = failures.iter().map(|failure| paragraph("! ", failure, style)).collect();
         if let Some(mode) = self.weaker_mode().filter(|_| !self.run.is_linearizable()) {
             text += &if let Some(finding) = self.assessment.find(Kind::Consistency) {
-                paragraph("! ", &finding.text, style)
+                if failures.contains(&finding.text.as_str()) {
+                    String::new()
+                } else {
+                    paragraph("! ", &finding.text, style)
+                }
             } else {
                 paragraph(
                     "  ",

@@ -208,3 +208,31 @@ fn a_membership_change_must_complete() {
     let scenario = json!({"faults": [deaf], "operator": [{"at": "2s", "voters": ["n2", "n3"]}]});
     assert_catches("membership", scenario, "--inject-bug raft-no-prevote-no-checkquorum", "never completes");
 }
+
+#[test]
+fn a_weak_configuration_is_held_to_its_promises() {
+    for (case, bug, message) in [
+        ("lamport-majorities-3", "abd-store-without-compare", "Quorum Freshness violated"),
+        ("lamport-majorities-161", "abd-store-without-compare", "Write Durability violated"),
+        ("raft-local-50", "smr-no-dedup", "the updates and the final reads are not linearizable"),
+        ("raft-local-84", "smr-unknown-reported-as-fail", "Read Validity violated"),
+    ] {
+        anachron(&format!("run chaos1-{case} --output jsonl")).run().assert_code(0);
+        anachron(&format!("run chaos1-{case}+{bug} --output jsonl"))
+            .run()
+            .assert_code(1)
+            .assert_stdout_has(message);
+    }
+}
+
+#[test]
+fn a_shrunk_liveness_failure_keeps_its_checks() {
+    let dir = TestDir::new();
+    let flags = "--strategy raft --inject-bug raft-no-no-op --chaos";
+    let output = dir.anachron(&format!("sweep {flags} --fail-fast --output jsonl")).run().assert_code(6);
+    let row = output.json_objects().into_iter().find(|record| record["kind"] == "sweep").unwrap();
+    let seed = &row["causes"][0]["first_seed"];
+    dir.anachron(&format!("shrink {flags} --seed {seed} --max-runs 30 --out a.json")).run().assert_code(0);
+    dir.anachron("run a.json").run().assert_code(6);
+    dir.anachron("run a.json --variant sound").run().assert_code(0);
+}

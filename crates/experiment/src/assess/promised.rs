@@ -8,8 +8,8 @@ use anachron_scenario::{Check, Checks, Model, Scenario, Variant};
 use anachron_sim::{AfterTimeout, ClientPlan, NodeChoice, Values, Workload};
 use anachron_vocabulary::Operation;
 
-use super::Requirements;
-use crate::strategy::mode::{Consistency, Convergence, Level, Violation};
+use super::{Kind, Requirements};
+use crate::strategy::mode::{Consistency, Convergence, Level, Retries, Violation};
 use crate::strategy::{Mode, Promises, promises};
 
 /// What a configuration promises beyond the guarantee of its mode.
@@ -18,10 +18,23 @@ use crate::strategy::{Mode, Promises, promises};
 pub struct Promised {
     /// The promises about operations. A custom strategy declares none, and a client that repeats its updates voids them.
     operations: Option<Promises>,
+    has_log: bool,
     completion: bool,
     stable_leader: bool,
     catch_up: bool,
     pub(crate) membership: bool,
+}
+
+impl Promised {
+    /// Returns whether a failure may only mean that a follower is still working through a backlog, in batches of any size.
+    pub(crate) fn may_have_backlog(self, kind: Kind) -> bool {
+        match kind {
+            // Without a log, more time would let anti-entropy hide a bug.
+            Kind::Divergence => self.has_log,
+            // These checks are about a cluster under load, which a longer run would leave idle.
+            _ => self.has_log && !self.stable_leader && !self.catch_up,
+        }
+    }
 }
 
 impl Requirements {
@@ -78,6 +91,7 @@ impl Requirements {
             rejects_weak_histories: requires(Check::Linearizable),
             promised: Some(Promised {
                 operations: if repeats_updates { None } else { promises },
+                has_log: mode.retries == Retries::SameRequest,
                 completion: requires(Check::Completion),
                 stable_leader: requires(Check::StableLeader),
                 catch_up: requires(Check::CatchUp),

@@ -125,7 +125,8 @@ impl Chaos<'_> {
         let is_built_in = crate::strategy::find(&self.full.templates[0].variant().strategy.name).is_some();
         let applies = is_built_in
             && self.given.is_none_or(Given::leaves_timing_free)
-            && (self.full.mode.cluster == Cluster::Alike || theme == Theme::BareQuorum);
+            && (self.full.mode.cluster == Cluster::Alike
+                || theme == Theme::BareQuorum && self.full.mode.is_linearizable());
         if applies { theme } else { Theme::Faults }
     }
 
@@ -186,6 +187,11 @@ impl Chaos<'_> {
         let mut swarm = self.full.swarm(&draft.scenario, draft.shape, draft.window.clone(), behavior, rng);
         if theme != Theme::Faults {
             swarm.kinds.retain(|&kind| kind != Kind::Membership);
+        }
+        if theme == Theme::PatientClients && self.waits_without_retries() {
+            // Only a retry could replace a request that a crash or a client's link has lost.
+            swarm.kinds.retain(|&kind| !kind.is_crash() && kind != Kind::Client);
+            swarm.max_crashed = 0;
         }
         if let Some(given) = self.given {
             given.limit(&mut swarm, draft.scenario.afterwards.heal);

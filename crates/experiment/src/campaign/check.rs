@@ -159,6 +159,7 @@ fn seed_result(Checked { result, anomaly, level }: &Checked, faults: usize) -> S
     for failure in result.failures() {
         match failure {
             RunFailure::Broken(_) | RunFailure::Vanished(_) => broken.push(failure.to_string()),
+            RunFailure::Other(finding) if finding.kind == Kind::Undecided => {}
             RunFailure::Other(finding) if finding.kind != Kind::Liveness => broken.push(failure.to_string()),
             RunFailure::Diverged => at_rest = false,
             RunFailure::Incomplete(operations) => stuck = [operations.clone(), stuck].concat(),

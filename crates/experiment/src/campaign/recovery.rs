@@ -21,6 +21,12 @@ const GRACE_PERIOD: VirtualDuration = VirtualDuration::secs(1);
 /// The additional time that [`with_longer_recovery`] gives a cluster.
 const EXTRA_RECOVERY: VirtualDuration = VirtualDuration::secs(10);
 
+/// The time that a follower needs for an operation if it receives one entry per heartbeat, and a retry has added another.
+const CATCH_UP_PER_OPERATION: VirtualDuration = VirtualDuration::millis(100);
+
+/// The number of operations for which it gets that time.
+const MAX_BACKLOG: usize = 2_000;
+
 impl Requirements {
     /// Returns a retry with longer to recover, if a correct strategy may need one after a failure of this kind.
     ///
@@ -36,10 +42,23 @@ impl Requirements {
         let faults_end = self.faults_end.filter(|_| matches!(kind, Kind::Liveness | Kind::Divergence))?;
         let may_be_slow = kind == Kind::Divergence && self.mode.is_linearizable()
             || self.mode.cluster == Cluster::Locks
+            || self.promised.is_some_and(|promised| promised.may_have_backlog(kind))
             || has_late_completion(experiment, seed, faults_end);
-        may_be_slow.then(|| Retry {
-            case: with_longer_recovery(experiment.environment(seed), faults_end),
-            change: "10 s more to recover",
+        if !may_be_slow {
+            return None;
+        }
+        let mut case = with_longer_recovery(experiment.environment(seed), faults_end);
+        let mut change = "10 s more to recover";
+        if let (Some(_), Some(probes)) = (self.promised, &mut case.afterwards) {
+            // A node that is down until the end may have missed every operation.
+            let operations: usize = case.clients.iter().map(|client| client.workload.operations()).sum();
+            probes.settle =
+                probes.settle + CATCH_UP_PER_OPERATION.saturating_mul(operations.min(MAX_BACKLOG) as u64);
+            change = "more time to recover";
+        }
+        Some(Retry {
+            case,
+            change,
             may_excuse: &[Kind::Liveness, Kind::Divergence, Kind::Empty],
             replaces_run: false,
         })

@@ -4,7 +4,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
 use anachron_history::{History, Record};
-use anachron_sim::{Environment, Fault, Run};
+use anachron_sim::{Environment, Fault, FaultView, Run};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, NodeId, Operation, Outcome, Reply, Value};
 
@@ -31,7 +31,8 @@ impl Promised {
         interrupted: &AtomicBool,
     ) -> Option<Finding> {
         let promises = self.operations?;
-        let keeps_disks = !environment.faults.iter().any(|scheduled| loses_synced_data(&scheduled.fault));
+        let keeps_disks =
+            !environment.faults.iter().any(|scheduled| scheduled.fault.any_view(&loses_synced_data));
         // Only then does a final read show the state of every replica.
         let has_settled = run.rest.as_ref().is_some_and(|state| state.converged && state.progressed);
         let history = &run.history;
@@ -68,15 +69,13 @@ impl Promised {
     }
 }
 
-fn loses_synced_data(fault: &Fault) -> bool {
-    match fault {
-        Fault::Crash { wipe, .. } => *wipe,
-        Fault::Rot { unnoticed, .. } => *unnoticed,
-        Fault::LyingSync { .. } => true,
-        Fault::Together(faults) | Fault::AtLeader(faults) => faults.iter().any(loses_synced_data),
-        Fault::Acknowledged { fault, .. } | Fault::AtRandom { fault, .. } => loses_synced_data(fault),
-        _ => false,
-    }
+fn loses_synced_data(view: FaultView<'_>) -> bool {
+    matches!(
+        view,
+        FaultView::Plain(
+            Fault::Crash { wipe: true, .. } | Fault::Rot { unnoticed: true, .. } | Fault::LyingSync { .. }
+        )
+    )
 }
 
 /// The operations on one key.

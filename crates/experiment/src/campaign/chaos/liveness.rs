@@ -101,10 +101,23 @@ impl Chaos<'_> {
         }
     }
 
-    /// Lets the clients retry until they get a response.
+    /// Returns whether clients must not retry, so that a coordinator has to finish each request by itself.
+    pub(super) fn waits_without_retries(&self) -> bool {
+        self.full.mode.retries == Retries::GiveUp && self.full.mode.is_linearizable()
+    }
+
+    /// Lets the clients wait or retry until they get a response.
     pub(super) fn add_patience(&self, draft: &mut Draft) {
         let scenario = &mut draft.scenario;
         scenario.duration = (draft.window.end + RECOVERY + RECOVERY).since(VirtualTime::ZERO);
+        if self.waits_without_retries() {
+            // A request must not arrive before its node has booted.
+            scenario.faults.retain(|scheduled| scheduled.at > VirtualTime::ZERO);
+            for client in &mut scenario.clients {
+                client.timeout = VirtualDuration::secs(60);
+            }
+            draft.checks.push(Check::Completion);
+        }
         if self.full.mode.retries != Retries::SameRequest {
             return;
         }
