@@ -6,6 +6,7 @@
 mod clients;
 mod given;
 mod liveness;
+mod takeover;
 
 use std::ops::Range;
 
@@ -41,11 +42,13 @@ const UNATTENDED_PERCENT: u64 = 20;
 
 const COMMANDS: [Kind; 4] = [Kind::Promote, Kind::PromoteRepeatedly, Kind::Transfer, Kind::Membership];
 
-/// What a run tests in addition to safety.
+/// What a run is aimed at.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Theme {
     /// Recovery from any faults, as in the full generator.
     Faults,
+    /// A leader is replaced as early as possible, while it can still serve clients.
+    Takeover,
     /// After the faults, clients that never give up get their responses.
     PatientClients,
     /// After the faults, as many nodes as the strategy can spare fail for good, and the others serve requests.
@@ -88,6 +91,7 @@ impl Chaos<'_> {
         let drawn_seed = if self.given.is_some() { seed } else { self.full.mode_seed(seed) };
         let (theme, mut draft) = self.draft(drawn_seed);
         match theme {
+            Theme::Takeover => self.add_takeovers(&mut draft),
             Theme::Faults | Theme::PatientClients | Theme::BareQuorum => self.add_faults(&mut draft, theme),
             Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
                 self.make_steady(&mut draft)
@@ -99,7 +103,7 @@ impl Chaos<'_> {
             Theme::FlakyFollower => self.add_flaky_follower(&mut draft),
             Theme::SlowRecovery => self.add_slow_recovery(&mut draft),
             Theme::Reconfiguration => liveness::add_reconfigurations(&mut draft),
-            Theme::BareQuorum => {}
+            Theme::Takeover | Theme::BareQuorum => {}
         }
         self.draw_options(&mut draft, theme);
         if theme == Theme::BareQuorum {
@@ -114,7 +118,8 @@ impl Chaos<'_> {
 
     fn sample_theme(&self, rng: &mut Rng) -> Theme {
         let theme = rng.choose(&[
-            (Theme::Faults, 76),
+            (Theme::Faults, 71),
+            (Theme::Takeover, 5),
             (Theme::PatientClients, 6),
             (Theme::BareQuorum, 10),
             (Theme::FlakyFollower, 3),
@@ -267,8 +272,11 @@ impl Chaos<'_> {
 
     fn draw_options(&self, draft: &mut Draft, theme: Theme) {
         let mut fixed = self.given.map(Given::options).unwrap_or_default();
-        if matches!(theme, Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration) {
-            // These runs spare the first node, which leads by default.
+        if matches!(
+            theme,
+            Theme::Takeover | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration
+        ) {
+            // These runs assume that the first node leads, as it does by default.
             fixed.push("initial_leader".to_owned());
         }
         if !draft.scenario.variants[0].expect.keeps.is_empty() {

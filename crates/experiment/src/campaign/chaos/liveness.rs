@@ -60,7 +60,7 @@ fn peers(node: NodeId, scenario: &Scenario) -> Vec<Endpoint> {
     scenario.node_ids().filter(|&other| other != node).map(Endpoint::Node).collect()
 }
 
-fn schedule(scenario: &mut Scenario, fault: Fault, at: VirtualTime, until: Option<VirtualTime>) {
+pub(super) fn schedule(scenario: &mut Scenario, fault: Fault, at: VirtualTime, until: Option<VirtualTime>) {
     let label = fault.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned());
     scenario.faults.push(ScheduledFault { at, until, fault, label });
 }
