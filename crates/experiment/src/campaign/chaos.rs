@@ -4,6 +4,7 @@
 //! adds the strategy's options and the runs that test liveness. Each scenario lists its own [`Checks`], so it can be saved and shrunk.
 
 mod clients;
+mod echoes;
 mod given;
 mod liveness;
 mod takeover;
@@ -49,6 +50,8 @@ enum Theme {
     Faults,
     /// A leader is replaced as early as possible, while it can still serve clients.
     Takeover,
+    /// A node receives the messages of its previous boot or term.
+    Echoes,
     /// After the faults, clients that never give up get their responses.
     PatientClients,
     /// After the faults, as many nodes as the strategy can spare fail for good, and the others serve requests.
@@ -91,6 +94,7 @@ impl Chaos<'_> {
         let drawn_seed = if self.given.is_some() { seed } else { self.full.mode_seed(seed) };
         let (theme, mut draft) = self.draft(drawn_seed);
         match theme {
+            Theme::Echoes => self.add_echoes(&mut draft),
             Theme::Takeover => self.add_takeovers(&mut draft),
             Theme::Faults | Theme::PatientClients | Theme::BareQuorum => self.add_faults(&mut draft, theme),
             Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
@@ -103,7 +107,7 @@ impl Chaos<'_> {
             Theme::FlakyFollower => self.add_flaky_follower(&mut draft),
             Theme::SlowRecovery => self.add_slow_recovery(&mut draft),
             Theme::Reconfiguration => liveness::add_reconfigurations(&mut draft),
-            Theme::Takeover | Theme::BareQuorum => {}
+            Theme::Takeover | Theme::Echoes | Theme::BareQuorum => {}
         }
         self.draw_options(&mut draft, theme);
         if theme == Theme::BareQuorum {
@@ -118,10 +122,11 @@ impl Chaos<'_> {
 
     fn sample_theme(&self, rng: &mut Rng) -> Theme {
         let theme = rng.choose(&[
-            (Theme::Faults, 71),
+            (Theme::Faults, 64),
+            (Theme::Echoes, 5),
             (Theme::Takeover, 5),
             (Theme::PatientClients, 6),
-            (Theme::BareQuorum, 10),
+            (Theme::BareQuorum, 12),
             (Theme::FlakyFollower, 3),
             (Theme::SlowRecovery, 3),
             (Theme::Reconfiguration, 2),
@@ -131,7 +136,7 @@ impl Chaos<'_> {
         let applies = is_built_in
             && self.given.is_none_or(Given::leaves_timing_free)
             && (self.full.mode.cluster == Cluster::Alike
-                || theme == Theme::BareQuorum && self.full.mode.is_linearizable());
+                || matches!(theme, Theme::BareQuorum | Theme::Echoes) && self.full.mode.is_linearizable());
         if applies { theme } else { Theme::Faults }
     }
 
@@ -145,7 +150,8 @@ impl Chaos<'_> {
         if theme != Theme::Faults {
             // A cluster of five can spare two nodes. The last template, which has learners, can spare only one.
             let template = rng.choose(&[(0, 45), (1, 35), (2, 20)]) % self.full.templates.len();
-            shape = Shape { profile: Profile::ShortHealed, focus: Focus::None, template };
+            let focus = if theme == Theme::BareQuorum { shape.focus } else { Focus::None };
+            shape = Shape { profile: Profile::ShortHealed, focus, template };
         } else if !shape.is_short() && !is_scripted {
             shape.profile = Profile::ShortHealed;
         }

@@ -2,7 +2,7 @@
 
 use anachron_scenario::{Model, Scenario};
 use anachron_sim::{AfterTimeout, Distribution, Generated, NodeChoice, Values, Workload};
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{VirtualDuration, VirtualTime};
 
 use super::divide;
 use crate::campaign::workload::max_think_time;
@@ -61,6 +61,18 @@ pub(super) fn adapt(scenario: &mut Scenario, mode: &Mode, rng: &mut Rng) {
             first.retry.attempts = first.retry.attempts.max(MIN_ATTEMPTS);
         }
         first.timeout = first.timeout.max(MIN_TIMEOUT);
+    }
+}
+
+/// Ends a run at `end`, and gives its clients enough operations to overlap with a brief event.
+pub(super) fn keep_busy(scenario: &mut Scenario, end: VirtualTime) {
+    const OPERATIONS: u64 = 160;
+    scenario.duration = end.since(VirtualTime::ZERO);
+    let operations = OPERATIONS / scenario.clients.len() as u64;
+    for client in &mut scenario.clients {
+        if let Workload::Generated(workload) = &mut client.workload {
+            spread(workload, operations, scenario.duration);
+        }
     }
 }
 

@@ -8,7 +8,9 @@ use anachron_sim::{
     AfterTimeout, ClientPlan, Distribution, Fault, NodeChoice, OperationKind, OperatorAction, ScheduledFault,
     ScriptedOperation, UnsyncedTail, Workload,
 };
-use anachron_vocabulary::{Endpoint, Key, NodeId, Operation, OperatorCommand, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{
+    Endpoint, Key, NodeId, Operation, OperatorCommand, Ratio, VirtualDuration, VirtualTime,
+};
 
 use super::{Chaos, Draft, clients, divide};
 use crate::campaign::scenario::PROBE_CLIENTS;
@@ -27,6 +29,18 @@ const STEADY_INTERVAL: VirtualDuration = VirtualDuration::millis(40);
 
 /// The share of bare quorums that lack as many nodes as the strategy can spare.
 const ALL_SPARES_PERCENT: u64 = 70;
+
+/// The share of failed replicas that keep their link to the master.
+const PARTIAL_PERCENT: u64 = 40;
+
+/// The share of permanent failures that begin during the random faults.
+const EARLY_PERCENT: u64 = 40;
+
+/// The time in which a failure is detected and handled.
+const FAILOVER: VirtualDuration = VirtualDuration::millis(600);
+
+/// The probability that messages are lost during that time, and that a given node restarts.
+const DISTURBANCE_PERCENT: u64 = 40;
 
 /// A way in which a node fails.
 #[derive(Clone, Copy)]
@@ -56,7 +70,7 @@ impl Outage {
     }
 }
 
-fn peers(node: NodeId, scenario: &Scenario) -> Vec<Endpoint> {
+pub(super) fn peers(node: NodeId, scenario: &Scenario) -> Vec<Endpoint> {
     scenario.node_ids().filter(|&other| other != node).map(Endpoint::Node).collect()
 }
 
@@ -132,31 +146,95 @@ impl Chaos<'_> {
         draft.checks.push(Check::Completion);
     }
 
+    /// Makes a node fail for good, from `start` or, if the strategy allows that, during the last random faults.
+    fn fail_for_good(&self, draft: &mut Draft, node: NodeId, start: VirtualTime, rng: &mut Rng) {
+        let scenario = &mut draft.scenario;
+        let required_links = self.full.mode.required_links();
+        let masks_links = promises_of(scenario).tolerates_minority && required_links.is_some();
+        let outage = rng.pick(if masks_links { &Outage::ALL[..] } else { &Outage::TOTAL });
+        if required_links == Some(RequiredLinks::Keeper) && rng.percent(PARTIAL_PERCENT) {
+            // The master still hears from the node, so only the other replicas can report it.
+            let mut replicas = peers(node, scenario);
+            replicas.pop();
+            schedule(
+                scenario,
+                Fault::Partition { groups: vec![vec![Endpoint::Node(node)], replicas] },
+                start,
+                None,
+            );
+        } else if start == draft.window.end && rng.percent(EARLY_PERCENT) {
+            let at = draft.window.start + rng.up_to(start.since(draft.window.start));
+            schedule(scenario, Outage::Isolation.of(node, scenario), at, None);
+        } else if !matches!(outage, Outage::Crash) {
+            schedule(scenario, outage.of(node, scenario), start, None);
+        } else if !self.try_crash(scenario, node, start, None) {
+            schedule(scenario, Fault::Pause { node }, start, None);
+        }
+    }
+
+    /// Adds a crash, unless it would cost the configuration a promise or exceed the nodes that may lose their memory.
+    fn try_crash(
+        &self,
+        scenario: &mut Scenario,
+        node: NodeId,
+        at: VirtualTime,
+        until: Option<VirtualTime>,
+    ) -> bool {
+        let promised = promises_of(scenario);
+        schedule(scenario, Outage::Crash.of(node, scenario), at, until);
+        let is_tolerated = promises_of(scenario) == promised && self.full.mode.crashes == Crashes::Restart;
+        if !is_tolerated {
+            scenario.faults.pop();
+        }
+        is_tolerated
+    }
+
+    /// Briefly disturbs the remaining nodes while they react to the failure of the others, and returns when that ends.
+    fn disturb_failover(
+        &self,
+        scenario: &mut Scenario,
+        failed: &[NodeId],
+        start: VirtualTime,
+        rng: &mut Rng,
+    ) -> VirtualTime {
+        let end = start + FAILOVER;
+        // A master removes a replica that restarts or seems silent, and may then be left with only failed ones.
+        let has_master = self.full.mode.required_links() == Some(RequiredLinks::Keeper);
+        if rng.percent(DISTURBANCE_PERCENT) && !has_master {
+            let nodes: Vec<Endpoint> = scenario.node_ids().map(Endpoint::Node).collect();
+            let drop = Ratio::new(1, 3).expect("a third is a probability");
+            schedule(scenario, Fault::Lossy { from: nodes.clone(), to: nodes, drop }, start, Some(end));
+        }
+        let first = if has_master { self.replicas(scenario) } else { 0 };
+        for node in scenario.node_ids().skip(first.into()).filter(|node| !failed.contains(node)) {
+            if rng.percent(DISTURBANCE_PERCENT) {
+                let at = start + rng.millis(20, 400);
+                self.try_crash(scenario, node, at, Some(at + rng.millis(1, 100)));
+            }
+        }
+        end
+    }
+
     /// Makes some nodes fail for good after the random faults, and adds a probe client for each of the others.
     pub(super) fn leave_bare_quorum(&self, draft: &mut Draft) {
         let rng = &mut draft.rng(Stream::Liveness);
         let mode = self.full.mode;
-        let scenario = &mut draft.scenario;
-        let promised = promises_of(scenario);
-        let spare = self.spare_nodes(scenario);
-        let mut failed: Vec<NodeId> = (0..self.replicas(scenario)).map(NodeId).collect();
+        let spare = self.spare_nodes(&draft.scenario);
+        let mut failed: Vec<NodeId> = (0..self.replicas(&draft.scenario)).map(NodeId).collect();
         rng.shuffle(&mut failed);
         failed.truncate(if rng.percent(ALL_SPARES_PERCENT) { spare } else { spare.min(1) });
         // In these modes, a node that is still rejoining counts as failed.
         let must_rejoin =
             mode.crashes == Crashes::MinorityRestarts || mode.required_links() == Some(RequiredLinks::Keeper);
-        let start = if must_rejoin { draft.window.end + RECOVERY } else { draft.window.end };
-        let masks_one_way_links = promised.tolerates_minority && mode.required_links().is_some();
+        let failure = if must_rejoin { draft.window.end + RECOVERY } else { draft.window.end };
         for &node in &failed {
-            let outage = rng.pick(if masks_one_way_links { &Outage::ALL[..] } else { &Outage::TOTAL });
-            schedule(scenario, outage.of(node, scenario), start, None);
-            // A crash may cost a configuration its guarantee, or exceed the nodes that can lose their memory.
-            if matches!(outage, Outage::Crash)
-                && (promises_of(scenario) != promised || mode.crashes == Crashes::MinorityRestarts)
-            {
-                scenario.faults.pop();
-                schedule(scenario, Fault::Pause { node }, start, None);
-            }
+            self.fail_for_good(draft, node, failure, rng);
+        }
+        let scenario = &mut draft.scenario;
+        let start = self.disturb_failover(scenario, &failed, failure, rng);
+        anachron_sorted::by_key(&mut scenario.faults, |fault| fault.at);
+        if !must_rejoin {
+            draft.window.end = start;
         }
         let mut healthy: Vec<NodeId> = scenario.node_ids().filter(|node| !failed.contains(node)).collect();
         if mode.cluster == Cluster::Locks {
