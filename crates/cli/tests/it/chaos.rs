@@ -236,3 +236,8 @@ fn a_shrunk_liveness_failure_keeps_its_checks() {
     dir.anachron("run a.json").run().assert_code(6);
     dir.anachron("run a.json --variant sound").run().assert_code(0);
 }
+
+#[test]
+fn a_restarted_master_keeps_a_live_member_of_the_chain() {
+    anachron("run chaos1-chain-308").run().assert_code(0);
+}

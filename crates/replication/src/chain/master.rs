@@ -108,8 +108,12 @@ impl Master {
         let is_live = |member: &NodeId| detector.are_connected(cx.me(), *member, cx.now());
         let drops_live_member =
             self.current.chain.iter().any(|member| !healthy.contains(member) && is_live(member));
+        // A master that has just booted takes every member to be live, and could keep only the failed ones.
+        let is_confirmed =
+            |&member: &NodeId| self.current.joining != Some(member) && detector.has_confirmed(member);
+        let keeps_confirmed_member = healthy.iter().any(is_confirmed);
         self.failed_checks = if drops_live_member { self.failed_checks + 1 } else { 0 };
-        if drops_live_member && self.failed_checks < MAX_FAILED_CHECKS {
+        if drops_live_member && (self.failed_checks < MAX_FAILED_CHECKS || !keeps_confirmed_member) {
             return;
         }
         if !healthy.is_empty() && healthy.len() < self.current.chain.len() {

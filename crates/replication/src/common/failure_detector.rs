@@ -62,6 +62,12 @@ impl FailureDetector {
         first == second || self.hears_from(first, second, now) && self.hears_from(second, first, now)
     }
 
+    /// Returns whether a peer has reported that it hears from this node. Just after a boot, a connection is merely assumed.
+    pub(crate) fn has_confirmed(&self, peer: NodeId) -> bool {
+        let hears = self.peers.get(&peer).and_then(|peer| peer.hears.as_ref());
+        hears.is_some_and(|hears| hears.contains(&self.me))
+    }
+
     fn is_live(&self, peer: NodeId, now: VirtualTime) -> bool {
         self.peers.get(&peer).is_some_and(|peer| now.since(peer.last_heard) <= self.timeout)
     }
