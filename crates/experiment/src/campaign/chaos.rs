@@ -4,8 +4,10 @@
 //! adds the strategy's options and the runs that test liveness. Each scenario lists its own [`Checks`], so it can be saved and shrunk.
 
 mod clients;
+mod echoes;
 mod given;
 mod liveness;
+mod takeover;
 
 use std::ops::Range;
 
@@ -41,11 +43,15 @@ const UNATTENDED_PERCENT: u64 = 20;
 
 const COMMANDS: [Kind; 4] = [Kind::Promote, Kind::PromoteRepeatedly, Kind::Transfer, Kind::Membership];
 
-/// What a run tests in addition to safety.
+/// What a run is aimed at.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Theme {
     /// Recovery from any faults, as in the full generator.
     Faults,
+    /// A leader is replaced as early as possible, while it can still serve clients.
+    Takeover,
+    /// A node receives the messages of its previous boot or term.
+    Echoes,
     /// After the faults, clients that never give up get their responses.
     PatientClients,
     /// After the faults, as many nodes as the strategy can spare fail for good, and the others serve requests.
@@ -88,6 +94,8 @@ impl Chaos<'_> {
         let drawn_seed = if self.given.is_some() { seed } else { self.full.mode_seed(seed) };
         let (theme, mut draft) = self.draft(drawn_seed);
         match theme {
+            Theme::Echoes => self.add_echoes(&mut draft),
+            Theme::Takeover => self.add_takeovers(&mut draft),
             Theme::Faults | Theme::PatientClients | Theme::BareQuorum => self.add_faults(&mut draft, theme),
             Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
                 self.make_steady(&mut draft)
@@ -99,7 +107,7 @@ impl Chaos<'_> {
             Theme::FlakyFollower => self.add_flaky_follower(&mut draft),
             Theme::SlowRecovery => self.add_slow_recovery(&mut draft),
             Theme::Reconfiguration => liveness::add_reconfigurations(&mut draft),
-            Theme::BareQuorum => {}
+            Theme::Takeover | Theme::Echoes | Theme::BareQuorum => {}
         }
         self.draw_options(&mut draft, theme);
         if theme == Theme::BareQuorum {
@@ -114,9 +122,11 @@ impl Chaos<'_> {
 
     fn sample_theme(&self, rng: &mut Rng) -> Theme {
         let theme = rng.choose(&[
-            (Theme::Faults, 76),
+            (Theme::Faults, 64),
+            (Theme::Echoes, 5),
+            (Theme::Takeover, 5),
             (Theme::PatientClients, 6),
-            (Theme::BareQuorum, 10),
+            (Theme::BareQuorum, 12),
             (Theme::FlakyFollower, 3),
             (Theme::SlowRecovery, 3),
             (Theme::Reconfiguration, 2),
@@ -125,7 +135,8 @@ impl Chaos<'_> {
         let is_built_in = crate::strategy::find(&self.full.templates[0].variant().strategy.name).is_some();
         let applies = is_built_in
             && self.given.is_none_or(Given::leaves_timing_free)
-            && (self.full.mode.cluster == Cluster::Alike || theme == Theme::BareQuorum);
+            && (self.full.mode.cluster == Cluster::Alike
+                || matches!(theme, Theme::BareQuorum | Theme::Echoes) && self.full.mode.is_linearizable());
         if applies { theme } else { Theme::Faults }
     }
 
@@ -139,7 +150,8 @@ impl Chaos<'_> {
         if theme != Theme::Faults {
             // A cluster of five can spare two nodes. The last template, which has learners, can spare only one.
             let template = rng.choose(&[(0, 45), (1, 35), (2, 20)]) % self.full.templates.len();
-            shape = Shape { profile: Profile::ShortHealed, focus: Focus::None, template };
+            let focus = if theme == Theme::BareQuorum { shape.focus } else { Focus::None };
+            shape = Shape { profile: Profile::ShortHealed, focus, template };
         } else if !shape.is_short() && !is_scripted {
             shape.profile = Profile::ShortHealed;
         }
@@ -186,6 +198,11 @@ impl Chaos<'_> {
         let mut swarm = self.full.swarm(&draft.scenario, draft.shape, draft.window.clone(), behavior, rng);
         if theme != Theme::Faults {
             swarm.kinds.retain(|&kind| kind != Kind::Membership);
+        }
+        if theme == Theme::PatientClients && self.waits_without_retries() {
+            // Only a retry could replace a request that a crash or a client's link has lost.
+            swarm.kinds.retain(|&kind| !kind.is_crash() && kind != Kind::Client);
+            swarm.max_crashed = 0;
         }
         if let Some(given) = self.given {
             given.limit(&mut swarm, draft.scenario.afterwards.heal);
@@ -261,8 +278,11 @@ impl Chaos<'_> {
 
     fn draw_options(&self, draft: &mut Draft, theme: Theme) {
         let mut fixed = self.given.map(Given::options).unwrap_or_default();
-        if matches!(theme, Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration) {
-            // These runs spare the first node, which leads by default.
+        if matches!(
+            theme,
+            Theme::Takeover | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration
+        ) {
+            // These runs assume that the first node leads, as it does by default.
             fixed.push("initial_leader".to_owned());
         }
         if !draft.scenario.variants[0].expect.keeps.is_empty() {
