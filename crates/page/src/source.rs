@@ -71,13 +71,14 @@ pub(crate) fn is_custom(history: &History) -> bool {
 #[cfg(feature = "simulation")]
 fn is_runnable(text: &str) -> bool {
     use anachron_experiment::Experiment;
-    use anachron_experiment::strategy::built_in_strategies;
+    use anachron_experiment::strategy::{built_in_strategies, find};
 
     anachron_scenario::Scenario::parse(text).is_ok_and(|scenario| {
-        scenario
-            .variants
-            .iter()
-            .all(|variant| Experiment::with_strategies(built_in_strategies(), &scenario, variant).is_ok())
+        scenario.variants.iter().all(|variant| {
+            // A custom strategy may have the same name as an alias of a built-in one.
+            find(&variant.strategy.name).is_some()
+                && Experiment::with_strategies(built_in_strategies(), &scenario, variant).is_ok()
+        })
     })
 }
 

@@ -32,7 +32,7 @@ const COMMON: Arguments =
     &[(Value, "--output --color --ascii --width --verbose --budget --memory --threads")];
 
 /// The flags that describe an experiment.
-const EXPERIMENT: &str = "--strategy --nodes --clients --operations --keys --model --duration --latency --loss --clock-skew --faults";
+const EXPERIMENT: &str = "--strategy --nodes --clients --operations --keys --model --duration --latency --loss --clock-skew --faults --jitter --clock-drift";
 
 const COMMANDS: [(&str, Arguments); 11] = [
     (

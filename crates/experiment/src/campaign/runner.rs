@@ -317,9 +317,9 @@ mod tests {
                     runner.prepare_case(scenario.clone(), scenario.variants[0].seed, conditions).unwrap();
                 runner.run(&case, Limits::default(), &AtomicBool::new(false)).cause
             };
-            // In the Raft run, the only replica that lags is not a member.
+            // In one Raft run, the only replica that lags is not a member. In the other, the snapshot is resent in time.
             let is_late = matches!(cause(None), Some(Cause::Liveness | Cause::Divergence));
-            assert_eq!(is_late, scenario.id != "slow-recovery-raft", "{}", scenario.id);
+            assert_eq!(is_late, entry.name != "raft", "{}", scenario.id);
             assert_eq!(cause(Some(VirtualTime(faults_end_ns))), None, "{}", scenario.id);
         }
     }

@@ -79,6 +79,9 @@ fn samples(schema: &Value) -> Vec<(String, Value)> {
         everything["fault_plan"]["kinds"][kind] = example;
     }
     add_random_faults(&mut everything["fault_plan"]);
+    let mut with_uptime = everything.clone();
+    with_uptime["fault_plan"]["at_clients"]["session-expiry"] = json!({"uptime": "1s"});
+    samples.push(("everything.json with an uptime for sessions".into(), with_uptime));
     samples
 }
 
@@ -109,7 +112,6 @@ fn add_random_faults(plan: &mut Value) {
         }
     }
     plan["per_node"]["kill"]["lasting"] = json!({"constant": "5ms"});
-    plan["at_clients"]["session-expiry"] = json!({"uptime": "1s"});
 }
 
 /// Extracts the list of valid fields from an unknown-field error.

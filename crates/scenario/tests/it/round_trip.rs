@@ -71,6 +71,7 @@ fn random_faults_round_trip() {
     let (_, mut scenario) =
         load_scenarios().into_iter().find(|(name, _)| name.ends_with("everything.json")).expect("the sample");
     let plan = scenario.fault_plan.take().expect("the sample has a fault plan");
+    scenario.set_random_faults(&Default::default());
     let extra = Distribution::Uniform { low: VirtualDuration(1), high: VirtualDuration(12_345_678) };
     let extra_kinds = [FaultKind::Deaf, FaultKind::Rot, FaultKind::Busy(extra), FaultKind::Narrow(1_000)];
     let plan_kind = |kind| PlannedFault {
