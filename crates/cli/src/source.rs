@@ -9,7 +9,7 @@ use anachron::scenarios::{self, Error, Flags, Source, Suggestion};
 pub(crate) use anachron::scenarios::{quote, quote_path};
 use anachron_report::{Style, text};
 
-use crate::args::FlagArgs;
+use crate::args::{ChaosArg, FlagArgs};
 use crate::diagnostic::scenario_errors;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::exit_on_signal;
@@ -36,6 +36,7 @@ pub(crate) fn open(name: &OsStr, style: Style) -> Result<Source, Error> {
 pub(crate) fn open_or_build(
     name: Option<&OsStr>,
     args: &FlagArgs,
+    chaos: &ChaosArg,
     style: Style,
 ) -> Result<(Source, Flags), Error> {
     if let Some(name) = name {
@@ -52,7 +53,8 @@ pub(crate) fn open_or_build(
              hint: for drift that can break a lease, use `--clock-drift 80% --faults leader-isolate`",
         );
     }
-    if source.scenario.variants.len() > 1
+    if !chaos.is_set()
+        && source.scenario.variants.len() > 1
         && faults.has_recurring()
         && usize::from(faults.max_crashed) < source.scenario.cluster.nodes.len()
     {

@@ -38,6 +38,8 @@ use crate::strategy::{Mode, OptionError, StrategyEntry, built_in_strategies, con
 use crate::{Experiment, ExperimentError};
 
 pub use crate::Coverage;
+#[doc(hidden)]
+pub use crate::coverage::NamedSubjects;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::campaign::*;
 pub use chaos::CHAOS_VERSION;

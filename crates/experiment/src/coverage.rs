@@ -9,6 +9,7 @@
 //! All counts are sums, so the account does not depend on how the runs were split into threads or shards.
 
 mod checklist;
+mod named;
 mod observer;
 mod programs;
 mod report;
@@ -25,6 +26,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub(crate) use checklist::Checklist;
 use checklist::Subject;
+pub use named::NamedSubjects;
 pub(crate) use observer::ActivityObserver;
 pub use programs::{Miss, Request};
 pub use warnings::CoverageWarning;

@@ -54,7 +54,7 @@ pub struct Experiment {
     keeps_commits: bool,
     /// The variant's expectations.
     expect: Expectation,
-    checklist: Checklist,
+    pub(crate) checklist: Checklist,
     plan_supplement: PlanSupplement,
     settings: SimulationSettings,
     pub(crate) measurement: Setup,

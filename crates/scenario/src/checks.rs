@@ -38,6 +38,8 @@ pub enum Check {
     CatchUp,
     /// The last membership change takes effect.
     Membership,
+    /// The faults are the user's, so an idle one deserves a warning.
+    FaultsAct,
 }
 
 impl Checks {

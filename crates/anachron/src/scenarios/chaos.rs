@@ -147,6 +147,27 @@ impl Source {
         Some(unnamed.map(|(_, part)| part).chain(["strategy options"]).collect::<Vec<_>>().join(", "))
     }
 
+    /// Lists the named settings that can take a strategy outside its assumptions.
+    #[doc(hidden)]
+    pub fn named_assumptions(&self) -> Vec<&'static str> {
+        let named: Vec<String> =
+            self.scenario.variants.iter().flat_map(|variant| self.named_paths(variant)).collect();
+        let parts = [
+            ("cluster.network", "network"),
+            ("cluster.disk", "disks"),
+            ("cluster.clock", "clocks"),
+            ("fault", "faults"),
+            ("operator", "operator"),
+            ("afterwards", "recovery"),
+            ("strategy.options", "strategy options"),
+        ];
+        parts
+            .into_iter()
+            .filter(|(field, _)| named.iter().any(|path| path.starts_with(field)))
+            .map(|(_, part)| part)
+            .collect()
+    }
+
     /// Returns the shell command that sweeps this scenario with `--chaos`.
     #[doc(hidden)]
     pub fn chaos_command(&self) -> String {

@@ -6,16 +6,22 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anachron_checker::VerdictKind;
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::{Finding, Kind, Severity};
-use anachron_experiment::campaign::Runner;
+use anachron_experiment::campaign::{Coverage, NamedSubjects, Runner};
+use anachron_experiment::strategy::inactive_names;
 use anachron_experiment::sweep::summarize;
-use anachron_scenario::Variant;
+use anachron_scenario::{Check, Variant};
 
 use super::header::Header;
 use super::tally::{BROKEN_GUARANTEE, Entry};
 use super::{Error, Limits, Results};
 use crate::scenarios::{self, Source, undrawable};
 
+/// The number of seeds that are drawn in search of a scenario in which an injected bug can act.
+const SAMPLED_SEEDS: u64 = 300;
+
 pub(super) struct ChaosRow {
+    named: NamedSubjects,
+    names_faults: bool,
     source: Source,
     variant: Variant,
     runner: Runner<'static>,
@@ -32,10 +38,23 @@ pub(super) fn rows(header: &Header, experiments: &[(Source, Experiment)]) -> Res
         let message = "metrics and plots need the same environment for every seed\nhint: remove `--chaos`";
         return Err(Error::Syntax(message.to_owned()));
     }
-    let rows = header.cases.iter().zip(experiments).map(|(case, (source, _))| {
+    let rows = header.cases.iter().zip(experiments).map(|(case, (source, own))| {
         let variant = source.variant(Some(&case.variant))?.clone();
         let runner = source.chaos_runner(&variant)?;
-        Ok(ChaosRow { source: source.with_chaos_option(), variant, runner, error: OnceLock::new() })
+        let names_faults =
+            runner.case(0).scenario.checks().is_some_and(|checks| checks.require.contains(&Check::FaultsAct));
+        let named = NamedSubjects::new(own, names_faults, &|bug| {
+            let mut cases = (0..SAMPLED_SEEDS).map(|seed| runner.case(seed));
+            cases.any(|case| inactive_names(&case.scenario, case.variant()).iter().all(|name| name != bug))
+        });
+        Ok(ChaosRow {
+            named,
+            names_faults,
+            source: source.with_chaos_option(),
+            variant,
+            runner,
+            error: OnceLock::new(),
+        })
     });
     rows.collect()
 }
@@ -49,8 +68,14 @@ impl ChaosRow {
             .map_err(|error| self.error.get_or_init(|| undrawable(seed, &error)))
             .ok()?;
         let experiment = &case.experiment;
-        let (result, coverage) =
+        let (result, mut coverage) =
             experiment.run_with_coverage(&experiment.environment(seed), limits, interrupted);
+        let account = if self.names_faults {
+            experiment.run_accounted(seed, limits, interrupted).1
+        } else {
+            Coverage::default()
+        };
+        self.named.add_to(&mut coverage, &account);
         let (checked, assessment) =
             experiment.assess(result, Some(self.runner.requirements(&case)), limits, interrupted);
         let mut outcome = summarize(&checked);
@@ -72,7 +97,7 @@ impl ChaosRow {
 /// Returns a replay command for each row that had a problem. A broken guarantee takes precedence over an expected anomaly.
 pub(super) fn replay_commands(results: &Results, rows: Vec<ChaosRow>) -> Result<Vec<String>, Error> {
     let mut commands = Vec::new();
-    for (row, ChaosRow { source, variant, runner, error }) in results.rows().zip(rows) {
+    for (row, ChaosRow { source, variant, runner, error, .. }) in results.rows().zip(rows) {
         if let Some(error) = error.into_inner() {
             return Err(error.into());
         }

@@ -27,7 +27,7 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Runs the scenario, prints the result and writes the requested files.
 pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError> {
     let style = output.style;
-    let (source, flags) = source::open_or_build(args.scenario.as_deref(), &args.flags, style)?;
+    let (source, flags) = source::open_or_build(args.scenario.as_deref(), &args.flags, &args.chaos, style)?;
     let mut source =
         source.with_flags(&flags, &args.overrides.set)?.with_changes(&[], &args.overrides.bugs)?;
     let program = program::install(&args.program, &mut source, style)?;

@@ -21,7 +21,8 @@ use crate::{program, source};
 
 /// Shrinks a run, and writes or prints the resulting scenario.
 pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let (source, flags) = source::open_or_build(args.scenario.as_deref(), &args.flags, output.style)?;
+    let (source, flags) =
+        source::open_or_build(args.scenario.as_deref(), &args.flags, &args.chaos, output.style)?;
     let mut source =
         source.with_flags(&flags, &args.overrides.set)?.with_changes(&[], &args.overrides.bugs)?;
     let program = program::install(&args.program, &mut source, output.style)?;

@@ -26,10 +26,12 @@ pub(super) use render::{dash, exercised, print_causes, print_results, print_warn
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
     ensure_distinct_values(args)?;
     let source = {
-        let (source, flags) = source::open_or_build(args.scenario.as_deref(), &args.flags, output.style)?;
+        let (source, flags) =
+            source::open_or_build(args.scenario.as_deref(), &args.flags, &args.chaos, output.style)?;
         with_overrides(&source, &flags, args)?
     };
     let advice = chaos_advice(&source, args, output.style);
+    let assumptions = source.named_assumptions();
     // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
     let (sweep, plot) = exit_on_signal(move || {
         let mut sweep = Sweep::new(&source, &args.to_options())?;
@@ -57,6 +59,13 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         output.verbatim(&advice)?;
     }
     output.flush()?;
+    if !assumptions.is_empty() && results.rows().any(|row| row.broken_guarantees() > Some(0)) {
+        note(&format!(
+            "note: the guarantees assume tolerable faults, delays and clocks, so your settings may be the cause: {}\n\
+             hint: to tell that from a bug, sweep without them",
+            assumptions.join(", ")
+        ));
+    }
     render::note_harmless_replays(&results, output.style);
     match plot.zip(args.plot.as_deref()) {
         Some((plot, _)) if !results.is_interrupted() => plot.write(&results, &args.style.to_style())?,

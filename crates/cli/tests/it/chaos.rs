@@ -97,7 +97,31 @@ fn every_case_keeps_its_guarantee_and_can_be_saved() {
 
 #[test]
 fn no_mode_raises_a_false_alarm() {
-    anachron("campaign --chaos --seed-count 200").run().assert_code(0);
+    let seeds = if runs_all_cases() { 200 } else { 20 };
+    anachron(&format!("campaign --chaos --seed-count {seeds}")).run().assert_code(0);
+}
+
+#[test]
+fn what_the_user_names_must_act() {
+    for (flags, code) in [
+        ("raft --faults crash", 0),
+        ("raft --faults clock-step", 5),
+        ("abd --faults leader-crash", 5),
+        ("raft --faults none --inject-bug raft-vote-not-persisted", 5),
+    ] {
+        anachron(&format!("sweep --strategy {flags} --chaos --strict --seed-count 10"))
+            .run()
+            .assert_code(code);
+    }
+}
+
+#[test]
+fn a_final_read_must_succeed() {
+    let dir = TestDir::new();
+    dir.anachron("new --strategy raft n.json").run().assert_code(0);
+    dir.anachron("run n.json --chaos --seed 4").run().assert_code(0);
+    let output = dir.anachron("run n.json --chaos --seed 4 --inject-bug raft-no-no-op --output jsonl").run();
+    output.assert_code(6).assert_stdout_has("a final read does not succeed");
 }
 
 #[test]

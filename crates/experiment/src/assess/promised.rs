@@ -91,6 +91,7 @@ impl Requirements {
             rejects_weak_histories: requires(Check::Linearizable),
             promised: Some(Promised {
                 operations: if repeats_updates { None } else { promises },
+                // The modes that deduplicate requests do so in a replicated log.
                 has_log: mode.retries == Retries::SameRequest,
                 completion: requires(Check::Completion),
                 stable_leader: requires(Check::StableLeader),

@@ -29,6 +29,7 @@ pub const CHAOS_VERSION: u32 = 1;
 
 /// The name of the generator in IDs and saved campaigns.
 pub(super) const NAME: &str = "chaos1";
+const _: () = assert!((NAME.as_bytes()[NAME.len() - 1] - b'0') as u32 == CHAOS_VERSION);
 
 const FIFO_PERCENT: u64 = 15;
 
@@ -306,7 +307,8 @@ impl Chaos<'_> {
             scenario.afterwards.heal = false;
         }
         scenario.variants[0].seed = seed;
-        scenario.id = format!("{NAME}-{}-{seed}", mode.name);
+        // Only a campaign's case can be drawn again from its ID.
+        scenario.id = format!("{}-{}-{seed}", if self.given.is_some() { "drawn" } else { NAME }, mode.name);
         scenario.title = format!("Chaos run of {}", mode.name);
         scenario.story = format!(
             "Clients send requests to a cluster of {}. The seed has drawn everything that was not specified.",
@@ -314,7 +316,9 @@ impl Chaos<'_> {
         );
         "The run is checked against the guarantees of its configuration.".clone_into(&mut scenario.notice);
         checks.extend(self.given.map(|_| Check::Linearizable));
-        if !self.given.is_some_and(Given::fixes_faults) {
+        if self.given.is_some_and(Given::fixes_faults) {
+            checks.push(Check::FaultsAct);
+        } else {
             scenario.keep_fault_times();
         }
         scenario.set_checks(Some(Checks::new(mode.name, window.end, checks)));

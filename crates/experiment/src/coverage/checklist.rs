@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use anachron_checker::VerdictKind;
 use anachron_history::Record;
-use anachron_scenario::{Completes, Endpoint, Model, OperatorAction, Scenario, ScheduledFault, Variant};
+use anachron_scenario::{
+    Check, Checks, Completes, Endpoint, Model, OperatorAction, Scenario, ScheduledFault, Variant,
+};
 use anachron_sim::plan::{RandomEntry, RandomSchedule};
 use anachron_sim::{Fault, OperationKind, Workload};
 use anachron_sorted::SortedMap;
@@ -81,7 +83,7 @@ enum Evidence {
 
 /// What one variant of a scenario asks its runs to exercise.
 pub(crate) struct Checklist {
-    subjects: Arc<[Subject]>,
+    pub(super) subjects: Arc<[Subject]>,
     /// One entry per subject.
     evidence: Vec<Evidence>,
     /// Whether the scenario is about the state of the nodes, on which a fault can act after the last operation.
@@ -90,11 +92,17 @@ pub(crate) struct Checklist {
     clients: usize,
 }
 
+/// Returns why a subject of a drawn scenario may be idle, unless the user has chosen it.
+fn excuse_of_drawn(checks: &Checks, kind: Kind) -> Option<String> {
+    let is_named = checks.require.contains(&Check::FaultsAct)
+        && matches!(kind, Kind::Fault | Kind::RandomFault | Kind::Command | Kind::Bug);
+    (!is_named).then(|| "A seed has drawn it.".to_owned())
+}
+
 impl Checklist {
     pub(crate) fn new(scenario: &Scenario, variant: &Variant) -> Self {
         let allowed = scenario.allowed_idle();
-        // Nobody chose the faults of a drawn scenario, so an idle one is not a mistake.
-        let drawn = scenario.checks().map(|_| "A seed has drawn the scenario.".to_owned());
+        let checks = scenario.checks();
         let subject = |kind, name: &str| Subject {
             kind,
             name: name.to_owned(),
@@ -103,7 +111,7 @@ impl Checklist {
             engine: scenario.engine_version(),
             can_read_keys: scenario.afterwards.heal && scenario.model != Model::Mutex,
             defect: None,
-            allowed: allowed.get(name).or(drawn.as_ref()).cloned(),
+            allowed: allowed.get(name).cloned().or_else(|| excuse_of_drawn(checks.as_ref()?, kind)),
         };
         let mut entries = Vec::new();
         for (index, ScheduledFault { at, fault, label, .. }) in scenario.faults.iter().enumerate() {

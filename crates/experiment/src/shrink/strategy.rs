@@ -218,7 +218,7 @@ impl Shrinker<'_> {
 fn with_needed_checks(scenario: &Scenario, is_needed: bool) -> Scenario {
     let mut copy = scenario.clone();
     if let Some(mut checks) = scenario.checks() {
-        checks.require.retain(|&check| check != Check::Linearizable);
+        checks.require.retain(|&check| !matches!(check, Check::Linearizable | Check::FaultsAct));
         copy.set_checks(is_needed.then_some(checks));
     }
     copy

@@ -102,7 +102,7 @@ fn promises(subject: Subject<'_>) -> Promises {
     });
     let eligible_nodes = if subject.is("quorums", "sloppy") { subject.nodes() } else { replicas };
     // A message that outlasts the grace period undoes a delete.
-    let purges = subject.option("tombstone_grace").is_some();
+    let purges = subject.option("tombstone_grace").is_some() && subject.has_operation(&["delete"]);
     // A coordinator remembers only in memory which replicas need a hint.
     let hints_suffice = HINTS.is_met(subject) && !subject.loses_memory() && !purges;
     let supersedes_stored = match subject.choice("versions") {

@@ -118,13 +118,14 @@ fn chaos_table(results: &Results, style: Style) -> String {
     for row in results.rows() {
         let summary = row.summary();
         let broken = row.broken_guarantees().unwrap_or(0);
-        let result = match () {
-            () if broken > 0 => "broke its own guarantee",
-            () if summary.undecided > 0 => "undecided",
-            () if summary.violations > 0 => "not linearizable, as expected",
-            () if summary.seeds == 0 || failed(row) > 0 => "too little tested",
-            () => "passed",
-        };
+        let results = [
+            (broken > 0, "broke its own guarantee"),
+            (summary.undecided > 0, "undecided"),
+            (summary.violations > 0, "not linearizable, as expected"),
+            (summary.seeds == 0 || failed(row) > 0, "too little tested"),
+        ];
+        let result =
+            results.into_iter().find_map(|(applies, text)| applies.then_some(text)).unwrap_or("passed");
         let [seeds, violations, undecided, broken] =
             [summary.seeds, summary.violations, summary.undecided, broken].map(thousands);
         cells.push([row.label(), seeds, violations, undecided, broken, result.to_owned()]);

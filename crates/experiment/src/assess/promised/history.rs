@@ -41,10 +41,15 @@ impl Promised {
         for (key, records) in SortedMap::grouped(records.map(|entry| (entry.1.key, entry))) {
             let initial = experiment.options.initial_of(key);
             let register = Register { history, environment, promises, key, initial, records: &records };
-            let rule_for = |index: usize| match () {
-                () if !keeps_disks || promises.writes_survive != Survives::AnyCrashes => None,
-                () if index >= workload && has_settled => Some(DURABILITY),
-                () => promises.fresh_reads.then_some(QUORUM_FRESHNESS),
+            // A configuration that survives fewer faults has ordered updates under those, which are checked below.
+            let rule_for = |index: usize| {
+                if !keeps_disks || promises.writes_survive != Survives::AnyCrashes {
+                    None
+                } else if index >= workload && has_settled {
+                    Some(DURABILITY)
+                } else {
+                    promises.fresh_reads.then_some(QUORUM_FRESHNESS)
+                }
             };
             if let Some(finding) = register.check(&rule_for) {
                 return Some(finding);

@@ -4,11 +4,12 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_sim::{Environment, Fault, Run};
 use anachron_trace::{Audit, Event, EventKind, Observer, TraceLevel};
-use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, Outcome, VirtualDuration, VirtualTime};
 
 use super::Promised;
 use crate::Experiment;
 use crate::assess::{Finding, Kind};
+use crate::run_failure::workload_records;
 
 /// The time for which a leader must have been in office, so that no rival's election is still under way.
 const TENURE: VirtualDuration = VirtualDuration::millis(300);
@@ -28,7 +29,7 @@ impl Promised {
         run: &Run,
         faults_end: VirtualTime,
     ) -> Vec<Finding> {
-        let mut findings = Vec::new();
+        let mut findings = Vec::from_iter(failed_final_read(environment, run));
         if self.completion {
             findings.extend(pending_operation(environment, run, faults_end));
         }
@@ -52,6 +53,15 @@ impl Promised {
 
 fn finding(rule: &'static str, at: VirtualTime, text: String) -> Finding {
     Finding { at, detail: rule.to_owned(), ..Finding::new(Kind::Liveness, rule, text) }
+}
+
+fn failed_final_read(environment: &Environment, run: &Run) -> Option<Finding> {
+    let final_reads = &run.history.records[workload_records(&run.history, environment.duration).len()..];
+    let read = final_reads
+        .iter()
+        .find(|read| read.operation.is_read() && !matches!(read.outcome, Outcome::Ok(_)))?;
+    let call = VirtualTime(read.call.0.unsigned_abs());
+    Some(finding("completion", call, "a final read does not succeed after healing".to_owned()))
 }
 
 fn pending_operation(environment: &Environment, run: &Run, faults_end: VirtualTime) -> Option<Finding> {

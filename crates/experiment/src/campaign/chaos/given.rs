@@ -231,7 +231,9 @@ impl Given {
         // A timeout of hours turns a feature off, and is not worth waiting for.
         let timeouts = self.named_options().filter_map(|(_, value)| as_duration(value));
         let factor = timeouts.map(|timeout| timeout.0.div_ceil(NOMINAL_OPTION.0).min(20));
-        SETTLE.saturating_mul(factor.fold(self.slowdown(), Ord::max))
+        // Healing does not end the user's message loss, under which an election takes many attempts.
+        let attempts = if self.scenario.cluster.network.between_nodes.drop.is_zero() { 1 } else { 5 };
+        SETTLE.saturating_mul(attempts * factor.fold(self.slowdown(), Ord::max))
     }
 
     /// Overrides everything on which the faults depend: the cluster, the strategy, the duration and the clients.
@@ -247,6 +249,7 @@ impl Given {
         scenario.settings.clone_from(&given.settings);
         scenario.set_random_faults(&drawn_faults);
         let variant = &mut scenario.variants[0];
+        // The template already has the size, and nothing else is named.
         if self.allows_scripted_probes() {
             return;
         }
@@ -274,6 +277,10 @@ impl Given {
         }
         self.apply_duration(draft);
         self.apply_clients(&mut draft.scenario);
+        if self.names("clients.workload.operations") && !self.names("duration") && !self.fixes_schedule() {
+            // The faults hold the clients up, so they get as long again to finish.
+            draft.scenario.duration = draft.scenario.duration.saturating_mul(2);
+        }
     }
 
     fn apply_duration(&self, draft: &mut Draft) {
