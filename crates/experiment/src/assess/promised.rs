@@ -19,7 +19,7 @@ pub struct Promised {
     /// The promises about operations. A custom strategy declares none, and a client that repeats its updates voids them.
     operations: Option<Promises>,
     has_log: bool,
-    completion: bool,
+    pub(crate) completion: bool,
     stable_leader: bool,
     catch_up: bool,
     pub(crate) membership: bool,

@@ -47,7 +47,15 @@ impl Requirements {
         if !may_be_slow {
             return None;
         }
-        let mut case = with_longer_recovery(experiment.environment(seed), faults_end);
+        let mut case = experiment.environment(seed);
+        // In a longer workload, a further write could cure the bug. So it is extended only if it has deadlines of its own.
+        let has_deadlines = self
+            .promised
+            .is_none_or(|promised| self.has_probes || promised.completion || promised.membership);
+        match &mut case.afterwards {
+            Some(probes) if !has_deadlines => probes.settle = probes.settle + EXTRA_RECOVERY,
+            _ => case = with_longer_recovery(case, faults_end),
+        }
         let mut change = "10 s more to recover";
         if let (Some(_), Some(probes)) = (self.promised, &mut case.afterwards) {
             // A node that is down until the end may have missed every operation.
