@@ -123,7 +123,7 @@ impl Extension {
         match &scenario.fault_plan {
             None => extension.random_faults = StoredSupplement::default(),
             Some(plan) => {
-                _ = extension.random_faults.unset_max_down.take_if(|limit| *limit != plan.max_nodes_down)
+                _ = extension.random_faults.unset_max_down.take_if(|limit| *limit != plan.max_nodes_down);
             }
         }
         // Since the file was parsed, a client may have been removed or given a script.

@@ -176,7 +176,7 @@ mod tests {
         assert_eq!(depart(&mut links, 1_000), 2_000);
         links.update_limit((0, 1), 40, false);
         links.speed_up(VirtualTime(1_500_000_000), (0, 1), |_, saved| {
-            assert_eq!(saved, VirtualDuration::millis(450))
+            assert_eq!(saved, VirtualDuration::millis(450));
         });
         assert_eq!(depart(&mut links, 1_500), 1_650, "half of the previous message was left");
         links.update_limit((0, 1), 400, false);

@@ -86,17 +86,19 @@ fn an_injected_bug_selects_every_mode_that_has_it() {
 
 #[test]
 fn a_slow_recovery_is_excused_and_reported_by_every_command() {
+    // Correct Raft rarely recovers late. Without a no-op, a new leader commits old entries only with its next write.
+    let flags = "--inject-bug raft-no-no-op --seed 31";
     for command in [
-        "campaign raft-lease --generator swarm",
-        "run swarm-raft-lease-71766",
-        "sweep swarm-raft-lease-71766",
+        "campaign raft-follower-read-index --generator swarm",
+        "run swarm-raft-follower-read-index-31",
+        "sweep swarm-raft-follower-read-index-31",
     ] {
         for format in ["--width 500", "--output jsonl"] {
-            let output = anachron(&format!("{command} --seed 71766 {format}")).run().assert_code(0);
+            let output = anachron(&format!("{command} {flags} {format}")).run().assert_code(0);
             output.assert_stdout_has("replica divergence, absent from a rerun with 10 s more to recover");
         }
     }
-    anachron("shrink swarm-raft-lease-71766").run().assert_code(5);
+    anachron(&format!("shrink swarm-raft-follower-read-index-31 {flags}")).run().assert_code(5);
 }
 
 #[test]

@@ -40,7 +40,7 @@ use anachron_vocabulary::{NodeId, Operation, Outcome};
 use serde_json::{Value as Json, json};
 
 use super::state::property_to_json;
-use super::{argument_and_result, line};
+use super::{argument_and_result, line, merge_fields};
 use crate::describe::{Names, with_node_names};
 
 /// Formats an `event` record. `history` and `nodes` supply the names of clients, keys and nodes.
@@ -126,8 +126,7 @@ fn event_fields(names: &dyn Naming, kind: &EventKind) -> (&'static str, Json) {
         }
         kind @ EventKind::Facts { node, .. } if let EventView::StepFact(fact) = kind.view() => {
             let (property, datum) = fact.into_property();
-            let fact = property_to_json(names, property, Some(&datum));
-            ("step-fact", super::merge_fields(fact, node_only(*node)))
+            ("step-fact", merge_fields(property_to_json(names, property, Some(&datum)), node_only(*node)))
         }
         EventKind::Facts { node, changed } => {
             let mut facts = serde_json::Map::new();

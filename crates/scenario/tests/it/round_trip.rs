@@ -4,7 +4,7 @@ use std::fs;
 
 use anachron_scenario::{FaultPlan, Scenario};
 use anachron_vocabulary::{Endpoint, VirtualDuration, VirtualTime};
-use anachron_world::{Distribution, Fault, FaultKind, PlannedFault};
+use anachron_world::{Distribution, Fault, FaultKind, PlannedFault, RandomFaults};
 
 use crate::catalogue::catalogue_dir;
 
@@ -71,7 +71,7 @@ fn random_faults_round_trip() {
     let (_, mut scenario) =
         load_scenarios().into_iter().find(|(name, _)| name.ends_with("everything.json")).expect("the sample");
     let plan = scenario.fault_plan.take().expect("the sample has a fault plan");
-    scenario.set_random_faults(&Default::default());
+    scenario.set_random_faults(&RandomFaults::default());
     let extra = Distribution::Uniform { low: VirtualDuration(1), high: VirtualDuration(12_345_678) };
     let extra_kinds = [FaultKind::Deaf, FaultKind::Rot, FaultKind::Busy(extra), FaultKind::Narrow(1_000)];
     let plan_kind = |kind| PlannedFault {

@@ -153,7 +153,7 @@ impl Observation {
                 process.wall_error = error(wall);
             }
             EventKind::Call { client, .. } => {
-                self.process(scenario, Endpoint::Client(client)).ticks.push(time)
+                self.process(scenario, Endpoint::Client(client)).ticks.push(time);
             }
             EventKind::Return { client, outcome: Outcome::Unknown, .. } => {
                 self.process(scenario, Endpoint::Client(client)).unknown_outcomes += 1;
