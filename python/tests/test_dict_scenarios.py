@@ -40,4 +40,4 @@ def test_sweep_overrides_fields() -> None:
 
 def test_invalid_dict_is_an_input_error() -> None:
     with pytest.raises(an.InputError, match="did you mean `raft`"):
-        an.run({**SCENARIO, "strategy": "rafts"})
+        an.run({**SCENARIO, "strategy": "rafft"})
