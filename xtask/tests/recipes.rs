@@ -39,7 +39,7 @@ fn documented_paths_exist() {
 fn collect_sources(dir: &Path, paths: &mut Vec<String>) {
     for entry in fs::read_dir(dir).expect("a directory") {
         let path = entry.expect("an entry").path();
-        if path.is_dir() {
+        if path.is_dir() && !path.ends_with("node_modules") {
             collect_sources(&path, paths);
         } else if path.extension().is_some_and(|extension| extension == "rs") {
             let path = path.strip_prefix(root()).expect("below the root");

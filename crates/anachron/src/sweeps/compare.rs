@@ -54,7 +54,7 @@ impl Comparison {
 
     /// The meaning of the mark in a [`marked_name`](Self::marked_name).
     #[doc(hidden)]
-    pub const MARK_LEGEND: &str = "a mode that is marked with * has not exercised the whole scenario, so its figures are not comparable";
+    pub const MARK_LEGEND: &str = "a mode that is marked with * has not exercised the whole scenario, so its figures may not be comparable";
 
     /// Returns the name of a row's mode, with a mark if it has a warning.
     #[doc(hidden)]

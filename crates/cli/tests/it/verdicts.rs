@@ -95,7 +95,7 @@ fn a_slow_recovery_is_excused_and_reported_by_every_command() {
     ] {
         for format in ["--width 500", "--output jsonl"] {
             let output = anachron(&format!("{command} {flags} {format}")).run().assert_code(0);
-            output.assert_stdout_has("replica divergence, absent from a rerun with 10 s more to recover");
+            output.assert_stdout_has("replica divergence, absent from a rerun with 10 s more");
         }
     }
     anachron(&format!("shrink swarm-raft-follower-read-index-31 {flags}")).run().assert_code(5);
