@@ -103,7 +103,7 @@ impl Campaign {
         let case = plan.runner.case(failure.seed);
         let (original_experiment, original) = (&case.experiment, &case.scenario);
         let requirements = self.requirements(plan, &case);
-        let shrunk = self.shrink(original, failure.seed, requirements);
+        let shrunk = self.shrink(original, failure.seed, &requirements);
         let (experiment, scenario, seed, summary) = match &shrunk {
             Some((experiment, shrunk @ Shrunk { scenario, before, .. })) => {
                 let summary =
@@ -175,7 +175,7 @@ impl Campaign {
         &self,
         scenario: &Scenario,
         seed: u64,
-        requirements: Requirements,
+        requirements: &Requirements,
     ) -> Option<(Experiment, Shrunk)> {
         let settings = Settings { limits: self.limits, most_runs: MAX_SHRINK_RUNS, ..Settings::default() };
         let prepare = &|scenario: &_, variant: &_| self.prepare(scenario, variant);
@@ -185,7 +185,7 @@ impl Campaign {
                 scenario,
                 variant,
                 seed,
-                Some(requirements),
+                Some(*requirements),
             )
         })
         .ok()?;

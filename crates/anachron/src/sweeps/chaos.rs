@@ -86,10 +86,15 @@ impl ChaosRow {
             outcome.decision = VerdictKind::Undecided;
             outcome.troubles.clear();
         }
-        let cause = if assessment.has_failed() { assessment.cause().map(Finding::label) } else { None };
-        let counts = coverage.states().chain([(BROKEN_GUARANTEE, cause.is_some().into())]).collect();
-        let entry =
-            Entry { coverage, cause, excused: assessment.excused(), counts, ..Entry::of_scenario(outcome) };
+        let failure = if assessment.has_failed() { assessment.cause().map(Finding::label) } else { None };
+        let counts = coverage.states().chain([(BROKEN_GUARANTEE, failure.is_some().into())]).collect();
+        let entry = Entry {
+            coverage,
+            cause: failure,
+            excused: assessment.excused(),
+            counts,
+            ..Entry::of_scenario(outcome)
+        };
         (!interrupted.load(Ordering::Relaxed)).then_some(entry)
     }
 }

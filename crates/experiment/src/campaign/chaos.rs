@@ -99,7 +99,7 @@ impl Chaos<'_> {
             Theme::Takeover => self.add_takeovers(&mut draft),
             Theme::Faults | Theme::PatientClients | Theme::BareQuorum => self.add_faults(&mut draft, theme),
             Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
-                self.make_steady(&mut draft)
+                self.make_steady(&mut draft);
             }
         }
         match theme {

@@ -224,7 +224,7 @@ impl Observer for Progress<'_> {
                 }
             }
             EventKind::Applied { node, changes, .. } => {
-                self.nodes[node.index()].applied.push((event.time, changes))
+                self.nodes[node.index()].applied.push((event.time, changes));
             }
             _ => {}
         }
