@@ -79,9 +79,15 @@ fn samples(schema: &Value) -> Vec<(String, Value)> {
         everything["fault_plan"]["kinds"][kind] = example;
     }
     add_random_faults(&mut everything["fault_plan"]);
-    let mut with_uptime = everything.clone();
-    with_uptime["fault_plan"]["at_clients"]["session-expiry"] = json!({"uptime": "1s"});
-    samples.push(("everything.json with an uptime for sessions".into(), with_uptime));
+    // A fault has either `every` or `uptime`, and this is the only one of its shape.
+    let sessions = json!({
+        "duration": "1s",
+        "cluster": { "nodes": 3 },
+        "clients": [{ "name": "A", "operations": [{ "at": "1ms", "f": "read", "key": "x" }] }],
+        "fault_plan": { "at_clients": { "session-expiry": { "uptime": "1s" } } },
+        "variants": [{ "name": "raft", "strategy": { "name": "raft" } }],
+    });
+    samples.insert(0, ("expiring sessions".to_owned(), sessions));
     samples
 }
 
