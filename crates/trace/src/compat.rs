@@ -24,7 +24,7 @@ impl EventKind {
         Self::Facts { node, changed: fact.into_changes() }
     }
 
-    /// Tells a step's fact from changes of state, which [`Facts`](Self::Facts) both carries.
+    /// Distinguishes a step's fact from changes of state. Both are stored as [`Facts`](Self::Facts).
     #[doc(hidden)]
     pub fn view(&self) -> EventView<'_> {
         let Self::Facts { changed, .. } = self else { return EventView::Other };

@@ -48,7 +48,7 @@ impl Requirements {
             return None;
         }
         let mut case = experiment.environment(seed);
-        // In a longer workload, a further write could cure the bug. So it is extended only if it has deadlines of its own.
+        // In a longer workload, a further write could mask the bug. So it is extended only if it has deadlines of its own.
         let has_deadlines = self
             .promised
             .is_none_or(|promised| self.has_probes || promised.completion || promised.membership);

@@ -73,7 +73,7 @@ fn resolve_plan(
     Some(RandomFaults { entries, from, until, max_down, max_crashed: max_crashed.unwrap_or(node_count) })
 }
 
-/// Reads the groups of a plan that the serializer has written. Ignores any node that the cluster no longer has.
+/// Reads the groups of a plan that the serializer has written. Ignores any node that is not in the cluster.
 pub(crate) fn read_groups(text: &str, nodes: &[String]) -> Vec<RandomEntry> {
     let Ok(tree) = json::parse(text) else { unreachable!("the serializer writes JSON") };
     let mut cx = Context::new(text, &tree);

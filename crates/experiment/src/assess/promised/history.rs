@@ -97,7 +97,7 @@ struct Register<'a> {
 impl Register<'_> {
     /// Checks that each read returns a value that was written and, if `rule_for` its index says so, not yet superseded.
     fn check(&self, rule_for: &dyn Fn(usize) -> Option<&'static str>) -> Option<Finding> {
-        // A list could not be told from a set of siblings.
+        // A list is indistinguishable from a set of siblings.
         let is_plain = |operation: &Operation| match operation {
             Operation::Write(value) => !matches!(value, Value::List(_)),
             other => matches!(other, Operation::Read | Operation::Delete),

@@ -1,6 +1,6 @@
 //! Builds the runs that test liveness.
 //!
-//! Healing every fault hides the bugs that a restart or a returning node happens to cure. These runs therefore keep a quorum healthy
+//! Healing every fault misses the bugs that a restart or a returning node happens to mask. These runs therefore keep a quorum healthy
 //! while the other nodes are not, as the simulator of `TigerBeetle` does.
 
 use anachron_scenario::{Check, Model, Scenario};
