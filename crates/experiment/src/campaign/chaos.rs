@@ -290,6 +290,10 @@ impl Chaos<'_> {
             // The probes write concurrently by isolating every node, so each node must be a replica.
             fixed.push("n".to_owned());
         }
+        if !draft.shape.is_short() {
+            // The probes compete with clients that retry, whose load can exceed what tiny batches carry.
+            fixed.push("entries_per_message".to_owned());
+        }
         let preserve = if draft.scenario.afterwards.heal { Preserve::Liveness } else { Preserve::Safety };
         let rng = &mut draft.rng(Stream::Options);
         draw_options(&mut draft.scenario, 0, &fixed, preserve, rng);
