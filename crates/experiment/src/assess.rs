@@ -8,6 +8,7 @@
 //!
 //! This module is shared between Anachron's crates, and is not a stable interface.
 
+pub(crate) mod convergence;
 mod driver;
 mod promised;
 mod simulation;

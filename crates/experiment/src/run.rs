@@ -14,6 +14,7 @@ use anachron_vocabulary::{Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use anachron_watch::RunObserver;
 use anachron_watch::metrics::{MetricsCollector, TraceDetails};
 
+use crate::assess::convergence;
 use crate::campaign::CoverageObserver;
 use crate::check::{Limits, check_history};
 use crate::coverage::{ActivityObserver, Checklist, Coverage};
@@ -60,6 +61,8 @@ pub struct Experiment {
     pub(crate) measurement: Setup,
     /// The probes of a scenario without a recovery phase, unless its variant expects a stall.
     skipped_probes: Option<FinalProbes>,
+    /// Whether the replicas must converge although the variant does not say so.
+    implies_convergence: bool,
 }
 
 /// The reason why a variant cannot be run.
@@ -262,6 +265,8 @@ impl Experiment {
             regions: scenario.cluster.network.regions.members.clone(),
             entry,
             keeps_commits,
+            implies_convergence: entry
+                .is_some_and(|entry| convergence::is_implied(&entry, scenario, variant)),
             expect: variant.expect.clone(),
             checklist: Checklist::new(scenario, variant),
             measurement: Setup::new(scenario, variant),
@@ -579,6 +584,9 @@ impl Experiment {
         let has_panicked = violations.iter().any(|violation| violation.invariant == PANIC_INVARIANT);
         let (expected_violations, violations) = violations.into_iter().partition(is_expected);
         let mut failures = unexpected_failures(&run, self.world.duration, violations, &self.expect);
+        if self.implies_convergence && convergence::never_converges(self, seed, &mut run, interrupted) {
+            failures.push(RunFailure::Diverged);
+        }
         if has_panicked {
             // The run ended early, so it says nothing about liveness or convergence.
             failures.retain(|failure| matches!(failure, RunFailure::Broken(_)));
