@@ -115,3 +115,23 @@ pub(super) fn replay_commands(results: &Results, rows: Vec<ChaosRow>) -> Result<
     }
     Ok(commands)
 }
+
+impl Results {
+    /// Returns the result of a chaos sweep if an anomaly that a weak strategy permits is not a failure.
+    #[doc(hidden)]
+    pub fn severity_of_guarantees(&self) -> Severity {
+        let severities = self.rows().map(|row| {
+            let summary = row.summary();
+            if row.broken_guarantees() > Some(0) {
+                Severity::Failure
+            } else if summary.undecided > 0 {
+                Severity::Undecided
+            } else if summary.nothing_observed == summary.seeds {
+                Severity::Empty
+            } else {
+                Severity::Pass
+            }
+        });
+        severities.max().unwrap_or(Severity::Empty)
+    }
+}

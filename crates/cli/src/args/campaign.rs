@@ -4,17 +4,19 @@ use std::ffi::OsString;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
+use anachron::scenarios::Change;
 use anachron::studies::{Generator, MATRIX_SEEDS};
 use clap::Args;
 
 use super::Budget;
 use super::search::{SearchArgs, SeedArgs};
-use super::values::{parse_generator, parse_seed_count, parse_threads};
+use super::values::{parse_change, parse_generator, parse_seed_count, parse_threads};
 
 pub(super) const CAMPAIGN_HELP: &str = "\
 Examples:
   anachron campaign --seed-count 100
   anachron campaign raft-lease chain --time 10min
+  anachron campaign raft --chaos --nodes 5 --loss 0.05
   anachron campaign --seed-count 10_000 --report campaign.md
 
 Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
@@ -24,8 +26,16 @@ Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
 #[derive(Args, Debug)]
 pub(crate) struct CampaignArgs {
     /// Modes to test (see `anachron list --modes`) [default: all whose guarantee can be checked]
+    ///
+    /// With `--chaos`, a scenario may take their place.
     #[arg(value_name = "MODE")]
     pub mode: Vec<OsString>,
+    /// The flags that `--chaos` holds fixed.
+    #[command(flatten)]
+    pub flags: super::FlagArgs,
+    /// With --chaos, hold a field fixed, e.g. strategy.options.pre_vote=false
+    #[arg(long, value_name = "PATH=VALUE", value_parser = parse_change, requires = "chaos")]
+    pub set: Vec<Change>,
     /// Also test the modes whose guarantee cannot be checked
     ///
     /// For example, eventual consistency cannot be checked from a history alone.

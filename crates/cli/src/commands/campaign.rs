@@ -1,22 +1,34 @@
 //! `anachron campaign`: tests each mode's guarantee under random faults.
 
+use std::ffi::OsStr;
 use std::path::Path;
 use std::time::Instant;
 
+use anachron::scenarios::{Flags, built_in};
 use anachron::studies::{CampaignOptions, Generator, Status};
+use anachron::sweeps::Sweep;
 
 use crate::args::CampaignArgs;
 use crate::exit::{CliError, Context, Exit};
+use crate::interrupt::exit_on_signal;
 use crate::output::{Output, note};
 use crate::output_target::{OutputTarget, check_directory, display_path};
-use crate::study;
+use crate::{source, study};
 
 /// The directory for shrunk failures if `--time` is given without `--cases`.
 const DEFAULT_CASES: &str = "failures";
 
 /// Runs the selected campaigns, prints their results, and writes any shrunk failures and the report.
 pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let mut modes = study::evaluator().modes_named(&args.mode)?;
+    let modes = study::evaluator().modes_named(&args.mode);
+    let scenario = match &args.mode[..] {
+        [name] if modes.is_err() && args.chaos.is_set() && is_scenario(name) => Some(name.as_os_str()),
+        _ => None,
+    };
+    if scenario.is_some() || !args.set.is_empty() || args.flags.to_flags() != Flags::default() {
+        return around_settings(scenario, args, output);
+    }
+    let mut modes = modes?;
     if modes.is_empty() {
         modes = study::evaluator().modes();
         // Some bugs show only in a mode whose histories cannot be checked.
@@ -50,4 +62,57 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
     study::save(report, || results.markdown())?;
     let shard = results.is_complete_shard().map(Context::shard);
     Ok(Exit::of(results.severity(), &[Some(Context::Campaign), shard]))
+}
+
+fn is_scenario(name: &OsStr) -> bool {
+    let path = Path::new(name);
+    path.extension().is_some() || path.exists() || name.to_str().and_then(built_in).is_some()
+}
+
+/// Runs a chaos sweep around the user's scenario or flags, in which only a broken guarantee is a failure.
+fn around_settings(
+    scenario: Option<&OsStr>,
+    args: &CampaignArgs,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    if !args.chaos.is_set() {
+        return Err(
+            CliError::usage("only a chaos campaign can hold settings fixed").with_hint("add `--chaos`")
+        );
+    }
+    if args.all || args.cases.is_some() || args.report.is_some() {
+        return Err(CliError::usage(
+            "`--all`, `--cases` and `--report` do not apply to a scenario or its flags",
+        )
+        .with_hint("remove them; to save a failure, replace `run` with `shrink` in its replay command"));
+    }
+    let mut flags = args.flags.to_flags();
+    let source = if let Some(name) = scenario {
+        source::open(name, output.style)?.with_flags(&flags, &args.set)?
+    } else {
+        flags.strategies.extend(args.mode.iter().map(|mode| mode.to_string_lossy().into_owned()));
+        if flags.strategies.is_empty() {
+            flags.strategies.push("all".to_owned());
+        }
+        let mut source = flags.to_source(crate::strategies())?;
+        source.executable = source::executable(output.style);
+        source.with_changes(&args.set, &[])?
+    };
+    let mut options = args.search.options(args.seeds.selected())?;
+    options.chaos = true;
+    options.injected_bugs.extend(args.bug.clone());
+    options.limits = args.budget.limits();
+    // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
+    let sweep = exit_on_signal(|| Sweep::new(&source, &options))?;
+    sweep.warnings().iter().for_each(|warning| note(warning));
+    let results = super::sweep::run(sweep, output)?;
+    super::sweep::print_results(&results, output)?;
+    for command in results.replay_commands() {
+        output.line(&format!("Replay: {command}"))?;
+    }
+    if results.is_interrupted() {
+        return Ok(Exit::Interrupted);
+    }
+    let [shard, _] = Context::of_search(&results);
+    Ok(Exit::of(results.severity_of_guarantees(), &[shard, Some(Context::Campaign)]))
 }

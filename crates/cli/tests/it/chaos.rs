@@ -265,3 +265,31 @@ fn a_shrunk_liveness_failure_keeps_its_checks() {
 fn a_restarted_master_keeps_a_live_member_of_the_chain() {
     anachron("run chaos1-chain-308").run().assert_code(0);
 }
+
+#[test]
+fn campaign_holds_flags_and_files_fixed_and_permits_weak_histories() {
+    anachron("sweep --strategy lamport --chaos --nodes 3 --seed-count 8").run().assert_code(1);
+    anachron("campaign lamport --chaos --nodes 3 --seed-count 8").run().assert_code(0);
+    anachron("campaign lamport --nodes 3").run().assert_code(2).assert_stderr_has("add `--chaos`");
+    let dir = TestDir::new();
+    dir.write(
+        "s.json",
+        r#"{"strategy": "abd", "clients": [{"name": "c", "count": 3, "workload": {"operations": 30}}]}"#,
+    );
+    dir.anachron("campaign s.json --chaos --seed-count 8").run().assert_code(0);
+    dir.anachron("campaign s.json --chaos --seed-count 8 --inject-bug abd-writer-skips-query")
+        .run()
+        .assert_code(1)
+        .assert_stdout_has("Replay: anachron run s.json");
+}
+
+#[test]
+fn linearizable_strategy_must_converge_without_chaos_but_may_be_slow() {
+    anachron("sweep --strategy raft --inject-bug raft-no-no-op --seeds 10..11").run().assert_code(6);
+    anachron("sweep --strategy raft --seeds 10..11").run().assert_code(0);
+    // In this run, a follower needs longer than `recovery.settle`.
+    anachron("run --strategy raft --loss 0.3 --seed 53 -v")
+        .run()
+        .assert_code(0)
+        .assert_stdout_has("replicas converge");
+}
