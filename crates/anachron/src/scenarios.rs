@@ -38,6 +38,7 @@ pub use directory::is_path;
 pub use directory::scenario_files;
 pub use error::{Error, Suggestion};
 pub use flags::Flags;
+pub(crate) use flags::possible_modes;
 pub use names::{closest, did_you_mean, name_after_file, related};
 #[doc(hidden)]
 pub use number::Number;

@@ -40,7 +40,10 @@ pub(crate) fn open_or_build(
     style: Style,
 ) -> Result<(Source, Flags), Error> {
     if let Some(name) = name {
-        return Ok((open(name, style)?, args.to_flags()));
+        let source = open(name, style)?;
+        let flags = args.to_flags();
+        source.replaced_options(&flags.strategies).iter().for_each(|text| note(text));
+        return Ok((source, flags));
     }
     let mut source = args.to_flags().to_source(crate::strategies())?;
     source.executable = executable(style);

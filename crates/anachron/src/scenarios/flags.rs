@@ -17,6 +17,7 @@ use serde_json::{Value as Json, json};
 use super::chaos::Named;
 use super::{Error, Source, quote};
 use strategies::Choice;
+pub(crate) use strategies::possible_modes;
 
 const DEFAULT_NODES: u16 = 3;
 const DEFAULT_CLIENTS: u32 = 3;

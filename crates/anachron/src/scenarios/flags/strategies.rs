@@ -17,7 +17,6 @@ pub(super) struct Choice {
     pub(super) entry: &'static StrategyEntry,
     /// The named mode, or the strategy's [`typical_mode`].
     pub(super) mode: &'static Mode,
-    names_mode: bool,
 }
 
 impl Choice {
@@ -33,12 +32,7 @@ pub(super) fn choose(table: &'static [StrategyEntry], typed: &[String]) -> Resul
     for name in expand(table, typed) {
         let (entry, mode) = names::find(table, &name).ok_or_else(|| unknown(table, &name))?;
         if choices.iter().all(|choice| choice.name != name) {
-            choices.push(Choice {
-                name,
-                entry,
-                mode: mode.unwrap_or_else(|| typical_mode(entry)),
-                names_mode: mode.is_some(),
-            });
+            choices.push(Choice { name, entry, mode: mode.unwrap_or_else(|| typical_mode(entry)) });
         }
     }
     Ok(choices)
@@ -82,8 +76,7 @@ pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> R
             let first = &file["variants"][0];
             let size = names::mode_size(choice.mode, first["strategy"]["options"].get("lock_nodes"), nodes);
             variant["name"] = choice.name.as_str().into();
-            variant["strategy"] =
-                if choice.names_mode { choice.strategy(size, nodes) } else { choice.entry.name.into() };
+            variant["strategy"] = choice.strategy(size, nodes);
             for field in ["client_nodes", "operator", "seed"] {
                 if let Some(value) = first.get(field) {
                     variant[field] = value.clone();
@@ -98,7 +91,7 @@ pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> R
 }
 
 /// Returns the modes that a variant may be running: those of its strategy that make no other choice between named alternatives.
-pub(super) fn possible_modes(table: &[StrategyEntry], strategy: &Strategy) -> Vec<&'static Mode> {
+pub(crate) fn possible_modes(table: &[StrategyEntry], strategy: &Strategy) -> Vec<&'static Mode> {
     let Some(entry) = table.iter().find(|entry| entry.name == strategy.name) else { return Vec::new() };
     let is_possible = |mode: &&Mode| {
         let options = mode_options(mode, DEFAULT_NODES);
@@ -108,4 +101,31 @@ pub(super) fn possible_modes(table: &[StrategyEntry], strategy: &Strategy) -> Ve
         })
     };
     entry.campaign_modes().iter().filter(is_possible).collect()
+}
+
+impl Source {
+    /// Returns a note for each name in `--strategy` that replaces the scenario's own options for the same strategy.
+    #[doc(hidden)]
+    pub fn replaced_options(&self, typed: &[String]) -> Vec<String> {
+        let selected = expand(self.strategies, typed);
+        let notes = selected.iter().filter(|name| self.scenario.variant(name).is_none()).filter_map(|name| {
+            let choice = choose(self.strategies, std::slice::from_ref(name)).ok()?.pop()?;
+            let entry = choice.entry;
+            let own = self.scenario.variants.iter().find(|variant| variant.strategy.name == entry.name)?;
+            let nodes = &self.scenario.cluster.nodes;
+            let size = names::mode_size(choice.mode, own.strategy.options.get("lock_nodes"), nodes);
+            let used = names::options(entry, choice.mode, size, nodes);
+            let replaced = own.strategy.options.iter().filter(|&(option, value)| used[option] != *value);
+            let options: Vec<&str> = replaced.map(|(option, _)| option.as_str()).collect();
+            (!options.is_empty() && !selected.contains(&own.name)).then(|| {
+                format!(
+                    "note: `--strategy {name}` does not use the scenario's values of `{}`\n\
+                     hint: to keep them, name the variant `{}` in place of `{name}`",
+                    options.join("`, `"),
+                    own.name
+                )
+            })
+        });
+        notes.collect()
+    }
 }
