@@ -26,7 +26,9 @@ mod coverage;
 mod failure;
 mod html;
 mod json;
+mod nearby;
 mod report;
+mod script;
 mod text;
 
 use std::sync::atomic::AtomicBool;

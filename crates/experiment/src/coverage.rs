@@ -9,6 +9,7 @@
 //! All counts are sums, so the account does not depend on how the runs were split into threads or shards.
 
 mod checklist;
+mod futility;
 mod named;
 mod observer;
 mod programs;

@@ -29,7 +29,8 @@ pub struct Change {
     ///
     /// An array element is selected by its index or its `name`, and `*` selects every element. A leading
     /// `strategy`, `seed` or `expect` applies to every variant. The path can also be the name of one of the
-    /// scenario's groups of settings, in which case `value` names the setting.
+    /// scenario's groups of settings, in which case `value` names the setting. An object at the index after the
+    /// last element is appended.
     pub path: String,
     /// The new value.
     pub value: Json,
@@ -75,6 +76,17 @@ impl Change {
     }
 
     fn set_field(&self, scenario: &mut Json) -> Result<(), String> {
+        *scenario = serde_json::from_str(&canonical_json(&scenario.to_string()))
+            .map_err(|error| error.to_string())?;
+        self.apply_to_canonical(scenario)
+    }
+
+    /// Sets a field of a scenario that is already in canonical form.
+    ///
+    /// # Errors
+    /// Returns a message if the path cannot be resolved.
+    #[doc(hidden)]
+    pub fn apply_to_canonical(&self, scenario: &mut Json) -> Result<(), String> {
         let dotted = self.path.replace('[', ".").replace(']', "");
         let mut segments: Vec<&str> = dotted.split('.').collect();
         if segments.iter().any(|segment| segment.is_empty()) {
@@ -84,8 +96,6 @@ impl Change {
             ));
         }
         canonicalize_path(&mut segments);
-        *scenario = serde_json::from_str(&canonical_json(&scenario.to_string()))
-            .map_err(|error| error.to_string())?;
         set(scenario, &segments, &self.value)
     }
 }
@@ -115,6 +125,10 @@ fn set(target: &mut Json, segments: &[&str], value: &Json) -> Result<(), String>
             set(field, rest, value)
         }
         Json::Array(items) if segment == "*" => items.iter_mut().try_for_each(|item| set(item, rest, value)),
+        Json::Array(items) if rest.is_empty() && value.is_object() && segment.parse() == Ok(items.len()) => {
+            items.push(value.clone());
+            Ok(())
+        }
         Json::Array(items) => {
             let has_name = |item: &Json| item.get("name").and_then(Json::as_str) == Some(segment);
             let index = items.iter().position(has_name).or_else(|| segment.parse().ok());

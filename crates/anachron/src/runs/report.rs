@@ -14,6 +14,7 @@ use anachron_scenario::{Claims, ExpectedVerdict, Variant};
 use anachron_trace::{NoopObserver, Trace};
 use anachron_vocabulary::VirtualTime;
 
+use super::nearby::Neighbourhood;
 use super::{Error, Runner};
 use crate::Run;
 use crate::check::analysis::{
@@ -81,6 +82,7 @@ pub struct Report<'a> {
     pub(super) traced_interval: Option<(VirtualTime, VirtualTime)>,
     deadline: Deadline<'a>,
     isolation: OnceLock<Option<Isolation>>,
+    pub(super) neighbourhood: OnceLock<Neighbourhood>,
 }
 
 impl<'a> Report<'a> {
@@ -123,6 +125,7 @@ impl<'a> Report<'a> {
             run: Run { trial: result, events: trace.events, explanation },
             traced_interval: trace.part,
             isolation: OnceLock::new(),
+            neighbourhood: OnceLock::new(),
             runner,
             interrupt,
             unanswered,

@@ -31,6 +31,7 @@ const FAMILIAR_LEVELS: [IsolationLevel; 2] =
 /// Options that select the sections of a run's text.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
+#[allow(clippy::struct_excessive_bools)] // the sections are independent
 pub struct Layout {
     /// Adds the scenario's description, protocol details and the full explanation.
     pub verbose: bool,
@@ -38,6 +39,8 @@ pub struct Layout {
     pub full_timeline: bool,
     /// Replaces the timeline and the explanation with a step-by-step walkthrough.
     pub walkthrough: bool,
+    /// Adds the smallest edit that makes a passing script fail, which takes several hundred further runs.
+    pub nearby: bool,
 }
 
 impl fmt::Display for Report<'_> {
@@ -52,15 +55,26 @@ impl Report<'_> {
     pub fn text(&self, layout: Layout, wording: Wording) -> String {
         let (style, cause) = (wording.style, self.tested_cause(wording.style));
         let content = &self.report_input().content_with(cause.as_ref(), style);
+        let nearby = if layout.nearby { self.nearby_text(style) } else { String::new() };
         if let Some(failure) = self.leading_failure() {
-            return self.failure_text(&failure, content, layout, style);
+            return self.failure_text(&failure, content, &nearby, layout, style);
         }
-        let (verdict, evidence) = self.verdict_and_evidence(content, layout.verbose, wording);
+        let (mut verdict, evidence) = self.verdict_and_evidence(content, layout.verbose, wording);
+        if nearby.is_empty() {
+            verdict += &self.caveat(style);
+        }
+        let unsuccessful = if self.run.is_linearizable() {
+            self.unsuccessful_text(layout.verbose, style)
+        } else {
+            String::new()
+        };
         let verdict = self.guarantee_headline(style) + &verdict;
         let mut sections = vec![
             verdict
                 + &self.isolation_summary(style)
                 + &self.coverage_text(style)
+                + &unsuccessful
+                + &nearby
                 + &self.failures(None, style),
         ];
         if layout.verbose {
@@ -85,6 +99,7 @@ impl Report<'_> {
         &self,
         failure: &Failure,
         content: &ReportContent,
+        nearby: &str,
         layout: Layout,
         style: Style,
     ) -> String {
@@ -99,6 +114,7 @@ impl Report<'_> {
         let mut sections = vec![
             failure.verdict_text(style)
                 + &paragraph("  ", history, style)
+                + nearby
                 + &self.failures(Some(failure), style),
         ];
         sections.extend(layout.verbose.then(|| self.background(style)));
@@ -131,7 +147,7 @@ impl Report<'_> {
         let (mut verdict, evidence) =
             self.verdict_and_evidence(content, false, Wording { style, ..Wording::default() });
         if self.run.is_linearizable() {
-            verdict += &self.isolation_summary(style);
+            verdict += &(self.caveat(style) + &self.isolation_summary(style));
         }
         join(vec![
             verdict,
@@ -167,9 +183,9 @@ impl Report<'_> {
         let (input, style) = (self.report_input(), wording.style);
         if input.history.is_vacuous() {
             let reason = "No operation succeeded, so linearizability is neither confirmed nor violated.";
-            let remedy = self.remedy_for_election(style).unwrap_or_default();
+            let election = self.late_election(style).unwrap_or_default();
             return (
-                format!("? NO SUCCESSFUL OPERATIONS\n{}{remedy}", paragraph("  ", reason, style)),
+                format!("? NO SUCCESSFUL OPERATIONS\n{}{election}", paragraph("  ", reason, style)),
                 String::new(),
             );
         }
@@ -182,11 +198,6 @@ impl Report<'_> {
             verdict::unavailable(input.history, &self.unanswered.clients, &input.linearizations(), style)
         };
         let (verdict, evidence) = verdict::split(&text);
-        let mut verdict = verdict.to_owned();
-        if self.run.is_linearizable() && self.unanswered.is_empty() {
-            let caveat = "This holds for this run only; another seed or interleaving may fail.";
-            verdict += &paragraph("  ", caveat, style);
-        }
         let evidence = if is_verbose {
             evidence.to_owned()
         } else if self.run.is_linearizable() {
@@ -196,7 +207,14 @@ impl Report<'_> {
         } else {
             input.counterexample_table(style).unwrap_or_else(|| evidence.to_owned())
         };
-        (verdict, evidence)
+        (verdict.to_owned(), evidence)
+    }
+
+    fn caveat(&self, style: Style) -> String {
+        if !self.run.is_linearizable() || !self.unanswered.is_empty() || self.run.history().is_vacuous() {
+            return String::new();
+        }
+        paragraph("  ", "This holds for this run only; another seed or interleaving may fail.", style)
     }
 
     /// Names the strongest isolation levels that hold and the weakest that are violated.
@@ -329,23 +347,15 @@ impl Report<'_> {
         has_late_reads.then_some(Window::Between(0, own_end + own_end / 4))
     }
 
-    /// Says what to change if the first leader was elected only after the last operation had been called.
-    fn remedy_for_election(&self, style: Style) -> Option<String> {
-        const OPTION: &str = "initial_leader";
+    /// Says when the first leader was elected, if that was after the last operation had been called.
+    fn late_election(&self, style: Style) -> Option<String> {
         let is_election = |what: &EventKind| matches!(what, EventKind::Role { leads: true, .. });
         let elected = self.run.trace().iter().find(|event| is_election(&event.what))?.time;
         let last_call = self.run.history().records.iter().map(|record| record.call.0).max()?;
         if i128::from(elected.0) <= i128::from(last_call) {
             return None;
         }
-        let (source, strategy) = (self.source(), &self.variant().strategy);
-        let entry = source.strategies.iter().find(|entry| entry.name == strategy.name)?;
-        let remedy = format!("There was no leader until {elected}. Call the operations later");
-        if entry.options.iter().all(|option| option.name != OPTION) || strategy.options.contains_key(OPTION) {
-            return Some(paragraph("  ", &format!("{remedy}."), style));
-        }
-        let option = format!("`--set strategy.options.{OPTION}={}`", source.scenario.cluster.nodes.first()?);
-        Some(paragraph("  ", &format!("{remedy}, or pass"), style) + &paragraph("  ", &option, style))
+        Some(paragraph("  ", &format!("There was no leader until {elected}."), style))
     }
 
     fn key_events(&self, content: &ReportContent, is_verbose: bool, style: Style) -> String {

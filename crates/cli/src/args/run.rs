@@ -1,10 +1,12 @@
 //! Arguments of `run`.
 
 use std::ffi::OsString;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
+use anachron::VirtualTime;
 use anachron::runs::{CustomMetric, Fingerprint};
-use anachron::scenarios::Change;
+use anachron::scenarios::{Change, parse_duration};
 use clap::Args;
 
 use super::Budget;
@@ -51,9 +53,12 @@ pub(crate) struct RunArgs {
     /// A node program that replaces the strategy.
     #[command(flatten)]
     pub program: ProgramArgs,
-    /// Also show the setup, replication log, events, statistics and paths for --set
+    /// Also show the setup, messages, logs, events, statistics and paths for --set
     #[arg(short, long)]
     pub verbose: bool,
+    /// List the messages of an interval, e.g. 10ms..50ms, and the logs at its end
+    #[arg(long, value_name = "FROM..TO", value_parser = parse_interval)]
+    pub between: Option<RangeInclusive<VirtualTime>>,
     /// Draw the entire timeline, not just the relevant part
     #[arg(long = "full", alias = "whole")]
     pub full: bool,
@@ -134,6 +139,12 @@ pub(crate) struct RunArgs {
     /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,
+}
+
+fn parse_interval(text: &str) -> Result<RangeInclusive<VirtualTime>, String> {
+    let (from, to) = text.split_once("..").ok_or("expected two times, as in `10ms..50ms`")?;
+    let interval = VirtualTime(parse_duration(from)?.0)..=VirtualTime(parse_duration(to)?.0);
+    if interval.is_empty() { Err("the interval ends before it starts".to_owned()) } else { Ok(interval) }
 }
 
 /// The options that modify a scenario, shared by `run`, `sweep`, `explore`, `shrink` and `new`.

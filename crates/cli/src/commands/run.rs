@@ -42,8 +42,8 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     let mut runner = Runner::new(&source, variant)?
         .limits(args.budget.limits())
         .all_levels(args.levels)
-        .full_trace(args.trace.is_some() || args.self_check)
-        .trace_labels(args.report.is_some());
+        .full_trace(args.trace.is_some() || args.self_check || args.between.is_some())
+        .trace_labels(args.report.is_some() || args.verbose);
     if let Some(seed) = args.seed {
         runner = runner.seed(seed);
     }
@@ -81,7 +81,9 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     print_result(&report, &format_elapsed(start.elapsed()), args, output)?;
     metrics::print_for_run(report.experiment(), &report.run().trial, &metrics, output)?;
     output.flush()?;
-    warnings_text("", &report.warnings()).lines().for_each(note);
+    let warnings =
+        if is_for_person(args, output) { report.warnings_with_remedies(style) } else { report.warnings() };
+    warnings_text("", &warnings).lines().for_each(note);
     print_extra_checks(&report, args, output)?;
     let written = write_files(&report, files, args);
     // The advice costs further runs, and is not part of the JSON output.
@@ -107,6 +109,11 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     Ok(exit.strict(args.strict, report.warnings().is_empty()))
 }
 
+/// Returns whether the output deserves a search of the run's neighbourhood. A caller with `--expect` wants only the exit code.
+fn is_for_person(args: &RunArgs, output: &Output) -> bool {
+    !matches!(output.format, Format::Jsonl) && args.expect.is_none()
+}
+
 fn print_result(
     report: &Report<'_>,
     elapsed: &str,
@@ -120,7 +127,13 @@ fn print_result(
     } else {
         let mut layout = Layout::default();
         (layout.verbose, layout.full_timeline, layout.walkthrough) = (args.verbose, args.full, args.steps);
+        layout.nearby = is_for_person(args, output);
         output.text(&report.text(layout, wording(style)))?;
+        if (args.verbose || args.between.is_some())
+            && let Some(messages) = report.messages_text(args.between.as_ref(), style)
+        {
+            output.text(&format!("\n{messages}"))?;
+        }
     }
     if args.verbose {
         let timing =

@@ -35,6 +35,7 @@ fn record(output: &TestOutput, kind: &str) -> Json {
 
 #[test]
 fn each_warning_fails_strict_until_its_remedy_is_applied() {
+    let mut remedies = 0;
     let slow = json!({"from": "nodes", "to": "nodes", "messages": "AppendEntry", "extra": "9ms"});
     for (fields, warning, remedy) in [
         (json!({"faults": [{"at": "50ms", "lasting": "50ms", "crash": "leader"}]}), "no leader", "engine=4"),
@@ -81,7 +82,9 @@ fn each_warning_fails_strict_until_its_remedy_is_applied() {
         ),
     ] {
         let dir = scenario(&fields);
-        dir.anachron("run s.json").run().assert_code(0).assert_stderr_has(warning);
+        let output =
+            dir.anachron("run s.json").env("SHELL", "sh").run().assert_code(0).assert_stderr_has(warning);
+        remedies += crate::nearby::follow_remedies(&dir, &output);
         let catalogue = dir.anachron("catalogue s.json --strict").run().assert_code(5).stdout;
         assert!(catalogue.split_whitespace().collect::<Vec<_>>().join(" ").contains(warning), "{catalogue}");
         for command in ["run s.json --strict", "sweep s.json --seed-count 3 --strict"] {
@@ -92,6 +95,7 @@ fn each_warning_fails_strict_until_its_remedy_is_applied() {
                 .assert_stdout_has("Exercised: ");
         }
     }
+    assert_eq!(remedies, 7, "two warnings need no search, and one needs another strategy");
 }
 
 #[test]

@@ -43,6 +43,7 @@ mod matrix;
 mod memory_limits;
 mod models;
 #[cfg(target_os = "linux")]
+mod nearby;
 mod output_files;
 #[cfg(target_os = "linux")]
 mod persistence;

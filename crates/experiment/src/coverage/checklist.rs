@@ -15,6 +15,7 @@ use anachron_trace::{Activity, Idle};
 use anachron_vocabulary::{Operation, OperatorCommand, Outcome};
 use serde::{Deserialize, Serialize};
 
+use super::futility::WorkloadShape;
 use super::shortfall::{self, Shortfalls};
 use super::warnings::{self, reason_name};
 use super::{Counts, Coverage};
@@ -51,7 +52,7 @@ pub(super) struct Subject {
     pub(super) at_ns: Option<u64>,
     /// Whether the seed decides if and when it occurs.
     pub(super) is_random: bool,
-    /// The engine that runs the scenario.
+    /// The engine that runs the scenario. Earlier releases require this field and the next in a sweep file.
     pub(super) engine: u32,
     /// Whether the scenario has a recovery phase and a model that can be read.
     pub(super) can_read_keys: bool,
@@ -90,6 +91,7 @@ pub(crate) struct Checklist {
     is_about_nodes: bool,
     /// The number of clients in the scenario.
     clients: usize,
+    workload: WorkloadShape,
 }
 
 /// Returns why a subject of a drawn scenario may be idle, unless the user has chosen it.
@@ -173,7 +175,13 @@ impl Checklist {
                 || !expect.keeps.is_empty()
                 || [expect.converges, expect.progresses].contains(&Some(false))
         });
-        Self { subjects: subjects.into(), evidence, is_about_nodes, clients: scenario.clients.len() }
+        Self {
+            subjects: subjects.into(),
+            evidence,
+            is_about_nodes,
+            clients: scenario.clients.len(),
+            workload: WorkloadShape::new(scenario),
+        }
     }
 
     /// Returns the account of a run. Its random faults follow the scheduled ones.
@@ -229,10 +237,14 @@ impl Checklist {
                     Some([_, 0]) if history.records.iter().any(is_unknown) => Some(warnings::TIMED_OUT),
                     // Rejecting the release of an expired lease is correct.
                     Some([_, 0]) if name != OperationKind::Release.name() => Some(warnings::REJECTED),
-                    Some([called, succeeded]) if succeeded < called && name == OperationKind::Read.name() => {
-                        self.has_lost_reads(&history.records).then_some(warnings::NONE_AFTER_FAULT)
+                    Some([called, succeeded])
+                        if succeeded < called
+                            && name == OperationKind::Read.name()
+                            && self.has_lost_reads(&history.records) =>
+                    {
+                        Some(warnings::NONE_AFTER_FAULT)
                     }
-                    Some(_) => None,
+                    Some(_) => self.workload.futility(name, &history.records),
                 })
             }),
             Evidence::Locks => needs_operations
@@ -290,9 +302,18 @@ impl Counts {
     fn of_instances(all: impl Iterator<Item = Option<Idle>>) -> Self {
         let mut instances = [0, 0];
         let mut closest = Idle::NotStarted;
+        let mut has_late = false;
         for idle in all {
             super::add_pair(&mut instances, [1, idle.is_none().into()]);
-            closest = idle.map_or(closest, |idle| idle.max(closest));
+            match idle {
+                Some(Idle::StartedLate) => has_late = true,
+                Some(idle) => closest = closest.max(idle),
+                None => {}
+            }
+        }
+        // A late instance says nothing about why the timely ones were idle.
+        if has_late && closest == Idle::NotStarted {
+            closest = Idle::StartedLate;
         }
         Self { instances, ..Self::of_run((instances[1] == 0).then(|| reason_name(closest))) }
     }

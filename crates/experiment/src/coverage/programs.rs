@@ -131,7 +131,6 @@ impl Coverage {
             });
             let is_random = at_ns.is_none();
             let kind = if is_random { Kind::RandomFault } else { Kind::Fault };
-            // The latest engine rules out the advice to select another.
             subjects.push(Subject {
                 kind,
                 name,
@@ -204,6 +203,7 @@ impl Coverage {
                 name: name.clone(),
                 text: format!("{text}{scope}"),
                 hint: hint.clone(),
+                idle: None,
             });
         }
         warnings.extend(self.operations().filter(|&(.., succeeded)| succeeded == 0).map(|(name, ..)| {
@@ -211,6 +211,7 @@ impl Coverage {
                 name: name.to_owned(),
                 text: format!("no `{name}` succeeded"),
                 hint: "run the test for longer, and see its results with `--history FILE`".to_owned(),
+                idle: None,
             }
         }));
         warnings

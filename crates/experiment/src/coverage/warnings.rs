@@ -1,4 +1,4 @@
-//! Decides which idle subjects make a result doubtful, and says what to do about each.
+//! Decides which idle subjects make a result doubtful, and describes each.
 
 use std::fmt;
 
@@ -16,6 +16,9 @@ pub(super) const TIMED_OUT: &str = "timed-out";
 pub(super) const NONE_AFTER_FAULT: &str = "none-after-fault";
 pub(super) const REJECTED: &str = "rejected";
 pub(super) const ABANDONED: &str = "never-released";
+pub(super) const SAW_NO_UPDATE: &str = "saw-no-update";
+pub(super) const NEVER_SWAPPED: &str = "never-swapped";
+pub(super) const UNCONTENDED: &str = "uncontended";
 pub(super) const UNREAD: &str = "unread";
 pub(super) const UNCHANGED: &str = "same-run-without-it";
 
@@ -32,6 +35,23 @@ pub struct CoverageWarning {
     pub text: String,
     /// What to do about it.
     pub hint: String,
+    /// What was idle, unless the scenario's text alone shows the problem and its remedy.
+    #[serde(skip)]
+    pub(super) idle: Option<Kind>,
+}
+
+impl CoverageWarning {
+    /// Returns whether a fault or command had no effect in the run.
+    #[doc(hidden)]
+    pub fn is_about_idle_fault(&self) -> bool {
+        matches!(self.idle, Some(Kind::Fault | Kind::RandomFault | Kind::Command))
+    }
+
+    /// Returns whether operations did not succeed, or tested nothing.
+    #[doc(hidden)]
+    pub fn is_about_operations(&self) -> bool {
+        matches!(self.idle, Some(Kind::Operation | Kind::Lock | Kind::FinalReads))
+    }
 }
 
 impl fmt::Display for CoverageWarning {
@@ -64,97 +84,43 @@ pub(super) fn reason_name(idle: Idle) -> &'static str {
     }
 }
 
-/// Returns the description and the remedy for the reason why a subject was idle.
-fn explain(reason: &'static str, subject: &Subject) -> (&'static str, &'static str) {
-    let has_old_engine = subject.engine < 4;
+/// Describes the reason why a subject was idle.
+fn explain(reason: &'static str, subject: &Subject) -> &'static str {
     match reason {
-        "not-started" if subject.kind == Kind::RandomFault => (
-            "the plan generated none",
-            "shorten its `every` or `uptime`, or raise `max_down` and `max_crashed` if it stops nodes",
-        ),
-        "not-started" => ("the run ended before its start", "start it earlier, or increase `duration`"),
-        "not-triggered" => {
-            ("too few writes were acknowledged to trigger it", "lower `acknowledged`, or add writes")
+        "not-started" if subject.kind == Kind::RandomFault => "the plan generated none",
+        "not-started" => "the run ended before its start",
+        "not-triggered" => "too few writes were acknowledged to trigger it",
+        "leaderless" => "the cluster has no leader",
+        "no-leader" => "there was no leader at that time",
+        "excluded" => "the leader was not among the nodes that may crash",
+        "zero" => "its probability or delay is zero",
+        "node-down" => "the node was not running",
+        "no-input" => "its target had nothing to process",
+        "wall-clock-unread" => {
+            "no node read a wall clock that it had changed, as those of `multi-leader-wall-clock` do; timeouts and most leases \
+             depend only on the rate of a clock (`--clock-drift`)"
         }
-        "leaderless" if subject.kind == Kind::RandomFault => (
-            "the cluster has no leader",
-            "let it target any node: move it to `kinds`, or omit `leader-` in `--faults`",
-        ),
-        "leaderless" => ("the cluster has no leader", "name nodes instead of `leader` or `followers`"),
-        "no-leader" if has_old_engine => (
-            "there was no leader at that time",
-            "set `\"engine\": 4` in the file or pass `--set engine=4`, in which it waits for a leader",
-        ),
-        "no-leader" => {
-            ("there was no leader at that time", "move it to a time with a leader, or name a node")
+        "clocks-unread" => "its node neither read a clock nor had a timer, as those of `raft-lease` do",
+        "no-disk-access" => "the node did not use its disk",
+        "no-restart" => "the node did not restart, and so never read its disk",
+        "no-message" => "no message for a running receiver used its links",
+        "no-such-message" => "no message of that type used its links",
+        "chance" => "it spared every message",
+        "not-leader" => "it did not reach a leader",
+        "unsupported" => {
+            "the strategy does not support it; `single-leader` and `multi-paxos` support only `promote`, and `raft` supports \
+             every command"
         }
-        "excluded" => ("the leader was not among the nodes that may crash", "raise `fault_plan.max_crashed`"),
-        "zero" => ("its probability or delay is zero", "raise it"),
-        "node-down" => ("the node was not running", "choose another node or time"),
-        "no-input" => ("its target had nothing to process", "make it last longer, or choose another target"),
-        "wall-clock-unread" => (
-            "no node read a wall clock that it had changed",
-            "use a strategy that does, such as `multi-leader-wall-clock`; timeouts and most leases depend only on the rate of a clock, \
-             which `--clock-drift` changes",
-        ),
-        "clocks-unread" => (
-            "its node neither read a clock nor had a timer",
-            "use a strategy that depends on time, such as `raft-lease`",
-        ),
-        "no-disk-access" => {
-            ("the node did not use its disk", "make it overlap a write that the node stores on disk")
-        }
-        "no-restart" => (
-            "the node did not restart, and so never read its disk",
-            "crash and restart the node during the fault",
-        ),
-        "no-message" => {
-            ("no message for a running receiver used its links", "make it last longer, or choose other links")
-        }
-        "no-such-message" => ("no message of that type used its links", "check the type and the links"),
-        "chance" => ("it spared every message", "raise its probability, or make it last longer"),
-        "not-leader" => {
-            ("it did not reach a leader", "send it at a time with a leader, and without `send_to`")
-        }
-        "unsupported" => (
-            "the strategy does not support it",
-            "`single-leader` and `multi-paxos` support only `promote`, and `raft` supports every command",
-        ),
-        "too-late" if has_old_engine && subject.can_read_keys => (
-            "it first acted after the last operation had ended",
-            "start it earlier, or set `\"engine\": 4` in the file or pass `--set engine=4`, which reads every key after recovery",
-        ),
-        "too-late" => (
-            "it first acted after the last operation had ended",
-            "start it earlier, or add operations after it",
-        ),
-        NEVER_CALLED => ("it was never called", "increase `duration`, or keep its client running"),
-        TIMED_OUT | NONE_AFTER_FAULT if has_old_engine && subject.name == "read" => (
-            "the calls timed out or failed",
-            "set `\"engine\": 4` in the file or pass `--set engine=4`, which retries reads and reads every key after recovery, or set the client's \
-             `retry.after_timeout` to `same-request`; a retry reaches another node only if the client's `node` is not fixed",
-        ),
-        TIMED_OUT | NONE_AFTER_FAULT => (
-            "the calls timed out or failed",
-            "raise the client's `timeout`, or let it try other nodes, with `node` set to `leader` and \
-             `retry.after_timeout` to `same-request`",
-        ),
-        UNREAD => (
-            "the cluster did not respond after recovery",
-            "raise `recovery.settle`, or the strategy's timeouts if the network is slow",
-        ),
-        REJECTED => (
-            "every call was rejected",
-            "if it needs a leader, call it after the election, from a client whose `node` is `leader`",
-        ),
-        ABANDONED if has_old_engine => (
-            "all later acquires failed",
-            "set `\"engine\": 4` in the file or pass `--set engine=4`, in which generated clients repeat a release that has timed out",
-        ),
-        ABANDONED => {
-            ("all later acquires failed", "release it, or use a strategy with leases, such as `lease-lock`")
-        }
-        other => super::programs::explain(other).unwrap_or((other, "choose another node or time")),
+        "too-late" => "it did not act before the last operation had ended",
+        NEVER_CALLED => "it was never called",
+        TIMED_OUT | NONE_AFTER_FAULT => "the calls timed out or failed",
+        SAW_NO_UPDATE => "each one used another key, or ended before the first update",
+        NEVER_SWAPPED => "the expected value never matched",
+        UNCONTENDED => "the other calls timed out",
+        UNREAD => "the cluster did not respond after recovery",
+        REJECTED => "every call was rejected",
+        ABANDONED => "all later acquires failed",
+        other => other,
     }
 }
 
@@ -191,25 +157,21 @@ impl Coverage {
     pub fn warnings(&self) -> Vec<CoverageWarning> {
         let mut warnings = Vec::new();
         for (subject, counts) in self.entries().filter(|(subject, _)| subject.allowed.is_none()) {
-            let defect = subject
-                .defect
-                .clone()
-                .into_iter()
-                .chain(counts.shortfalls.defect())
-                .map(|(problem, hint)| (format!("{} {problem}", subject.title()), hint));
-            let problems = defect.chain(self.describe_idleness(subject, counts));
-            warnings.extend(problems.map(|(text, hint)| CoverageWarning {
+            let defects = subject.defect.clone().into_iter().chain(counts.shortfalls.defect());
+            warnings.extend(defects.map(|(problem, hint)| CoverageWarning {
                 name: subject.name.clone(),
-                text,
+                text: format!("{} {problem}", subject.title()),
                 hint,
+                idle: None,
             }));
+            warnings.extend(self.describe_idleness(subject, counts));
         }
         warnings.extend(self.program_warnings());
         warnings
     }
 
-    /// Returns the problem and its remedy, if a subject was idle too often.
-    fn describe_idleness(&self, subject: &Subject, counts: &Counts) -> Option<(String, String)> {
+    /// Returns a warning if a subject was idle too often.
+    fn describe_idleness(&self, subject: &Subject, counts: &Counts) -> Option<CoverageWarning> {
         let reason = if self.programs.is_some() && subject.is_random {
             self.doubt_of_random_fault(counts)?
         } else {
@@ -220,6 +182,9 @@ impl Coverage {
             Kind::Operation if reason == NONE_AFTER_FAULT => {
                 "no `read` succeeded after a fault or command".to_owned()
             }
+            Kind::Operation if reason == SAW_NO_UPDATE => "no `read` could see an update".to_owned(),
+            Kind::Operation if reason == NEVER_SWAPPED => "no `cas` changed a value".to_owned(),
+            Kind::Operation if reason == UNCONTENDED => "only one client's `acquire` got a result".to_owned(),
             Kind::Operation => format!("no `{}` succeeded", subject.name),
             Kind::FinalReads => "some of the `final_reads` did not succeed".to_owned(),
             Kind::Lock => "a lock was never released".to_owned(),
@@ -233,13 +198,30 @@ impl Coverage {
         } else {
             String::new()
         };
-        let (cause, hint) = explain(reason, subject);
-        let mut hint = hint.to_owned();
+        let hint = if self.programs.is_some() {
+            "if that is intended, a scenario can accept it in `allow_idle`"
+        } else {
+            "`anachron run` searches for a remedy; a scenario can also accept this in `allow_idle`"
+        };
+        let (cause, hint) =
+            super::programs::explain(reason).unwrap_or_else(|| (explain(reason, subject), hint));
+        let mut text = format!("{problem}{runs}: {cause}");
         if reason == reason_name(Idle::NoSuchMessage) && !self.message_types.is_empty() {
-            let types: Vec<&str> = self.message_types.iter().map(String::as_str).collect();
-            hint = format!("{hint}; the nodes sent `{}`", types.join("`, `"));
+            let types: Vec<&str> = self.message_types().collect();
+            text = format!("{text}; the nodes sent `{}`", types.join("`, `"));
         }
-        Some((format!("{problem}{runs}: {cause}"), hint))
+        Some(CoverageWarning {
+            name: subject.name.clone(),
+            text,
+            hint: hint.to_owned(),
+            idle: Some(subject.kind),
+        })
+    }
+
+    /// Returns the types of message that nodes sent while a fault was waiting for another type.
+    #[doc(hidden)]
+    pub fn message_types(&self) -> impl Iterator<Item = &str> {
+        self.message_types.iter().map(String::as_str)
     }
 
     /// Returns whether a subject that was mostly idle for `reason` deserves a warning, and not only a count.

@@ -36,7 +36,7 @@ impl Phrases<'_> {
     }
 
     /// Describes the command in a log entry: `write x=5`.
-    pub(super) fn entry(&self, datum: &Datum) -> String {
+    pub(crate) fn entry(&self, datum: &Datum) -> String {
         let (Datum::Entry(entry), false) = (datum, self.is_exact) else { return self.datum(datum) };
         let names = self.trace.names();
         let record = entry.command.request().and_then(|request| self.trace.requests.get(&request));
