@@ -49,6 +49,8 @@ const COMMANDS: [Kind; 4] = [Kind::Promote, Kind::PromoteRepeatedly, Kind::Trans
 enum Theme {
     /// Recovery from any faults, as in the full generator.
     Faults,
+    /// Every request of a burst is answered without a retry, and the leader stays while the cluster is idle.
+    NoFaults,
     /// A leader is replaced as early as possible, while it can still serve clients.
     Takeover,
     /// A node receives the messages of its previous boot or term.
@@ -98,12 +100,13 @@ impl Chaos<'_> {
             Theme::Echoes => self.add_echoes(&mut draft),
             Theme::Takeover => self.add_takeovers(&mut draft),
             Theme::Faults | Theme::PatientClients | Theme::BareQuorum => self.add_faults(&mut draft, theme),
-            Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
+            Theme::NoFaults | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
                 self.make_steady(&mut draft);
             }
         }
         match theme {
             Theme::Faults => self.vary_workload(&mut draft),
+            Theme::NoFaults => liveness::add_burst(&mut draft),
             Theme::PatientClients => self.add_patience(&mut draft),
             Theme::FlakyFollower => self.add_flaky_follower(&mut draft),
             Theme::SlowRecovery => self.add_slow_recovery(&mut draft),
@@ -123,7 +126,8 @@ impl Chaos<'_> {
 
     fn sample_theme(&self, rng: &mut Rng) -> Theme {
         let theme = rng.choose(&[
-            (Theme::Faults, 64),
+            (Theme::Faults, 62),
+            (Theme::NoFaults, 2),
             (Theme::Echoes, 5),
             (Theme::Takeover, 5),
             (Theme::PatientClients, 6),
@@ -281,7 +285,11 @@ impl Chaos<'_> {
         let mut fixed = self.given.map(Given::options).unwrap_or_default();
         if matches!(
             theme,
-            Theme::Takeover | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration
+            Theme::NoFaults
+                | Theme::Takeover
+                | Theme::FlakyFollower
+                | Theme::SlowRecovery
+                | Theme::Reconfiguration
         ) {
             // These runs assume that the first node leads, as it does by default.
             fixed.push("initial_leader".to_owned());

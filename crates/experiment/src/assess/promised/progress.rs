@@ -79,7 +79,7 @@ fn pending_operation(environment: &Environment, run: &Run, faults_end: VirtualTi
         "completion",
         call,
         format!(
-            "the {} that {client} called at {call} never ends, although the faults end at {faults_end}",
+            "the {} that {client} called at {call} never ends, although there is no fault after {faults_end}",
             pending.operation.name()
         ),
     ))

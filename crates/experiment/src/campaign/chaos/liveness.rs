@@ -361,6 +361,28 @@ impl Chaos<'_> {
     }
 }
 
+/// Sends a burst of requests to every node, and then leaves the cluster idle.
+///
+/// A client's retry would mask a missing response, and its traffic a missing heartbeat.
+pub(super) fn add_burst(draft: &mut Draft) {
+    const OPERATIONS: u64 = 12;
+    let length = draft.rng(Stream::Liveness).millis(10, 200);
+    let scenario = &mut draft.scenario;
+    let mut nodes: Vec<NodeId> = scenario.node_ids().collect();
+    for client in &mut scenario.clients {
+        client.timeout = VirtualDuration::secs(60);
+        client.choice = NodeChoice::RoundRobin(nodes.clone());
+        nodes.rotate_left(1);
+        if let Workload::Generated(workload) = &mut client.workload {
+            workload.start = STARTUP;
+            clients::spread(workload, OPERATIONS, length);
+        }
+    }
+    draft.window.end = STARTUP + FAILOVER;
+    scenario.duration = (draft.window.end + RECOVERY).since(VirtualTime::ZERO);
+    draft.checks.push(Check::Completion);
+}
+
 /// Changes the members several times, always keeping the first node.
 pub(super) fn add_reconfigurations(draft: &mut Draft) {
     const VOTER_PERCENT: u64 = 50;
