@@ -9,12 +9,12 @@
 //! All counts are sums, so the account does not depend on how the runs were split into threads or shards.
 
 mod checklist;
-mod futility;
 mod named;
 mod observer;
 mod programs;
 mod report;
 mod shortfall;
+mod vacuity;
 mod warnings;
 
 use std::collections::BTreeSet;

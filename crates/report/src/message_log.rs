@@ -65,7 +65,7 @@ fn messages(phrases: &Phrases<'_>, interval: &RangeInclusive<VirtualTime>, is_ov
         if !interval.contains(&message.sent) {
             continue;
         }
-        if is_overview && (listed == MAX_MESSAGES || phrases.is_background(message)) {
+        if is_overview && (listed == MAX_MESSAGES || is_heartbeat(phrases, message)) {
             omitted += 1;
             continue;
         }
@@ -81,6 +81,12 @@ fn messages(phrases: &Phrases<'_>, interval: &RangeInclusive<VirtualTime>, is_ov
         text += "  None\n";
     }
     text
+}
+
+/// Returns whether a message is a heartbeat or the response to one.
+fn is_heartbeat(phrases: &Phrases<'_>, message: &Message<'_>) -> bool {
+    let trigger = phrases.trace.trigger(message).map(|index| &phrases.trace.messages.all[index]);
+    phrases.is_background(message) && trigger.is_none_or(|trigger| phrases.is_background(trigger))
 }
 
 fn is_queued_behind(message: &Message<'_>, head: &Message<'_>) -> bool {

@@ -18,7 +18,11 @@ impl ReportInput<'_> {
             let record = self.history.record(id);
             let client = phrases.shorten(self.history.client_name(record.client));
             let time = phrases.time(virtual_time(record.call.0));
-            format!("{client}'s {} at {time} {}", record.operation.name(), fate(&phrases, id, record))
+            format!(
+                "{client}'s {} at {time} {}",
+                record.operation.name(),
+                describe_ending(&phrases, id, record)
+            )
         });
         clauses.collect()
     }
@@ -45,7 +49,7 @@ impl ReportInput<'_> {
 }
 
 /// Describes how an operation ended, and what happened to its last request.
-fn fate(phrases: &Phrases<'_>, id: OperationId, record: &Record) -> String {
+fn describe_ending(phrases: &Phrases<'_>, id: OperationId, record: &Record) -> String {
     let client = Endpoint::Client(record.client);
     let messages = phrases.trace.messages.all.iter().filter(|message| message.operations.contains(&id));
     let ending = match (&record.outcome, record.end) {
@@ -73,7 +77,9 @@ fn obstacle(
         (_, Some(reply)) if matches!(reply.delivery, Delivery::Lost { .. }) => {
             format!("{node}'s reply was lost")
         }
-        (_, Some(reply)) if reply.ended() > end => format!("{node} did not reply in time"),
+        (Delivery::Delivered { at, .. }, _) if at > end => format!("it ended before it reached {node}"),
+        (_, Some(reply)) if reply.sent > end => format!("{node} had not replied"),
+        (_, Some(reply)) if reply.ended() > end => format!("it ended before {node}'s reply arrived"),
         (_, Some(reply)) if reply.summary.kind == "refused" => format!("{node} rejected it"),
         (_, Some(reply)) if reply.summary.kind == "unknown" => format!("{node} did not know its outcome"),
         (_, Some(_)) => format!("{node} replied"),

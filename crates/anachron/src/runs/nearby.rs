@@ -62,7 +62,7 @@ pub(super) struct Neighbourhood {
     tried: u64,
     failure: Option<Found>,
     /// The edit with which some operation succeeds, if none did.
-    revival: Option<Found>,
+    first_success: Option<Found>,
     /// The warnings that were examined, each with its remedy.
     remedies: Vec<(CoverageWarning, Option<Found>)>,
 }
@@ -76,7 +76,7 @@ impl Report<'_> {
         let mut search = Search::new(self)?;
         let mut found = Neighbourhood::default();
         if self.status() == Status::Empty {
-            found.revival = search.find_remedy(&TOWARDS_SUCCESS, Goal::Success);
+            found.first_success = search.find_remedy(&TOWARDS_SUCCESS, Goal::Success);
         }
         for warning in self.warnings().into_iter().filter(needs_remedy).take(MAX_REMEDIES) {
             let order: &[Kind] =
@@ -104,8 +104,8 @@ impl Report<'_> {
 
     /// Renders the nearest failure as a sentence and a command, or else the number of scripts that were tried.
     pub(super) fn nearby_text(&self, style: Style) -> String {
-        let Neighbourhood { tried, failure, revival, .. } = self.neighbourhood();
-        let Some(found) = failure.as_ref().or(revival.as_ref()) else {
+        let Neighbourhood { tried, failure, first_success, .. } = self.neighbourhood();
+        let Some(found) = failure.as_ref().or(first_success.as_ref()) else {
             if *tried == 0 || self.status() != Status::Pass {
                 return String::new();
             }

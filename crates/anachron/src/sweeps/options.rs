@@ -130,4 +130,7 @@ pub enum StopAt {
     /// The first run that does not pass, for any reason.
     #[serde(rename = "no-pass")]
     Failure,
+    /// The first run of a chaos sweep that breaks a guarantee of its own configuration.
+    #[serde(rename = "broken-guarantee")]
+    BrokenGuarantee,
 }

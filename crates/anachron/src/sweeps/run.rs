@@ -370,6 +370,7 @@ impl Sweep {
             progress.is_complete = records.iter().any(|record| match header.stop_at {
                 Some(StopAt::Violation) => record.is_violation(),
                 Some(StopAt::Failure) => !record.passed,
+                Some(StopAt::BrokenGuarantee) => entries.iter().any(|entry| entry.cause.is_some()),
                 None => false,
             });
             save_result = appender.as_mut().map_or(Ok(()), |appender| appender.add(&records, progress));

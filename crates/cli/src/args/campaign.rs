@@ -27,7 +27,8 @@ Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
 pub(crate) struct CampaignArgs {
     /// Modes to test (see `anachron list --modes`) [default: all whose guarantee can be checked]
     ///
-    /// With `--chaos`, a scenario may take their place.
+    /// With `--chaos`, a scenario or strategies may take their place. Then, or with the experiment's flags, the output is that of
+    /// `sweep`, and no failure is shrunk.
     #[arg(value_name = "MODE")]
     pub mode: Vec<OsString>,
     /// The flags that `--chaos` holds fixed.

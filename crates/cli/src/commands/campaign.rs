@@ -1,12 +1,12 @@
 //! `anachron campaign`: tests each mode's guarantee under random faults.
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::path::Path;
 use std::time::Instant;
 
 use anachron::scenarios::{Flags, built_in};
-use anachron::studies::{CampaignOptions, Generator, Status};
-use anachron::sweeps::Sweep;
+use anachron::studies::{CampaignOptions, Generator, Severity, Status};
+use anachron::sweeps::{StopAt, Sweep};
 
 use crate::args::CampaignArgs;
 use crate::exit::{CliError, Context, Exit};
@@ -22,11 +22,17 @@ const DEFAULT_CASES: &str = "failures";
 pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit, CliError> {
     let modes = study::evaluator().modes_named(&args.mode);
     let scenario = match &args.mode[..] {
-        [name] if modes.is_err() && args.chaos.is_set() && is_scenario(name) => Some(name.as_os_str()),
+        [name] if modes.is_err() && is_scenario(name) => Some(name.as_os_str()),
         _ => None,
     };
-    if scenario.is_some() || !args.set.is_empty() || args.flags.to_flags() != Flags::default() {
-        return around_settings(scenario, args, output);
+    let is_strategy = |name: &OsString| Flags::is_strategy(&name.to_string_lossy(), crate::strategies());
+    let names_strategies = modes.is_err() && args.chaos.is_set() && args.mode.iter().all(is_strategy);
+    if scenario.is_some()
+        || names_strategies
+        || !args.set.is_empty()
+        || args.flags.to_flags() != Flags::default()
+    {
+        return campaign_with_settings(scenario, args, output);
     }
     let mut modes = modes?;
     if modes.is_empty() {
@@ -70,14 +76,14 @@ fn is_scenario(name: &OsStr) -> bool {
 }
 
 /// Runs a chaos sweep around the user's scenario or flags, in which only a broken guarantee is a failure.
-fn around_settings(
+fn campaign_with_settings(
     scenario: Option<&OsStr>,
     args: &CampaignArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     if !args.chaos.is_set() {
         return Err(
-            CliError::usage("only a chaos campaign can hold settings fixed").with_hint("add `--chaos`")
+            CliError::usage("only a chaos campaign takes a scenario or its flags").with_hint("add `--chaos`")
         );
     }
     if args.all || args.cases.is_some() || args.report.is_some() {
@@ -88,11 +94,14 @@ fn around_settings(
     }
     let mut flags = args.flags.to_flags();
     let source = if let Some(name) = scenario {
-        source::open(name, output.style)?.with_flags(&flags, &args.set)?
+        source::open_or_build(Some(name), &args.flags, &args.chaos, output.style)?
+            .0
+            .with_flags(&flags, &args.set)?
     } else {
         flags.strategies.extend(args.mode.iter().map(|mode| mode.to_string_lossy().into_owned()));
         if flags.strategies.is_empty() {
-            flags.strategies.push("all".to_owned());
+            return Err(CliError::usage("these flags need a mode or a scenario")
+                .with_hint("for example, `anachron campaign raft --chaos --nodes 5`"));
         }
         let mut source = flags.to_source(crate::strategies())?;
         source.executable = source::executable(output.style);
@@ -100,6 +109,7 @@ fn around_settings(
     };
     let mut options = args.search.options(args.seeds.selected())?;
     options.chaos = true;
+    options.stop_at = options.stop_at.map(|_| StopAt::BrokenGuarantee);
     options.injected_bugs.extend(args.bug.clone());
     options.limits = args.budget.limits();
     // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
@@ -113,6 +123,10 @@ fn around_settings(
     if results.is_interrupted() {
         return Ok(Exit::Interrupted);
     }
+    let severity = results.severity_of_guarantees();
+    if severity == Severity::Pass {
+        output.line(&format!("{} Every guarantee held.", output.style.verdict(true)))?;
+    }
     let [shard, _] = Context::of_search(&results);
-    Ok(Exit::of(results.severity_of_guarantees(), &[shard, Some(Context::Campaign)]))
+    Ok(Exit::of(severity, &[shard, Some(Context::Campaign)]))
 }

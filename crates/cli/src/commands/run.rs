@@ -81,8 +81,10 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     print_result(&report, &format_elapsed(start.elapsed()), args, output)?;
     metrics::print_for_run(report.experiment(), &report.run().trial, &metrics, output)?;
     output.flush()?;
-    let warnings =
-        if is_for_person(args, output) { report.warnings_with_remedies(style) } else { report.warnings() };
+    let warnings = match output.format {
+        Format::Human => report.warnings_with_remedies(style),
+        Format::Jsonl => report.warnings(),
+    };
     warnings_text("", &warnings).lines().for_each(note);
     print_extra_checks(&report, args, output)?;
     let written = write_files(&report, files, args);
@@ -109,11 +111,6 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     Ok(exit.strict(args.strict, report.warnings().is_empty()))
 }
 
-/// Returns whether the output deserves a search of the run's neighbourhood. A caller with `--expect` wants only the exit code.
-fn is_for_person(args: &RunArgs, output: &Output) -> bool {
-    !matches!(output.format, Format::Jsonl) && args.expect.is_none()
-}
-
 fn print_result(
     report: &Report<'_>,
     elapsed: &str,
@@ -127,7 +124,8 @@ fn print_result(
     } else {
         let mut layout = Layout::default();
         (layout.verbose, layout.full_timeline, layout.walkthrough) = (args.verbose, args.full, args.steps);
-        layout.nearby = is_for_person(args, output);
+        // A caller with `--expect` wants the exit code.
+        layout.nearby = args.expect.is_none();
         output.text(&report.text(layout, wording(style)))?;
         if (args.verbose || args.between.is_some())
             && let Some(messages) = report.messages_text(args.between.as_ref(), style)

@@ -269,7 +269,10 @@ fn a_restarted_master_keeps_a_live_member_of_the_chain() {
 #[test]
 fn campaign_holds_flags_and_files_fixed_and_permits_weak_histories() {
     anachron("sweep --strategy lamport --chaos --nodes 3 --seed-count 8").run().assert_code(1);
-    anachron("campaign lamport --chaos --nodes 3 --seed-count 8").run().assert_code(0);
+    anachron("campaign lamport --chaos --nodes 3 --seed-count 8 --fail-fast")
+        .run()
+        .assert_code(0)
+        .assert_stdout_has("of 8 runs");
     anachron("campaign lamport --nodes 3").run().assert_code(2).assert_stderr_has("add `--chaos`");
     let dir = TestDir::new();
     dir.write(
@@ -287,6 +290,8 @@ fn campaign_holds_flags_and_files_fixed_and_permits_weak_histories() {
 fn linearizable_strategy_must_converge_without_chaos_but_may_be_slow() {
     anachron("sweep --strategy raft --inject-bug raft-no-no-op --seeds 10..11").run().assert_code(6);
     anachron("sweep --strategy raft --seeds 10..11").run().assert_code(0);
+    let delay = r#"faults=[{"at":"0ms","until":"200ms","slow-link":{"from":"n1","to":"n3","extra":"90s"}}]"#;
+    anachron("run --strategy raft --faults none --set").arg(delay).run().assert_code(0);
     // In this run, a follower needs longer than `recovery.settle`.
     anachron("run --strategy raft --loss 0.3 --seed 53 -v")
         .run()

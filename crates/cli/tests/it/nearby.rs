@@ -224,3 +224,20 @@ fn spoiled_scripts_fail_again_but_not_under_raft() {
     assert!(spoiled >= 50 / stride && remedies >= 15 / stride && raft_variants >= 10 / stride);
     assert!(found * 10 >= spoiled * 9);
 }
+
+#[test]
+fn strict_accepts_scripts_that_test_something_without_a_later_read() {
+    let read_then =
+        |update: Json| json!([{"name": "A", "operations": [{"at": "10ms", "f": "read"}, update]}]);
+    let acquire = |name, at| json!({"name": name, "operations": [{"at": at, "f": "acquire"}]});
+    for file in [
+        json!({"strategy": "sync", "initial": 0, "clients": read_then(json!({"f": "cas", "arg": [0, 1]}))}),
+        json!({"strategy": "sync", "engine": 4, "clients": read_then(json!({"f": "write", "arg": 1}))}),
+        json!({
+            "strategy": "lease-lock", "engine": 4, "cluster": {"nodes": 6},
+            "clients": [acquire("A", "500ms"), acquire("B", "2s")], "faults": [{"at": "1s", "crash": "n3"}],
+        }),
+    ] {
+        run(&scenario(&file), "--strict --output jsonl").assert_code(0);
+    }
+}

@@ -15,8 +15,8 @@ use anachron_trace::{Activity, Idle};
 use anachron_vocabulary::{Operation, OperatorCommand, Outcome};
 use serde::{Deserialize, Serialize};
 
-use super::futility::WorkloadShape;
 use super::shortfall::{self, Shortfalls};
+use super::vacuity::WorkloadShape;
 use super::warnings::{self, reason_name};
 use super::{Counts, Coverage};
 use crate::RunResult;
@@ -180,7 +180,7 @@ impl Checklist {
             evidence,
             is_about_nodes,
             clients: scenario.clients.len(),
-            workload: WorkloadShape::new(scenario),
+            workload: WorkloadShape::new(scenario, variant),
         }
     }
 
@@ -244,7 +244,7 @@ impl Checklist {
                     {
                         Some(warnings::NONE_AFTER_FAULT)
                     }
-                    Some(_) => self.workload.futility(name, &history.records),
+                    Some(_) => self.workload.vacuity(name, &history.records),
                 })
             }),
             Evidence::Locks => needs_operations

@@ -97,10 +97,12 @@ fn explain(reason: &'static str, subject: &Subject) -> &'static str {
         "node-down" => "the node was not running",
         "no-input" => "its target had nothing to process",
         "wall-clock-unread" => {
-            "no node read a wall clock that it had changed, as those of `multi-leader-wall-clock` do; timeouts and most leases \
+            "no node read a wall clock that it had changed; `multi-leader-wall-clock` reads one, but timeouts and most leases \
              depend only on the rate of a clock (`--clock-drift`)"
         }
-        "clocks-unread" => "its node neither read a clock nor had a timer, as those of `raft-lease` do",
+        "clocks-unread" => {
+            "its node neither read a clock nor had a timer; `raft-lease`, for example, has both"
+        }
         "no-disk-access" => "the node did not use its disk",
         "no-restart" => "the node did not restart, and so never read its disk",
         "no-message" => "no message for a running receiver used its links",
@@ -201,7 +203,7 @@ impl Coverage {
         let hint = if self.programs.is_some() {
             "if that is intended, a scenario can accept it in `allow_idle`"
         } else {
-            "`anachron run` searches for a remedy; a scenario can also accept this in `allow_idle`"
+            "the text output of `anachron run` may have a remedy; `allow_idle` accepts the warning"
         };
         let (cause, hint) =
             super::programs::explain(reason).unwrap_or_else(|| (explain(reason, subject), hint));

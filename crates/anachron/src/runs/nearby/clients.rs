@@ -59,7 +59,13 @@ impl Script {
         items(&self.file["clients"]).filter_map(|(index, fields)| {
             let name = fields["name"].as_str()?;
             let is_group = self.scenario.clients.iter().all(|client| client.name != name);
-            let is_member = |other: &str| other == name || is_group && other.starts_with(name);
+            let is_member = |other: &str| {
+                other == name
+                    || is_group
+                        && other
+                            .strip_prefix(name)
+                            .is_some_and(|number| !number.contains(char::is_alphabetic))
+            };
             let selector =
                 if name.contains(['.', '[', ']', '=', '*']) { index.to_string() } else { name.to_owned() };
             let records = self.history.records.iter();
@@ -79,7 +85,7 @@ impl Script {
         let mut edits = Vec::new();
         for client in self.clients() {
             let Client { name, path, .. } = &client;
-            let is_safe = self.traits.tolerates_retries
+            let is_safe = self.strategy.tolerates_retries
                 || client.records.iter().all(|record| record.operation.is_read());
             let has_timed_out = client.has_outcome(&Outcome::Unknown);
             let attempts = format!("{path}.retry.attempts");
@@ -153,6 +159,10 @@ impl Script {
     /// Returns the edits that let operations meet: on the same key, or at the value that a compare-and-set expects.
     pub(super) fn other_data(&self) -> Vec<Edit> {
         let mut edits = Vec::new();
+        // A read that picks one sibling hides a conflict.
+        if self.strategy.hides_siblings {
+            edits.extend(self.set_option("reads return all siblings", "siblings", "all"));
+        }
         let keys: BTreeSet<&str> = self.scenario.keys.iter().map(String::as_str).collect();
         for client in self.clients() {
             let has_mismatch = client.has_outcome(&Outcome::Ok(Reply::Answer(false)));

@@ -47,7 +47,8 @@ pub(super) enum Kind {
 #[derive(Clone, Default)]
 pub(super) struct Edit {
     pub(super) kind: Kind,
-    /// Its position among the alternatives for the same subject, of which the nearest is the first.
+    /// Its position among the alternatives for the same subject, of which the nearest is the first. A generator may skip
+    /// positions, so that the likelier edits of other subjects come first.
     pub(super) rank: usize,
     /// The words that follow "if": `Bob retries`.
     pub(super) clause: String,
@@ -93,8 +94,8 @@ impl Edit {
 }
 
 /// What all neighbours have in common: the strategy, what it tolerates, and what the original run has shown of it.
-#[allow(clippy::struct_excessive_bools)] // the traits are independent
-pub(super) struct Traits {
+#[allow(clippy::struct_excessive_bools)] // the facts are independent
+pub(super) struct StrategyFacts {
     pub(super) entry: &'static StrategyEntry,
     /// The path of the strategy's options.
     pub(super) options: String,
@@ -104,12 +105,13 @@ pub(super) struct Traits {
     pub(super) tolerates_crashes: bool,
     /// Whether its guarantee is free of timing assumptions.
     pub(super) tolerates_delays: bool,
+    pub(super) hides_siblings: bool,
     /// The times at which a node became leader.
     pub(super) elections: Vec<u64>,
     pub(super) message_types: Vec<String>,
 }
 
-impl Traits {
+impl StrategyFacts {
     pub(super) fn new(report: &Report<'_>) -> Option<Self> {
         let source = report.source();
         let variant = report.variant();
@@ -144,6 +146,11 @@ impl Traits {
             tolerates_retries: modes.iter().all(|mode| mode.retries == Retries::SameRequest),
             tolerates_crashes: !assumes_timing && modes.iter().all(|mode| mode.crashes == Crashes::Restart),
             tolerates_delays: !assumes_timing,
+            hides_siblings: variant
+                .strategy
+                .options
+                .get("siblings")
+                .is_some_and(|siblings| siblings == "one"),
             elections,
             message_types: report.coverage.message_types().map(str::to_owned).collect(),
         })
@@ -156,7 +163,7 @@ pub(super) struct Script {
     pub(super) file: Json,
     pub(super) scenario: Scenario,
     pub(super) history: History,
-    pub(super) traits: Rc<Traits>,
+    pub(super) strategy: Rc<StrategyFacts>,
 }
 
 impl Script {
@@ -199,7 +206,7 @@ impl Script {
         let commands = scenario.operator_for(&scenario.variants[0]).iter().map(|action| action.at);
         let mut events: Vec<u64> = operations.map(|time| time.0.unsigned_abs()).collect();
         events.extend(faults.chain(commands).map(|time| time.0));
-        events.extend(self.traits.elections.iter().filter(|&&time| time < scenario.duration.0));
+        events.extend(self.strategy.elections.iter().filter(|&&time| time < scenario.duration.0));
         events.extend([0, scenario.duration.0]);
         events.sort_unstable();
         events.dedup();

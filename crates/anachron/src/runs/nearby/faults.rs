@@ -56,8 +56,8 @@ fn events<'s>(path: &str, list: &'s Json) -> Vec<Event<'s>> {
     let events = items(list).filter_map(|(index, fields)| {
         let kind = fields.as_object()?.keys().find(|field| !COMMON_FIELDS.contains(&field.as_str()))?;
         let is_unique = items(list).filter(|(_, other)| other.get(kind).is_some()).count() == 1;
-        let time = fields["at"].as_str().map(|at| format!(" at {at}")).unwrap_or_default();
-        let title = format!("the `{kind}`{}", if is_unique { "" } else { &time });
+        let title =
+            if is_unique { format!("the `{kind}`") } else { format!("the `{kind}` in `{path}.{index}`") };
         Some(Event { title, path: format!("{path}.{index}"), fields, kind })
     });
     events.collect()
@@ -93,7 +93,16 @@ impl Script {
             }
             edits.push(edit.ranked(rank));
         }
-        let Some(end) = end else { return edits };
+        let Some(end) = end else {
+            let calls = self.history.records.iter().skip(1).map(|record| record.call.0.unsigned_abs());
+            let ends = calls.filter(|&call| {
+                path.starts_with("faults") && call > start && call < self.scenario.duration.0
+            });
+            edits.extend(ends.map(time_text).enumerate().map(|(rank, time)| {
+                Edit::new(format!("{title} ends at {time}"), format!("{path}.until"), time).ranked(rank)
+            }));
+            return edits;
+        };
         let last = self.scenario.duration.0.saturating_sub(MILLISECOND);
         let mut ends = self.other_times(end.at);
         ends.insert(ends.len().min(2), last);
@@ -111,7 +120,7 @@ impl Script {
             let values: Vec<Json> = match name.as_str() {
                 name if DELAYS.contains(&name) => longer(current),
                 name if PROBABILITIES.contains(&name) => vec![json!(0.5), json!(1)],
-                "messages" => self.traits.message_types.iter().map(|name| json!(name)).collect(),
+                "messages" => self.strategy.message_types.iter().map(|name| json!(name)).collect(),
                 _ => continue,
             };
             edits.extend(values.into_iter().filter(|value| value != current).enumerate().map(
@@ -151,7 +160,7 @@ impl Script {
             "initial_leader",
             &nodes[0],
         ));
-        if self.traits.elections.is_empty() {
+        if self.strategy.elections.is_empty() {
             return edits;
         }
         let (path, commands) = self.commands();
@@ -179,20 +188,31 @@ impl Script {
                     format!("{node} is cut off at {before}"),
                     json!({"at": before, "partition": [[node], ["rest"]]}),
                 );
-                if self.traits.tolerates_crashes {
+                if self.strategy.tolerates_crashes {
                     add(
                         format!("{node} restarts at {after}"),
                         json!({"at": after, "lasting": "1ms", "crash": node}),
                     );
                     add(format!("{node} crashes at {after}"), json!({"at": after, "crash": node}));
                 }
-                if self.traits.tolerates_delays && rank == 0 {
+                if self.strategy.tolerates_delays && rank == 0 {
                     let fault = json!({"at": "0ms", "clock-step": {"nodes": node, "by": "10s"}});
                     add(format!("{node}'s clock is 10s ahead"), fault);
                 }
             }
-            if self.traits.tolerates_delays && self.scenario.model == Model::Mutex {
+            if self.strategy.tolerates_delays && self.scenario.model == Model::Mutex {
                 add(format!("{client} pauses at {after}"), json!({"at": after, "pause": client}));
+            }
+        }
+        // Some faults of a disk show only when its node restarts.
+        for scheduled in &self.scenario.faults {
+            if self.strategy.tolerates_crashes
+                && let [node] = scheduled.fault.nodes()[..]
+            {
+                let node = self.scenario.node_name(node);
+                let at = time_text(scheduled.at.0 + MILLISECOND);
+                let fault = json!({"at": at, "lasting": "1ms", "crash": node});
+                edits.push(append(format!("{node} restarts at {at}"), "faults", &self.file["faults"], fault));
             }
         }
         edits.extend(self.slow_links());
@@ -204,7 +224,7 @@ impl Script {
         const ALL: &str = "nodes";
         let ends = || self.scenario.cluster.nodes.iter().map(String::as_str).chain([ALL]);
         let mut edits = Vec::new();
-        if !self.traits.tolerates_delays {
+        if !self.strategy.tolerates_delays {
             return edits;
         }
         for from in ends() {

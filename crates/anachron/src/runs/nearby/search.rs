@@ -7,10 +7,10 @@ use std::sync::atomic::Ordering;
 
 use anachron_experiment::{Coverage, CoverageWarning, RunResult};
 use anachron_scenario::{Scenario, canonical_json};
-use anachron_vocabulary::Outcome;
+use anachron_world::Workload;
 use serde_json::Value as Json;
 
-use super::edit::{Edit, Kind, Script, Traits};
+use super::edit::{Edit, Kind, Script, StrategyFacts};
 use crate::check::{Limits, VerdictKind};
 use crate::runs::{Report, Runner, invariant_title};
 
@@ -23,6 +23,13 @@ const STEPS_PER_OPERATION: u64 = 30;
 
 /// A run that takes more than this share of the steps has too few affordable neighbours.
 const MAX_STEPS_PER_RUN: u64 = MAX_STEPS / 16;
+
+/// The divisor of the remaining steps for a search that should be brief.
+const BRIEF_SHARE: u64 = 4;
+
+/// The size above which a scenario has too many edits even to list.
+const MAX_NODES: usize = 16;
+const MAX_SCRIPTED_EVENTS: usize = 100;
 
 /// The number of single edits that are combined with a second one.
 const MAX_FIRST_EDITS: usize = 12;
@@ -70,18 +77,22 @@ struct Observed {
     is_anomalous: bool,
     breaks_invariant: bool,
     has_run_failure: bool,
-    successes: usize,
+    /// The number of the scenario's own operations that succeeded, in all and by name.
+    successes: u64,
+    successes_by_name: BTreeMap<&'static str, u64>,
     warnings: Vec<CoverageWarning>,
 }
 
 impl Observed {
     fn new(result: &RunResult, coverage: &Coverage) -> Self {
-        let records = &result.run.history.records;
+        let successes_by_name: BTreeMap<_, _> =
+            coverage.operations().map(|(name, _, succeeded)| (name, succeeded)).collect();
         Self {
             is_anomalous: result.verdict_kind() == VerdictKind::NotLinearizable,
             breaks_invariant: result.invariant_violations().count() > result.expected_breaches.len(),
             has_run_failure: !result.failures().is_empty(),
-            successes: records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_))).count(),
+            successes: successes_by_name.values().sum(),
+            successes_by_name,
             warnings: coverage.warnings(),
         }
     }
@@ -90,7 +101,15 @@ impl Observed {
         self.warnings.iter().filter(|other| other.name == warning.name).count()
     }
 
-    fn meets(&self, goal: Goal<'_>, original: &Self) -> bool {
+    /// Returns whether the operations that a warning is about have fared better. A failing run has no such warnings in any case.
+    fn improves(&self, warning: &CoverageWarning, edit: &Edit, original: &Self) -> bool {
+        let name = warning.name.as_str();
+        let has_more = self.successes_by_name.get(name) > original.successes_by_name.get(name);
+        let has_failed = self.is_anomalous || self.breaks_invariant;
+        has_more || edit.kind == Kind::Data || !has_failed && self.successes >= original.successes
+    }
+
+    fn meets(&self, goal: Goal<'_>, edit: &Edit, original: &Self) -> bool {
         let is_usable = self.successes > 0 && (self.is_anomalous || !self.has_run_failure);
         match goal {
             Goal::Anomaly => self.is_anomalous,
@@ -98,6 +117,7 @@ impl Observed {
             Goal::Success => is_usable && !self.warnings.iter().any(CoverageWarning::is_about_operations),
             Goal::Without(warning) => {
                 is_usable
+                    && (!warning.is_about_operations() || self.improves(warning, edit, original))
                     && self.count(warning) < original.count(warning)
                     && self.warnings.iter().all(|other| self.count(other) <= original.count(other))
             }
@@ -105,10 +125,10 @@ impl Observed {
     }
 }
 
-/// How little an edit is likely to contribute to a pair. The earlier fields weigh more.
+/// The order in which single edits are combined with others, with the lowest first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 #[allow(clippy::struct_excessive_bools)] // a sort key
-struct Handicap {
+struct Priority {
     is_worse: bool,
     is_no_better: bool,
     /// There are so many other times that any one of them is unlikely to be right.
@@ -143,6 +163,7 @@ impl<'r, 'a> Search<'r, 'a> {
         if source.program.is_some()
             || report.experiment().requirements.is_some()
             || cost(result) > MAX_STEPS_PER_RUN
+            || is_large(&source.scenario)
         {
             return None;
         }
@@ -153,10 +174,10 @@ impl<'r, 'a> Search<'r, 'a> {
         }
         file["variants"] = Json::Array(vec![variant]);
         let scenario = Scenario { variants: vec![report.variant().clone()], ..source.scenario.clone() };
-        let traits = Rc::new(Traits::new(report)?);
+        let strategy = Rc::new(StrategyFacts::new(report)?);
         let origin = Neighbour {
             edit: Edit::default(),
-            script: Script { file, scenario, history: result.run.history.clone(), traits },
+            script: Script { file, scenario, history: result.run.history.clone(), strategy },
             observed: Observed::new(result, &report.coverage),
         };
         Some(Self {
@@ -174,18 +195,22 @@ impl<'r, 'a> Search<'r, 'a> {
     }
 
     pub(super) fn meets(&self, found: &Found, goal: Goal<'_>) -> bool {
-        found.observed.meets(goal, &self.origin.observed)
+        found.observed.meets(goal, &found.edit, &self.origin.observed)
     }
 
     pub(super) fn find_remedy(&mut self, order: &[Kind], goal: Goal<'_>) -> Option<Found> {
-        self.reserve = self.steps_left / 4 * 3;
+        self.reserve = self.steps_left - self.steps_left / BRIEF_SHARE;
         self.find(order, goal)
     }
 
     /// Prefers an anomaly that clients observe to a violated invariant.
     pub(super) fn find_failure(&mut self, order: &[Kind]) -> Option<Found> {
         // The author expects a correct protocol to pass, and should not wait long to see that.
-        self.reserve = if self.origin.script.traits.is_linearizable { self.steps_left / 4 * 3 } else { 0 };
+        self.reserve = if self.origin.script.strategy.is_linearizable {
+            self.steps_left - self.steps_left / BRIEF_SHARE
+        } else {
+            0
+        };
         self.find(order, Goal::Anomaly).or_else(|| self.find(order, Goal::BrokenInvariant))
     }
 
@@ -236,7 +261,7 @@ impl<'r, 'a> Search<'r, 'a> {
                 observed.successes > original.successes || observed.warnings.len() < original.warnings.len();
             let is_worse = observed.successes < original.successes;
             let is_timing = matches!(single.edit.kind, Kind::Call | Kind::Fault);
-            Handicap {
+            Priority {
                 is_worse,
                 is_no_better: !is_better,
                 is_timing,
@@ -244,6 +269,12 @@ impl<'r, 'a> Search<'r, 'a> {
                 warnings: observed.warnings.len(),
             }
         });
+        // Lag rarely helps by itself, so it must not be crowded out by the edits that do.
+        if let Some(rest) = singles.get_mut(2..) {
+            rest.sort_by_key(|single| {
+                single.edit.kind != Kind::Lag || single.observed.successes < original.successes
+            });
+        }
         singles.truncate(MAX_FIRST_EDITS);
         singles
     }
@@ -291,18 +322,18 @@ impl<'r, 'a> Search<'r, 'a> {
         let mut observed = Observed::new(&result, &coverage);
         // Liveness cannot be decided without the recovery phase.
         observed.has_run_failure &= experiment.world.afterwards.is_some();
-        let traits = Rc::clone(&self.origin.script.traits);
+        let strategy = Rc::clone(&self.origin.script.strategy);
         Some(Neighbour {
             edit,
             observed,
-            script: Script { file, scenario, history: result.run.history, traits },
+            script: Script { file, scenario, history: result.run.history, strategy },
         })
     }
 
     /// If a neighbour seems to meet the goal, replays it as the printed command would.
     fn confirm(&mut self, neighbour: &Neighbour, goal: Goal<'_>) -> Option<Found> {
         let original = &self.origin.observed;
-        if !neighbour.observed.meets(goal, original) {
+        if !neighbour.observed.meets(goal, &neighbour.edit, original) {
             return None;
         }
         let source = self.report.source().with_changes(&neighbour.edit.changes, &[]).ok()?;
@@ -316,10 +347,20 @@ impl<'r, 'a> Search<'r, 'a> {
             replay.violated_invariants().next().map(|name| format!("{} violated", invariant_title(name)));
         let failure = if original.is_anomalous { None } else { anomaly.or(invariant) };
         let observed = Observed::new(&replay.run.trial, &replay.coverage);
-        observed.meets(goal, original).then(|| Found { edit: neighbour.edit.clone(), failure, observed })
+        observed.meets(goal, &neighbour.edit, original).then(|| Found {
+            edit: neighbour.edit.clone(),
+            failure,
+            observed,
+        })
     }
 }
 
 fn cost(result: &RunResult) -> u64 {
     result.run.statistics.steps + STEPS_PER_OPERATION * result.run.history.records.len() as u64
+}
+
+fn is_large(scenario: &Scenario) -> bool {
+    let scripts = scenario.clients.iter().filter(|client| matches!(client.workload, Workload::Script(_)));
+    let operations: usize = scripts.map(|client| client.workload.operations()).sum();
+    scenario.cluster.nodes.len() > MAX_NODES || operations.max(scenario.faults.len()) > MAX_SCRIPTED_EVENTS
 }

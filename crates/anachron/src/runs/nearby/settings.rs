@@ -9,15 +9,15 @@ use super::faults::longer;
 impl Script {
     /// Returns `None` if the strategy lacks the option, or if it already has that value.
     pub(super) fn set_option(&self, clause: &str, name: &str, value: &str) -> Option<Edit> {
-        let has_option = self.traits.entry.options.iter().any(|option| option.name == name);
+        let has_option = self.strategy.entry.options.iter().any(|option| option.name == name);
         let is_new = self.variant()["strategy"]["options"][name] != value;
-        (has_option && is_new).then(|| Edit::new(clause, format!("{}.{name}", self.traits.options), value))
+        (has_option && is_new).then(|| Edit::new(clause, format!("{}.{name}", self.strategy.options), value))
     }
 
     /// Returns the edits that keep an update from the other replicas for longer.
     pub(super) fn lags(&self) -> Vec<Edit> {
         let mut edits = Vec::new();
-        if !self.traits.tolerates_delays {
+        if !self.strategy.tolerates_delays {
             return edits;
         }
         if self.scenario.cluster.network.between_nodes.fifo {
@@ -90,7 +90,7 @@ impl Script {
             kinds.extend(aimed);
             edits.push(Edit::new("faults target any node instead of the leader", "fault_plan", unaimed));
         }
-        if self.traits.tolerates_crashes && self.file["fault_plan"]["kinds"].get("crash").is_none() {
+        if self.strategy.tolerates_crashes && self.file["fault_plan"]["kinds"].get("crash").is_none() {
             let crashes = json!({"every": "300ms", "lasting": "100ms"});
             edits.push(Edit::new("nodes also crash", "fault_plan.kinds.crash", crashes));
         }

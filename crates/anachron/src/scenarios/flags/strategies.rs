@@ -19,7 +19,24 @@ pub(super) struct Choice {
     pub(super) mode: &'static Mode,
 }
 
+/// The options of a mode without which a cluster has no leader at first, or after a fault.
+const LEADERSHIP: [&str; 2] = ["initial_leader", "failover"];
+
 impl Choice {
+    /// Like [`strategy`](Self::strategy), for an existing scenario. As in a file, a strategy's own name keeps its other defaults.
+    fn strategy_in_scenario(&self, size: u16, nodes: &[String]) -> Json {
+        let mut strategy = self.strategy(size, nodes);
+        if self.name == self.entry.name
+            && let Json::Object(options) = &mut strategy["options"]
+        {
+            options.retain(|option, _| LEADERSHIP.contains(&option.as_str()));
+            if options.is_empty() {
+                return self.entry.name.into();
+            }
+        }
+        strategy
+    }
+
     /// Returns a variant's `strategy` for the mode, on `size` replicas or lock servers.
     pub(super) fn strategy(&self, size: u16, nodes: &[String]) -> Json {
         json!({"name": self.entry.name, "options": names::options(self.entry, self.mode, size, nodes)})
@@ -76,7 +93,7 @@ pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> R
             let first = &file["variants"][0];
             let size = names::mode_size(choice.mode, first["strategy"]["options"].get("lock_nodes"), nodes);
             variant["name"] = choice.name.as_str().into();
-            variant["strategy"] = choice.strategy(size, nodes);
+            variant["strategy"] = choice.strategy_in_scenario(size, nodes);
             for field in ["client_nodes", "operator", "seed"] {
                 if let Some(value) = first.get(field) {
                     variant[field] = value.clone();
@@ -114,13 +131,14 @@ impl Source {
             let own = self.scenario.variants.iter().find(|variant| variant.strategy.name == entry.name)?;
             let nodes = &self.scenario.cluster.nodes;
             let size = names::mode_size(choice.mode, own.strategy.options.get("lock_nodes"), nodes);
-            let used = names::options(entry, choice.mode, size, nodes);
-            let replaced = own.strategy.options.iter().filter(|&(option, value)| used[option] != *value);
+            let used = choice.strategy_in_scenario(size, nodes);
+            let replaced =
+                own.strategy.options.iter().filter(|&(option, value)| used["options"][option] != *value);
             let options: Vec<&str> = replaced.map(|(option, _)| option.as_str()).collect();
             (!options.is_empty() && !selected.contains(&own.name)).then(|| {
                 format!(
                     "note: `--strategy {name}` does not use the scenario's values of `{}`\n\
-                     hint: to keep them, name the variant `{}` in place of `{name}`",
+                     hint: to keep them, write `{}` in place of `{name}` in that flag",
                     options.join("`, `"),
                     own.name
                 )

@@ -1,11 +1,13 @@
 //! Recognizes operations that succeeded, but could not have shown an anomaly.
 
 use anachron_history::Record;
-use anachron_scenario::Scenario;
-use anachron_sim::{OperationKind, Workload};
+use anachron_scenario::{Scenario, Variant};
+use anachron_sim::{FaultView, OperationKind, Workload};
 use anachron_vocabulary::{Operation, Outcome, Reply};
 
 use super::warnings::{NEVER_SWAPPED, SAW_NO_UPDATE, UNCONTENDED};
+use crate::strategy::find;
+use crate::strategy::mode::Cluster;
 
 /// The number of generated compare-and-sets from which it is no accident that none has swapped.
 const SIGNIFICANT_ATTEMPTS: usize = 10;
@@ -15,44 +17,57 @@ pub(super) struct WorkloadShape {
     /// The number of the scenario's own clients. The simulator may add others.
     clients: usize,
     is_scripted: bool,
-    has_faults: bool,
+    /// Whether an acquire may time out because it waits for a healthy holder, which is a test in itself.
+    may_wait_for_lock: bool,
 }
 
 impl WorkloadShape {
-    pub(super) fn new(scenario: &Scenario) -> Self {
+    pub(super) fn new(scenario: &Scenario, variant: &Variant) -> Self {
+        let has_workers = find(&variant.strategy.name)
+            .is_none_or(|entry| entry.modes.iter().any(|mode| mode.cluster == Cluster::Locks));
+        let polls = scenario.clients.iter().any(|client| client.retry.ask_again_for_lock.is_some());
+        let mut faults = scenario.faults.iter().flat_map(|scheduled| scheduled.fault.views());
+        let pauses_client = faults.any(|view| matches!(view, FaultView::PauseClient(_)));
         Self {
             clients: scenario.clients.len(),
             is_scripted: scenario.clients.iter().all(|client| matches!(client.workload, Workload::Script(_))),
-            has_faults: !scenario.faults.is_empty(),
+            may_wait_for_lock: if has_workers { !pauses_client } else { polls },
         }
     }
 
     /// Returns the reason why the operations with this name have tested nothing, if there is one.
-    pub(super) fn futility(&self, name: &str, records: &[Record]) -> Option<&'static str> {
+    pub(super) fn vacuity(&self, name: &str, records: &[Record]) -> Option<&'static str> {
         let own = records.iter().filter(|record| record.client.index() < self.clients);
         let mut calls = own.clone().filter(|record| record.operation.name() == name);
         let mut updates = own.filter(|record| !record.operation.is_read());
         if name == OperationKind::CompareAndSet.name() {
             // A script may test that a compare-and-set fails after another update.
-            let is_futile = if self.is_scripted {
+            let is_vacuous = if self.is_scripted {
                 !updates.any(may_have_changed)
             } else {
                 calls.clone().count() >= SIGNIFICANT_ATTEMPTS
                     && !calls.any(|record| record.outcome == Outcome::Ok(Reply::Answer(true)))
             };
-            is_futile.then_some(NEVER_SWAPPED)
+            is_vacuous.then_some(NEVER_SWAPPED)
         } else if !self.is_scripted {
             None
         } else if name == OperationKind::Read.name() {
-            let sees_update = calls.any(|read| updates.clone().any(|update| could_see(read, update)));
-            (!sees_update && updates.next().is_some()).then_some(SAW_NO_UPDATE)
+            // A read may precede the updates of its key on purpose, if a final read follows them.
+            let has_final_reads = records.last().is_some_and(|record| record.client.index() >= self.clients);
+            let sees_update = calls.any(|read| {
+                let mut of_key = updates.clone().filter(|update| update.key == read.key);
+                of_key.any(|update| has_final_reads || read.end.is_none_or(|end| update.call <= end))
+            });
+            let has_other_observer = updates
+                .clone()
+                .any(|update| matches!(update.outcome, Outcome::Ok(Reply::Value(_) | Reply::Answer(_))));
+            (!sees_update && !has_other_observer && updates.next().is_some()).then_some(SAW_NO_UPDATE)
         } else {
-            // Without a fault, an acquire times out only because it waits for the holder, which is a test in itself.
             let mut acquires = calls.filter(|record| record.operation == Operation::Acquire);
             let mut answered = acquires.clone().filter(|record| record.outcome != Outcome::Unknown);
             let first = answered.next()?.client;
             let is_alone = answered.all(|record| record.client == first);
-            (self.has_faults && is_alone && acquires.any(|record| record.client != first))
+            (!self.may_wait_for_lock && is_alone && acquires.any(|record| record.client != first))
                 .then_some(UNCONTENDED)
         }
     }
@@ -60,8 +75,4 @@ impl WorkloadShape {
 
 fn may_have_changed(update: &Record) -> bool {
     !matches!(update.outcome, Outcome::Failed | Outcome::Ok(Reply::Answer(false)))
-}
-
-fn could_see(read: &Record, update: &Record) -> bool {
-    read.key == update.key && read.end.is_none_or(|end| update.call <= end)
 }
