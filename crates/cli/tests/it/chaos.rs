@@ -298,3 +298,17 @@ fn linearizable_strategy_must_converge_without_chaos_but_may_be_slow() {
         .assert_code(0)
         .assert_stdout_has("replicas converge");
 }
+
+/// In these runs, a late write supersedes a probe's, gossip misses a replica, and requests compete with a timeout or with retries.
+#[test]
+fn rare_but_correct_runs_pass() {
+    for case in [
+        "multi-leader-siblings-706152",
+        "leaderless-siblings-708531",
+        "leaderless-siblings-708970",
+        "leaderless-majorities-709087",
+        "raft-log-701998",
+    ] {
+        anachron(&format!("run chaos1-{case} --output jsonl")).run().assert_code(0);
+    }
+}

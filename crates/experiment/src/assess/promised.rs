@@ -19,6 +19,8 @@ pub struct Promised {
     /// The promises about operations. A custom strategy declares none, and a client that repeats its updates voids them.
     operations: Option<Promises>,
     has_log: bool,
+    /// Whether replicas are repaired by random peers, which may miss each other for any given time.
+    gossips: bool,
     pub(crate) completion: bool,
     stable_leader: bool,
     catch_up: bool,
@@ -26,11 +28,10 @@ pub struct Promised {
 }
 
 impl Promised {
-    /// Returns whether a failure may only mean that a follower is still working through a backlog, in batches of any size.
+    /// Returns whether a failure may only mean that a follower is still working through a backlog, or waiting for gossip.
     pub(crate) fn may_have_backlog(self, kind: Kind) -> bool {
         match kind {
-            // Without a log, more time would let anti-entropy hide a bug.
-            Kind::Divergence => self.has_log,
+            Kind::Divergence => self.has_log || self.gossips,
             // These checks are about a cluster under load, which a longer run would leave idle.
             _ => self.has_log && !self.stable_leader && !self.catch_up,
         }
@@ -93,6 +94,7 @@ impl Requirements {
                 operations: if repeats_updates { None } else { promises },
                 // The modes that deduplicate requests do so in a replicated log.
                 has_log: mode.retries == Retries::SameRequest,
+                gossips: variant.strategy.options.contains_key("gossip_interval"),
                 completion: requires(Check::Completion),
                 stable_leader: requires(Check::StableLeader),
                 catch_up: requires(Check::CatchUp),

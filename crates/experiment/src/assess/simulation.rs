@@ -7,14 +7,14 @@ use std::time::Instant;
 use anachron_checker::explain::{AnomalyKind, classify};
 use anachron_checker::levels::{Level, State};
 use anachron_checker::{Budget, CheckOptions, Guarantee, HistoryVerdict, VerdictKind};
-use anachron_history::History;
+use anachron_history::{History, Record};
 use anachron_sim::{Environment, FinalState};
 use anachron_vocabulary::{Key, Value, VirtualTime};
 
 use super::{
     Assessment, Expectation, Finding, Kind, LINEARIZABILITY, Promised, Retry, Severity, Subject, judge,
 };
-use crate::campaign::incomplete_after_healing;
+use crate::campaign::{incomplete_after_healing, is_probe_client};
 use crate::check::Limits;
 use crate::run_failure::{RunFailure, summary_lines};
 use crate::strategy::Mode;
@@ -186,6 +186,10 @@ impl Simulation<'_> {
     ) -> Checked {
         let Some(requirements) = &self.requirements else { return Checked { result, anomaly, level: None } };
         let (mode, options) = (&requirements.mode, &self.experiment.options);
+        result.troubles.retain(|failure| match failure {
+            RunFailure::Vanished(values) => values.len() > updates_during_probes(&result.run.history),
+            _ => true,
+        });
         let level = match mode.checker_level(self.experiment.world.keys.len()) {
             Some(level) => Some(check_level(
                 level,
@@ -297,6 +301,16 @@ impl Subject for Simulation<'_> {
         // The reported history stays empty, whatever happens in the longer run.
         finding.kind != Kind::Empty
     }
+}
+
+/// Counts the workload's updates that faults have held up until the probes wrote the same key. Each may supersede one probe's write.
+fn updates_during_probes(history: &History) -> usize {
+    let is_probe = |record: &&Record| is_probe_client(history.client_name(record.client));
+    let updates = history.records.iter().filter(|record| !record.operation.is_read());
+    let Some(first) = updates.clone().find(is_probe) else { return 0 };
+    let late =
+        updates.filter(|record| record.key == first.key && record.end.is_none_or(|end| end >= first.call));
+    late.filter(|record| !is_probe(record)).count()
 }
 
 /// Checks a history against one level weaker than linearizability.

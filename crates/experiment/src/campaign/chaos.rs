@@ -106,7 +106,7 @@ impl Chaos<'_> {
         }
         match theme {
             Theme::Faults => self.vary_workload(&mut draft),
-            Theme::NoFaults => liveness::add_burst(&mut draft),
+            Theme::NoFaults => liveness::add_burst(&mut draft, self.full.mode),
             Theme::PatientClients => self.add_patience(&mut draft),
             Theme::FlakyFollower => self.add_flaky_follower(&mut draft),
             Theme::SlowRecovery => self.add_slow_recovery(&mut draft),

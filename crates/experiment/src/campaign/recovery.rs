@@ -32,7 +32,7 @@ impl Requirements {
     ///
     /// A delayed message or sync may complete seconds after its fault has ended, and the workers of a lock service may still
     /// have a backlog. In a linearizable mode, the leader may also be waiting to resend a snapshot. In the other modes,
-    /// anti-entropy would eventually repair a divergence and hide the bug that caused it.
+    /// anti-entropy would eventually repair a divergence and hide the bug that caused it. A chaos run draws anti-entropy off to find those.
     pub(crate) fn longer_recovery(
         &self,
         experiment: &Experiment,

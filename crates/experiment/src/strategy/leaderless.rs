@@ -88,7 +88,7 @@ pub(super) const DECLARATION: Declaration = Declaration {
         ("anti_entropy", Tunes(OneOf(&["everything", "merkle-trees"]))),
         ("tombstone_grace", ChangesPromises(Millis(100, 400))),
         ("resend_interval", RESEND),
-        ("request_timeout", Tunes(Millis(200, 800))),
+        ("request_timeout", ChangesPromises(Millis(200, 800))),
     ],
     promises,
 };
@@ -101,6 +101,8 @@ fn promises(subject: Subject<'_>) -> Promises {
         _ => subject.count(name).unwrap_or(1),
     });
     let eligible_nodes = if subject.is("quorums", "sloppy") { subject.nodes() } else { replicas };
+    // A coordinator turns to fallbacks only after several resends, by which time it may have given up.
+    let reached_in_time = if subject.option("request_timeout").is_some() { replicas } else { eligible_nodes };
     // A message that outlasts the grace period undoes a delete.
     let purges = subject.option("tombstone_grace").is_some() && subject.has_operation(&["delete"]);
     // A coordinator remembers only in memory which replicas need a hint.
@@ -115,7 +117,7 @@ fn promises(subject: Subject<'_>) -> Promises {
         fresh_reads: r + w > eligible_nodes && !purges,
         ordered_per_node: supersedes_stored && !purges,
         catches_up: subject.option("gossip_interval").is_some() || hints_suffice,
-        spare_nodes: eligible_nodes.saturating_sub(r.max(w)),
+        spare_nodes: reached_in_time.saturating_sub(r.max(w)),
         ..Promises::NONE
     }
 }

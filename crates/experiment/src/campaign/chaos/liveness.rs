@@ -15,7 +15,7 @@ use anachron_vocabulary::{
 use super::{Chaos, Draft, clients, divide};
 use crate::campaign::scenario::PROBE_CLIENTS;
 use crate::strategy::mode::{Cluster, Crashes, RequiredLinks, Retries};
-use crate::strategy::{Promises, promises};
+use crate::strategy::{Mode, Promises, promises};
 use crate::swarm::{Kind, Rng, Stream};
 
 /// The time in which a cluster elects a leader, even after several split votes.
@@ -364,14 +364,18 @@ impl Chaos<'_> {
 /// Sends a burst of requests to every node, and then leaves the cluster idle.
 ///
 /// A client's retry would mask a missing response, and its traffic a missing heartbeat.
-pub(super) fn add_burst(draft: &mut Draft) {
+pub(super) fn add_burst(draft: &mut Draft, mode: &Mode) {
     const OPERATIONS: u64 = 12;
+    // A session guarantee holds only for a client that stays with one node.
+    let may_move = mode.promise.checker_level().is_none();
     let length = draft.rng(Stream::Liveness).millis(10, 200);
     let scenario = &mut draft.scenario;
     let mut nodes: Vec<NodeId> = scenario.node_ids().collect();
     for client in &mut scenario.clients {
         client.timeout = VirtualDuration::secs(60);
-        client.choice = NodeChoice::RoundRobin(nodes.clone());
+        if may_move {
+            client.choice = NodeChoice::RoundRobin(nodes.clone());
+        }
         nodes.rotate_left(1);
         if let Workload::Generated(workload) = &mut client.workload {
             workload.start = STARTUP;
