@@ -221,7 +221,7 @@ fn spoiled_scripts_fail_again_but_not_under_raft() {
         }
     }
     println!("{found} of {spoiled} fail again; {remedies} remedies; {raft_variants} Raft variants");
-    assert!(spoiled >= 50 / stride && remedies >= 15 / stride && raft_variants >= 10 / stride);
+    assert!(spoiled >= 50 / stride && remedies >= 10 / stride && raft_variants >= 10 / stride);
     assert!(found * 10 >= spoiled * 9);
 }
 

@@ -79,7 +79,8 @@ fn pass_is_qualified_and_run_failures_are_shown() {
     anachron(&format!("run {SCENARIO} --variant raft"))
         .run()
         .assert_code(0)
-        .assert_stdout_has("for this run only");
+        .assert_stdout_has("which is not a proof");
+    anachron("run --strategy abd").run().assert_code(0).assert_stdout_has("for this run only");
     anachron("run async-vs-consensus-leader-death")
         .run()
         .assert_code(1)
@@ -251,7 +252,8 @@ fn check_agrees_with_run_on_every_saved_history() {
     for (scenario, variants) in list_scenarios(false) {
         for variant in &variants {
             let dir = TestDir::new();
-            let run = dir.anachron(&format!("run {scenario} --variant {variant} --history seen.jsonl")).run();
+            let options = "--history seen.jsonl --expect linearizable";
+            let run = dir.anachron(&format!("run {scenario} --variant {variant} {options}")).run();
             let check_command =
                 run.find_line("History: anachron ").strip_prefix("History: anachron ").expect("the prefix");
             // These arguments contain no spaces, so a shell would only remove the quotes.
@@ -355,8 +357,8 @@ fn operations_before_the_first_election_get_a_remedy_that_works() {
     let dir = TestDir::new();
     dir.anachron("new early").run().assert_code(0);
     let output = dir.anachron("run early.json --set strategy=raft").run().assert_code(5);
-    let remedy = output.find_line("  `--set ").trim_matches([' ', '`']);
-    dir.anachron(&format!("run early.json --set strategy=raft {remedy} --strict")).run().assert_code(0);
+    let remedy = output.find_line("  Run: ").split_once("anachron ").unwrap().1;
+    dir.anachron(&format!("{remedy} --strict")).run().assert_code(0);
 }
 
 #[test]
