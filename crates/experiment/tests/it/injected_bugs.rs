@@ -3,7 +3,7 @@
 //! For each bug that is not exempt, `data/injected_bugs.txt` lists a mode and a seed that expose it. The test
 //! repeats each run.
 //! `UPDATE_EXPECT=1 cargo test --release -p anachron-experiment --test it injected_bugs` searches again for the entries that
-//! are missing or no longer hold. `reports/mutants.md` reports how quickly each bug is found.
+//! are missing or no longer hold. `reports/injected-bugs.md` reports how quickly each bug is found.
 
 use std::sync::atomic::AtomicBool;
 
