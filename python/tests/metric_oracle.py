@@ -1,6 +1,7 @@
 """Naive versions of the metrics, written from their definitions in the guide.
 
-They see only a scenario and the output of `anachron run`: its operations, its trace and its verdict.
+They see only a scenario and the output of `anachron run`: its operations, its trace and its verdict. The
+operations that its end cuts off take their outcomes from a longer run.
 """
 
 import math
@@ -116,10 +117,11 @@ def latencies(operations):
 class Oracle:
     """The metrics of one run."""
 
-    def __init__(self, scenario, operations, events):
+    def __init__(self, scenario, operations, events, continued=()):
         self.scenario = scenario
         self.duration = nanos(scenario["duration"])
         self.warm_up = nanos(scenario.get("measurement", {}).get("warm_up", "0s"))
+        self.max_wait = nanos(scenario["measurement"]["max_wait"])
         self.nodes = [f"n{number + 1}" for number in range(scenario["cluster"]["nodes"])]
         self.servers = self.nodes[: scenario["strategy"]["options"].get("lock_nodes")]
         self.events = [event for event in events if event["at_ns"] <= self.duration]
@@ -128,6 +130,8 @@ class Oracle:
             for op in operations
             if op["call"] <= self.duration and op["client"] != "expiry"
         ]
+        followed = ({"arrival": op["call"], **op} for op in continued if op["client"] != "expiry")
+        self.followed = [op for op in followed if op["arrival"] <= self.duration] or self.operations
         self.start = max(self.warm_up, min(op["arrival"] for op in self.operations))
         self.end = max(op["until"] for op in self.operations)
         self.has_rate = any("rate" in client.get("workload", {}) for client in scenario["clients"])
@@ -141,8 +145,9 @@ class Oracle:
         members = [op for op in self.operations if is_member(op)]
         arrived = [op for op in members if window[0] <= op["arrival"] < window[1]]
         successes = sorted(op["end"] for op in members if is_ok(op))
-        found = share("completed", map(is_ok, arrived)) | self.staleness(arrived)
-        for name, values in latencies(arrived).items():
+        followed = [op for op in self.followed if is_member(op) and window[0] <= op["arrival"] < window[1]]
+        found = share("completed", map(is_ok, followed)) | self.staleness(arrived)
+        for name, values in latencies(followed).items():
             found |= distribution(name, values)
         if overlap(period):
             found["throughput"] = (
@@ -152,23 +157,38 @@ class Oracle:
             return found
         gaps = waits(members)
         outages = [
-            (overlap(gap, period), gap[1] not in successes)
+            (max(overlap(part, period) for part in self.outages(gap, members)), gap[1] not in successes)
             for gap in gaps
             if overlap(gap, period) and gap[1] not in successes[:1]
         ]
         if outages:
             length, found["unfinished-outages"] = max(outages)
             found |= distribution("outage", [length])
-        typical = [
-            percentile(values, 5 if self.has_rate else 50)
-            for values in latencies(filter(is_ok, members)).values()
+        later = [op for op in members if is_ok(op) and op["arrival"] >= successes[0]]
+        lead_time = min((op["end"] - op["arrival"] for op in later), default=0)
+        long = [
+            gap
+            for gap in gaps
+            if not successes or overlap(gap) >= self.max_wait + lead_time * (gap == gaps[0])
         ]
-        limit = max((max(100 * MS, 5 * latency) for latency in typical), default=0)
         if total := overlap((gaps[0][0], gaps[-1][1]), period):
-            found["available"] = (
-                1 - sum(overlap(gap, period) for gap in gaps if overlap(gap) >= limit) / total
-            )
+            found["available"] = 1 - sum(overlap(gap, period) for gap in long) / total
         return found
+
+    def outages(self, gap, members):
+        """Splits a wait where the clients were idle and the system may have recovered."""
+        begins = [event["at_ns"] for event in self.events if event["what"] == "fault-begins"]
+        start = gap[0]
+        for count, after in enumerate(members):
+            if gap[0] < after["arrival"] < gap[1]:
+                idle_since = max(op["until"] for op in members[:count])
+                idle = after["arrival"] - idle_since
+                is_prompt = returned(after) - after["arrival"] < idle
+                has_begun = any(idle_since <= time < after["until"] for time in begins)
+                if idle >= 100 * MS and (is_prompt or has_begun):
+                    yield start, idle_since
+                    start = after["arrival"]
+        yield start, gap[1]
 
     def staleness(self, operations):
         versions, times = [], []
@@ -210,9 +230,7 @@ class Oracle:
                 sides.setdefault(event["operations"][0], side if majority != self.nodes else None)
         found = {}
         for side in ("majority", "minority"):
-            sent = [
-                op for op in self.operations if sides.get(op["id"]) == side and op["arrival"] >= self.start
-            ]
+            sent = [op for op in self.followed if sides.get(op["id"]) == side and op["arrival"] >= self.start]
             found |= share(f"completed.{side}", map(is_ok, sent))
         if not any(has_leader.values()):
             return found
@@ -239,10 +257,8 @@ class Oracle:
         found = {"messages": len(senders) / calls} | {
             f"{node}:messages": senders.count(node) / calls for node in self.nodes
         }
-        if idle := min(SECOND, self.duration - self.end):
-            found["idle-messages"] = (
-                sum(0 < event["at_ns"] - self.end <= idle for event in sent) * SECOND / idle
-            )
+        if self.duration - self.end >= SECOND:
+            found["idle-messages"] = sum(0 < event["at_ns"] - self.end <= SECOND for event in sent)
         return found
 
     def of_faults(self):

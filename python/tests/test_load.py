@@ -34,7 +34,9 @@ def server(rate, duration="1s", each="1ms", **client):
 @pytest.mark.parametrize(("load", "seeds"), [(0.3, 1), (0.6, 2), (0.9, 60)][: 3 if ALL_CASES else 2])
 def test_one_node_is_an_md1_queue(load, seeds):
     fields = {"measurement.warm_up": "1s", "clients.c.workload.mix": {"read": 1}}
-    sweep = an.sweep(server(load * 1000, "12s"), set=fields, seeds=seeds, metric=["latency", "throughput"])
+    sweep = an.sweep(
+        server(load * 1000, "12s"), set=fields, seeds=seeds, metric=["latency.read.ok.mean", "throughput"]
+    )
     assert sweep.summary["latency.read.ok.mean"][0] == pytest.approx(1 + load / (2 * (1 - load)), rel=0.05)
     assert sweep.summary["throughput"][0] == pytest.approx(load * 1000, rel=0.05)
     assert sweep.warnings == []
@@ -57,16 +59,17 @@ def test_latency_is_measured_from_the_arrival(tmp_path, rate, streams):
     # A server that takes no time shows the arrivals.
     _, instant = measure(tmp_path, server(rate, "300ms", each="0ms"), metrics=["all"])
     arrivals = [op["call"] for op in instant["operation"] if op["client"] != "final"]
-    scenario = server(rate, "300ms", streams=streams)
+    scenario = server(rate, "300ms", streams=streams) | {"measurement": {"max_wait": "100ms"}}
     found, records = measure(tmp_path, scenario, metrics=["all", "c:latency.read.ok.p12.5"])
     called = [op for op in records["operation"] if op["client"] != "final"]
     operations = [op | {"arrival": arrival} for op, arrival in zip(called, arrivals, strict=False)]
-    done = [op for op in operations if op["end"]]
+    longer = call("run", save(tmp_path, "longer", scenario | {"duration": "700ms"}))[1]["operation"]
+    done = [op | {"arrival": arrival} for op, arrival in zip(longer, arrivals, strict=False)]
     assert len(done) > 200
     for previous, op in pairwise(done):
         assert op["end"] == pytest.approx(max(op["arrival"], previous["end"]) + MS, abs=1)
-    expected = Oracle(scenario, operations, []).of_clients() | {
-        "completed": len(done) / len(arrivals),
+    expected = Oracle(scenario, operations, [], done).of_clients() | {
+        "completed": 1,
         "queued": 1 - sum(op["call"] == op["arrival"] for op in operations) / len(arrivals),
         "c:latency.read.ok.p12.5": percentile(
             [op["end"] - op["arrival"] for op in done if op["f"] == "read"], "12.5"

@@ -76,11 +76,18 @@ def test_metrics_agree_with_their_oracles(tmp_path):
     positive, stale_models = Counter(), set()
     trace = tmp_path / "trace.jsonl"
     for scenario in scenarios(step=3 if ROUNDS > 1 else 5, models=len(scenario_generator.MODELS)):
+        scenario["measurement"]["max_wait"] = "100ms"
         found, records = measure(tmp_path, scenario, "--trace", trace)
+        continued = []
+        if any(operation["end"] is None for operation in records["operation"]):
+            longer = scenario | {"duration": "20s"}
+            if "fault_plan" in scenario:
+                longer["fault_plan"] = {"until": scenario["duration"], **scenario["fault_plan"]}
+            continued = call("run", save(tmp_path, "longer", longer))[1]["operation"]
         events = [
             event for event in map(json.loads, trace.read_text().splitlines()) if event["kind"] == "event"
         ]
-        oracle = Oracle(scenario, records["operation"], events)
+        oracle = Oracle(scenario, records["operation"], events, continued)
         expected = oracle.of_run(records["run"][0])
         for prefix, scope in SCOPES.items():
             values = oracle.of_clients(**scope).items()

@@ -20,7 +20,7 @@ use serde_json::{Map, Value as Json};
 
 use crate::Experiment;
 use crate::check::Limits;
-use crate::metrics::{Metrics, Sums, Unit, built_in_metrics};
+use crate::metrics::{Selection, Sums, Unit, built_in_metrics};
 #[cfg(feature = "simulation")]
 pub use crate::renamed::reproduce::*;
 use crate::strategy::{StrategyEntry, built_in_strategies};
@@ -122,15 +122,16 @@ impl Figure {
         self.own_tolerance.unwrap_or(RELATIVE_TOLERANCE * base).max(self.precision)
     }
 
+    /// Returns whether the figure's runs collect the metrics of the whole run, instead of only its own.
+    fn collects_all(&self) -> bool {
+        // Throughput is measured under overload, where other metrics would have to follow a long backlog.
+        self.measure != "throughput"
+            && !self.measure.contains(':')
+            && !built_in_metrics().iter().any(|metric| metric.needs_details && metric.name == self.measure)
+    }
+
     /// Returns whether both figures can be computed from the same runs.
     pub fn shares_runs(&self, other: &Self) -> bool {
-        // A metric for one region or client is collected only by the runs of the figure that names it.
-        let are_global = [self, other].iter().all(|figure| {
-            !figure.measure.contains(':')
-                && !built_in_metrics()
-                    .iter()
-                    .any(|metric| metric.needs_details && metric.name == figure.measure)
-        });
         // Messages are counted only by the runs of a figure that needs them.
         let counts_messages = |figure: &Self| {
             built_in_metrics()
@@ -139,7 +140,8 @@ impl Figure {
         };
         self.story == other.story
             && self.set == other.set
-            && are_global
+            && self.collects_all()
+            && other.collects_all()
             && counts_messages(self) == counts_messages(other)
     }
 
@@ -204,10 +206,12 @@ impl Figure {
         let mut experiment = Experiment::with_strategies(strategies, &scenario, &scenario.variants[0])
             .map_err(|error| error.to_string())?;
         experiment.prepare_for([&*self.measure]);
+        let shared = if self.collects_all() { Selection::all(&experiment) } else { Selection::default() };
+        let selection = shared.with(&experiment, std::slice::from_ref(&self.measure));
         let mut sums = Sums::default();
         let measure = |experiment: &Experiment, result: &crate::RunResult| {
             on_run();
-            Metrics::with_groups(experiment, result, std::slice::from_ref(&self.measure))
+            selection.measure(experiment, result, None, &AtomicBool::new(false))
         };
         sweep_together(
             &[&experiment],

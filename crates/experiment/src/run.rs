@@ -303,8 +303,15 @@ impl Experiment {
     /// Like [`prepare_for`](Self::prepare_for), for runs of which no other metric is computed.
     #[doc(hidden)]
     pub fn prepare_only_for(&mut self, metric_names: &[String]) {
+        self.measurement.keeps_events = false;
         self.measurement.collector.skips_sizes = !metric_names.iter().any(|name| name.ends_with("bytes"));
         self.prepare_for(metric_names.iter().map(String::as_str));
+    }
+
+    /// Leaves the requests that are in flight at the end unfinished, as the releases did whose artefacts must still be reproduced.
+    #[doc(hidden)]
+    pub fn cut_off_requests(&mut self) {
+        self.measurement.follows_requests = false;
     }
 
     /// Declares that the scenario's duration is only a default, on which no metric may depend.
@@ -368,11 +375,17 @@ impl Experiment {
         (result, coverage)
     }
 
-    /// Simulates a seed without checking it, and returns what its result would lack for some metrics.
-    pub(crate) fn trace_details(&self, seed: u64, interrupted: &AtomicBool) -> TraceDetails {
+    /// Runs the strategy in `environment` without checking it, and returns what the trace shows for metrics.
+    pub(crate) fn run_metered(
+        &self,
+        environment: &Environment,
+        interrupted: &AtomicBool,
+    ) -> (Run, TraceMetrics, TraceDetails) {
         let mut observer = self.observer(None);
-        let run = self.strategy.run_until(&self.environment(seed), &mut observer, interrupted);
-        observer.meter.finish_workload(workload_end(&run.history, self.world.duration)).1
+        let run = self.strategy.run_until(environment, &mut observer, interrupted);
+        let (metrics, details) =
+            observer.meter.finish_workload(workload_end(&run.history, self.world.duration));
+        (run, metrics, details)
     }
 
     pub(crate) fn run_detailed(
@@ -381,7 +394,7 @@ impl Experiment {
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> (RunResult, Coverage, TraceDetails) {
-        let needs_events = self.own.iter().any(|metric| metric.of_events);
+        let needs_events = self.measurement.keeps_events && self.own.iter().any(|metric| metric.of_events);
         let trace_limits =
             needs_events.then_some(TraceLimits { events: MAX_EVENTS, bytes: usize::MAX, in_words: false });
         let (result, trace, coverage, details) = self.run_recorded(seed, limits, trace_limits, interrupted);

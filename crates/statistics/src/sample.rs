@@ -151,6 +151,19 @@ impl Sample {
         Some(Estimate { value, interval })
     }
 
+    /// Returns whether the tail beyond the `q`-quantile consists of too few bursts to trust that quantile's interval.
+    ///
+    /// Such a sample usually lacks the rare long bursts, so it underestimates both the quantile and its variance.
+    #[doc(hidden)]
+    pub fn has_few_tail_bursts(&self, q: f64) -> bool {
+        const MIN_BURSTS: f64 = 30.0;
+        const MAX_DESIGN_EFFECT: f64 = 1.5;
+        let Some((index, _)) = self.quantile_bucket(q) else { return false };
+        let effective_size = self.effective_sample_size(self.sums_up_to(index));
+        let bursts = ((1.0 - q) * effective_size).min(to_f64(self.mean.runs.into()));
+        q >= 0.9 && bursts < MIN_BURSTS && to_f64(self.mean.of) > MAX_DESIGN_EFFECT * effective_size
+    }
+
     /// Estimates the proportion of values that are at least `threshold`. This is exact for thresholds below
     /// 256, and accurate to one bucket otherwise.
     pub fn proportion_at_least(&self, threshold: u64) -> Option<Estimate> {

@@ -88,7 +88,11 @@ impl Comparison {
         seeds: Range<u64>,
         limits: Limits,
     ) -> Result<(Self, Sweep), Error> {
-        Self::plan_with(adapt::rewrite, source, modes, seeds, limits)
+        let (comparison, mut sweep) = Self::plan_with(adapt::rewrite, source, modes, seeds, limits)?;
+        for (_, experiment) in &mut sweep.experiments {
+            experiment.cut_off_requests();
+        }
+        Ok((comparison, sweep))
     }
 
     fn plan_with(

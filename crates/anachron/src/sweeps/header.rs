@@ -15,12 +15,28 @@ use super::provenance::FileHashes;
 use super::{Error, Mismatch, Options, Shard, StopAt, identity};
 use crate::scenarios::{CHAOS_VERSION, Change, Source};
 
-/// The version of the definitions of [`REVISED_METRICS`].
-pub(super) const METRIC_VERSION: u32 = 2;
+/// A change to the definitions of some metrics.
+struct Revision {
+    version: u32,
+    built_in: &'static str,
+    /// Returns whether a custom metric with this expression has changed.
+    affects_custom: fn(&str) -> bool,
+}
 
-/// The metrics that have another definition in a file without a version.
-const REVISED_METRICS: &str = "bytes completed.majority completed.minority election leaderless messages outage stale-by-2 \
-                               stale-by-3 stale-by-4 stale-reads time-behind versions-behind";
+/// The revisions, oldest first. A file without a version precedes them all.
+const REVISIONS: [Revision; 2] = [
+    Revision {
+        version: 2,
+        built_in: "bytes completed.majority completed.minority election leaderless messages outage stale-by-2 stale-by-3 \
+                   stale-by-4 stale-reads time-behind versions-behind",
+        affects_custom: |expression| expression.contains("stale") || expression.contains("-behind"),
+    },
+    Revision {
+        version: 3,
+        built_in: "available completed completed.majority completed.minority idle-messages latency outage queued unfinished-outages",
+        affects_custom: |_| true,
+    },
+];
 
 /// Everything that determines the results of a sweep. Two shards of one sweep differ only in their seeds.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -56,7 +72,7 @@ pub(crate) struct Header {
     pub injected_bugs: Vec<String>,
     #[serde(rename = "measures", default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<String>,
-    /// Absent unless the sweep has [revised metrics](Self::revised_metrics), and from the files of earlier builds.
+    /// The latest revision of any of the metrics when they were measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metric_version: Option<u32>,
     #[serde(rename = "defined", default, skip_serializing_if = "Vec::is_empty")]
@@ -230,18 +246,36 @@ impl Header {
         self.shard.map_or(self.seeds(), |sharding| sharding.first_seed..sharding.end_seed)
     }
 
-    /// Returns the sweep's metrics whose definitions depend on the version.
-    pub(super) fn revised_metrics(&self) -> Vec<String> {
+    /// Returns the version of this build's definitions of the sweep's metrics.
+    pub(super) fn current_metric_version(&self) -> Option<u32> {
+        let mut versions = REVISIONS.iter().map(|revision| revision.version);
+        versions.rfind(|version| !self.metrics_revised_since(Some(version - 1)).is_empty())
+    }
+
+    /// Returns the sweep's metrics whose definitions have changed since a version.
+    pub(super) fn metrics_revised_since(&self, version: Option<u32>) -> Vec<String> {
         let is_collected = |metric: &&str| {
-            let mut metrics = self.statistics.iter().map(|name| distribution_name(name).unwrap_or(name));
-            metrics.any(|name| name.rsplit(':').next() == Some(metric))
+            let names = self
+                .statistics
+                .iter()
+                .filter_map(|name| distribution_name(name).unwrap_or(name).rsplit(':').next());
+            names
+                .map(|name| if name.starts_with("latency.") { "latency" } else { name })
+                .any(|name| name == *metric)
         };
-        let definitions = self.custom_metrics.iter().filter_map(|text| text.split_once('='));
-        let custom = definitions
-            .filter(|(_, expression)| expression.contains("stale") || expression.contains("-behind"));
-        let names =
-            REVISED_METRICS.split(' ').filter(is_collected).chain(custom.map(|(name, _)| name.trim()));
-        names.map(|name| text::sanitize(name, Style::default())).collect()
+        let mut names = Vec::new();
+        for revision in REVISIONS.iter().filter(|revision| Some(revision.version) > version) {
+            let definitions = self.custom_metrics.iter().filter_map(|text| text.split_once('='));
+            let custom = definitions
+                .filter(|(_, expression)| (revision.affects_custom)(expression))
+                .map(|(name, _)| name.trim());
+            for name in revision.built_in.split(' ').chain(custom).filter(is_collected) {
+                if !names.contains(&name) {
+                    names.push(name);
+                }
+            }
+        }
+        names.into_iter().map(|name| text::sanitize(name, Style::default())).collect()
     }
 
     /// Returns the paths of the varied fields.
@@ -306,7 +340,12 @@ impl Header {
             (self.injected_bugs == other.injected_bugs, Mismatch::InjectedBugs(other.injected_bugs.clone())),
             (self.custom_metrics == other.custom_metrics, Mismatch::CustomMetrics),
             (self.metrics == other.metrics, Mismatch::Metrics),
-            (self.metric_version == other.metric_version, Mismatch::Definitions(self.revised_metrics())),
+            (
+                self.metric_version == other.metric_version,
+                Mismatch::Definitions(
+                    self.metrics_revised_since(self.metric_version.min(other.metric_version)),
+                ),
+            ),
             (self.baseline == other.baseline, Mismatch::Baseline),
             (self.expect == other.expect, Mismatch::Expectation),
             (self.stop_at == other.stop_at, Mismatch::StopAt),

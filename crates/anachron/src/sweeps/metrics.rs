@@ -19,9 +19,10 @@ use anachron_experiment::metrics::{Metrics, Selection, Sums, expand_groups, stat
 use anachron_experiment::{Experiment, RunResult};
 use anachron_report::number::significant_digits;
 pub use anachron_statistics::Estimate;
+use anachron_vocabulary::VirtualDuration;
 use serde_json::Value as Json;
 
-use super::{Error, Limits};
+use super::Error;
 
 /// Validates and expands the requested metrics. `all` selects every metric, and custom metrics are always included.
 ///
@@ -84,23 +85,26 @@ pub fn compute_for_run(
     selected: &[String],
     interrupted: &AtomicBool,
 ) -> Vec<Statistic> {
-    compute_with_caveats(experiment, run, selected, interrupted).0
+    sums_of_run(experiment, run, selected, interrupted).statistics(selected)
 }
 
-/// Like [`compute_for_run`], but also returns the run's [caveats](super::Row::caveats).
+/// Like [`compute_for_run`], but the result also has the run's caveats and threshold.
 #[doc(hidden)]
-pub fn compute_with_caveats(
+pub fn sums_of_run(
     experiment: &Experiment,
     run: &RunResult,
     selected: &[String],
     interrupted: &AtomicBool,
-) -> (Vec<Statistic>, Vec<String>) {
-    let needs_trace = experiment.own.iter().any(|custom| custom.of_events);
-    let traced = needs_trace.then(|| experiment.run(run.seed, Limits::default(), interrupted));
-    let selection = Selection::with_context(experiment, selected);
+) -> Sums {
     let mut sums = Sums::default();
-    sums.add(&selection.measure_again(experiment, traced.as_ref().unwrap_or(run), interrupted));
-    (sums.statistics(selected), sums.caveats())
+    sums.add(&Selection::with_context(experiment, selected).measure(experiment, run, None, interrupted));
+    sums
+}
+
+/// Returns a sentence that states the threshold of `available`.
+#[doc(hidden)]
+pub fn describe_max_wait(max_wait: VirtualDuration) -> String {
+    format!("A wait of {max_wait} or more counts as unavailable (`measurement.max_wait`).")
 }
 
 pub(super) fn statistics(metrics: &Metrics, selected: &[String]) -> Vec<Statistic> {

@@ -24,7 +24,7 @@ use anachron_report::{Style, text};
 use serde_json::Value as Json;
 
 use super::header::{Case, Header, last_segment};
-use super::metrics::{Estimate, Statistic, Unit, display_unit};
+use super::metrics::{Estimate, Statistic, Unit, describe_max_wait, display_unit};
 use super::records::{parameter_number, unquoted};
 use super::{Error, Results, Row};
 use crate::output::{OutputFile, Outputs};
@@ -264,7 +264,9 @@ impl Plotter<'_> {
         let seeds = self.results.rows().map(|row| row.summary().seeds).min().unwrap_or(0);
         let subtitle = format!("{} per variant.{remark}{shading}", count(seeds, "seed"));
         let title = self.style.title.as_deref().unwrap_or(self.results.scenario()).to_owned();
-        let notes = if title.is_empty() { Vec::new() } else { vec![subtitle] };
+        let threshold = self.results.shared_max_wait().map(describe_max_wait);
+        let notes =
+            if title.is_empty() { Vec::new() } else { [subtitle].into_iter().chain(threshold).collect() };
         svg_with_positions(&Plot { title, notes, panels }, &axes, &positions)
     }
 

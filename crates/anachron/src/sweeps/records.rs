@@ -147,6 +147,9 @@ pub(super) fn summary_json(row: Row<'_>) -> String {
         extra_fields["broken_guarantees"] = broken.into();
         extra_fields["states"] = row.states().collect();
     }
+    if let Some(max_wait) = row.max_wait() {
+        extra_fields["max_wait_ns"] = max_wait.0.into();
+    }
     if !row.caveats().is_empty() {
         extra_fields["caveats"] = row.caveats().into();
     }

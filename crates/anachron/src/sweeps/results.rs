@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anachron_experiment::assess::{DETERMINISM, Severity};
 use anachron_trace::Fingerprint;
+use anachron_vocabulary::VirtualDuration;
 use serde_json::{Map, Value as Json};
 
 use super::file::StoredSweep;
@@ -160,6 +161,13 @@ impl Results {
     /// Returns the rows, of which there is at least one. The rows of a variant are adjacent.
     pub fn rows(&self) -> impl ExactSizeIterator<Item = Row<'_>> {
         (0..self.header.cases.len()).map(|index| Row { results: self, index })
+    }
+
+    /// Returns the [`Row::max_wait`] of all rows, unless the sweep varies it.
+    #[doc(hidden)]
+    pub fn shared_max_wait(&self) -> Option<VirtualDuration> {
+        let first = self.rows().find_map(Row::max_wait)?;
+        self.rows().filter_map(Row::max_wait).all(|other| other == first).then_some(first)
     }
 
     /// Returns the distinct variants, in order.
@@ -331,15 +339,29 @@ impl<'a> Row<'a> {
 
     /// Returns a sentence for each reason why the statistics could mislead, such as overload or an unfinished election.
     pub fn caveats(self) -> Vec<String> {
-        let mut caveats = self.tally().metrics.caveats();
-        let revised = self.header().revised_metrics();
-        if self.header().metric_version.is_none() && !revised.is_empty() {
+        let header = self.header();
+        let sums = &self.tally().metrics;
+        let mut caveats = sums.caveats(&header.metrics);
+        if !self.summary().all_runs_identical() {
+            caveats.extend(sums.interval_caveat(&header.metrics));
+        }
+        caveats.extend(
+            self.baseline().and_then(|row| sums.comparison_caveat(&row.tally().metrics, &header.metrics)),
+        );
+        let revised = header.metrics_revised_since(header.metric_version);
+        if !revised.is_empty() {
             caveats.push(format!(
                 "an earlier release measured {}, under definitions that have since been corrected",
                 revised.join(", ")
             ));
         }
         caveats
+    }
+
+    /// Returns the length from which a wait counts against `available`, unless that is not selected or an earlier release measured it.
+    pub fn max_wait(self) -> Option<VirtualDuration> {
+        let is_selected = self.header().statistics.iter().any(|name| name.ends_with("available"));
+        if is_selected { self.tally().metrics.max_wait() } else { None }
     }
 
     /// Returns the row that this row is compared with, or `None` if this row is its own baseline.

@@ -3,7 +3,7 @@
 use std::ops::{ControlFlow, Range};
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anachron_experiment::Experiment;
@@ -13,7 +13,7 @@ use anachron_experiment::sweep::{Outcome, run_seed};
 
 use super::chaos::{self, ChaosRow};
 use super::file::{StoredSweep, SweepFile};
-use super::header::{Case, Header, METRIC_VERSION};
+use super::header::{Case, Header};
 use super::metrics::{self, CustomMetric};
 use super::saved::{Loaded, Programs};
 use super::tally::{Entry, parse_expectation};
@@ -43,7 +43,7 @@ type Work<'a, T> = &'a (dyn Fn(usize, u64) -> Option<(Entry, T)> + Sync);
 pub struct Sweep {
     results: Results,
     /// The scenario and experiment of each row.
-    experiments: Vec<(Source, Experiment)>,
+    pub(super) experiments: Vec<(Source, Experiment)>,
     /// The generator of each row, if the seeds draw their scenarios.
     chaos: Vec<ChaosRow>,
     /// The function that runs the seeds of a sweep without experiments. Such a sweep has a single row.
@@ -184,7 +184,7 @@ impl Sweep {
             header.metrics = metrics::select_for_rows(&rows, &header.metrics)?;
             header.statistics = metrics::union(&rows, |row| statistic_names(row, &header.metrics));
         }
-        header.metric_version = (!header.revised_metrics().is_empty()).then_some(METRIC_VERSION);
+        header.metric_version = header.current_metric_version();
         for (_, experiment) in &mut experiments {
             ensure_memory(experiment, limits.threads.get())?;
             experiment.prepare_only_for(&header.statistics);
@@ -294,8 +294,12 @@ impl Sweep {
         }
         let (names, has_expectation) = (self.results.header.metrics.clone(), self.expectation.is_some());
         let variants: Vec<String> = self.results.rows().map(|row| row.variant().to_owned()).collect();
-        let selections: Vec<_> =
-            experiments.iter().map(|(_, row)| Selection::with_context(row, &names)).collect();
+        let rows: Vec<&Experiment> = experiments.iter().map(|(_, experiment)| experiment).collect();
+        let selections = if self.remaining_seeds().is_empty() {
+            Vec::new()
+        } else {
+            Selection::for_rows(&rows, &names, interrupted)
+        };
         let work = |row: usize, seed: u64| {
             let (source, experiment) = &experiments[row];
             let (mut outcome, result, assessment, mut coverage, details) =
@@ -316,7 +320,11 @@ impl Sweep {
                     Outcome::from_assessment(seed, outcome.fingerprint, &assessment);
                 outcome = Outcome { decision, kind, core, ..outcome };
             }
-            let metrics = selections[row].measure(experiment, &result, Some(&details));
+            let metrics = selections[row].measure(experiment, &result, Some(details), interrupted);
+            // Measuring may simulate the seed again, which an interrupt cuts short.
+            if !names.is_empty() && interrupted.load(Ordering::Relaxed) {
+                return None;
+            }
             Some((
                 Entry { metrics, coverage, excused: assessment.excused(), ..Entry::of_scenario(outcome) },
                 (),

@@ -1,5 +1,7 @@
 //! Lists the metrics, and prints those of a single run.
 
+use std::sync::atomic::Ordering;
+
 use anachron::sweeps::metrics::{self, built_in_metrics};
 use anachron::{Experiment, RunResult};
 use anachron_report::jsonl;
@@ -49,11 +51,19 @@ pub(super) fn print_for_run(
     selected: &[String],
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let (statistics, caveats) = metrics::compute_with_caveats(experiment, run, selected, &INTERRUPTED);
+    let sums = metrics::sums_of_run(experiment, run, selected, &INTERRUPTED);
+    // An interrupt cuts short the simulations that some metrics need.
+    if INTERRUPTED.load(Ordering::Relaxed) {
+        return Ok(());
+    }
+    let statistics = sums.statistics(selected);
     output.flush()?;
     experiment.measurement_warning(selected).inspect(|warning| note(warning));
-    for caveat in caveats {
+    for caveat in sums.caveats(selected) {
         note(&format!("warning: {caveat}"));
+    }
+    if let Some(max_wait) = sums.max_wait() {
+        note(&metrics::describe_max_wait(max_wait));
     }
     if selected.is_empty() {
         return Ok(());

@@ -4,7 +4,8 @@ use anachron_sim::Fault;
 use anachron_vocabulary::VirtualDuration;
 
 use super::scope::{MAX_WINDOWS, split_prefix, split_window, window_length};
-use super::{Sums, is_related};
+use super::table::{Compute, has_idle_period, proportion};
+use super::{MetricValue, Sums, built_in_metrics, clients, is_related, waits};
 use crate::Experiment;
 
 /// Starts the key of a metric that was collected only as context for others. No requested name matches such a key.
@@ -13,8 +14,75 @@ const CONTEXT: char = '#';
 /// Open-loop load gets a warning if more than one in this many operations are queued or do not succeed.
 const TOLERATED_ONE_IN: u128 = 20;
 
-pub(super) fn context_key(prefix: &str, metric: &str) -> String {
-    format!("{CONTEXT}{prefix}{metric}")
+/// Rows get a warning if one's `available` covers more time than the other's, by over one part in this many.
+const PERIOD_TOLERANCE: u64 = 10;
+
+/// The number of percentiles that a warning names.
+const MAX_LISTED: usize = 6;
+
+/// A figure that is collected to qualify the selected metrics.
+pub(super) struct Context<'a> {
+    pub prefix: &'a str,
+    name: &'static str,
+    pub compute: Compute,
+}
+
+impl Context<'_> {
+    pub(super) fn key(&self) -> String {
+        format!("{CONTEXT}{}{}", self.prefix, self.name)
+    }
+}
+
+fn built_in(name: &str) -> Compute {
+    built_in_metrics().iter().find(|doc| doc.name == name).expect("a built-in metric").compute
+}
+
+/// Returns the figures that the caveats and plots of these metrics need.
+pub(super) fn context_for<'a>(
+    experiment: &Experiment,
+    wanted: &'a [String],
+    follows_requests: bool,
+) -> Vec<Context<'a>> {
+    let mut all = Vec::new();
+    let mut add = |prefix, name, compute: Compute| all.push(Context { prefix, name, compute });
+    let wants_all = built_in_metrics().iter().all(|doc| wanted.iter().any(|name| name == doc.name));
+    for name in wanted {
+        let (prefix, metric) = split_prefix(name);
+        let (group, _) = split_prefix(split_window(name).map_or(name, |(_, rest)| rest));
+        if group != prefix {
+            add(&prefix[..prefix.len() - group.len()], "faulty", built_in("faulty"));
+        } else if is_related("election", metric) || is_related("leaderless", metric) {
+            add(prefix, "unfinished-elections", built_in("unfinished-elections"));
+        } else if is_related("outage", metric) {
+            add(prefix, "unfinished-outages", built_in("unfinished-outages"));
+        }
+        if is_related("outage", metric) {
+            add(group, "uncertain-outages", waits::uncertain_outage);
+        } else if metric == "available" {
+            add(group, "unobserved", waits::unobserved);
+            add("", "max-wait", |set| Some(MetricValue::Ratio { total: set.run.max_wait?, of: 1 }));
+        } else if metric == "idle-messages" && !wants_all {
+            add("", "never-idle", |set| proportion((!has_idle_period(set)).into(), 1));
+        }
+    }
+    if follows_requests {
+        add("", "cut-off", |set| {
+            let count = set.count(|operation| operation.record.end.is_none()) + set.unsent();
+            (count > 0).then_some(MetricValue::Ratio { total: count, of: 1 })
+        });
+    }
+    if experiment.measurement.has_rate() {
+        add("", "queued", built_in("queued"));
+        add("", "growing-backlog", clients::growing_backlog);
+        add("", "completed", |set| {
+            let arrivals = set.operations.len() as u64 + set.unsent();
+            proportion(
+                arrivals - set.count(|operation| operation.record.end.is_some() && !operation.is_ok()),
+                arrivals,
+            )
+        });
+    }
+    all
 }
 
 impl Sums {
@@ -23,31 +91,98 @@ impl Sums {
         self.ratios().filter_map(|(key, ratio)| Some((key.strip_prefix(CONTEXT)?, ratio.total, ratio.of)))
     }
 
-    /// Returns a sentence for each reason why the statistics may mislead.
+    /// Returns the length from which a wait has counted against `available`, if the runs recorded it.
     #[doc(hidden)]
-    pub fn caveats(&self) -> Vec<String> {
+    pub fn max_wait(&self) -> Option<VirtualDuration> {
+        let (_, total, runs) = self.context().find(|(name, ..)| *name == "max-wait")?;
+        Some(VirtualDuration(total.checked_div(runs)?.try_into().ok()?))
+    }
+
+    /// Returns a sentence if `available` covers another length of time than in the row that it is compared with.
+    #[doc(hidden)]
+    pub fn comparison_caveat(&self, baseline: &Self, wanted: &[String]) -> Option<String> {
+        self.max_wait()?;
+        wanted.iter().filter(|name| split_prefix(name).1 == "available").find_map(|name| {
+            let own = self.period(name)?;
+            let other = baseline.period(name)?;
+            (own.0.abs_diff(other.0) > other.0 / PERIOD_TOLERANCE).then(|| {
+                format!(
+                    "`{name}` covers {own} per run, but {other} in the baseline, so the same outage weighs differently; \
+                     give the clients enough `operations` to fill the same `duration`"
+                )
+            })
+        })
+    }
+
+    /// Returns the mean denominator of a fraction of time, in whole milliseconds.
+    fn period(&self, metric: &str) -> Option<VirtualDuration> {
+        let (_, ratio) = self.ratios().find(|(name, _)| *name == metric)?;
+        let nanos = u64::try_from(ratio.of.checked_div(ratio.runs.into())?).ok()?;
+        Some(VirtualDuration::millis(nanos / 1_000_000))
+    }
+
+    /// Returns a sentence for each reason why the statistics that `wanted` selects may mislead.
+    #[doc(hidden)]
+    pub fn caveats(&self, wanted: &[String]) -> Vec<String> {
+        let wants = |metric| wanted.iter().any(|name| is_related(metric, split_prefix(name).1));
         let describe = |(name, hits, total): (&str, u128, u128)| {
             let misses = total.saturating_sub(hits);
             Some(match split_prefix(name) {
-                (_, "unfinished-elections") if hits > 0 => format!(
-                    "{hits} of {total} elections did not finish; `election` omits them, and `leaderless` is a lower bound"
-                ),
-                (group, "unfinished-outages") if hits > 0 => {
+                (_, "unfinished-elections") if hits > 0 && (wants("election") || wants("leaderless")) => {
+                    format!(
+                        "{hits} of {total} elections did not finish; `election` omits them, and `leaderless` is a lower bound"
+                    )
+                }
+                (group, "unfinished-outages") if hits > 0 && wants("outage") => {
                     format!(
                         "the longest outage did not end in {hits} of {total} runs, so `{group}outage` is a lower bound"
                     )
                 }
+                (group, "uncertain-outages") if hits > total / TOLERATED_ONE_IN && wants("outage") => {
+                    format!(
+                        "requests are too sparse to measure `{group}outage` in {hits} of {total} runs; send them more often"
+                    )
+                }
+                (group, "unobserved") if hits > total / 4 && wants("available") => format!(
+                    "requests are too sparse to measure `{group}available` closely: a long wait would have gone unnoticed for {}% of \
+                     the time; send them more often",
+                    hits.saturating_mul(100).checked_div(total)?
+                ),
+                (_, "never-idle") if hits > 0 && wants("idle-messages") => format!(
+                    "`idle-messages` omits {hits} of {total} runs, which had no idle second; limit the clients' `operations`, \
+                     and raise `duration`"
+                ),
+                (_, "cut-off") => format!(
+                    "{hits} of the requests could not be followed to their end, so `completed` and `latency` are lower bounds"
+                ),
+                (_, "growing-backlog") if hits > total / TOLERATED_ONE_IN => format!(
+                    "the backlog was still growing at the end of {hits} of {total} runs, so latencies depend on `duration`"
+                ),
                 (_, "queued") if hits > total / TOLERATED_ONE_IN => format!(
                     "overloaded: {hits} of {total} arrivals had to wait because all `streams` of their client were busy"
                 ),
                 (_, "completed") if misses > total / TOLERATED_ONE_IN => format!(
                     "{misses} of {total} arrivals did not succeed, so `latency.*.ok` omits them: the system is overloaded or \
-                     unavailable, or the run is too short"
+                     unavailable"
                 ),
                 _ => return None,
             })
         };
         self.context().filter_map(describe).collect()
+    }
+
+    /// Returns a sentence if there are too few runs for the interval of a percentile that `wanted` selects.
+    #[doc(hidden)]
+    pub fn interval_caveat(&self, wanted: &[String]) -> Option<String> {
+        let names = self.doubtful_percentiles(wanted);
+        let listed = match names.len() {
+            0 => return None,
+            1..=MAX_LISTED => names.join(", "),
+            count => format!("{} and {} more", names[..MAX_LISTED].join(", "), count - MAX_LISTED),
+        };
+        Some(format!(
+            "too few runs for {listed}: high values come in bursts, so the interval may be too low; run more seeds"
+        ))
     }
 
     /// Returns the start and end of each measured window, in nanoseconds, and the fraction of it in which a fault was active.

@@ -6,9 +6,8 @@
 //! NAME = VALUE where CONDITION   only for the items that satisfy the condition
 //! NAME = count where CONDITION   one value per run; also `sum VALUE`, `first VALUE` and `last VALUE`
 //! ```
-//!
-//! A metric over events sees at most [`MAX_EVENTS`](anachron_trace::MAX_EVENTS) events of each run.
 
+pub(super) mod events;
 mod expression;
 mod literals;
 
@@ -152,46 +151,71 @@ impl CustomMetric {
         self.kind != Kind::Bool
     }
 
-    /// Evaluates the metric over a set of operations, or over the events after the warm-up.
+    /// Evaluates the metric over a set of operations.
     pub(super) fn measure(&self, set: &OperationSet<'_>) -> Option<MetricValue> {
-        let Observed { experiment, result, .. } = set.run;
-        if self.of_events {
-            let events =
-                result.events.iter().filter(|event| event.time >= experiment.measurement.collector.start);
-            return self.evaluate(events.map(|event| event_fields(experiment, event)));
-        }
         self.evaluate(set.operations.iter().map(|operation| operation_fields(set.run, operation)))
     }
 
-    fn evaluate<'r, const N: usize>(
-        &'r self,
-        items: impl Iterator<Item = [Option<Value<'r>>; N]>,
+    fn evaluate<'r>(
+        &self,
+        items: impl Iterator<Item = [Option<Value<'r>>; OPERATION_FIELDS.len()]>,
     ) -> Option<MetricValue> {
-        let matching =
-            items.filter(|fields| self.condition.as_ref().is_none_or(|condition| condition.holds(fields)));
-        // Metric values are unsigned, so negative results are clamped to zero.
-        let to_unsigned = |value: Value<'_>| match value {
-            Value::Bool(flag) => Some(u64::from(flag)),
-            Value::Time(number) | Value::Number(number) => Some(u64::try_from(number).unwrap_or(0)),
-            Value::Text(_) => None,
-        };
-        let mut values: Vec<u64> =
-            matching.filter_map(|fields| self.value.evaluate(&fields).and_then(to_unsigned)).collect();
-        match self.aggregation {
-            Aggregation::None => {}
-            Aggregation::Count | Aggregation::Sum => {
-                values = vec![values.iter().fold(0, |sum: u64, value| sum.saturating_add(*value))];
-            }
-            Aggregation::First => values.truncate(1),
-            Aggregation::Last => values = values.last().copied().into_iter().collect(),
+        let mut accumulator = Accumulator::new(self);
+        for fields in items {
+            accumulator.add(&fields);
         }
-        if values.is_empty() {
+        accumulator.finish()
+    }
+}
+
+/// The value of a metric over the items so far.
+struct Accumulator<'m> {
+    metric: &'m CustomMetric,
+    /// The aggregate, or the number of true values.
+    total: u64,
+    count: u64,
+    /// Empty unless the metric is a distribution over the items.
+    values: Vec<u64>,
+}
+
+impl<'m> Accumulator<'m> {
+    fn new(metric: &'m CustomMetric) -> Self {
+        Self { metric, total: 0, count: 0, values: Vec::new() }
+    }
+
+    fn add(&mut self, fields: &[Option<Value<'_>>]) {
+        if self.metric.condition.as_ref().is_some_and(|condition| !condition.holds(fields)) {
+            return;
+        }
+        let value = match self.metric.value.evaluate(fields) {
+            Some(Value::Bool(flag)) => u64::from(flag),
+            // Metric values are unsigned, so negative results are clamped to zero.
+            Some(Value::Time(number) | Value::Number(number)) => u64::try_from(number).unwrap_or(0),
+            Some(Value::Text(_)) | None => return,
+        };
+        match self.metric.aggregation {
+            Aggregation::None if self.metric.is_distribution() => self.values.push(value),
+            Aggregation::None | Aggregation::Count | Aggregation::Sum => {
+                self.total = self.total.saturating_add(value)
+            }
+            Aggregation::First if self.count > 0 => {}
+            Aggregation::First | Aggregation::Last => self.total = value,
+        }
+        self.count += 1;
+    }
+
+    fn finish(mut self) -> Option<MetricValue> {
+        if self.count == 0 && !matches!(self.metric.aggregation, Aggregation::Count | Aggregation::Sum) {
             return None;
         }
-        Some(match self.kind {
-            Kind::Bool => MetricValue::Share { hits: values.iter().sum(), of: values.len() as u64 },
-            Kind::Time => MetricValue::Times(values),
-            Kind::Number | Kind::Text => MetricValue::Counts(values),
+        if self.metric.aggregation != Aggregation::None {
+            self.values.push(self.total);
+            self.count = 1;
+        }
+        Some(match self.metric.kind {
+            Kind::Bool => MetricValue::Share { hits: self.total, of: self.count },
+            Kind::Time => MetricValue::Times(self.values),
+            Kind::Number | Kind::Text => MetricValue::Counts(self.values),
         })
     }
 }
@@ -200,11 +224,11 @@ fn operation_fields<'r>(
     run: &Observed<'r>,
     operation: &MeasuredOperation<'_>,
 ) -> [Option<Value<'r>>; OPERATION_FIELDS.len()] {
-    let Observed { experiment, result, .. } = *run;
+    let experiment = run.experiment;
     let staleness = run.staleness(operation);
     let record = operation.record;
     let client = Endpoint::Client(record.client);
-    let node = result.seen.asked.get(operation.index).and_then(|node| experiment.nodes.get(node.index()));
+    let node = operation.node.and_then(|node| experiment.nodes.get(node.index()));
     let region = experiment.regions.iter().find(|(_, members)| members.contains(&client));
     let number = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
     [

@@ -18,12 +18,15 @@
 pub(crate) mod bounds;
 mod caveats;
 mod clients;
+mod continuation;
 mod custom;
 pub(crate) mod observed;
 mod scope;
 mod selection;
 mod sums;
 mod table;
+mod threshold;
+mod waits;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
@@ -129,6 +132,28 @@ pub fn statistic_names(experiment: &Experiment, wanted: &[String]) -> Vec<String
     names
 }
 
+/// Returns the statistics that `wanted` names among those that a sweep has collected. A distribution has all its percentiles.
+#[doc(hidden)]
+pub fn collected_statistics(collected: &[String], wanted: &str) -> Vec<String> {
+    let (pattern, wanted) = split_prefix(wanted);
+    let mut names = Vec::new();
+    for statistic in collected {
+        let (prefix, _) = split_prefix(statistic);
+        let name = format!("{prefix}{wanted}");
+        if !scope::may_expand_to(pattern, prefix) {
+            continue;
+        }
+        if matches_prefix(statistic, &name) {
+            names.push(statistic.clone());
+        } else if distribution_name(&name).is_some_and(|metric| distribution_name(statistic) == Some(metric))
+        {
+            names.push(name);
+        }
+    }
+    names.dedup();
+    names
+}
+
 /// Returns the distribution that a statistic belongs to, such as `election` for `election.p99.9`.
 pub fn distribution_name(name: &str) -> Option<&str> {
     let percentile = || Some(sums::split_percentile(name)?.0);
@@ -168,16 +193,20 @@ impl Metrics {
             let metrics = docs.map(|doc| doc.name).chain(experiment.own.iter().map(|custom| &*custom.name));
             names.extend(metrics.map(|metric| format!("{prefix}{metric}")));
         }
-        Selection::all(experiment).with(experiment, &names).measure_again(
+        Selection::all(experiment).with(experiment, &names).measure(
             experiment,
             result,
+            None,
             &AtomicBool::new(false),
         )
     }
 
     /// Computes the metrics of a run. Metrics that do not apply to the run are omitted, and so are `faulty`, `idle-messages` and
     /// `unfinished-elections`, for which the result holds too little of the trace.
+    ///
+    /// The seed is simulated again for metrics over events, and to follow requests that the end of the run has cut off. To compare
+    /// `available` between experiments, give their scenarios the same `measurement.max_wait`.
     pub fn from_run(experiment: &Experiment, result: &RunResult) -> Self {
-        Selection::all(experiment).measure(experiment, result, None)
+        Selection::all(experiment).measure(experiment, result, None, &AtomicBool::new(false))
     }
 }

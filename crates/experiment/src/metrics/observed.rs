@@ -2,13 +2,15 @@
 
 use std::cell::OnceCell;
 use std::ops::Range;
+use std::sync::OnceLock;
+use std::sync::atomic::AtomicBool;
 
 use anachron_checker::Model;
 use anachron_history::staleness::{self, DataType, Staleness};
 use anachron_history::{History, Record};
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::{Arrivals, SimulationSettings};
-use anachron_vocabulary::{ClientId, Endpoint, Outcome, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{ClientId, Endpoint, NodeId, Outcome, VirtualDuration, VirtualTime};
 use anachron_watch::metrics::{CollectorOptions, TraceDetails};
 
 use crate::run_failure::workload_records;
@@ -19,6 +21,12 @@ pub(crate) struct Setup {
     pub(crate) collector: CollectorOptions,
     pub(super) settings: SimulationSettings,
     pub(super) max_wait: Option<VirtualDuration>,
+    /// The calibrated threshold for all clients together, once it has been needed.
+    pub(super) default_max_wait: OnceLock<u64>,
+    /// Whether a caller may read [`RunResult::events`].
+    pub(crate) keeps_events: bool,
+    /// Whether requests are followed beyond the end of the run.
+    pub(crate) follows_requests: bool,
 }
 
 impl Setup {
@@ -33,7 +41,14 @@ impl Setup {
                 collector.dead_links.push((from, to));
             }
         }
-        Self { collector, settings: scenario.simulation_settings(), max_wait: scenario.max_wait() }
+        Self {
+            collector,
+            settings: scenario.simulation_settings(),
+            max_wait: scenario.max_wait(),
+            default_max_wait: OnceLock::new(),
+            keeps_events: true,
+            follows_requests: true,
+        }
     }
 
     pub(super) fn has_rate(&self) -> bool {
@@ -61,6 +76,8 @@ pub(super) struct MeasuredOperation<'r> {
     pub arrival: u64,
     /// The time of the response or timeout, or the end of the run if it has neither.
     pub end: u64,
+    /// The node that it was last sent to before the end of the run.
+    pub node: Option<NodeId>,
     /// Whether its client has a rate.
     pub is_open_loop: bool,
 }
@@ -71,8 +88,77 @@ impl MeasuredOperation<'_> {
         matches!(self.record.outcome, Outcome::Ok(_))
     }
 
+    pub(super) fn call(&self) -> u64 {
+        self.record.call.0.unsigned_abs()
+    }
+
     pub(super) fn latency(&self) -> Option<u64> {
         self.record.end.map(|_| self.end - self.arrival)
+    }
+}
+
+/// The requests that arrived during a run.
+pub(super) struct Requests<'r> {
+    /// All operations, in order of arrival.
+    pub operations: Vec<MeasuredOperation<'r>>,
+    /// For each client with a rate, its first stream and the arrivals that were still waiting for a stream at the end.
+    pub unsent: Vec<(ClientId, Vec<u64>)>,
+    /// The time from the first arrival, or the end of the warm-up, to the [`workload_end`]. It includes all the time in which a rate applies.
+    pub period: Range<u64>,
+}
+
+impl<'r> Requests<'r> {
+    /// Finds the requests in the history of a run, or of its [continuation](super::continuation). `nodes` has the target of each.
+    pub(super) fn new(experiment: &Experiment, seed: u64, history: &'r History, nodes: &[NodeId]) -> Self {
+        let (world, setup) = (&experiment.world, &experiment.measurement);
+        let pools = Arrivals::of_clients(&world.clients, &setup.settings, seed).into_iter();
+        let mut pools: Vec<_> =
+            pools.map(|(streams, arrivals)| (streams, arrivals.map(|time| time.0).peekable())).collect();
+        let is_in_run = |time: &u64| *time <= world.duration.0;
+        let mut operations = Vec::with_capacity(history.records.len());
+        for (index, record) in history.records.iter().enumerate() {
+            if anachron_sim::is_expiry(history, record) {
+                continue;
+            }
+            let position = pools.partition_point(|(streams, _)| streams.last() < Some(&record.client));
+            let pool = pools.get_mut(position).filter(|(streams, _)| streams[0] <= record.client);
+            let scheduled = pool.and_then(|(_, arrivals)| arrivals.next_if(is_in_run));
+            let arrival = record.call.0.unsigned_abs().min(scheduled.unwrap_or(u64::MAX));
+            if is_in_run(&arrival) {
+                operations.push(MeasuredOperation {
+                    index,
+                    record,
+                    arrival,
+                    end: end_of(record, world.duration),
+                    node: nodes.get(index).copied(),
+                    is_open_loop: scheduled.is_some(),
+                });
+            }
+        }
+        if !pools.is_empty() {
+            anachron_sorted::by_key(&mut operations, |operation| operation.arrival);
+        }
+        let mut period = operations.first().map_or(0, |first| first.arrival)
+            ..workload_end(history, world.duration).0.min(world.duration.0);
+        let mut unsent = Vec::new();
+        // A period that began and ended with an arrival would overstate the rate.
+        for (streams, mut times) in pools {
+            if let anachron_sim::Workload::Generated(workload) = &world.clients[streams[0].index()].workload {
+                period.start = period.start.min(workload.start.0);
+            }
+            unsent.push((streams[0], std::iter::from_fn(|| times.next_if(is_in_run)).collect()));
+            if times.peek().is_some() {
+                period.end = world.duration.0;
+            }
+        }
+        period.start = period.start.max(setup.collector.start.0);
+        Self { operations, unsent, period }
+    }
+
+    /// Returns whether every request has been sent, and has returned or timed out.
+    pub(super) fn have_ended(&self) -> bool {
+        self.unsent.iter().all(|(_, arrivals)| arrivals.is_empty())
+            && self.operations.iter().all(|operation| operation.record.end.is_some())
     }
 }
 
@@ -80,63 +166,22 @@ impl MeasuredOperation<'_> {
 pub(super) struct Observed<'r> {
     pub experiment: &'r Experiment,
     pub result: &'r RunResult,
-    pub details: Option<&'r TraceDetails>,
-    /// All operations, in order of arrival.
-    pub operations: Vec<MeasuredOperation<'r>>,
-    /// For each client with a rate, its first stream and the arrivals that were still waiting for a stream at the end.
-    pub unsent: Vec<(ClientId, Vec<u64>)>,
-    /// The time from the first arrival, or the end of the warm-up, to the [`workload_end`]. It includes all the time in which a rate applies.
-    pub period: Range<u64>,
-    staleness: OnceCell<Vec<Option<Staleness>>>,
+    pub requests: Requests<'r>,
+    /// The length from which a wait counts as unavailability, if a selected metric needs it.
+    pub max_wait: Option<u64>,
+    pub interrupted: &'r AtomicBool,
+    pub details: OnceCell<TraceDetails>,
+    pub staleness: OnceCell<Vec<Option<Staleness>>>,
 }
 
-impl<'r> Observed<'r> {
-    pub(super) fn new(
-        experiment: &'r Experiment,
-        result: &'r RunResult,
-        details: Option<&'r TraceDetails>,
-    ) -> Self {
-        let (history, world, setup) = (&result.run.history, &experiment.world, &experiment.measurement);
-        let mut pools = Arrivals::of_clients(&world.clients, &setup.settings, result.seed);
-        let records = workload_records(history, world.duration);
-        let mut operations = Vec::with_capacity(records.len());
-        for (index, record) in records.iter().enumerate() {
-            if anachron_sim::is_expiry(history, record) {
-                continue;
-            }
-            let position = pools.partition_point(|(streams, _)| streams.last() < Some(&record.client));
-            let pool = pools.get_mut(position).filter(|(streams, _)| streams[0] <= record.client);
-            let arrival = pool.and_then(|(_, arrivals)| arrivals.next());
-            operations.push(MeasuredOperation {
-                index,
-                record,
-                arrival: record.call.0.unsigned_abs().min(arrival.unwrap_or(VirtualTime::MAX).0),
-                end: end_of(record, world.duration),
-                is_open_loop: arrival.is_some(),
-            });
-        }
-        if !pools.is_empty() {
-            anachron_sorted::by_key(&mut operations, |operation| operation.arrival);
-        }
-        let mut period =
-            operations.first().map_or(0, |first| first.arrival)..workload_end(history, world.duration).0;
-        let mut unsent = Vec::new();
-        // A period that began and ended with an arrival would overstate the rate.
-        for (streams, arrivals) in pools {
-            if let anachron_sim::Workload::Generated(workload) = &world.clients[streams[0].index()].workload {
-                period.start = period.start.min(workload.start.0);
-            }
-            let mut times = arrivals.map(|time| time.0).peekable();
-            unsent.push((
-                streams[0],
-                std::iter::from_fn(|| times.next_if(|&time| time <= world.duration.0)).collect(),
-            ));
-            if times.peek().is_some() {
-                period.end = world.duration.0;
-            }
-        }
-        period.start = period.start.max(setup.collector.start.0);
-        Self { experiment, result, details, operations, unsent, period, staleness: OnceCell::new() }
+impl Observed<'_> {
+    /// Returns the details of the trace, for which the run may have to be simulated again.
+    pub(super) fn details(&self) -> &TraceDetails {
+        self.details.get_or_init(|| {
+            let (_, _, details) =
+                self.experiment.run_metered(&self.experiment.environment(self.result.seed), self.interrupted);
+            details
+        })
     }
 
     pub(super) fn staleness(&self, operation: &MeasuredOperation<'_>) -> Option<Staleness> {
@@ -151,6 +196,6 @@ impl<'r> Observed<'r> {
             };
             staleness::measure(records, data_type, |key| options.initial_of(key))
         };
-        self.staleness.get_or_init(measure)[operation.index]
+        *self.staleness.get_or_init(measure).get(operation.index)?
     }
 }

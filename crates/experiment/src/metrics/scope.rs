@@ -6,7 +6,7 @@ use anachron_scenario::parse_duration;
 use anachron_vocabulary::{ClientId, Endpoint, NodeId};
 
 use super::observed::MeasuredOperation;
-use crate::{Experiment, RunResult};
+use crate::Experiment;
 
 /// The largest number of windows that `every-DURATION:` may stand for.
 pub(super) const MAX_WINDOWS: u64 = 1000;
@@ -55,10 +55,10 @@ impl Group {
         }
     }
 
-    pub(super) fn contains(&self, result: &RunResult, operation: &MeasuredOperation<'_>) -> bool {
+    pub(super) fn contains(&self, operation: &MeasuredOperation<'_>) -> bool {
         match self {
             Self::All | Self::Clients(_) => self.has_client(operation.record.client),
-            Self::Node(node) => result.seen.asked.get(operation.index) == Some(node),
+            Self::Node(node) => operation.node == Some(*node),
             Self::Reads => operation.record.operation.is_read(),
             Self::Writes => !operation.record.operation.is_read(),
         }
@@ -105,6 +105,25 @@ pub fn split_window(name: &str) -> Option<(Range<u64>, &str)> {
 pub(super) fn window_length(name: &str) -> Option<u64> {
     let (length, _) = name.strip_prefix("every-")?.split_once(':')?;
     Some(parse_duration(length).ok()?.0).filter(|&length| length > 0)
+}
+
+/// Returns whether a prefix is one of those that `pattern` may expand to. Without the scenario, all kinds of group look alike.
+pub(super) fn may_expand_to(pattern: &str, prefix: &str) -> bool {
+    let matches = |(pattern, part): (&str, &str)| {
+        pattern == part
+            || match split_window(part) {
+                Some((window, _)) => {
+                    window_length(pattern) == Some(window.end - window.start)
+                        || split_window(pattern) == Some((window, ""))
+                }
+                None => {
+                    matches!(pattern, "clients:" | "nodes:" | "regions:")
+                        && !matches!(part, "reads:" | "writes:")
+                }
+            }
+    };
+    pattern.matches(':').count() == prefix.matches(':').count()
+        && pattern.split_inclusive(':').zip(prefix.split_inclusive(':')).all(matches)
 }
 
 /// Expands `regions:latency` into one metric name per region, and likewise for `clients:`, `nodes:` and `every-DURATION:`.

@@ -1,22 +1,29 @@
 //! Resolves the names of metrics once, so that each run computes only what they need.
 
+use std::cell::OnceCell;
 use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 
 use anachron_watch::metrics::TraceDetails;
 
 use super::clients::{Members, latencies};
-use super::observed::Observed;
-use super::scope::{Group, Scope, split_prefix, split_window};
-use super::table::LATENCY;
-use super::{MetricDoc, MetricValue, Metrics, built_in_metrics, caveats, is_related, unshadowed_metrics};
+use super::observed::{Observed, Requests};
+use super::scope::{Group, Scope, split_prefix};
+use super::table::{Compute, LATENCY};
+use super::{
+    MetricDoc, MetricValue, Metrics, caveats, continuation, custom, is_related, threshold, unshadowed_metrics,
+};
 use crate::{Experiment, RunResult};
 
 /// The metrics to compute for the runs of one experiment.
 #[derive(Default)]
 pub struct Selection {
     groups: Vec<(Group, Vec<Item>)>,
-    needs_details: bool,
+    /// The indices of the custom metrics over events.
+    over_events: Vec<usize>,
+    needs_outcomes: bool,
+    /// The default `max_wait` of all the rows that are compared, in nanoseconds.
+    shared_max_wait: Option<u64>,
 }
 
 struct Item {
@@ -31,31 +38,22 @@ enum Definition {
     Latency(Vec<String>),
     /// The index of a custom metric.
     Custom(usize),
+    /// A figure that only qualifies the others.
+    Context(Compute),
 }
 
 impl Selection {
     /// Selects every metric of the whole run that needs no details.
-    pub(super) fn all(experiment: &Experiment) -> Self {
+    pub(crate) fn all(experiment: &Experiment) -> Self {
         let built_in =
-            unshadowed_metrics(experiment).filter(|doc| !doc.needs_details).map(|doc| match doc.name {
-                LATENCY => (doc.name, Definition::Latency(vec![LATENCY.to_owned()])),
-                _ => (doc.name, Definition::BuiltIn(doc)),
-            });
-        let custom = experiment
-            .own
-            .iter()
-            .enumerate()
-            .map(|(index, custom)| (&*custom.name, Definition::Custom(index)));
-        let items = built_in.chain(custom).map(|(name, definition)| Item {
-            key: name.to_owned(),
-            window: None,
-            definition,
-        });
-        Self { groups: vec![(Group::All, items.collect())], needs_details: false }
+            unshadowed_metrics(experiment).filter(|doc| !doc.needs_details).map(|doc| doc.name.to_owned());
+        let names: Vec<String> =
+            built_in.chain(experiment.own.iter().map(|custom| custom.name.clone())).collect();
+        Self::default().with(experiment, &names)
     }
 
     /// Adds the metrics that `wanted` names.
-    pub(super) fn with(mut self, experiment: &Experiment, wanted: &[String]) -> Self {
+    pub(crate) fn with(mut self, experiment: &Experiment, wanted: &[String]) -> Self {
         for name in wanted {
             let (prefix, metric) = split_prefix(name);
             let Some(scope) = Scope::find(experiment, prefix) else { continue };
@@ -69,11 +67,18 @@ impl Selection {
                     ),
                     _ => Definition::BuiltIn(doc),
                 };
+                self.needs_outcomes |= doc.needs_outcomes;
                 self.add(&scope, key, definition);
             }
             for (index, custom) in experiment.own.iter().enumerate() {
-                if is_related(&custom.name, metric) && (prefix.is_empty() || !custom.of_events) {
+                if !is_related(&custom.name, metric) {
+                    continue;
+                }
+                if !custom.of_events {
+                    self.needs_outcomes = true;
                     self.add(&scope, format!("{prefix}{}", custom.name), Definition::Custom(index));
+                } else if prefix.is_empty() && !self.over_events.contains(&index) {
+                    self.over_events.push(index);
                 }
             }
         }
@@ -83,33 +88,41 @@ impl Selection {
     /// Selects the metrics that `wanted` names, and those that [`Sums::caveats`](super::Sums::caveats) and plots need.
     pub fn with_context(experiment: &Experiment, wanted: &[String]) -> Self {
         let mut selection = Self::default().with(experiment, wanted);
-        let mut add = |prefix: &str, metric: &str| {
-            let doc = built_in_metrics().iter().find(|doc| doc.name == metric).expect("a built-in metric");
-            if let Some(scope) = Scope::find(experiment, prefix) {
-                selection.add(&scope, caveats::context_key(prefix, metric), Definition::BuiltIn(doc));
+        for context in caveats::context_for(experiment, wanted, selection.needs_outcomes) {
+            if let Some(scope) = Scope::find(experiment, context.prefix) {
+                selection.add(&scope, context.key(), Definition::Context(context.compute));
             }
-        };
-        for name in wanted {
-            let (prefix, metric) = split_prefix(name);
-            if let Some((_, rest)) = split_window(name) {
-                add(&name[..name.len() - rest.len()], "faulty");
-            } else if is_related("election", metric) || is_related("leaderless", metric) {
-                add(prefix, "unfinished-elections");
-            } else if is_related("outage", metric) {
-                add(prefix, "unfinished-outages");
-            }
-        }
-        if experiment.measurement.has_rate() {
-            add("", "queued");
-            add("", "completed");
         }
         selection
     }
 
-    fn add(&mut self, scope: &Scope, key: String, definition: Definition) {
-        if let Definition::BuiltIn(doc) = definition {
-            self.needs_details |= doc.needs_details || doc.needs_message_sizes && scope.group != Group::All;
+    /// Like [`with_context`](Self::with_context), for rows that are compared and so must share their thresholds.
+    pub fn for_rows(rows: &[&Experiment], wanted: &[String], interrupted: &AtomicBool) -> Vec<Self> {
+        let selections: Vec<Self> = rows.iter().map(|row| Self::with_context(row, wanted)).collect();
+        let with_default = selections.iter().zip(rows).filter(|(_, row)| row.measurement.max_wait.is_none());
+        let shared_max_wait =
+            with_default.filter_map(|(selection, row)| selection.max_wait(row, interrupted)).max();
+        selections.into_iter().map(|selection| Self { shared_max_wait, ..selection }).collect()
+    }
+
+    /// Returns the threshold of `available`, if that is selected.
+    fn max_wait(&self, experiment: &Experiment, interrupted: &AtomicBool) -> Option<u64> {
+        let is_available =
+            |item: &Item| matches!(item.definition, Definition::BuiltIn(doc) if doc.name == "available");
+        let groups: Vec<&Group> = self
+            .groups
+            .iter()
+            .filter(|(_, items)| items.iter().any(is_available))
+            .map(|(group, _)| group)
+            .collect();
+        if groups.is_empty() {
+            return None;
         }
+        let chosen = experiment.measurement.max_wait.map(|time| time.0).or(self.shared_max_wait);
+        Some(chosen.unwrap_or_else(|| threshold::calibrate(experiment, &groups, interrupted)))
+    }
+
+    fn add(&mut self, scope: &Scope, key: String, definition: Definition) {
         let item = Item { key, window: scope.window.clone(), definition };
         match self.groups.iter_mut().find(|(group, _)| *group == scope.group) {
             Some((_, items)) if items.iter().any(|other| other.key == item.key) => {}
@@ -118,35 +131,43 @@ impl Selection {
         }
     }
 
-    /// Computes the metrics of a run, and simulates it again if they need more of its trace than the result holds.
-    pub fn measure_again(
-        &self,
-        experiment: &Experiment,
-        result: &RunResult,
-        interrupted: &AtomicBool,
-    ) -> Metrics {
-        let details = self.needs_details.then(|| experiment.trace_details(result.seed, interrupted));
-        self.measure(experiment, result, details.as_ref())
-    }
-
-    /// Computes the metrics of a run.
+    /// Computes the metrics of a run, and simulates it again if they need more than the result and `details` hold.
+    /// They may be wrong if `interrupted` has been set.
     pub fn measure(
         &self,
         experiment: &Experiment,
         result: &RunResult,
-        details: Option<&TraceDetails>,
+        details: Option<TraceDetails>,
+        interrupted: &AtomicBool,
     ) -> Metrics {
         let mut metrics = Metrics::default();
-        if self.groups.is_empty() {
+        if self.groups.is_empty() && self.over_events.is_empty() {
             return metrics;
         }
-        let run = Observed::new(experiment, result, details);
+        let requests_in = |history| Requests::new(experiment, result.seed, history, &result.seen.asked);
+        let requests = requests_in(&result.run.history);
+        let continued = if self.needs_outcomes && experiment.measurement.follows_requests {
+            continuation::follow(experiment, result, &requests, interrupted)
+        } else {
+            None
+        };
+        let run = Observed {
+            experiment,
+            result,
+            requests: continued.as_ref().map_or(requests, requests_in),
+            max_wait: self.max_wait(experiment, interrupted),
+            interrupted,
+            details: details.map_or_else(OnceCell::new, OnceCell::from),
+            staleness: OnceCell::new(),
+        };
+        metrics.0.extend(custom::events::measure(&run, &self.over_events));
         for (group, items) in &self.groups {
             let members = Members::new(&run, group);
             for Item { key, window, definition } in items {
                 let set = members.during(window.as_ref());
                 let value = match definition {
                     Definition::BuiltIn(doc) => (doc.compute)(&set),
+                    Definition::Context(compute) => compute(&set),
                     Definition::Custom(index) => experiment.own[*index].measure(&set),
                     Definition::Latency(wanted) => {
                         for ([operation, outcome], values) in latencies(set.operations.iter().copied()) {

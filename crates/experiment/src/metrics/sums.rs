@@ -189,6 +189,25 @@ impl Sums {
         statistics
     }
 
+    /// Returns the percentiles whose intervals have both bounds, but rest on too few runs.
+    pub(super) fn doubtful_percentiles(&self, wanted: &[String]) -> Vec<String> {
+        let mut names = Vec::new();
+        for (metric, sum) in &self.0 {
+            let (Sum::Times(sample) | Sum::Counts(sample)) = sum else { continue };
+            for name in selected_statistics(metric, true, wanted) {
+                if let Some((_, quantile)) = split_percentile(&name)
+                    && let Some(Estimate { interval: Some((low, high)), .. }) = sample.quantile(quantile)
+                    && low < high
+                    && high.is_finite()
+                    && sample.has_few_tail_bursts(quantile)
+                {
+                    names.push(name);
+                }
+            }
+        }
+        names
+    }
+
     pub(super) fn ratios(&self) -> impl Iterator<Item = (&str, &Ratio)> {
         self.0.iter().map(|(name, sum)| (&**name, sum.ratio().0))
     }

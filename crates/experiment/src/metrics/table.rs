@@ -12,8 +12,9 @@ use anachron_checker::VerdictKind;
 use anachron_vocabulary::{OperationId, VirtualDuration};
 use anachron_watch::metrics::{IDLE_PERIOD, Sent, Side};
 
-use super::clients::{OperationSet, available, completed, faulty, queued, throughput};
+use super::clients::{OperationSet, completed, faulty, queued, throughput};
 use super::scope::{Group, Scope};
+use super::waits::{available, longest_outage};
 use super::{MetricValue, Unit};
 use crate::run_failure::RunFailure;
 
@@ -35,11 +36,13 @@ pub struct MetricDoc {
     pub(super) unit: Unit,
     /// Whether the metric needs the [`TraceDetails`](anachron_watch::metrics::TraceDetails), which a run's result lacks.
     pub(crate) needs_details: bool,
+    /// Whether the metric needs the outcomes of the requests that the end of the run cuts off.
+    pub(super) needs_outcomes: bool,
     pub(super) compute: Compute,
 }
 
 /// A function that computes a metric, or returns `None` if it does not apply.
-type Compute = fn(&OperationSet<'_>) -> Option<MetricValue>;
+pub(super) type Compute = fn(&OperationSet<'_>) -> Option<MetricValue>;
 
 /// The metric that has one distribution per operation and outcome.
 pub(super) const LATENCY: &str = "latency";
@@ -66,6 +69,7 @@ const fn run_metric(name: &'static str, description: &'static str, compute: Comp
         needs_message_sizes: false,
         unit: Unit::Share,
         needs_details: false,
+        needs_outcomes: false,
         compute,
     }
 }
@@ -76,6 +80,10 @@ const fn client_metric(name: &'static str, description: &'static str, compute: C
 
 const fn with_details(doc: MetricDoc) -> MetricDoc {
     MetricDoc { needs_details: true, ..doc }
+}
+
+const fn with_outcomes(doc: MetricDoc) -> MetricDoc {
+    MetricDoc { needs_outcomes: true, ..doc }
 }
 
 /// Marks a metric as a distribution of durations.
@@ -113,17 +121,17 @@ const TABLE: &[MetricDoc] = &[
         "payload bytes sent between nodes until the last response, per operation",
         |set| per_operation(set, set.run.result.seen.bytes, |sent| sent.bytes),
     )),
-    client_metric("completed", "fraction of operations that returned a result", completed),
-    run_metric(
+    with_outcomes(client_metric("completed", "fraction of operations that returned a result", completed)),
+    with_outcomes(run_metric(
         "completed.majority",
         "fraction of operations that returned a result, among those sent to the majority side of a partition",
         |set| completed_on(set, Side::Majority),
-    ),
-    run_metric(
+    )),
+    with_outcomes(run_metric(
         "completed.minority",
         "fraction of operations that returned a result, among those sent to the minority side of a partition",
         |set| completed_on(set, Side::Minority),
-    ),
+    )),
     run_metric(
         "diverged",
         "fraction of runs in which replicas did not converge after all faults healed",
@@ -134,11 +142,11 @@ const TABLE: &[MetricDoc] = &[
         "time from the loss of a leader until there is one again, if that happens",
         |set| times(&set.run.result.seen.elections),
     )),
-    distribution(client_metric(
+    with_outcomes(distribution(client_metric(
         LATENCY,
         "time from arrival to return, by operation and outcome, such as latency.read.ok",
         |_| None,
-    )),
+    ))),
     distribution(run_metric(
         "leaderless",
         "time per run without a running leader that has two-way links with a majority, counted after the first leader takes over",
@@ -152,7 +160,7 @@ const TABLE: &[MetricDoc] = &[
     distribution(client_metric(
         "outage",
         "longest interval per run in which clients sent requests and none succeeded",
-        |set| Some(MetricValue::Times(vec![set.longest_outage()?.0])),
+        |set| Some(MetricValue::Times(vec![longest_outage(set)?.length])),
     )),
     client_metric("stale-by-2", "fraction of reads that are provably stale by at least 2 writes", |set| {
         set.stale_reads(2)
@@ -203,11 +211,11 @@ const TABLE: &[MetricDoc] = &[
         "messages sent between nodes per second, in the second after the last response",
         idle_messages,
     ))),
-    client_metric(
+    with_outcomes(client_metric(
         "queued",
         "fraction of open-loop arrivals that had to wait for a stream of their client",
         queued,
-    ),
+    )),
     MetricDoc {
         unit: Unit::Count,
         ..client_metric("throughput", "operations that returned a result, per second", throughput)
@@ -216,12 +224,12 @@ const TABLE: &[MetricDoc] = &[
         "unfinished-elections",
         "fraction of the losses of a leader after which there was none again",
         |set| {
-            let unfinished = set.run.details?.has_unfinished_election.into();
+            let unfinished = set.run.details().has_unfinished_election.into();
             proportion(unfinished, unfinished + set.run.result.seen.elections.len() as u64)
         },
     )),
     client_metric("unfinished-outages", "fraction of runs whose longest outage did not end", |set| {
-        proportion(set.longest_outage()?.1.into(), 1)
+        proportion(longest_outage(set)?.is_unfinished.into(), 1)
     }),
 ];
 
@@ -243,18 +251,16 @@ pub(super) fn per_second(count: u64, nanos: u64) -> Option<MetricValue> {
 /// Returns the number of operations after the warm-up, unless there are none or no messages can have been counted.
 fn operations_with_traffic(set: &OperationSet<'_>) -> Option<u64> {
     let run = set.run;
-    let count = run
-        .operations
-        .iter()
-        .filter(|operation| operation.record.call.0.unsigned_abs() >= run.period.start)
-        .count();
+    let measured = run.requests.period.start..=run.experiment.world.duration.0;
+    let count =
+        run.requests.operations.iter().filter(|operation| measured.contains(&operation.call())).count();
     (count > 0 && run.experiment.weighs_messages && run.experiment.world.nodes > 1).then_some(count as u64)
 }
 
 /// Returns the `total` traffic, or a node's part of it, per operation of the whole cluster.
 fn per_operation(set: &OperationSet<'_>, total: u64, part: fn(&Sent) -> u64) -> Option<MetricValue> {
     let total = match set.members.group {
-        Group::Node(node) => set.run.details?.sent.get(node.index()).map_or(0, part),
+        Group::Node(node) => set.run.details().sent.get(node.index()).map_or(0, part),
         _ => total,
     };
     Some(MetricValue::Ratio { total, of: operations_with_traffic(set)? })
@@ -262,8 +268,16 @@ fn per_operation(set: &OperationSet<'_>, total: u64, part: fn(&Sent) -> u64) -> 
 
 fn idle_messages(set: &OperationSet<'_>) -> Option<MetricValue> {
     operations_with_traffic(set)?;
-    let remaining = set.run.experiment.world.duration.0.saturating_sub(set.run.period.end);
-    per_second(set.run.details?.idle_messages, remaining.min(IDLE_PERIOD.0))
+    if !has_idle_period(set) {
+        return None;
+    }
+    per_second(set.run.details().idle_messages, IDLE_PERIOD.0)
+}
+
+/// Returns whether all of the [`IDLE_PERIOD`] was simulated. A part of it may fall between two heartbeats.
+pub(super) fn has_idle_period(set: &OperationSet<'_>) -> bool {
+    !set.run.result.run.step_limit_reached
+        && set.run.requests.period.end + IDLE_PERIOD.0 <= set.run.experiment.world.duration.0
 }
 
 /// Returns the proportion of the operations sent to this side of a partition that returned a result.

@@ -335,7 +335,19 @@ fn metrics_table(results: &Results, style: Style) -> String {
     if cells.len() == 1 {
         return paragraph("", "None of the selected metrics has a value in these runs.", style);
     }
-    table(&cells, style) + &advice.map(|text| paragraph("", &text, style)).unwrap_or_default()
+    let notes = thresholds(results).into_iter().chain(advice).map(|text| paragraph("", &text, style));
+    table(&cells, style) + &notes.collect::<String>()
+}
+
+/// States the threshold of `available` once, or for each row if the sweep varies it.
+fn thresholds(results: &Results) -> Vec<String> {
+    if let Some(max_wait) = results.shared_max_wait() {
+        return vec![metrics::describe_max_wait(max_wait)];
+    }
+    results
+        .rows()
+        .filter_map(|row| Some(format!("{}: {}", row.label(), metrics::describe_max_wait(row.max_wait()?))))
+        .collect()
 }
 
 /// Shortens `cluster.network.latency=1.5ms` to `latency=1.5ms`.
