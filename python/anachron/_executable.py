@@ -52,7 +52,9 @@ class Output:
 
 def find() -> str:
     """Returns the executable's path: `ANACHRON_PROGRAM` if set, else the package's copy, else one on `PATH`."""
-    return os.environ.get("ANACHRON_PROGRAM") or _find_installed()
+    program = os.environ.get("ANACHRON_PROGRAM") or _find_installed()
+    # A command may run in another directory.
+    return program if Path(program).name == program else str(Path(program).absolute())
 
 
 @cache
@@ -80,13 +82,14 @@ def call(
     *,
     directory: str | None = None,
     environment: Mapping[str, str] | None = None,
+    on_start: Callable[[int], None] | None = None,
     on_poll: Callable[[], bool] | None = None,
     result_codes: Sequence[int] = RESULT_CODES,
 ) -> Output:
     """Runs the executable to completion, in `directory` and `environment` if given.
 
-    `on_poll` is called twice per second, and terminates the process by returning `False`. Ctrl-C also stops
-    the process. Raises `AnachronError` unless the exit code is one of `result_codes`.
+    `on_start` receives the process ID. `on_poll` is called twice per second, and terminates the process by returning
+    `False`. Ctrl-C also stops the process. Raises `AnachronError` unless the exit code is one of `result_codes`.
     """
     process = subprocess.Popen(
         [find(), *arguments],
@@ -99,6 +102,8 @@ def call(
         errors="replace",
     )
     try:
+        if on_start:
+            on_start(process.pid)
         stdout, stderr = _wait(process, on_poll)
     except BaseException:
         _stop(process)

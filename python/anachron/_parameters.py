@@ -38,7 +38,7 @@ DURATION = re.compile(rf"([+-]?\d+(?:\.\d+)?)({'|'.join(NANOSECONDS)})")
 
 
 def encode(value: object) -> str:
-    """Returns a field's value as JSON. Also accepts NumPy values, fractions, decimals and time deltas."""
+    """Returns a field's value as JSON. Also accepts NumPy values, fractions, decimals, paths and time deltas."""
     return json.dumps(value, default=_to_json)
 
 
@@ -61,14 +61,15 @@ def scenario_argument(
     if len(text) <= MAX_INLINE_LENGTH:
         return text
     name = f"scenario-{hashlib.sha256(text.encode()).hexdigest()[:16]}.json"
-    file = Path(_temporary_directory() if directory is None else directory, name).resolve()
+    file = Path(temporary_directory() if directory is None else directory, name).resolve()
     file.parent.mkdir(parents=True, exist_ok=True)
     file.write_text(text, encoding="utf-8")
     return str(file)
 
 
 @cache
-def _temporary_directory() -> str:
+def temporary_directory() -> str:
+    """Returns a directory that lasts as long as this process."""
     directory = tempfile.mkdtemp(prefix="anachron-")
     atexit.register(shutil.rmtree, directory, ignore_errors=True)
     return directory
@@ -80,6 +81,8 @@ def _to_json(value: Any) -> object:
         return f"{Decimal(microseconds) / 1000:f}ms"
     if isinstance(value, Fraction):
         return str(value) if value.denominator > 1 else value.numerator
+    if isinstance(value, os.PathLike):
+        return os.fspath(value)
     if isinstance(value, Decimal):
         return float(value)
     if type(value).__module__ == "numpy" and value.dtype.kind in "biufU":
@@ -90,7 +93,7 @@ def _to_json(value: Any) -> object:
 def convert_column(frame: pd.DataFrame, path: str, values: Sequence[object]) -> None:
     """Gives the column of a varied field a type that sorts numerically, if all its `values` have one.
 
-    Numbers and ratios become numbers. Durations become ordered categories, and are also added in milliseconds
+    Numbers, ratios and percentages become numbers. Durations become ordered categories, and are also added in milliseconds
     as the column `PATH_ms`.
     """
     import pandas as pd
@@ -111,7 +114,8 @@ def convert_column(frame: pd.DataFrame, path: str, values: Sequence[object]) -> 
 
 def _number(value: object) -> float | None:
     try:
-        return float(Fraction(str(value)))
+        text = str(value)
+        return float(Fraction(text[:-1]) / 100 if text.endswith("%") else Fraction(text))
     except (ValueError, ZeroDivisionError, OverflowError):
         return None
 

@@ -9,15 +9,17 @@ from __future__ import annotations
 import os
 import zlib
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from queue import Empty, SimpleQueue
 from typing import Any, Protocol
 from uuid import uuid4
 
-from . import _executable, _worker
+from . import _executable, _parameters, _worker
 from ._errors import AnachronError, InputError
+from ._inputs import Inputs
 from ._progress import Progress
 
 MAX_ATTEMPTS = 4
@@ -27,7 +29,7 @@ MIN_SHARDS, MAX_SHARDS, SEEDS_PER_SHARD = 40, 10_000, 50_000
 class Executor(Protocol):
     """An executor from `concurrent.futures`, a Dask client, or anything else with their `submit` method."""
 
-    def submit(self, function: Callable[..., bytes], /, *arguments: Any) -> Any:
+    def submit(self, function: Callable[..., Any], /, *arguments: Any) -> Any:
         """Returns a future with the methods `add_done_callback`, `result` and `cancel`."""
 
 
@@ -40,6 +42,24 @@ def default_count(seeds: int) -> int:
     return min(seeds, max(MIN_SHARDS, min(MAX_SHARDS, seeds // SEEDS_PER_SHARD)))
 
 
+def seeds_of(arguments: Sequence[str]) -> range:
+    """Returns the seeds that the arguments of a sweep select."""
+    return range(*map(int, arguments[arguments.index("--seeds") + 1].split("..")))
+
+
+def _share(inputs: Inputs, executor: Executor) -> Any:
+    """Returns the argument that gives a task its inputs. For Dask, which keeps a copy per task, that is a future."""
+    if inputs.files and hasattr(executor, "scatter"):
+        # Unlike scattered data, the result of a task survives the loss of its worker.
+        return executor.submit(partial(_hold, inputs), uuid4().hex)
+    return inputs
+
+
+def _hold(inputs: Inputs, _sweep_id: str) -> Inputs:
+    """Returns `inputs`. The ID keeps Dask from sharing this task with another sweep, which could cancel it."""
+    return inputs
+
+
 @dataclass(frozen=True)
 class ShardedSweep:
     """A sweep that is split into shards."""
@@ -49,8 +69,8 @@ class ShardedSweep:
     shards: int
     memory: str
 
-    def run_all(self, executor: Executor, bar: Progress) -> list[str]:
-        """Runs every shard on `executor` and returns the paths of the shard files."""
+    def run_all(self, executor: Executor, bar: Progress, output: Path) -> None:
+        """Runs every shard on `executor` and merges the results into `output`."""
         shards = range(1, self.shards + 1)
         missing = []
         for shard in shards:
@@ -63,7 +83,15 @@ class ShardedSweep:
         if missing:
             self._validate()
             self._run(missing, executor, bar)
-        return [str(self.file(shard)) for shard in shards]
+        files = [str(self.file(shard)) for shard in shards]
+        scenario = ["--scenario", str(self._scenario_file)] if self._scenario_file else []
+        _executable.call(["merge", *files, *scenario, "--out", str(output)])
+
+    @property
+    def _scenario_file(self) -> Path | None:
+        # Only the path of a scenario file is absolute.
+        scenario = Path(self.arguments[1])
+        return scenario if scenario.is_absolute() else None
 
     def file(self, shard: int) -> Path:
         """Returns the path of a shard's results."""
@@ -76,9 +104,8 @@ class ShardedSweep:
         )
 
     def _run(self, shards: list[int], executor: Executor, bar: Progress) -> None:
-        # Only the path of a scenario file is absolute.
-        scenario = Path(self.arguments[1])
-        files = _worker.pack(scenario) if scenario.is_absolute() else {}
+        inputs = _share(Inputs.pack(self._scenario_file, self.arguments[2:]), executor)
+        stop_file = Path(_parameters.temporary_directory(), f"stop-{uuid4().hex}")
         build = _worker.Build.local()
         running: dict[str, tuple[int, Any]] = {}
         finished: SimpleQueue[str] = SimpleQueue()
@@ -86,11 +113,11 @@ class ShardedSweep:
 
         def submit(shard: int) -> None:
             arguments = self._arguments(shard)
-            if files:
-                arguments[1] = scenario.name
+            if self._scenario_file:
+                arguments[1] = f"./{self._scenario_file.name}"
             # Without a unique argument, Dask would answer a retry with the failure that it has cached.
             attempt = uuid4().hex
-            future = executor.submit(_worker.run_shard, arguments, files, build, attempt)
+            future = executor.submit(_worker.run_shard, arguments, inputs, build, str(stop_file), attempt)
             running[attempt] = (shard, future)
             future.add_done_callback(lambda _: finished.put(attempt))
 
@@ -118,9 +145,13 @@ class ShardedSweep:
                     self._save(shard, zlib.decompress(results))
                     bar.advance(self._seeds(shard))
         finally:
-            _worker.abandoned.update(running)
-            for _, future in running.values():
+            # Waiting shards come first, so that none takes the place of a running one.
+            for _, future in reversed(running.values()):
                 future.cancel()
+            if not isinstance(inputs, Inputs):
+                inputs.cancel()
+            if running:
+                stop_file.touch()
 
     def _save(self, shard: int, results: bytes) -> None:
         temporary = self.directory / f"working-{uuid4().hex}.jsonl"
@@ -149,5 +180,4 @@ class ShardedSweep:
 
     def _seeds_through(self, shard: int) -> int:
         """Returns the total number of seeds in shards 1 to `shard`."""
-        first, _, end = self.arguments[self.arguments.index("--seeds") + 1].partition("..")
-        return (int(end) - int(first)) * shard // self.shards
+        return len(seeds_of(self.arguments)) * shard // self.shards

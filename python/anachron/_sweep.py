@@ -62,6 +62,7 @@ def sweep(
     extra arguments for `anachron sweep`.
 
     Results are kept in `directory` if it is given, and repeating the call resumes an interrupted sweep.
+    Repeating it with more seeds runs only the new ones.
 
     With an `executor`, such as a Dask client or one from `concurrent.futures`, the sweep is split into `shards`.
     Workers need the same build of this package, but no shared disk. Each uses one thread and at most `memory` for
@@ -90,7 +91,7 @@ def sweep(
     temporary = Directory() if directory is None else None
     output_dir = Path(temporary.name if temporary else os.fspath(directory or ".")).resolve()
     output_dir.mkdir(parents=True, exist_ok=True)
-    _claim_directory(output_dir, arguments)
+    first_range = _claim_directory(output_dir, arguments)
     file = output_dir / "all.jsonl"
     with Progress(len(seed_range), show=progress) as bar:
         if executor is None:
@@ -98,26 +99,65 @@ def sweep(
                 [*arguments, "--resume", str(file)], on_poll=_progress_callback(file, seed_range.start, bar)
             )
         else:
-            sharded = _shards.ShardedSweep(
-                tuple(arguments), output_dir, shards or _shards.default_count(len(seed_range)), memory
-            )
-            shard_files = sharded.run_all(executor, bar)
-            _executable.call(["merge", *shard_files, "--out", str(file)])
+
+            def run_shards(part: range, output: Path) -> None:
+                count = shards or _shards.default_count(len(part))
+                sharded = _shards.ShardedSweep(
+                    tuple(_with_seeds(arguments, part)), output.parent, count, memory
+                )
+                sharded.run_all(executor, bar, output)
+
+            if not file.exists() or seed_range == first_range == _saved_seeds(file):
+                run_shards(first_range, file)
+            _add_seeds(file, arguments, run_shards, bar)
     return Sweep(file, temporary)
 
 
-def _claim_directory(output_dir: Path, arguments: list[str]) -> None:
-    """Marks a directory as belonging to this sweep, and raises if it already belongs to another."""
+def _add_seeds(
+    file: Path, arguments: list[str], run_shards: Callable[[range, Path], None], bar: Progress
+) -> None:
+    """Runs the seeds that follow those in `file`, and adds them to it."""
+    saved = _saved_seeds(file)
+    wanted = _shards.seeds_of(arguments)
+    # `--resume` validates that the file belongs to this sweep, and has no more seeds than it.
+    _executable.call([*_with_seeds(arguments, wanted[: len(saved)]), "--resume", str(file)])
+    bar.set_position(len(saved))
+    if added := wanted[len(saved) :]:
+        directory = file.with_name(f"seeds-{added.start}-{added.stop}")
+        directory.mkdir(exist_ok=True)
+        run_shards(added, directory / "added.jsonl")
+        _executable.call(
+            ["merge", str(file), str(directory / "added.jsonl"), "--out", str(directory / file.name)]
+        )
+        (directory / file.name).replace(file)
+
+
+def _saved_seeds(file: Path) -> range:
+    with file.open("rb") as lines:
+        header = json.loads(lines.readline())
+    return range(header["first_seed"], header["end_seed"])
+
+
+def _with_seeds(arguments: list[str], seeds: range) -> list[str]:
+    position = arguments.index("--seeds") + 1
+    return [*arguments[:position], f"{seeds.start}..{seeds.stop}", *arguments[position + 1 :]]
+
+
+def _claim_directory(output_dir: Path, arguments: list[str]) -> range:
+    """Marks a directory as belonging to this sweep, or raises if it has another. Returns the seeds of its first call."""
     manifest = output_dir / "sweep.json"
     if not manifest.exists():
         temporary = manifest.with_suffix(f".{os.getpid()}.json")
         temporary.write_text(json.dumps(arguments), encoding="utf-8")
         temporary.replace(manifest)
-    elif (existing := json.loads(manifest.read_text(encoding="utf-8"))) != arguments:
+    existing = json.loads(manifest.read_text(encoding="utf-8"))
+    first_range = _shards.seeds_of(existing)
+    if existing != _with_seeds(arguments, _shards.seeds_of(arguments)[: len(first_range)]):
         raise InputError(
             f"{output_dir} contains the results of a different sweep: anachron {' '.join(existing)}\n"
-            "hint: use another directory"
+            "hint: use another directory, or repeat that sweep with the same or more seeds"
         )
+    return first_range
 
 
 def _progress_callback(file: Path, first_seed: int, bar: Progress) -> Callable[[], bool]:
@@ -237,13 +277,14 @@ class Sweep(Renderable):
             _parameters.convert_column(frame, path, values)
         return frame
 
-    def plot(self, options: Sequence[str] = ()) -> Plot:
-        """Plots the metrics, or the violation rate if there are none.
+    def plot(self, options: Sequence[str] = (), *, metric: str | Sequence[str] = ()) -> Plot:
+        """Plots the metrics, or only those in `metric`, or the violation rate if there are none.
 
         One varied field gives a line chart, and two give a heatmap. `options` are extra arguments for
         `anachron merge`, for example `["--label", "stale-reads=Stale reads"]`.
         """
-        draw = partial(self._draw, tuple(options))
+        names = [metric] if isinstance(metric, str) else metric
+        draw = partial(self._draw, (*options, *(f"--metric={name}" for name in names)))
         return Plot(draw(".svg").decode(), draw)
 
     def _draw(self, options: Sequence[str], suffix: str) -> bytes:

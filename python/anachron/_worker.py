@@ -3,24 +3,34 @@
 from __future__ import annotations
 
 import hashlib
-import json
+import multiprocessing
+import os
 import platform
-import re
 import shutil
+import subprocess
+import sys
 import tempfile
 import zlib
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+from typing import Any
 
 from . import _executable
-from ._errors import InputError
+from ._errors import AnachronError, InputError
+from ._inputs import Inputs
 
-STRING_OR_COMMENT = re.compile(r'("(?:[^"\\]|\\.)*")|//[^\n]*|/\*.*?\*/', re.DOTALL)
-DELAY_FILE = re.compile(r'("empirical"\s*:\s*\{\s*"file"\s*:\s*)"([^"]*)"')
-
-abandoned: set[str] = set()
-"""The IDs of the attempts whose caller has stopped waiting. Only workers in the caller's process see them."""
+WATCHDOG = """
+import os, shutil, signal, sys
+process = sys.stdin.read()
+try:
+    os.kill(int(process), getattr(signal, "SIGKILL", signal.SIGTERM))
+finally:
+    shutil.rmtree(sys.argv[1], ignore_errors=True)
+"""
+"""A program that cleans up after a worker that was killed, which it notices because its input ends."""
 
 
 @dataclass(frozen=True)
@@ -53,34 +63,65 @@ def _identify(path: Path, _modified: int) -> Build:
     return Build(version, system, hashlib.sha256(path.read_bytes()).hexdigest())
 
 
-def pack(scenario: Path) -> dict[str, bytes]:
-    """Returns a valid scenario and its files of measured delays, renamed to fit in one directory."""
-    files: dict[str, bytes] = {}
+def run_shard(arguments: list[str], inputs: Inputs, build: Build, stop_file: str, attempt: str) -> bytes:
+    """Runs a sweep next to its inputs, and returns its compressed results.
 
-    def rename(match: re.Match[str]) -> str:
-        delays = (scenario.parent / match[2]).read_bytes()
-        name = f"delays-{hashlib.sha256(delays).hexdigest()}.txt"
-        files[name] = delays
-        return f'{match[1]}"{name}"'
+    The caller creates `stop_file` when it stops waiting. Only workers on its machine see that.
+    """
+    try:
+        own = Build.local()
+        if build.matches(own):
+            return _sweep(arguments, inputs, stop_file, attempt)
+    except AnachronError as error:
+        raise type(error)(f"{_name()}: {error}", error.code) from error
+    except OSError as error:
+        raise AnachronError(f"{_name()}: {error}") from error
+    raise InputError(
+        f"{_name()} has another build: {own} instead of {build}\n"
+        "hint: install the same build of the package on every machine"
+    )
 
-    data = scenario.read_bytes()
-    text = STRING_OR_COMMENT.sub(lambda match: match[1] or " ", data.decode(json.detect_encoding(data)))
-    files[scenario.name] = DELAY_FILE.sub(rename, text).encode()
-    return files
 
-
-def run_shard(arguments: list[str], files: dict[str, bytes], build: Build, attempt: str) -> bytes:
-    """Runs a sweep next to `files`, and returns its compressed results."""
-    if not build.matches(own := Build.local()):
-        raise InputError(
-            f"the worker on {platform.node()} has another build: {own} instead of {build}\n"
-            "hint: install the same build of the package on every machine"
+def _sweep(arguments: list[str], inputs: Inputs, stop_file: str, attempt: str) -> bytes:
+    with tempfile.TemporaryDirectory(prefix="anachron-") as root, _watchdog(root) as watch:
+        results = Path(root, f"{attempt}.jsonl")
+        _executable.call(
+            [*arguments, "--out", str(results)],
+            directory=str(inputs.unpack(Path(root))),
+            on_start=watch,
+            on_poll=lambda: _is_awaited(stop_file),
         )
-    with tempfile.TemporaryDirectory(prefix="anachron-") as directory:
-        for name, content in files.items():
-            Path(directory, name).write_bytes(content)
-        results = Path(directory, f"{attempt}.jsonl")
-        if files:
-            arguments = [arguments[0], str(Path(directory, arguments[1])), *arguments[2:]]
-        _executable.call([*arguments, "--out", str(results)], on_poll=lambda: attempt not in abandoned)
         return zlib.compress(results.read_bytes(), level=1)
+
+
+@contextmanager
+def _watchdog(directory: str) -> Iterator[Callable[[int], None]]:
+    """Yields a function that takes a process ID. If this process dies, that one is killed and `directory` removed."""
+    command = [sys.executable, "-I", "-S", "-c", WATCHDOG, directory]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as watchdog:
+        try:
+            yield lambda process: print(process, file=watchdog.stdin, flush=True)
+        finally:
+            watchdog.kill()
+
+
+def _is_awaited(stop_file: str) -> bool:
+    """Returns whether the caller still wants the result of this thread's task."""
+    if worker := _dask_worker():
+        # Dask cannot stop a thread. It only marks the task, if it is cancelled or its client disconnects.
+        task = worker.state.tasks.get(worker.get_current_task())
+        return task is not None and task.state != "cancelled"
+    parent = multiprocessing.parent_process()
+    return not os.access(stop_file, os.F_OK) and (parent is None or parent.is_alive())
+
+
+def _dask_worker() -> Any:
+    """Returns the Dask worker that runs this thread, or `None`."""
+    with suppress(KeyError, ValueError):
+        return sys.modules["distributed"].get_worker()
+    return None
+
+
+def _name() -> str:
+    worker = _dask_worker()
+    return f"worker {worker.address if worker else os.getpid()} on {platform.node()}"

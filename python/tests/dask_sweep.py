@@ -1,10 +1,13 @@
-"""Runs one sweep locally and on two Dask workers, and kills one worker and the other's shard.
+"""Runs sweeps on two Dask workers, and interrupts or kills their callers, a worker and a shard.
 
 `test_sweep.py` runs this script in its own network namespace. The workers see an empty directory in place of the
 caller's.
 """
 
 import contextlib
+import os
+import random
+import signal
 import subprocess
 import sys
 import time
@@ -13,6 +16,7 @@ from pathlib import Path
 
 import distributed
 import psutil
+import pytest
 
 import anachron as an
 
@@ -22,17 +26,77 @@ SCENARIO = """{
   "strategy": "raft", "duration": "1s", "clients": [{"name": "c", "workload": {"operations": 40}}]
 }"""
 
+ENDLESS_SWEEP = """
+import signal, sys, anachron, distributed
+signal.signal(signal.SIGINT, signal.default_int_handler)
+client = distributed.Client(sys.argv[1])
+try:
+    anachron.sweep(sys.argv[2], seeds=10**12, shards=200, executor=client, directory=sys.argv[3], progress=False)
+except KeyboardInterrupt:
+    signal.pause()
+"""
 
-def stop_a_shard(worker, sweep):
-    """Suspends a process that is running a shard for `worker`, and returns it."""
-    while not sweep.done():
-        for child in psutil.Process(worker.pid).children():
-            with contextlib.suppress(psutil.NoSuchProcess):
-                if "--shard" in child.cmdline():
-                    child.suspend()
-                    return child
+
+def wait_for(condition):
+    """Returns the first true result of `condition`."""
+    for _ in range(12_000):
+        if result := condition():
+            return result
         time.sleep(0.005)
-    raise AssertionError(f"the sweep ended too early: {sweep.result()}")
+    raise AssertionError("the condition never held")
+
+
+def is_shard(process):
+    with contextlib.suppress(psutil.NoSuchProcess):
+        return "--shard" in process.cmdline()
+    return False
+
+
+def shards_of(worker):
+    return list(filter(is_shard, psutil.Process(worker.pid).children()))
+
+
+def stop_a_shard(worker):
+    """Suspends a process that is running a shard for `worker`, and returns it."""
+    while True:
+        with contextlib.suppress(psutil.NoSuchProcess):
+            shard = wait_for(lambda: shards_of(worker))[0]
+            shard.suspend()
+            return shard
+
+
+def check_that_shards_end_with_their_caller(cluster, workers, caller):
+    scenario = caller / "large.json"
+    scenario.write_text(SCENARIO.replace("../delays", "large"))
+    delays = caller / "large.txt"
+    # A long comment makes the file large, but not slow to parse.
+    size = delays.write_text(f"1 # {random.Random(0).randbytes(500_000).hex()}")
+    for ending in (signal.SIGINT, signal.SIGKILL):
+        before = psutil.net_io_counters().bytes_sent
+        command = [
+            sys.executable,
+            "-c",
+            ENDLESS_SWEEP,
+            cluster.scheduler_address,
+            scenario,
+            caller / "endless",
+        ]
+        with subprocess.Popen(command) as process:
+            try:
+                wait_for(lambda: len(cluster.scheduler.tasks) >= 200 and all(map(shards_of, workers)))
+                sent = psutil.net_io_counters().bytes_sent - before
+                print(f"200 shards with a file of {size} bytes sent {sent} bytes")
+                assert sent < 10 * size
+                process.send_signal(ending)
+                wait_for(lambda: not cluster.scheduler.tasks and not any(map(shards_of, workers)))
+            finally:
+                process.kill()
+
+
+def check_that_a_bad_worker_is_named(client, scenario):
+    [address] = client.run(lambda: os.environ.update(ANACHRON_PROGRAM="/missing/anachron"))
+    with pytest.raises(an.AnachronError, match=f"worker {address} on .*/missing/anachron"):
+        an.sweep(scenario, seeds=2, executor=client, progress=False)
 
 
 def main(directory):
@@ -66,14 +130,17 @@ def main(directory):
             stack.callback(worker.kill)
         client.wait_for_workers(2, timeout=120)
         assert list(client.run(scenario.exists).values()) == [False, False]
+        check_that_shards_end_with_their_caller(cluster, workers, caller)
         sweep = background.submit(
             an.sweep, scenario, executor=client, directory=caller / "remote", shards=24, **options
         )
-        shards = [stop_a_shard(worker, sweep) for worker in workers]
-        for process in (workers[0], *shards):
+        shards = [stop_a_shard(worker) for worker in workers]
+        for process in (workers[0], shards[1]):
             with contextlib.suppress(psutil.NoSuchProcess):
                 process.kill()
+        wait_for(lambda: not is_shard(shards[0]))
         sweep.result(timeout=120)
+        check_that_a_bad_worker_is_named(client, scenario)
 
 
 if __name__ == "__main__":

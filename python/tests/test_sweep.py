@@ -49,7 +49,7 @@ def test_shards_are_byte_identical_and_not_repeated(tmp_path: Path) -> None:
         assert sum(file.stat().st_ino != inode for file, inode in shards.items()) == 1
         assert not list((tmp_path / "sharded").glob("working-*"))
         with pytest.raises(an.InputError, match="results of a different sweep"):
-            an.sweep(SCENARIO, seeds=31, executor=executor, directory=tmp_path / "sharded", shards=7)
+            an.sweep(SCENARIO, seeds=29, executor=executor, directory=tmp_path / "sharded", shards=7)
         with pytest.raises(an.InputError, match="nonsense"):
             an.sweep("nonsense", executor=executor, directory=tmp_path / "invalid")
 
@@ -121,6 +121,12 @@ def test_worker_with_another_build_is_refused(tmp_path: Path, monkeypatch: pytes
         an.sweep(
             SCENARIO, seeds=1, executor=Inline(lambda _: monkeypatch.setenv("ANACHRON_PROGRAM", str(other)))
         )
+
+
+def test_worker_without_the_executable_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    executor = Inline(lambda _: monkeypatch.setenv("ANACHRON_PROGRAM", str(tmp_path / "missing")))
+    with pytest.raises(an.AnachronError, match=f"worker {os.getpid()} on .*missing"):
+        an.sweep(SCENARIO, seeds=1, executor=executor)
 
 
 def test_array_jobs(tmp_path: Path) -> None:

@@ -40,6 +40,7 @@ mod options;
 mod plot;
 mod provenance;
 mod records;
+mod replay;
 mod results;
 mod run;
 mod saved;

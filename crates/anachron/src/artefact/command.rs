@@ -53,11 +53,27 @@ pub(super) struct Run<'a> {
     pub files: BTreeMap<String, String>,
 }
 
+/// Returns whether an argument may be an override that reads a file, which could be outside the artefact.
+fn may_name_delay_file(argument: &str) -> bool {
+    // Paths ignore closing brackets, and JSON can escape letters.
+    let text = argument.replace(']', "").replace('[', ".");
+    let is_object = text.contains(r#""empirical""#) || text.contains("empirical=");
+    text.contains("empirical.file=")
+        || is_object && text.contains(r#""file""#)
+        || text.contains(r"\u006")
+        || text.contains(r"\u007")
+}
+
 impl Command {
     pub(super) fn parse(line: &str, executable: &Executable) -> Result<Self, String> {
         let mut words = split_words(line)?;
         if words.first().is_none_or(|program| program != "anachron") {
             return Err("expected a command that starts with `anachron`".to_owned());
+        }
+        if words.iter().any(|word| may_name_delay_file(word)) {
+            return Err("an artefact cannot name a file of delays in `--set` or `--vary`\n\
+                        hint: name it in the scenario's `settings`"
+                .to_owned());
         }
         let approved = approve((executable.parse)(&words)?)?;
         Ok(Self { arguments: words.split_off(1), approved })
@@ -158,7 +174,7 @@ fn expand_directory(root: &Path, name: &str) -> Vec<String> {
 
 /// Splits a line into words, much as a shell does. Quotes group words, and a backslash outside single quotes escapes the
 /// next character. Nothing is expanded.
-fn split_words(line: &str) -> Result<Vec<String>, String> {
+pub(crate) fn split_words(line: &str) -> Result<Vec<String>, String> {
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None::<char>);
     let mut chars = line.chars();
     while let Some(c) = chars.next() {
@@ -189,6 +205,23 @@ mod tests {
         let expected = ["anachron", "sweep", "my file.json", "--define", "slow = took > 50ms", "a b", ""];
         assert_eq!(split_words(line), Ok(expected.map(str::to_owned).to_vec()));
         assert!(split_words("anachron 'x").is_err() && split_words("x\\").is_err());
+    }
+
+    #[test]
+    fn overrides_cannot_read_files() {
+        let executable =
+            Executable::new("anachron".into(), |words| Ok(ParsedCommand::new(&words[1], Vec::new())));
+        let parse =
+            |change| Command::parse(&format!("anachron run --set 'cluster.network.{change}'"), &executable);
+        for change in [
+            "latency.empirical.file=../a",
+            "latency[empirical][file]=../a",
+            r#"latency.empirical={"file":"../a"}"#,
+            r#"latency={"empirical":{"fil\u0065":"../a"}}"#,
+        ] {
+            assert!(parse(change).is_err_and(|message| message.contains("file of delays")), "{change}");
+        }
+        assert!(parse(r#"latency.empirical=["1ms"]"#).is_ok());
     }
 
     #[test]

@@ -68,9 +68,9 @@ const COMMANDS: [(&str, Arguments); 11] = [
     (
         "merge",
         &[
-            (Input, "FILE"),
+            (Input, "FILE --scenario"),
             (Output, "--out --plot"),
-            (Value, "--replace --label --axis --title --strict --versus"),
+            (Value, "--replace --label --axis --title --strict --versus --metric"),
         ],
     ),
     (

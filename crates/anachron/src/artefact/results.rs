@@ -18,7 +18,7 @@ use anachron_scenario::Scenario;
 use serde_json::{Deserializer, Value as Json};
 
 /// JSON fields that hold prose, describe the checker's work, or depend on the release.
-const IGNORED_FIELDS: [&str; 14] = [
+const IGNORED_FIELDS: [&str; 15] = [
     "title",
     "theme",
     "story",
@@ -29,6 +29,7 @@ const IGNORED_FIELDS: [&str; 14] = [
     "said",
     "text",
     "version",
+    "metric_version",
     "checksum",
     "check_ms",
     "road",
@@ -149,8 +150,13 @@ pub(super) fn extract_from_stdout(subcommand: &str, text: &str) -> Vec<String> {
         }
         _ => {}
     }
-    // A campaign lists one failing run per cause, but early releases listed only one per mode, so compare just the first.
-    let per_block = if subcommand == "campaign" { 1 } else { usize::MAX };
+    let per_block = match subcommand {
+        // A campaign lists one failing run per cause, but early releases listed only one per mode, so compare just the first.
+        "campaign" => 1,
+        // Earlier releases printed no replay commands.
+        "merge" => 0,
+        _ => usize::MAX,
+    };
     let in_block = |block| words(block).filter(|word| is_fingerprint(word)).take(per_block);
     let mut fingerprints: Vec<&str> = split_blocks(text).into_iter().flat_map(in_block).collect();
     fingerprints.dedup();

@@ -10,9 +10,11 @@
 
 use std::path::Path;
 
-use anachron_scenario::{parse_duration, strip_comments};
+use anachron_scenario::{Change, parse_duration, strip_comments};
+use serde_json::{Value as Json, json};
 
 use super::Error;
+use super::overrides::dotted;
 
 /// Replaces each reference to a delay file with the list of its delays.
 pub(super) fn inline(text: &str, scenario_path: &Path) -> Result<String, Error> {
@@ -24,13 +26,40 @@ pub(super) fn inline(text: &str, scenario_path: &Path) -> Result<String, Error> 
         if let Some((name, after_value)) = file_reference(after_key) {
             out += &text[copied..text.len() - after_key.len()];
             out += ": [";
-            out += &read_delays(&scenario_path.with_file_name(name))?;
+            let delays = read_delays(&scenario_path.with_file_name(name))?;
+            out += &delays.iter().map(|delay| format!("\"{delay}\"")).collect::<Vec<_>>().join(", ");
             out.extend(after_key[..after_key.len() - after_value.len()].matches('\n'));
             out.push(']');
             (rest, copied) = (after_value, text.len() - after_value.len());
         }
     }
     Ok(out + &text[copied..])
+}
+
+/// Returns an override in which each reference to a delay file is replaced by its delays, or `None` if it has none.
+pub(super) fn inline_change(change: &Change, scenario_path: &Path) -> Result<Option<Change>, Error> {
+    let path = dotted(&change.path);
+    let (path, mut value) = match (path.strip_suffix(".empirical.file"), path.strip_suffix(".empirical")) {
+        (Some(parent), _) => (parent, json!({ "empirical": { "file": change.value } })),
+        (_, Some(parent)) => (parent, json!({ "empirical": change.value })),
+        _ => (&*path, change.value.clone()),
+    };
+    let has_files = inline_value(&mut value, scenario_path)?;
+    Ok(has_files.then(|| Change { path: path.to_owned(), value }))
+}
+
+/// Inlines the delay files in a JSON value, and returns whether there were any.
+fn inline_value(value: &mut Json, scenario_path: &Path) -> Result<bool, Error> {
+    if let Some(name) = value.pointer("/empirical/file").and_then(Json::as_str) {
+        value["empirical"] = read_delays(&scenario_path.with_file_name(name))?.into();
+        return Ok(true);
+    }
+    let children: Vec<&mut Json> = match value {
+        Json::Object(fields) => fields.values_mut().collect(),
+        Json::Array(items) => items.iter_mut().collect(),
+        _ => Vec::new(),
+    };
+    children.into_iter().try_fold(false, |found, child| Ok(inline_value(child, scenario_path)? || found))
 }
 
 /// Returns the files of measured delays that a scenario's text refers to.
@@ -53,8 +82,8 @@ fn file_reference(text: &str) -> Option<(&str, &str)> {
     Some((name, rest.trim_start().strip_prefix('}')?))
 }
 
-/// Returns the delays in a file as comma-separated JSON strings.
-fn read_delays(path: &Path) -> Result<String, Error> {
+/// Returns the delays in a file, each with a unit.
+fn read_delays(path: &Path) -> Result<Vec<String>, Error> {
     let text =
         crate::text_file::read(path).map_err(|source| Error::Read { path: path.to_owned(), source })?;
     let mut delays = Vec::new();
@@ -67,9 +96,9 @@ fn read_delays(path: &Path) -> Result<String, Error> {
         if let Err(reason) = parse_duration(&format!("{delay}{unit}")) {
             return Err(Error::Delay { path: path.to_owned(), line, reason });
         }
-        delays.push(format!("\"{delay}{unit}\""));
+        delays.push(format!("{delay}{unit}"));
     }
-    Ok(delays.join(", "))
+    Ok(delays)
 }
 
 #[cfg(test)]

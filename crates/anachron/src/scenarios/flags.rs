@@ -365,14 +365,14 @@ fn normalize(name: &str) -> String {
 }
 
 /// Converts a percentage to a decimal, and leaves any other text as it is.
-fn without_percent(text: &str) -> String {
+pub(super) fn without_percent(text: &str) -> String {
     let percent = text.strip_suffix('%').and_then(|number| format!("{number}e-2").parse::<f64>().ok());
     percent.map_or_else(|| text.to_owned(), |probability| probability.to_string())
 }
 
 /// Converts the value of `--clock-drift` to parts per million.
 #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // The range is checked.
-fn drift_ppm(text: &str) -> Result<u32, Error> {
+pub(super) fn drift_ppm(text: &str) -> Result<u32, Error> {
     let ppm = match text.strip_suffix("ppm") {
         Some(number) => number.trim().parse::<f64>(),
         None => without_percent(text).parse().map(|fraction: f64| fraction * 1e6),

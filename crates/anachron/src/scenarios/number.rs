@@ -13,7 +13,7 @@ pub struct Number {
 }
 
 impl Number {
-    /// Parses text such as `3`, `0.5`, `1/100` or `-25ms`.
+    /// Parses text such as `3`, `0.5`, `5%`, `1/100` or `-25ms`.
     pub fn parse(text: &str) -> Option<Self> {
         let (sign, magnitude) = match text.strip_prefix('-') {
             Some(magnitude) => (-1.0, magnitude),
@@ -23,7 +23,8 @@ impl Number {
             #[allow(clippy::cast_precision_loss)] // exact for up to 104 days
             return Some(Self { value: sign * duration.0 as f64 / 1e6, is_duration: true });
         }
-        let (numerator, denominator) = text.split_once('/').unwrap_or((text, "1"));
+        let text = super::flags::without_percent(text);
+        let (numerator, denominator) = text.split_once('/').unwrap_or((&text, "1"));
         let value = numerator.trim().parse::<f64>().ok()? / denominator.trim().parse::<f64>().ok()?;
         value.is_finite().then_some(Self { value, is_duration: false })
     }

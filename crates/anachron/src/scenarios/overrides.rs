@@ -3,9 +3,10 @@
 use std::fmt::Write as _;
 
 use anachron_scenario::{Change, Scenario, ScenarioError, Variant, canonical_json};
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
-use super::{Error, Flags, Number, Source};
+use super::flags::{drift_ppm, without_percent};
+use super::{Error, Flags, Number, Source, delays};
 
 /// The maximum number of paths in an error message.
 const MAX_LISTED_PATHS: usize = 24;
@@ -42,7 +43,7 @@ impl Source {
     pub(super) fn changed_text(&self, changes: &[Change]) -> Result<String, Error> {
         let mut texts = vec![self.text.clone()];
         for (index, change) in changes.iter().enumerate() {
-            let edited = change.apply_to_text(&texts[index]);
+            let edited = self.in_file_syntax(change)?.apply_to_text(&texts[index]);
             texts.push(edited.map_err(|reason| Error::Change { change: change.to_string(), reason })?);
         }
         let text = texts.pop().expect("the list starts with the original text");
@@ -57,6 +58,47 @@ impl Source {
         };
         let culprit = &changes[texts.iter().rposition(lacks_error).unwrap_or(0)];
         Err(Error::Change { change: culprit.to_string(), reason: self.explain(culprit, error) })
+    }
+
+    /// Converts the values that only an override may have: files of delays, percentages and rates of drift.
+    fn in_file_syntax(&self, change: &Change) -> Result<Change, Error> {
+        let Change { path, value } = change;
+        if let Some(inlined) = self.inline_delays(change)? {
+            return Ok(inlined);
+        }
+        Ok(match value.as_str() {
+            Some(text) if path.ends_with("_ppm") && (text.ends_with('%') || text.ends_with("ppm")) => {
+                let (sign, rate) = text.strip_prefix('-').map_or((1, text), |rate| (-1, rate));
+                Change { path: path.clone(), value: (sign * i64::from(drift_ppm(rate)?)).into() }
+            }
+            // A title or a preset may be called `5%`. Options are validated only later.
+            Some(text)
+                if text.ends_with('%') && (path.contains(".options.") || !self.accepts(path, change)) =>
+            {
+                Change::new(path, &without_percent(text))
+            }
+            _ => change.clone(),
+        })
+    }
+
+    /// Returns a change with the contents of the delay files that it names, or `None` if it names none.
+    pub(crate) fn inline_delays(&self, change: &Change) -> Result<Option<Change>, Error> {
+        delays::inline_change(change, self.path.as_deref().unwrap_or("".as_ref()))
+    }
+
+    /// Returns the change for one value of a varied parameter, whose name is a path, a list of settings or a flag such as `loss`.
+    pub(crate) fn varied_change(&self, name: &str, value: &Json) -> Result<Change, Error> {
+        let is_taken = self.scenario.presets().contains_key(name) || name == "clients" && !value.is_number();
+        let flag = Flags::default().fields().into_iter().find(|(flag, ..)| *flag == name && !is_taken);
+        let value = match flag {
+            Some(("clock-drift", ..)) if value.is_number() => drift_ppm(&value.to_string())?.into(),
+            // Between regions, a plain duration would be a constant.
+            Some(("jitter", ..)) if value.is_string() => {
+                json!({ "uniform": { "low": "0ms", "high": value } })
+            }
+            _ => value.clone(),
+        };
+        Ok(Change { path: flag.map_or(name, |(_, path, _)| path).to_owned(), value })
     }
 
     /// Describes the error that a change caused. If its path is wrong, suggests a path that works or lists the paths.
@@ -119,7 +161,7 @@ impl Source {
 }
 
 /// Writes `faults[0].at` as `faults.0.at`.
-fn dotted(path: &str) -> String {
+pub(super) fn dotted(path: &str) -> String {
     path.replace('[', ".").replace(']', "")
 }
 

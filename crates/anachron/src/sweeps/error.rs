@@ -27,6 +27,12 @@ pub enum Error {
     /// The scenario has no metric with this name.
     #[error("this scenario has no metric named `{name}`{}", did_you_mean(name, available))]
     UnknownMetric { name: String, available: Vec<String> },
+    /// A saved sweep has no metric with this name.
+    #[error(
+        "the sweep did not collect `{}`{}\nhint: it has {}",
+        display_path(name.as_ref()), did_you_mean(name, available), list_metrics(available)
+    )]
+    MetricNotCollected { name: String, available: Vec<String> },
     /// No strategy has a mode with this name.
     #[error("unknown mode `{}`{}", display_path(name.as_ref()), did_you_mean(name, available))]
     UnknownMode { name: String, available: Vec<&'static str> },
@@ -173,6 +179,17 @@ pub enum Mismatch {
     Chaos(Option<u32>),
     #[error("only one of them is from a build in which `crash-all` crashes every node")]
     CrashAll,
+    #[error("it was created with other contents of the varied delay files")]
+    DelayFiles,
+}
+
+fn list_metrics(names: &[String]) -> String {
+    const MAX_LISTED: usize = 30;
+    match names.len() {
+        0 => "no metrics".to_owned(),
+        1..=MAX_LISTED => names.join(", "),
+        count => format!("{} and {} more", names[..MAX_LISTED].join(", "), count - MAX_LISTED),
+    }
 }
 
 fn host_simulation(version: Option<u32>) -> String {

@@ -12,6 +12,7 @@ use serde_json::{Map, Value as Json};
 
 use super::options::change;
 use super::provenance::FileHashes;
+use super::replay::Replay;
 use super::{Error, Mismatch, Options, Shard, StopAt, identity};
 use crate::scenarios::{CHAOS_VERSION, Change, Source};
 
@@ -60,6 +61,9 @@ pub(crate) struct Header {
     /// Absent from the files of earlier builds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behavior_hash: Option<String>,
+    /// The hash of the delay files that the varied values name, if they name any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delay_hash: Option<String>,
     pub first_seed: u64,
     pub end_seed: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -87,6 +91,9 @@ pub(crate) struct Header {
     /// The titles of the variants whose title differs from their name, for plots.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub titles: BTreeMap<String, String>,
+    /// Absent unless the sweep runs a scenario, and from the files of earlier builds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replay: Option<Replay>,
 }
 
 /// A shard, and the seed range that it is a part of.
@@ -116,8 +123,8 @@ impl Case {
 
     /// Returns the scenario of this row.
     pub(super) fn source(&self, source: &Source, bugs: &[String]) -> Result<Source, Error> {
-        let changes = self.parameters.iter().map(|(path, value)| change(path, value.clone()));
-        let source = source.with_changes(&changes.collect::<Vec<_>>(), bugs)?;
+        let changes = self.parameters.iter().map(|(name, value)| source.varied_change(name, value));
+        let source = source.with_changes(&changes.collect::<Result<Vec<_>, _>>()?, bugs)?;
         let Some(extra) = self.extra_nodes else { return Ok(source) };
         let mut names = source.scenario.cluster.nodes.clone();
         let count = names.len() + usize::from(extra);
@@ -214,6 +221,8 @@ impl Header {
             scenario: name.to_owned(),
             text_hash: digest.to_owned(),
             behavior_hash: None,
+            delay_hash: None,
+            replay: None,
             first_seed: seeds.start,
             end_seed: seeds.end,
             shard: shard.map(|shard| Sharding {
@@ -336,6 +345,7 @@ impl Header {
             (same_scenario || self.host.is_none(), Mismatch::Settings),
             (same_scenario, Mismatch::Scenario { id: other.scenario.clone(), hash: other.text_hash.clone() }),
             (self.cases == other.cases, Mismatch::Rows),
+            (self.delay_hash == other.delay_hash, Mismatch::DelayFiles),
             (self.crashes_all == other.crashes_all, Mismatch::CrashAll),
             (self.injected_bugs == other.injected_bugs, Mismatch::InjectedBugs(other.injected_bugs.clone())),
             (self.custom_metrics == other.custom_metrics, Mismatch::CustomMetrics),

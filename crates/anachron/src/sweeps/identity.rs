@@ -12,7 +12,9 @@ use anachron_scenario::canonical_json;
 use anachron_trace::FingerprintHasher;
 use serde_json::{Map, Value as Json};
 
-use crate::scenarios::Source;
+use super::header::Case;
+use super::options::change;
+use crate::scenarios::{Error, Source};
 
 /// Each line has comma-separated scenario IDs, and an object that maps JSON pointers to their text in early development builds.
 /// When a description is reworded for the first time, its old text must be added here; the test below checks that.
@@ -63,6 +65,16 @@ pub(super) fn chaos_hashes(source: &Source) -> Hashes {
     let Hashes { text, behavior } = hashes(source);
     let with_paths = |base: String| hash(&serde_json::json!([base, source.overridden_paths()]));
     Hashes { text: with_paths(text), behavior: with_paths(behavior) }
+}
+
+/// Hashes the delay files that the rows' values name, which the scenario's hashes do not cover.
+pub(super) fn delay_hash(source: &Source, cases: &[Case]) -> Result<Option<String>, Error> {
+    let mut hashes = Vec::new();
+    for (path, value) in cases.iter().flat_map(|case| &case.parameters) {
+        hashes
+            .extend(source.inline_delays(&change(path, value.clone()))?.map(|inlined| hash(&inlined.value)));
+    }
+    Ok((!hashes.is_empty()).then(|| hash(&hashes.into())))
 }
 
 /// Replaces each description that is unchanged from the built-in scenario `id` with its text from early

@@ -42,6 +42,18 @@ impl Merge {
         Ok(Self { shards, results, outputs, file })
     }
 
+    /// Returns the merged results.
+    pub fn results(&self) -> &Results {
+        &self.results
+    }
+
+    /// Sets the path of the scenario's file in replay commands, for shards that ran in another directory.
+    pub fn set_scenario_path(&mut self, path: &Path) {
+        if let Some(replay) = &mut self.results.header.replay {
+            replay.relocate(path);
+        }
+    }
+
     /// Returns the set of output files. A file opened through it cannot overwrite any of the sweep files.
     pub fn outputs(&mut self) -> &mut Outputs {
         &mut self.outputs
@@ -71,6 +83,7 @@ fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
         first_seed: seeds.start,
         end_seed: seeds.end,
         behavior_hash,
+        replay: shards.iter().find_map(|shard| shard.header.replay.clone()),
         titles: shards.iter().flat_map(|shard| shard.header.titles.clone()).collect(),
         ..first.header.clone()
     };

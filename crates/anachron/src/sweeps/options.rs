@@ -65,7 +65,7 @@ pub enum Storage {
     Create(PathBuf),
     /// A file to overwrite.
     Replace(PathBuf),
-    /// A file to continue, or to create if it does not exist.
+    /// A file to continue, or to create if it does not exist. A range of seeds that ends later than the file's adds to it.
     Resume(PathBuf),
 }
 

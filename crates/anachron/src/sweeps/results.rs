@@ -4,6 +4,8 @@ use std::ops::Range;
 use std::path::Path;
 
 use anachron_experiment::assess::{DETERMINISM, Severity};
+use anachron_experiment::metrics::collected_statistics;
+use anachron_report::{Style, text};
 use anachron_trace::Fingerprint;
 use anachron_vocabulary::VirtualDuration;
 use serde_json::{Map, Value as Json};
@@ -158,6 +160,32 @@ impl Results {
         &self.header.statistics
     }
 
+    /// Returns a copy that reports and plots only these metrics. Any percentile of a collected distribution can be named.
+    /// An empty list, like `all`, selects what the sweep selected.
+    ///
+    /// # Errors
+    /// Fails if the sweep did not collect one of them.
+    pub fn with_metrics(&self, names: &[String]) -> Result<Self, Error> {
+        let collected = &self.header.statistics;
+        let mut selected = Vec::new();
+        for name in names {
+            let mut found =
+                if name == "all" { collected.clone() } else { collected_statistics(collected, name) };
+            if found.is_empty() {
+                let available = self.header.metrics.iter().map(|name| text::sanitize(name, Style::default()));
+                return Err(Error::MetricNotCollected { name: name.clone(), available: available.collect() });
+            }
+            found.retain(|statistic| !selected.contains(statistic));
+            selected.extend(found);
+        }
+        let mut results = self.clone();
+        if !names.is_empty() {
+            results.header.metrics.clone_from(&selected);
+            results.header.statistics = selected;
+        }
+        Ok(results)
+    }
+
     /// Returns the rows, of which there is at least one. The rows of a variant are adjacent.
     pub fn rows(&self) -> impl ExactSizeIterator<Item = Row<'_>> {
         (0..self.header.cases.len()).map(|index| Row { results: self, index })
@@ -178,7 +206,7 @@ impl Results {
     }
 
     /// Returns, for each variant that had a problem, a shell command that replays one such run. The list is empty unless these
-    /// results come from a [`Sweep`](super::Sweep), because a sweep file does not record its scenario's path.
+    /// results come from a [`Sweep`](super::Sweep).
     pub fn replay_commands(&self) -> &[String] {
         &self.replay_commands
     }
@@ -188,7 +216,7 @@ impl Results {
 #[derive(Clone, Copy, Debug)]
 pub struct Row<'a> {
     results: &'a Results,
-    index: usize,
+    pub(super) index: usize,
 }
 
 impl<'a> Row<'a> {

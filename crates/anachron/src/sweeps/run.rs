@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anachron_experiment::Experiment;
-use anachron_experiment::assess::{Expectation, SeedSearch};
+use anachron_experiment::assess::{Expectation, SeedSearch, Severity};
 use anachron_experiment::metrics::{Selection, statistic_names};
 use anachron_experiment::sweep::{Outcome, run_seed};
 
@@ -15,9 +15,12 @@ use super::chaos::{self, ChaosRow};
 use super::file::{StoredSweep, SweepFile};
 use super::header::{Case, Header};
 use super::metrics::{self, CustomMetric};
+use super::replay::Replay;
 use super::saved::{Loaded, Programs};
 use super::tally::{Entry, parse_expectation};
-use super::{Error, HOST_SIMULATION, Limits, Mismatch, Options, Results, RunRecord, StopAt, Storage};
+use super::{
+    Error, HOST_SIMULATION, Limits, Mismatch, Options, Results, RunRecord, StopAt, Storage, identity,
+};
 use crate::output::{Outputs, display_path};
 use crate::scenarios::{Source, ensure_memory, strategy_warning};
 
@@ -87,6 +90,8 @@ impl Sweep {
                 faults.max_down.is_none() && faults.recurring().any(|fault| fault.kind.name() == "crash-all");
             experiments.push((source, experiment));
         }
+        header.delay_hash = identity::delay_hash(source, &header.cases)?;
+        header.replay = Replay::new(source, &experiments);
         let chaos = chaos::rows(&header, &experiments)?;
         let sweep = Self::from_experiments(header, experiments, options.limits)?;
         let metrics = &sweep.results.header.metrics;
@@ -212,14 +217,18 @@ impl Sweep {
         })
     }
 
-    fn validate_resumed(&mut self, stored: StoredSweep) -> Result<StoredSweep, Error> {
+    fn validate_resumed(&mut self, mut stored: StoredSweep) -> Result<StoredSweep, Error> {
+        let adds_seeds = adds_seeds(&self.results.header, &stored);
+        if adds_seeds && let Some(progress) = &mut stored.progress {
+            progress.is_complete = false;
+        }
         // No run is added to a complete sweep, so it keeps its definitions.
         if stored.progress.as_ref().is_some_and(|progress| progress.is_complete) {
             self.results.header.metric_version = stored.header.metric_version;
         }
         let (header, path) = (&self.results.header, stored.path.clone());
         let seeds = stored.header.seeds();
-        let seed_mismatch = (seeds != header.seeds()).then_some(Mismatch::Seeds(seeds));
+        let seed_mismatch = (seeds != header.seeds() && !adds_seeds).then_some(Mismatch::Seeds(seeds));
         if let Some(mismatch) = seed_mismatch.or_else(|| header.mismatch(&stored.header)) {
             return Err(Error::ResumeMismatch { path, mismatch });
         }
@@ -394,6 +403,24 @@ impl Sweep {
         appender.map_or(Ok(()), |appender| appender.finish(&self.results))?;
         Ok(Results { is_out_of_time, ..self.results })
     }
+}
+
+/// Returns whether a sweep can continue a stored one beyond its last seed.
+fn adds_seeds(new: &Header, stored: &StoredSweep) -> bool {
+    let old = &stored.header;
+    let complete = stored.progress.iter().filter(|progress| progress.is_complete);
+    let has_stopped = complete.flat_map(|progress| &progress.tallies).any(|tally| match old.stop_at {
+        Some(StopAt::Violation) => tally.summary.violations > 0,
+        Some(StopAt::Failure) => {
+            tally.summary.nothing_observed > 0 || tally.severity(old.expect.is_some()) != Severity::Pass
+        }
+        None => false,
+    });
+    old.shard.is_none()
+        && new.shard.is_none()
+        && old.first_seed == new.first_seed
+        && old.end_seed < new.end_seed
+        && !has_stopped
 }
 
 fn read_resumed(options: &Options) -> Result<Option<StoredSweep>, Error> {

@@ -54,7 +54,8 @@ pub(crate) struct SweepArgs {
     pub variant: Vec<String>,
     /// Vary a scenario field, e.g. cluster.network.latency=1ms,5ms
     ///
-    /// Each value is run with the same seeds. If this option is repeated, every combination of values is run.
+    /// Each value is run with the same seeds. If this option is repeated, every combination of values is run. The name of
+    /// a flag stands for its field, as in `loss=1%,5%`.
     ///
     /// A scenario can also define named lists of presets in its `settings` field. `--vary NAME` runs every preset in the list
     /// called NAME.
@@ -234,6 +235,7 @@ pub(crate) struct CompareArgs {
 pub(super) const MERGE_HELP: &str = "\
 Examples:
   anachron merge shard-*.jsonl --out all.jsonl
+  anachron merge all.jsonl --out /dev/null --metric throughput --plot a.svg
 
 Exit codes: 0 merged (even with violations), 2 invalid input; with --strict,
 those of `sweep --strict`";
@@ -255,6 +257,14 @@ pub(crate) struct MergeArgs {
     /// A violation then gives code 1. Code 5 means that a fault, command, option or operation was not exercised.
     #[arg(long)]
     pub strict: bool,
+    /// Print and plot only these of the saved metrics
+    ///
+    /// Any percentile of a saved distribution can be named. The `--out` file keeps all metrics.
+    #[arg(long = "metric", aliases = ["measure", "metrics", "measures"], value_name = "NAMES", value_delimiter = ',')]
+    pub metrics: Vec<String>,
+    /// Path of the scenario file in replay commands [default: as given to `sweep`]
+    #[arg(long, value_name = "FILE")]
+    pub scenario: Option<PathBuf>,
     /// Plot the metrics as .svg, .pdf or .png
     #[arg(long, value_name = "FILE", help_heading = "Plot")]
     pub plot: Option<PathBuf>,

@@ -17,15 +17,19 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     // A path may be a named pipe, and opening one can block, so let a signal exit immediately.
     let prepared = exit_on_signal(|| {
         let mut merge = Merge::new(&args.files, &args.out, args.replace)?;
+        if let Some(path) = &args.scenario {
+            merge.set_scenario_path(path);
+        }
+        let results = merge.results().with_metrics(&args.metrics)?;
         let plot = args.plot.as_deref().map(|path| PlotFiles::open(path, merge.outputs())).transpose()?;
-        Ok((merge, plot))
+        Ok((merge, results, plot))
     });
-    let (merge, plot) = prepared.map_err(|error| match error {
+    let (merge, results, plot) = prepared.map_err(|error| match error {
         Error::Occupied(error) => CliError::from(*error)
             .with_hint("choose another path for `--out`, or pass `--replace` to overwrite the file"),
         error => error.into(),
     })?;
-    let results = merge.write(Some(&INTERRUPTED))?;
+    merge.write(Some(&INTERRUPTED))?;
     let seeds = count(results.seeds().end - results.seeds().start, "seed");
     let files = count(args.files.len() as u64, "file");
     output.text(&paragraph(
@@ -35,7 +39,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     ))?;
     print_results(&results, output)?;
     print_saved_failures(&results, output)?;
-    print_replay_hint(&results, output.style);
+    print_replays(&results, output)?;
     let style = args.style.to_style();
     for warning in style.warnings(&results) {
         note(&warning);
@@ -45,16 +49,33 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     Ok(exit.strict_sweep(args.strict, &results))
 }
 
-/// Says how to replay a failure of a sweep. Its file does not record where the scenario is, so the command is incomplete.
-fn print_replay_hint(results: &Results, style: Style) {
-    let mut sweep_rows = results.rows().filter(|row| row.causes().is_empty());
-    let failing_seed = |row: Row<'_>| {
-        let summary = row.summary();
-        let violation = summary.first_violation.filter(|_| results.expectation().is_none());
-        let run_failure = summary.troubles.values().map(|&(_, seed, _)| seed).min();
-        row.first_unexpected_seed().or(violation).or(run_failure)
-    };
-    let Some((row, seed)) = sweep_rows.find_map(|row| Some((row, failing_seed(row)?))) else { return };
+/// Prints a replay command for each variant of a scenario that had a failure.
+fn print_replays(results: &Results, output: &mut Output) -> Result<(), CliError> {
+    let mut failures: Vec<_> =
+        results.rows().filter_map(|row| Some((row, failing_seed(results, row)?))).collect();
+    failures.dedup_by_key(|(row, _)| row.variant());
+    for (row, seed) in failures {
+        let Some(arguments) = row.replay_arguments(seed, output.style) else {
+            if row.causes().is_empty() {
+                print_replay_hint(results, row, seed, output.style);
+            }
+            break;
+        };
+        output.verbatim(&format!("Replay: {} run {arguments}\n", source::executable(output.style)))?;
+    }
+    Ok(output.flush()?)
+}
+
+fn failing_seed(results: &Results, row: Row<'_>) -> Option<u64> {
+    let summary = row.summary();
+    let broken_guarantee = row.causes().first().map(|&(.., seed)| seed);
+    let violation = summary.first_violation.filter(|_| results.expectation().is_none());
+    let run_failure = summary.troubles.values().map(|&(_, seed, _)| seed).min();
+    broken_guarantee.or(row.first_unexpected_seed()).or(violation).or(run_failure)
+}
+
+/// Says how to replay a failure from a file that does not record where its scenario is.
+fn print_replay_hint(results: &Results, row: Row<'_>, seed: u64, style: Style) {
     let option = |name: &str, value: &str| format!("--{name} {}", quote(value.as_ref(), style));
     let mut options = vec![option("variant", row.variant())];
     options.extend(row.parameters().iter().map(|(path, value)| {

@@ -66,9 +66,10 @@ fn merge_says_how_to_replay_a_failure() {
         .assert_code(1);
     let discard = if cfg!(windows) { "NUL" } else { "/dev/null" };
     let merged = dir.anachron(&format!("merge one.csv --out {discard}")).run().assert_code(0);
-    let options = merged.stderr.split('`').find(|part| part.starts_with("--variant")).expect("a hint");
-    assert!(options.contains("--set cluster.nodes="), "{options}");
-    dir.anachron(&format!("run rough.json {options}")).run().assert_code(1);
+    let command = merged.find_line("Replay: ");
+    let (_, arguments) = command.split_once(" run ").expect("a command");
+    assert!(arguments.contains("--set cluster.nodes=") && arguments.contains("--expect-run"), "{arguments}");
+    dir.anachron(&format!("run {arguments}")).run().assert_code(1);
 }
 
 /// Two read policies are compared seed by seed under the same partitions. The table shows the paired

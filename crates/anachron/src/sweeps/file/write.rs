@@ -85,12 +85,12 @@ impl SweepFile {
                     state.as_ref().map(|state| start(state, Format::JsonLines, header)).transpose()?;
                 (start(&self.main, self.format, header)?, state)
             }
-            (Some(stored), None) => (resume(&self.main, &stored.log)?, None),
+            (Some(stored), None) => (resume_with_header(&self.main, header, stored)?, None),
+            (Some(stored @ StoredSweep { csv: Some(csv), .. }), Some(state)) => {
+                (resume(&self.main, csv)?, Some(resume_with_header(state, header, stored)?))
+            }
             (Some(stored), Some(state)) => {
-                let (csv, log) = match &stored.csv {
-                    Some(csv) => (csv.clone(), stored.log.clone()),
-                    None => self.split_legacy_csv(state, header, stored)?,
-                };
+                let (csv, log) = self.split_legacy_csv(state, header, stored)?;
                 (resume(&self.main, &csv)?, Some(resume(state, &log)?))
             }
         };
@@ -157,6 +157,26 @@ fn resume(file: &OutputFile, intact: &Prefix) -> Result<Log, Error> {
         out.write_all(b"\n").map_err(|error| file.io_error(error))?;
     }
     Ok(LineWriter { out, written: intact.clone() })
+}
+
+/// Continues the file that holds the header and the checkpoints. If seeds have been added, first replaces it atomically.
+fn resume_with_header(file: &OutputFile, header: &Header, stored: &StoredSweep) -> Result<Log, Error> {
+    let log = resume(file, &stored.log)?;
+    if header.end_seed == stored.header.end_seed {
+        return Ok(log);
+    }
+    let _lock = keep_while_replacing(log);
+    let (staged, written) = stage(file, Format::JsonLines, header, None, |out| {
+        if stored.csv.is_none() {
+            stored.copy_runs(out)?;
+        }
+        stored
+            .progress
+            .iter()
+            .try_for_each(|progress| out.write_checkpoint("checkpoint", progress, stored.csv.as_ref()))
+    })?;
+    staged.commit()?;
+    resume(file, &written)
 }
 
 fn sync(log: &mut Log, is_regular: bool) -> io::Result<()> {

@@ -1,5 +1,7 @@
 //! Adds exit codes and command-line hints to the errors of [`anachron::sweeps`].
 
+use std::ops::Range;
+
 use anachron::sweeps::{Error, MergeProblem, Mismatch};
 use anachron_report::Style;
 
@@ -27,6 +29,9 @@ impl From<Error> for CliError {
             }
             Error::Occupied(error) => {
                 let hint = match &*error {
+                    Error::DifferentSweep { mismatch: Mismatch::Seeds(seeds), .. } => {
+                        Some(format!("choose another path for `--out`\nhint: {}", adding_seeds(seeds)))
+                    }
                     Error::DifferentSweep { .. } => Some("choose another path for `--out`".to_owned()),
                     Error::Unfinished(path) => {
                         Some(format!("continue it with `--resume {}`", quote_path(path, Style::default())))
@@ -57,9 +62,10 @@ fn hint(error: &Error) -> Option<String> {
             "use a scenario whose clients read and write registers, such as `lost-acked-write-on-failover`"
         }
         Error::NotASweep(_) => "sweep files are written by `anachron sweep --out`",
-        Error::ResumeMismatch { mismatch: Mismatch::Seeds(_), .. } => {
-            "omit `--seeds` and `--shard` to use the range in the file"
-        }
+        Error::ResumeMismatch { mismatch: Mismatch::Seeds(seeds), .. } => &format!(
+            "omit `--seeds`, `--seed-count` and `--shard` to use the range in the file\nhint: {}",
+            adding_seeds(seeds)
+        ),
         Error::ResumeMismatch { mismatch: Mismatch::Definitions(_), .. } => {
             "finish the sweep with that release, or start over with `--out` and `--replace`"
         }
@@ -84,6 +90,13 @@ fn hint(error: &Error) -> Option<String> {
         _ => return None,
     };
     Some(hint.to_owned())
+}
+
+fn adding_seeds(stored: &Range<u64>) -> String {
+    format!(
+        "`--resume` adds seeds if the range starts at {} and ends after {}, except to a shard or a sweep that a failure has stopped",
+        stored.start, stored.end
+    )
 }
 
 /// Names the option in which two sweeps differ, as a suffix for the error message.
