@@ -626,6 +626,11 @@ def _(run, worker, time, operation):
     assert (any(had), had[-1]) == (True, False)
 
 
+@rule(r"<N> first deviated from the correct protocol")
+def _(run, node):
+    assert any(message["at_ns"] == run.now for message in run.link(node))
+
+
 @rule(r"<N> does not check tokens")
 def _(run, node):
     assert all(("fence", None) not in state for state in run.states(node, since=0))
@@ -636,7 +641,7 @@ def check(events, explanation):
     run, count = Run(events, explanation["numbered"]), 0
     for line in explanation["story"]:
         run.now = line["at_ns"]
-        text, _, faults = line["text"].partition(" [fault")
+        text, _, faults = re.sub(r" \[bug `.*`\]$", "", line["text"]).partition(" [fault")
         assert set(re.findall("`([^`]*)`", faults)) <= set(explanation["faults"])
         for clause in text.split("; "):
             rules = [(test, match) for pattern, test in RULES if (match := pattern.fullmatch(clause))]

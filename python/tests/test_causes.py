@@ -41,6 +41,12 @@ def passes_without(directory, scenario, labels):
 def check_replays(directory, scenario, explanation):
     others = {fault["label"] for fault in scenario["faults"]} - set(explanation["faults"])
     for sentence in (sentence for sentence in explanation["replays"] if "data's path" not in sentence):
+        if sentence.startswith("Injected bug: "):
+            continue
+        if bug := re.match("Replayed without the bug `([^`]*)`", sentence):
+            fixed = json.loads(json.dumps(scenario).replace(f'["{bug[1]}"]', "[]"))
+            assert passes_without(directory, fixed, set()) == ("is linearizable" in sentence), sentence
+            continue
         for removed in [{label} for label in re.findall("`([^`]*)`", sentence)] or [others]:
             assert passes_without(directory, scenario, removed) == ("is linearizable" in sentence), sentence
 

@@ -1,23 +1,85 @@
-//! Repeats a run without some of its faults, to test the cause of a violation.
+//! Repeats a run without some of its faults, settings or injected bugs, to test the cause of a violation.
 
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::{Budget, HistoryVerdict, check_within};
 use anachron_history::History;
-use anachron_sim::{Ending, Fault};
-use anachron_trace::NoopObserver;
-use anachron_vocabulary::VirtualDuration;
+use anachron_scenario::{Scenario, Variant};
+use anachron_sim::{Ending, Environment};
+use anachron_trace::{Endpoint, Event, EventKind, NoopObserver, Observer};
+use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
+use crate::strategy::BugDoc;
 use crate::{Experiment, RunResult};
 
 /// The number of steps that all replays of a run may take together. Time is not a limit, so that a cause is reproducible.
 const MAX_STEPS: u64 = 400_000;
 /// The cost of checking an operation, in steps.
-const STEPS_PER_OPERATION: u64 = 20;
+pub(crate) const STEPS_PER_OPERATION: u64 = 20;
 /// The number of configurations that the check of a replay may visit for each object.
 const MAX_CONFIGURATIONS: u64 = 50_000;
 
+/// Records what the nodes send and store, and how their roles change.
+#[derive(Default)]
+struct Actions(Vec<Action>);
+
+#[derive(PartialEq)]
+struct Action {
+    at: VirtualTime,
+    node: NodeId,
+    what: EventKind,
+}
+
+impl Observer for Actions {
+    fn observe(&mut self, event: Event) {
+        if let EventKind::Sent { from: Endpoint::Node(node), .. }
+        | EventKind::Appended { node, .. }
+        | EventKind::Role { node, .. }
+        | EventKind::Applied { node, .. } = event.what
+        {
+            self.0.push(Action { at: event.time, node, what: event.what });
+        }
+    }
+}
+
 impl Experiment {
+    /// Returns each bug that is injected into a variant, with an experiment that lacks it.
+    #[doc(hidden)]
+    pub fn without_each_bug(&self, scenario: &Scenario, variant: &Variant) -> Vec<(BugDoc, Self)> {
+        let controls = variant.strategy.weakenings.iter().filter_map(|name| {
+            let entry = self.entry?;
+            let bug = entry.injectable_bugs().into_iter().find(|bug| bug.name == name)?;
+            let mut fixed = variant.clone();
+            fixed.strategy.weakenings.retain(|other| other != name);
+            Some((bug, Self::with_strategies(&[entry], scenario, &fixed).ok()?))
+        });
+        controls.collect()
+    }
+
+    /// Returns the first time at which a node acts differently in `other`, unless that is too far into the run.
+    #[doc(hidden)]
+    pub fn first_difference(&self, other: &Self, seed: u64) -> Option<(VirtualTime, NodeId)> {
+        let environment = Environment { step_limit: MAX_STEPS / 8, ..self.environment(seed) };
+        let [ours, theirs] = [self, other].map(|experiment| {
+            let mut actions = Actions::default();
+            experiment.strategy.run_until(&environment, &mut actions, &AtomicBool::new(false));
+            actions.0
+        });
+        let index = ours.iter().zip(&theirs).position(|(ours, theirs)| ours != theirs)?;
+        let at = ours[index].at.min(theirs[index].at);
+        // An extra or missing action shifts those of the other nodes at the same time.
+        let [ours, theirs] = [&ours, &theirs].map(|actions| {
+            actions[index..]
+                .iter()
+                .take_while(|action| action.at == at)
+                .map(|action| action.node)
+                .collect::<Vec<_>>()
+        });
+        let count = |nodes: &[NodeId], node| nodes.iter().filter(|&&other| other == node).count();
+        let nodes = ours.first().into_iter().chain(theirs.first()).copied();
+        Some((at, nodes.min_by_key(|&node| count(&ours, node) == count(&theirs, node))?))
+    }
+
     /// Returns the time at which to stop the replays of a long run whose violation is complete at `violation`, or `None` to repeat it all.
     #[doc(hidden)]
     pub fn replay_end(&self, result: &RunResult, violation: VirtualDuration) -> Option<VirtualDuration> {
@@ -25,14 +87,14 @@ impl Experiment {
         (result.run.statistics.steps > MAX_STEPS / 16 && end < self.world.duration).then_some(end)
     }
 
-    /// Returns a function that repeats a run without the faults at the given indices, and checks its history. It returns `None`
+    /// Returns a function that repeats a run in an edited environment, and checks its history. It returns `None`
     /// once its steps are used up. The replays stop at `end`, if that is given.
     #[doc(hidden)]
     pub fn rerunner(
         &self,
         result: &RunResult,
         end: Option<VirtualDuration>,
-    ) -> impl FnMut(&[usize]) -> Option<(History, HistoryVerdict)> {
+    ) -> impl FnMut(&dyn Fn(&mut Environment)) -> Option<(History, HistoryVerdict)> {
         let (mut original, run) = (self.environment(result.seed), &result.run);
         // The recovery phase adds nothing to a history but the final reads.
         if run.history.records.iter().all(|record| record.call.0.unsigned_abs() <= original.duration.0) {
@@ -43,14 +105,11 @@ impl Experiment {
         }
         // A strategy without an entry may be a recording, which cannot run again.
         let mut steps_left = if self.entry.is_some() { MAX_STEPS } else { 0 };
-        move |removed| {
+        move |edit| {
             steps_left = steps_left.checked_sub(1)?;
             let mut environment = original.clone();
             environment.step_limit = environment.step_limit.min(steps_left + 1);
-            for &index in removed {
-                // The other faults keep their indices, and therefore their random streams.
-                environment.faults[index].fault = Fault::Together(Vec::new());
-            }
+            edit(&mut environment);
             let run = self.strategy.run_until(&environment, &mut NoopObserver, &AtomicBool::new(false));
             steps_left = steps_left.saturating_sub(
                 run.statistics.steps + STEPS_PER_OPERATION * run.history.records.len() as u64,

@@ -17,7 +17,7 @@ use anachron_experiment::watch::invariant_title;
 use anachron_experiment::{Experiment, RunResult};
 use anachron_history::Record;
 use anachron_report::text::sanitize;
-use anachron_report::{Cause, Failure, NodeName, ReportInput, Style};
+use anachron_report::{BugReplay, Cause, Failure, NodeName, ReportInput, Style};
 use anachron_scenario::{ClockSettings, Cluster, ExpectedVerdict, Scenario, Variant};
 use anachron_trace::Event;
 use anachron_vocabulary::{Outcome, VirtualDuration};
@@ -164,11 +164,23 @@ impl<'a> ScenarioRun<'a> {
             .and_then(|last| experiment.replay_end(self.trial, VirtualDuration(last.0.unsigned_abs())));
         let (mut rerunner, mut has_replayed) = (experiment.rerunner(self.trial, end), false);
         let rerun =
-            &mut |removed: &[usize]| can_replay.then(|| rerunner(removed))?.inspect(|_| has_replayed = true);
-        let mut cause = Cause::tested(input, &environment, rerun, style);
-        cause
-            .replays
-            .extend(end.filter(|_| has_replayed).map(|end| format!("Each replay covers the first {end}.")));
+            &mut |edit: &dyn Fn(&mut _)| can_replay.then(|| rerunner(edit))?.inspect(|_| has_replayed = true);
+        let controls =
+            if can_replay { experiment.without_each_bug(self.scenario, self.variant) } else { Vec::new() };
+        let bugs: Vec<_> = controls
+            .into_iter()
+            .map(|(bug, control)| BugReplay {
+                name: bug.name,
+                summary: bug.summary,
+                first_effect: experiment.first_difference(&control, self.trial.seed),
+                result: control.rerunner(self.trial, end)(&|_| {}),
+            })
+            .collect();
+        let mut cause = Cause::tested(input, &environment, rerun, &bugs, style);
+        cause.replays.extend(
+            end.filter(|_| has_replayed || !bugs.is_empty())
+                .map(|end| format!("Each replay covers the first {end}.")),
+        );
         Some(cause)
     }
 

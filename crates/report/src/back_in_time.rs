@@ -7,7 +7,7 @@
 //!
 //! A counterexample ends at the first anomalous result, which is often a stale read that its client could not have noticed. A client
 //! does notice when its reads return to an earlier value, so the explanation of a run also reports such
-//! reads.
+//! reads. In a long run it does so only if they are part of the same violation.
 //!
 //! A value counts as older than another only if all of its writes returned before any write of the other started. Returning to a value
 //! counts only if that value was set once. The search takes O(n log n) time.
@@ -21,7 +21,8 @@ use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 use crate::contradiction::written_value;
 use crate::describe::format_relative_time;
 use crate::text::{escape, format_value, truncate};
-use crate::{ReportInput, Style};
+use crate::timeline::is_violation_in_large_history;
+use crate::{ReportInput, Style, Window};
 
 /// Names and values are truncated to this many columns.
 const MAX_COLUMNS: usize = 40;
@@ -98,9 +99,15 @@ impl<'a> ReportInput<'a> {
     pub(crate) fn back_in_time(&self, style: Style) -> Option<String> {
         let explanation = self.explanation.filter(|_| !self.nodes.is_empty())?;
         let anomalous = self.history.record(self.anomalous_operation()?);
-        let on_same_key =
-            self.regressions().into_iter().filter(|regression| regression.last().key == anomalous.key);
-        let regression = on_same_key.min_by_key(|regression| {
+        let mut regressions = self.regressions();
+        regressions.retain(|regression| regression.last().key == anomalous.key);
+        if is_violation_in_large_history(&self.timeline_input(Window::Auto, style)) {
+            let start = explanation.numbered.iter().map(|&id| self.history.record(id).call).min()?;
+            regressions.retain(|regression| {
+                regression.last() == anomalous && regression.reads()[0].record.call >= start
+            });
+        }
+        let regression = regressions.into_iter().min_by_key(|regression| {
             let last = regression.last();
             (last.client != anomalous.client, last.call)
         })?;

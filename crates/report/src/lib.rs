@@ -40,7 +40,7 @@ pub mod walkthrough;
 mod xml;
 
 pub use crate::describe::{format_time, with_node_names};
-pub use cause::{Cause, CauseLine, Involved, MAX_CAUSE_LINES, cause, decisions, involved};
+pub use cause::{BugReplay, Cause, CauseLine, Involved, MAX_CAUSE_LINES, cause, decisions, involved};
 pub use content::{ReportContent, Span, plain_text};
 pub use contradiction::{Contradiction, Tone};
 pub use failure::{Failure, FailureTrace};

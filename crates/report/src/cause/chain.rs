@@ -1,9 +1,12 @@
 //! Collects the lines that explain what caused a verdict, and keeps the most important ones.
 
+use std::collections::BTreeSet;
+
 use anachron_vocabulary::{NodeId, OperationId, Value, VirtualTime};
 use anachron_world::Environment;
 
 use super::faults::Faults;
+use super::settings::Setting;
 use super::{CauseLine, Detail, Priority};
 use crate::describe::phrase;
 use crate::phrases::Phrases;
@@ -73,6 +76,7 @@ pub(super) struct Chain<'a> {
     pub(super) trace: &'a TraceIndex<'a>,
     /// The environment of a simulated run, if it is known.
     pub(super) environment: Option<&'a Environment>,
+    pub(super) settings: Vec<Setting>,
     pub(super) phrases: Phrases<'a>,
     pub(super) detail: Detail,
     pub(super) lines: Vec<Line>,
@@ -80,6 +84,8 @@ pub(super) struct Chain<'a> {
     pub(super) reserve: Vec<(VirtualTime, Clause)>,
     /// The updates that have been followed, each with a node and its fate there.
     pub(super) followed: Vec<(OperationId, NodeId, Fate)>,
+    /// What became of a lock's grant, as noun phrases.
+    pub(super) lock_effects: BTreeSet<&'static str>,
     /// The steps of the elections that have a line.
     pub(super) elections: Vec<usize>,
     /// The reads whose choice between two versions has a line.
@@ -93,11 +99,13 @@ impl<'a> Chain<'a> {
             input,
             trace,
             environment: None,
+            settings: Vec::new(),
             phrases,
             detail,
             lines: Vec::new(),
             reserve: Vec::new(),
             followed: Vec::new(),
+            lock_effects: BTreeSet::new(),
             elections: Vec::new(),
             choices: Vec::new(),
         }

@@ -9,9 +9,10 @@ use anachron_world::{Fault, FaultView};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
+use super::settings::Setting;
 use crate::trace_index::{Delivery, FaultSpan, Message};
 
-/// Indices into [`TraceIndex::faults`](crate::trace_index::TraceIndex::faults).
+/// Indices into [`TraceIndex::faults`](crate::trace_index::TraceIndex::faults), followed by those of [`Chain::settings`].
 pub(super) type Faults = BTreeSet<usize>;
 
 type Period = RangeInclusive<VirtualTime>;
@@ -82,10 +83,12 @@ impl<'a> Chain<'a> {
 
     /// Returns the faults that changed a node's clock in a period. A step changes only the wall clock.
     pub(super) fn clock_faults(&self, node: NodeId, period: &Period, is_wall: bool) -> Faults {
-        self.on_node(node, period, |fault| match fault {
+        let mut faults = self.on_node(node, period, |fault| match fault {
             Fault::ClockStep { .. } => is_wall,
             _ => matches!(fault, Fault::ClockDrift { .. } | Fault::ClockFreeze { .. }),
-        })
+        });
+        faults.extend(self.clock_settings(node, is_wall));
+        faults
     }
 
     /// Says how a node's clock deviated in a period, if it did.
@@ -97,7 +100,7 @@ impl<'a> Chain<'a> {
         };
         let parts = faults
             .iter()
-            .filter_map(|&fault| self.trace.faults[fault].number)
+            .filter_map(|&fault| self.trace.faults.get(fault)?.number)
             .flat_map(|number| environment.faults[number].fault.parts());
         let length = period.end().since(*period.start()).0;
         let drift = |ppm: i32| (length / 1_000_000 * u64::from(ppm.unsigned_abs()), rate(ppm));
@@ -157,6 +160,9 @@ impl<'a> Chain<'a> {
                 let nodes = message.sender().zip(message.receiving_peer());
                 let cuts = |span: &FaultSpan<'_>| nodes.is_some_and(|link| span.down_links.contains(&link));
                 faults.extend(self.find(&(end..=end), |fault| loses(fault) && fault.covers(link), cuts));
+                if reason == Loss::Dropped {
+                    faults.extend(self.setting_index(Setting::Loss));
+                }
             }
             (_, receiver) => {
                 // A message that waits for a pause is delivered at the very moment at which the pause ends.
@@ -311,8 +317,8 @@ impl<'a> Chain<'a> {
             if let Some(index) = self.reserve.iter().position(|(_, clause)| clause.faults.contains(&fault)) {
                 let (at, clause) = self.reserve.remove(index);
                 self.add_at(Priority::Fault, at, clause);
-            } else {
-                self.add_at(Priority::Fault, self.trace.faults[fault].at, self.first_effect(fault));
+            } else if let Some(span) = self.trace.faults.get(fault) {
+                self.add_at(Priority::Fault, span.at, self.first_effect(fault));
             }
         }
         let mut lines = std::mem::take(&mut self.lines);
@@ -320,10 +326,14 @@ impl<'a> Chain<'a> {
             clause.restrict_to(cited);
             let Clause { text, faults, .. } = clause;
             faults.retain(|fault| cited.contains(fault));
-            let names: Vec<String> = faults.iter().map(|&fault| self.fault_name(fault)).collect();
+            let names: Vec<String> =
+                faults.range(..self.trace.faults.len()).map(|&fault| self.fault_name(fault)).collect();
             if !names.is_empty() {
                 *text =
                     format!("{text} [fault{} {}]", if names.len() > 1 { "s" } else { "" }, names.join(", "));
+            }
+            for setting in faults.iter().filter_map(|&index| self.setting(index)) {
+                *text = format!("{text} [{}]", self.setting_name(setting));
             }
         }
         self.lines = lines;

@@ -50,12 +50,15 @@ impl<'a> Chain<'a> {
         };
         let is_acquire = trace.history.record(id).operation == Operation::Acquire;
         let since = if is_acquire { self.called(id).min(last) } else { 0 };
-        // A worker shows only one holder at a time, so for another of its clients only the response shows the grant.
-        let hidden = || {
-            is_acquire
-                .then(|| (last, trace.steps_of(worker, last..).find_map(grant).and_then(|(_, token)| token)))
+        // A worker shows only one holder at a time, so for another of its clients only its next message shows the grant.
+        let hidden =
+            |step| (step, trace.steps_of(worker, step..).find_map(grant).and_then(|(_, token)| token));
+        let shown = trace.steps_of(worker, since..=last).rev().find_map(grant);
+        let (granted, token) = if is_acquire {
+            shown.unwrap_or_else(|| hidden(last))
+        } else {
+            self.first_access(id, worker, last).map(hidden).or(shown)?
         };
-        let (granted, token) = trace.steps_of(worker, since..=last).rev().find_map(grant).or_else(hidden)?;
         let ended = trace.steps_of(worker, granted..).find(|(_, step)| step.change(property) == Some(None));
         let requests = trace.steps_of(worker, ..ended.map_or(usize::MAX, |(index, _)| index)).flat_map(
             |(index, step)| {
@@ -69,6 +72,23 @@ impl<'a> Chain<'a> {
         requests.drain(..requests.iter().rposition(|&(index, _)| index < granted)?);
         let (requested, records) = (requests[0].0, requests.into_iter().map(|(_, record)| record).collect());
         Some(Tenure { id, worker, token, requested, granted, records })
+    }
+
+    /// Returns the latest step up to `last` in which a lock server's response let a worker read the resource for an update.
+    fn first_access(&self, id: OperationId, worker: NodeId, last: usize) -> Option<usize> {
+        let trace = self.trace;
+        let resource = trace.nodes().find(|&node| trace.status_after(node, last).role == "resource")?;
+        let requests = trace
+            .messages
+            .for_operation(id)
+            .filter(|message| message.sender() == Some(worker) && message.receiving_peer() == Some(resource));
+        requests
+            .map(|message| trace.step_index(message.position))
+            .filter(|&step| {
+                let sender = trace.delivered_in(&trace.steps[step]).and_then(Message::sender);
+                step <= last && sender.is_some_and(|sender| sender != resource)
+            })
+            .max()
     }
 
     /// Explains a violation in a system of workers and leases. Returns `false` if the counterexample involves no two tenures.
@@ -237,6 +257,12 @@ impl<'a> Chain<'a> {
         let mut facts = trace.steps[first.requested..=second.granted].iter().flat_map(Step::facts);
         let is_overdue =
             has_expired && facts.any(|fact| matches!(fact, StepFact::LockExpired(_, ttl) if ttl <= age));
+        if has_expired {
+            self.lock_effects.insert("an expired lease");
+        }
+        if trace.history.record(first.id).client == trace.history.record(second.id).client {
+            self.lock_effects.insert("a second grant to the same client");
+        }
         let mut unaware = Vec::new();
         for (node, last) in trace.nodes().filter_map(|node| Some((node, stored_in(second, node)?))) {
             let mut changes = trace.steps_of(node, first.requested..=last);
@@ -245,11 +271,14 @@ impl<'a> Chain<'a> {
             }) {
                 _ if has_expired && trace.has_log => {}
                 Some((_, step)) if is_overdue && step.is_boot() => {}
-                Some((boot, step)) if step.is_boot() => self.add(
-                    Priority::Replication,
-                    boot,
-                    self.restart_without(node, boot, &label, first.requested),
-                ),
+                Some((boot, step)) if step.is_boot() => {
+                    self.lock_effects.insert("a grant that a restart erased");
+                    self.add(
+                        Priority::Replication,
+                        boot,
+                        self.restart_without(node, boot, &label, first.requested),
+                    );
+                }
                 Some((index, step))
                     if !step.facts().any(|fact| matches!(fact, StepFact::LockExpired(..))) =>
                 {

@@ -12,9 +12,11 @@ mod decisions;
 mod faults;
 mod leaders;
 mod locks;
+mod mechanism;
 mod ranking;
 mod rejections;
 mod replay;
+mod settings;
 mod transactions;
 mod update;
 mod violation;
@@ -29,6 +31,7 @@ use crate::timeline::TimelineInput;
 use crate::{ReportInput, Style, Window, verdict};
 use chain::Chain;
 pub use decisions::decisions;
+use mechanism::Mechanism;
 
 /// The maximum number of lines in a cause.
 pub const MAX_CAUSE_LINES: usize = 10;
@@ -50,8 +53,21 @@ pub struct CauseLine {
     pub text: String,
 }
 
-/// Repeats a run without the faults at the given indices, and checks its history. Returns `None` if that would take too long.
-type Rerun<'a> = &'a mut dyn FnMut(&[usize]) -> Option<(History, HistoryVerdict)>;
+/// Repeats a run in an edited environment, and checks its history. Returns `None` if that would take too long.
+type Rerun<'a> = &'a mut dyn FnMut(&dyn Fn(&mut Environment)) -> Option<(History, HistoryVerdict)>;
+
+/// An injected bug, and what a replay without it showed.
+#[doc(hidden)]
+pub struct BugReplay {
+    /// The bug's name.
+    pub name: &'static str,
+    /// A sentence that says what it does.
+    pub summary: &'static str,
+    /// When and where the replay first differs from the run, if that is known.
+    pub first_effect: Option<(VirtualTime, NodeId)>,
+    /// The replay's history and verdict, or `None` if it would take too long.
+    pub result: Option<(History, HistoryVerdict)>,
+}
 
 /// The cause of a violation. Every view of a run renders this one chain.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -61,8 +77,9 @@ pub struct Cause {
     pub lines: Vec<CauseLine>,
     /// The labels of the cited faults, in order of time.
     pub faults: Vec<String>,
-    /// Sentences that report what happened when the run was repeated with fewer faults.
+    /// Sentences that report what happened when the run was repeated without some faults, settings or injected bugs.
     pub replays: Vec<String>,
+    mechanism: Mechanism,
 }
 
 impl Cause {
@@ -72,28 +89,54 @@ impl Cause {
         input: &ReportInput<'_>,
         environment: &Environment,
         rerun: Rerun<'_>,
+        bugs: &[BugReplay],
         style: Style,
     ) -> Self {
-        Self::derive(&input.timeline_input(Window::Auto, style), Some((environment, rerun)))
+        Self::derive(&input.timeline_input(Window::Auto, style), Some((environment, rerun)), bugs)
     }
 
-    fn derive(input: &TimelineInput<'_>, simulation: Option<(&Environment, Rerun<'_>)>) -> Self {
+    /// Summarizes the cause, as in `an expired lease, due to a pause`. Empty if nothing is known.
+    #[doc(hidden)]
+    pub fn mechanism(&self) -> String {
+        self.mechanism.to_string()
+    }
+
+    /// Returns whether this cause of a smaller run shows the same thing as the original's.
+    #[doc(hidden)]
+    pub fn keeps_mechanism_of(&self, original: &Self) -> bool {
+        self.mechanism.is_part_of(&original.mechanism)
+    }
+
+    /// Returns whether replays can still show that this untested cause keeps the original's mechanism.
+    #[doc(hidden)]
+    pub fn may_keep_mechanism_of(&self, original: &Self) -> bool {
+        self.mechanism.has_effects_of(&original.mechanism)
+    }
+
+    fn derive(
+        input: &TimelineInput<'_>,
+        simulation: Option<(&Environment, Rerun<'_>)>,
+        bugs: &[BugReplay],
+    ) -> Self {
         let Some(trace) = &violation::index(input) else { return Self::default() };
         let mut chain = Chain::new(input, trace, Detail::Full);
         chain.environment = simulation.as_ref().map(|(environment, _)| *environment);
+        chain.settings = chain.environment.map(settings::Setting::all_in).unwrap_or_default();
         chain.add_violation();
         if chain.lines.is_empty() {
             return Self::default();
         }
         let (cited, replays) = match simulation {
-            Some((environment, rerun)) => replay::test(&chain, environment, rerun),
+            Some((environment, rerun)) => replay::test(&mut chain, environment, rerun, bugs),
             None => (chain.faults_on_path(), Vec::new()),
         };
-        let faults = cited.iter().map(|&fault| trace.faults[fault].label.to_owned()).collect();
+        let faults =
+            cited.iter().filter_map(|&fault| Some(trace.faults.get(fault)?.label.to_owned())).collect();
+        let mechanism = Mechanism::new(&chain, &cited);
         chain.cite(&cited);
         let mut lines = chain.finish(MAX_CAUSE_LINES);
         chain.introduce_operations(&mut lines);
-        Self { lines, faults, replays }
+        Self { lines, faults, replays, mechanism }
     }
 
     /// Renders the cause for a terminal. Empty if it has no lines.
@@ -110,6 +153,7 @@ impl Cause {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Priority {
     Response,
+    InjectedBug,
     Acknowledgement,
     Rejection,
     /// The clock that an update was given.
@@ -148,7 +192,7 @@ pub fn involved(input: &TimelineInput<'_>) -> Option<Involved> {
 /// Returns the events that led to the anomalous result, in order of time. Empty if the trace does not show which node
 /// responded.
 pub fn cause(input: &TimelineInput<'_>) -> Vec<CauseLine> {
-    Cause::derive(input, None).lines
+    Cause::derive(input, None, &[]).lines
 }
 
 /// Returns the cause of a violation, or what the nodes did to keep a run linearizable, in order of time.

@@ -1,4 +1,4 @@
-//! Decides which faults a cause cites, by repeating the run without them.
+//! Decides which faults, settings and injected bugs a cause cites, by repeating the run without them.
 //!
 //! With scripted clients and fixed delays, a replay differs from the run only by what the removed faults did, so every fault is
 //! tested. Otherwise removing any fault shifts all that follows, and a violation may vanish by chance. Only the faults on the
@@ -9,15 +9,19 @@ use std::collections::BTreeMap;
 use anachron_checker::{HistoryVerdict, VerdictKind};
 use anachron_history::{History, Record};
 use anachron_vocabulary::{OperationId, Outcome, Reply};
-use anachron_world::{Distribution, Environment, Link, Workload};
+use anachron_world::{Distribution, Environment, Fault, Link, Workload};
 
-use super::Rerun;
 use super::chain::{Chain, MAX_VALUE_WIDTH};
 use super::faults::Faults;
+use super::settings::links;
+use super::{BugReplay, Priority, Rerun};
 use crate::phrases::number;
+use crate::timeline::is_violation_in_large_history;
 
 /// The maximum number of replays for one cause.
 const MAX_REPLAYS: usize = 32;
+
+const BY_CHANCE: &str = ", possibly only because the timing differs";
 
 /// What a replay showed.
 #[derive(Clone, PartialEq, Eq)]
@@ -26,6 +30,8 @@ enum Finding {
     Remains,
     /// The history is linearizable. The text says what became of the anomalous operation, if that changed.
     Passes(Option<String>),
+    /// Only other violations occurred, as they often do in a long run. The text is as for `Passes`.
+    Disappears(Option<String>),
     /// Only a different violation occurred. The text is as for `Passes`.
     Differs(Option<String>),
 }
@@ -36,6 +42,8 @@ impl Finding {
             Self::Remains => "the violation remains".to_owned(),
             Self::Passes(None) => "the history is linearizable".to_owned(),
             Self::Passes(Some(result)) => format!("{result} and the history is linearizable"),
+            Self::Disappears(None) => "this counterexample does not recur".to_owned(),
+            Self::Disappears(Some(result)) => result.clone(),
             Self::Differs(None) => "only a different violation occurs".to_owned(),
             Self::Differs(Some(result)) => format!("{result}, but a different violation occurs"),
         }
@@ -56,29 +64,94 @@ fn is_rigid(environment: &Environment) -> bool {
     let is_fixed = |link: &Link| {
         matches!(link.latency, Distribution::Constant(_)) && link.drop.is_zero() && link.reorder.is_zero()
     };
-    let mut links = environment
-        .special_links
-        .iter()
-        .map(|special| &special.link)
-        .chain([&environment.network, &environment.client_network]);
-    links.all(is_fixed)
+    links(environment).all(is_fixed)
         && environment.clients.iter().all(|client| matches!(client.workload, Workload::Script(_)))
 }
 
 /// Returns the faults to cite, and the sentences that report the replays.
-pub(super) fn test(chain: &Chain<'_>, environment: &Environment, rerun: Rerun<'_>) -> (Faults, Vec<String>) {
+pub(super) fn test(
+    chain: &mut Chain<'_>,
+    environment: &Environment,
+    rerun: Rerun<'_>,
+    bugs: &[BugReplay],
+) -> (Faults, Vec<String>) {
     let spans = &chain.trace.faults;
     let started: Faults = (0..spans.len()).filter(|&fault| spans[fault].number.is_some()).collect();
-    if started.is_empty() {
-        return (started, vec!["No fault is needed: none had been injected.".to_owned()]);
-    }
     let mut replays = Replays { chain, rerun, total: environment.faults.len(), findings: BTreeMap::new() };
-    let cited = replays.choose(&started, is_rigid(environment));
-    let sentences = replays.sentences(&cited);
+    let mut sentences = Vec::new();
+    let cited_bugs = replays.test_bugs(bugs, &mut sentences);
+    let is_rigid = is_rigid(environment);
+    let mut cited = if started.is_empty() { Faults::new() } else { replays.choose(&started, is_rigid) };
+    let is_unexplained = cited.is_empty() && cited_bugs.is_empty();
+    let settings = replays.test_settings(is_rigid, is_unexplained, &mut sentences);
+    if !started.is_empty() {
+        let subject = if settings.is_empty() { "No fault" } else { "No other fault" };
+        sentences.extend(replays.sentences(&cited, subject));
+    } else if is_unexplained && settings.is_empty() {
+        sentences.push("No fault is needed: none had been injected.".to_owned());
+    }
+    cited.extend(settings);
+    for bug in cited_bugs {
+        if let Some((at, node)) = bug.first_effect.filter(|&(at, _)| at <= chain.trace.until) {
+            let text =
+                format!("{} first deviated from the correct protocol [bug `{}`]", chain.name(node), bug.name);
+            chain.add_at(Priority::InjectedBug, at, text);
+        }
+    }
     (cited, sentences)
 }
 
 impl Replays<'_, '_> {
+    /// Reports the replay without each bug, and returns the bugs that it does not acquit.
+    fn test_bugs<'b>(&self, bugs: &'b [BugReplay], sentences: &mut Vec<String>) -> Vec<&'b BugReplay> {
+        let mut cited = Vec::new();
+        for bug in bugs {
+            let finding = bug.result.as_ref().and_then(|(history, verdict)| self.compare(history, verdict));
+            if finding != Some(Finding::Remains) {
+                sentences.push(format!("Injected bug: {}.", bug.summary.trim_end_matches('.')));
+                cited.push(bug);
+            }
+            sentences.extend(
+                finding
+                    .map(|finding| format!("Replayed without the bug `{}`, {}.", bug.name, finding.text())),
+            );
+        }
+        cited
+    }
+
+    /// Reports the replays without each setting that may matter, and returns the settings to cite.
+    fn test_settings(&mut self, is_rigid: bool, is_unexplained: bool, sentences: &mut Vec<String>) -> Faults {
+        let path = self.chain.faults_on_path();
+        let first = self.chain.trace.faults.len();
+        // If nothing else explains the violation, any setting may.
+        let tests_all = is_rigid || is_unexplained && path.range(first..).next().is_none();
+        let mut cited = Faults::new();
+        for (&setting, index) in self.chain.settings.iter().zip(first..) {
+            let is_on_path = path.contains(&index);
+            if !is_on_path && !tests_all {
+                continue;
+            }
+            let finding = self.replay(&|environment| setting.remove_from(environment));
+            if !is_on_path && !matches!(finding, Some(Finding::Passes(_))) {
+                continue;
+            }
+            if finding != Some(Finding::Remains) {
+                cited.insert(index);
+            }
+            let name = self.chain.setting_name(setting);
+            let doubt = if is_on_path || is_rigid { "" } else { BY_CHANCE };
+            sentences.extend(
+                finding.map(|finding| format!("Replayed without the {name}, {}{doubt}.", finding.text())),
+            );
+        }
+        cited
+    }
+
+    fn replay(&mut self, edit: &dyn Fn(&mut Environment)) -> Option<Finding> {
+        let (history, verdict) = (self.rerun)(edit)?;
+        self.compare(&history, &verdict)
+    }
+
     fn numbers(&self, faults: &Faults) -> Vec<usize> {
         faults.iter().filter_map(|&fault| self.chain.trace.faults[fault].number).collect()
     }
@@ -98,15 +171,19 @@ impl Replays<'_, '_> {
         }
         removed.sort_unstable();
         if !self.findings.contains_key(&removed) && self.findings.len() < MAX_REPLAYS {
-            let finding =
-                (self.rerun)(&removed).and_then(|(history, verdict)| self.compare(&history, &verdict));
+            let finding = self.replay(&|environment| {
+                for &index in &removed {
+                    // The other faults keep their indices, and therefore their random streams.
+                    environment.faults[index].fault = Fault::Together(Vec::new());
+                }
+            });
             self.findings.insert(removed.clone(), finding);
         }
         self.findings.get(&removed)?.clone()
     }
 
     fn choose(&mut self, started: &Faults, is_rigid: bool) -> Faults {
-        let path = self.chain.faults_on_path();
+        let path = &self.chain.faults_on_path() & started;
         if !is_rigid && self.with_only(&Faults::new()) == Some(Finding::Remains) {
             return Faults::new();
         }
@@ -116,7 +193,7 @@ impl Replays<'_, '_> {
             candidates.iter().partition(|&&fault| match self.without(&Faults::from([fault])) {
                 Some(Finding::Passes(_)) => true,
                 Some(Finding::Remains) => false,
-                Some(Finding::Differs(_)) | None => path.contains(&fault),
+                Some(Finding::Differs(_) | Finding::Disappears(_)) | None => path.contains(&fault),
             });
         if spare.is_empty() || self.with_only(&cited) == Some(Finding::Remains) {
             return cited;
@@ -136,7 +213,7 @@ impl Replays<'_, '_> {
         if cited.is_empty() { path } else { cited }
     }
 
-    fn sentences(&mut self, cited: &Faults) -> Vec<String> {
+    fn sentences(&mut self, cited: &Faults, subject: &str) -> Vec<String> {
         let mut groups: Vec<(Finding, Vec<String>)> = Vec::new();
         let mut is_complete = true;
         for &fault in cited {
@@ -156,9 +233,10 @@ impl Replays<'_, '_> {
         let mut sentences: Vec<String> = groups.into_iter().map(sentence).collect();
         match (self.with_only(cited), self.total - cited.len()) {
             (_, 0) => {}
+            (Some(Finding::Disappears(_)), _) if !cited.is_empty() => {}
             (None, _) => is_complete = false,
             (Some(Finding::Remains), _) if cited.is_empty() => {
-                sentences.push("No fault is needed: replayed without any, the violation remains.".to_owned());
+                sentences.push(format!("{subject} is needed: replayed without any, the violation remains."));
             }
             (Some(finding), others) => {
                 let others = match others {
@@ -168,12 +246,11 @@ impl Replays<'_, '_> {
                 };
                 let result = match finding {
                     Finding::Remains => finding.text(),
-                    Finding::Passes(_) => {
-                        "the history is linearizable, possibly only because the timing differs".to_owned()
-                    }
+                    Finding::Passes(_) => Finding::Passes(None).text() + BY_CHANCE,
                     Finding::Differs(_) => Finding::Differs(None).text(),
+                    Finding::Disappears(_) => Finding::Disappears(None).text(),
                 };
-                sentences.extend(cited.is_empty().then(|| "No fault acted on these steps.".to_owned()));
+                sentences.extend(cited.is_empty().then(|| format!("{subject} acted on these steps.")));
                 sentences.push(format!("Replayed without {others}, {result}."));
             }
         }
@@ -214,7 +291,13 @@ impl Replays<'_, '_> {
                     .is_some_and(|(id, _)| counterexample.operations.iter().any(|other| other.id == id));
                 let remains = is_unchanged(&wrong)
                     && (is_blamed || marks.numbered.iter().all(|id| is_unchanged(id) && keeps_order(id)));
-                Some(if remains { Finding::Remains } else { Finding::Differs(change) })
+                Some(if remains {
+                    Finding::Remains
+                } else if is_violation_in_large_history(self.chain.input) {
+                    Finding::Disappears(change)
+                } else {
+                    Finding::Differs(change)
+                })
             }
         }
     }

@@ -365,7 +365,8 @@ impl Chain<'_> {
                 }
             })
             .collect();
-        let has_healed = faults.iter().all(|&fault| trace.faults[fault].until.is_some_and(|end| end < until));
+        let spans = faults.iter().filter_map(|&fault| trace.faults.get(fault));
+        let has_healed = spans.clone().all(|span| span.until.is_some_and(|end| end < until));
         let no_retry = (has_healed && losses == carriers.len()).then(|| match &carriers[..] {
             [_, .., latest] => format!(
                 "the last was sent by {} at {}",
@@ -379,8 +380,7 @@ impl Chain<'_> {
             .iter()
             .find(|message| message.from != first.from)
             .map(|message| format!("{} also sent it", self.phrases.endpoint(message.from)));
-        let healed =
-            faults.iter().filter_map(|&fault| trace.faults[fault].until).max().filter(|_| no_retry.is_some());
+        let healed = spans.filter_map(|span| span.until).max().filter(|_| no_retry.is_some());
         let hindrance = healed.and_then(|healed| {
             let since = trace.steps.partition_point(|step| step.at <= healed).min(last);
             self.silence(first.sender()?, node, since, last)

@@ -40,6 +40,7 @@ use faults::BandStyle;
 use nodes::{StateInterval, state_intervals};
 use scale::Scale;
 pub use window::Window;
+pub(crate) use window::is_violation_in_large_history;
 
 /// The maximum number of clients that are drawn. Clients with numbered operations have priority.
 const MAX_CLIENTS: usize = 24;

@@ -1,0 +1,95 @@
+//! Reduces a cause to what a smaller run must share with it to show the same thing.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use anachron_world::{Fault, FaultView};
+
+use super::chain::Chain;
+use super::faults::Faults;
+use super::settings::Setting;
+use crate::phrases::list;
+use crate::trace_index::Fate;
+
+/// A cause without its nodes, times and values. Each element is a noun phrase.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct Mechanism {
+    /// What became of an update or a grant.
+    effects: BTreeSet<&'static str>,
+    /// The kinds of cited fault that brought that about.
+    faults: BTreeSet<&'static str>,
+}
+
+impl Mechanism {
+    pub(super) fn new(chain: &Chain<'_>, cited: &Faults) -> Self {
+        let mut effects = chain.lock_effects.clone();
+        effects.extend(chain.followed.iter().filter_map(|&(_, _, fate)| effect(fate)));
+        let mut faults = BTreeSet::new();
+        for &index in cited.intersection(&chain.faults_on_path()) {
+            if let Some(setting) = chain.setting(index) {
+                faults.insert(setting.noun());
+            } else if let Some((environment, number)) =
+                chain.environment.zip(chain.trace.faults[index].number)
+            {
+                faults.extend(environment.faults[number].fault.views().map(kind));
+            }
+        }
+        Self { effects, faults }
+    }
+
+    /// Returns whether this has some of the original's effects and kinds of fault, and no others.
+    pub(super) fn is_part_of(&self, original: &Self) -> bool {
+        self.has_effects_of(original) && is_part(&self.faults, &original.faults)
+    }
+
+    pub(super) fn has_effects_of(&self, original: &Self) -> bool {
+        is_part(&self.effects, &original.effects)
+    }
+}
+
+fn is_part(part: &BTreeSet<&str>, whole: &BTreeSet<&str>) -> bool {
+    part.is_subset(whole) && part.is_empty() == whole.is_empty()
+}
+
+fn effect(fate: Fate) -> Option<&'static str> {
+    Some(match fate {
+        Fate::Absent => "an update that had not arrived",
+        Fate::Unapplied { .. } => "an update that had not been applied",
+        Fate::Unstored { .. } | Fate::Truncated { .. } => "a discarded update",
+        Fate::Outranked { .. } | Fate::Overwritten { .. } => "an update that lost to another",
+        Fate::LostInCrash { .. } => "an update that a restart erased",
+        Fate::Unknown | Fate::Held => return None,
+    })
+}
+
+fn kind(view: FaultView<'_>) -> &'static str {
+    match view {
+        FaultView::Kill(_) => "a crash",
+        FaultView::PauseClient(_) => "a pause",
+        FaultView::Plain(fault) => match fault {
+            _ if view.crash_target().is_some() => "a crash",
+            Fault::ClientCrash { .. } => "a client's crash",
+            Fault::Pause { .. } | Fault::Busy { .. } => "a pause",
+            Fault::Partition { .. } | Fault::Isolate { .. } | Fault::Cut { .. } | Fault::Flapping { .. } => {
+                "a partition"
+            }
+            Fault::Lossy { .. } => Setting::Loss.noun(),
+            Fault::ClockStep { .. } => Setting::ClockOffsets.noun(),
+            Fault::ClockDrift { .. } | Fault::ClockFreeze { .. } => Setting::ClockDrift.noun(),
+            _ if fault.links().is_some() => "a delay",
+            _ => "a disk fault",
+        },
+    }
+}
+
+/// Formats as `an expired lease, due to a pause`. Empty if nothing is known.
+impl fmt::Display for Mechanism {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts: Vec<String> = [&self.effects, &self.faults]
+            .into_iter()
+            .filter(|phrases| !phrases.is_empty())
+            .map(|phrases| list(&phrases.iter().map(ToString::to_string).collect::<Vec<_>>()))
+            .collect();
+        f.write_str(&parts.join(", due to "))
+    }
+}
