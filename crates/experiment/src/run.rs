@@ -55,6 +55,8 @@ pub struct Experiment {
     keeps_commits: bool,
     /// The variant's expectations.
     expect: Expectation,
+    /// The variant's entry in `known_failures`.
+    pub(crate) known_failure: Option<String>,
     pub(crate) checklist: Checklist,
     plan_supplement: PlanSupplement,
     settings: SimulationSettings,
@@ -268,6 +270,7 @@ impl Experiment {
             implies_convergence: entry
                 .is_some_and(|entry| convergence::is_implied(&entry, scenario, variant)),
             expect: variant.expect.clone(),
+            known_failure: scenario.known_failures().remove(&variant.name),
             checklist: Checklist::new(scenario, variant),
             measurement: Setup::new(scenario, variant),
             skipped_probes: needs_probes

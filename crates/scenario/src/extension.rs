@@ -41,6 +41,7 @@ pub(crate) struct Extension {
     pub(crate) model: Option<String>,
     pub(crate) simulation: Simulation,
     pub(crate) allow_idle: BTreeMap<String, String>,
+    pub(crate) known_failures: BTreeMap<String, String>,
     pub(crate) measurement: Measurement,
     pub(crate) checks: Option<crate::Checks>,
     /// The fields of the clients that have any, by name. A file has them in its `clients`.
@@ -239,6 +240,26 @@ impl Scenario {
     /// Returns the file's `allow_idle` object: the names of what may have no effect, each with the reason.
     pub fn allowed_idle(&self) -> BTreeMap<String, String> {
         Extension::of(self).allow_idle
+    }
+
+    /// Adds an entry to `allow_idle`.
+    #[doc(hidden)]
+    pub fn allow_idle(&mut self, name: &str, reason: &str) {
+        let mut extension = Extension::of(self);
+        extension.allow_idle.insert(name.to_owned(), reason.to_owned());
+        self.settings = extension.store(self.presets());
+    }
+
+    /// Returns the file's `known_failures` object: the names of variants, each with the check that it must fail.
+    #[doc(hidden)]
+    pub fn known_failures(&self) -> BTreeMap<String, String> {
+        Extension::of(self).known_failures
+    }
+
+    /// Replaces the `known_failures` object.
+    #[doc(hidden)]
+    pub fn set_known_failures(&mut self, known_failures: BTreeMap<String, String>) {
+        self.settings = Extension { known_failures, ..Extension::of(self) }.store(self.presets());
     }
 
     /// Returns the groups of named settings in the file's `settings` object.

@@ -14,6 +14,8 @@ use crate::scenarios::{self, CATALOGUE, INJECTED_BUGS, Source, is_path, scenario
 use claims::ClaimResult;
 use render::{HardCodedResult, Header, ScenarioResult, describe_warning, warning_field};
 
+const SEEDS_HINT: &str = r#"hint: to test more, set `expect.seeds` in the variant: `"expect": {"verdict": "linearizable", "seeds": {"from": 0, "to": 100}}`"#;
+
 /// The scenarios and variants to check. The default is empty.
 #[derive(Default)]
 pub struct Selection {
@@ -74,6 +76,8 @@ struct VariantResult<'s> {
     label: &'s str,
     variant: &'s Variant,
     verification: Verification,
+    /// Whether a random scenario has passed with the only seed that ran. That is a test, so `--strict` accepts it.
+    is_one_sample: bool,
     is_strict: bool,
 }
 
@@ -226,11 +230,21 @@ impl Evaluator<'_> {
                 );
                 text.lines().for_each(|line| self.emit(Event::Warning(line)));
             }
+            let is_one_sample = verification.is_met() && cases[index].samples_one_seed();
+            if is_one_sample {
+                let label = selection.label(source);
+                self.emit(Event::Warning(&format!(
+                    "warning: {label}/{}: only seed {} of this random scenario ran",
+                    variant.name, variant.seed
+                )));
+                self.emit(Event::Warning(SEEDS_HINT));
+            }
             results.push(VariantResult {
                 source,
                 label: selection.label(source),
                 variant,
                 verification,
+                is_one_sample,
                 is_strict: selection.is_strict,
             });
             self.emit(Event::Result(&results[index]));

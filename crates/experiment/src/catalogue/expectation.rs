@@ -27,6 +27,30 @@ pub(super) fn check_result(
     limits: Limits,
     interrupted: &AtomicBool,
 ) -> (RunResult, Vec<Mismatch>) {
+    if let Some(rule) = &experiment.known_failure {
+        let (checked, assessment) = experiment.assess(result, experiment.requirements, limits, interrupted);
+        let mut collector = Collector { result: &checked.result, unmet: Vec::new() };
+        if !assessment
+            .findings()
+            .iter()
+            .any(|finding| finding.rule == rule && finding.kind.severity() >= Severity::Failure)
+        {
+            let actual = assessment
+                .cause()
+                .map_or("no failure; if it is fixed, remove it from `known_failures`", |finding| {
+                    &finding.text
+                });
+            collector.record(
+                "verdict",
+                format!("the known failure `{rule}`"),
+                actual,
+                assessment.severity() == Severity::Undecided,
+            );
+        }
+        let unmet = collector.unmet;
+        // The bug behind a known failure may have other symptoms.
+        return (RunResult { troubles: Vec::new(), ..checked.result }, unmet);
+    }
     let mut unmet = check_expectations(variant, experiment, &result);
     let Some(requirements) = experiment.requirements else { return (result, unmet) };
     let (checked, assessment) = experiment.assess(result, Some(requirements), limits, interrupted);

@@ -20,6 +20,7 @@ mod reference;
 use std::num::NonZeroUsize;
 
 use anachron_scenario::{ExpectedVerdict, Scenario, Variant};
+use anachron_sim::Workload;
 use anachron_trace::Fingerprint;
 
 use crate::check::Limits;
@@ -32,6 +33,7 @@ pub use crate::renamed::catalogue::*;
 pub use expectation::check_expectations;
 pub use outcome::{Outcome, outcome};
 pub use parallel::verify;
+pub(crate) use parallel::verify_default_seed;
 pub use reference::has_reference_operations;
 
 /// A variant to verify.
@@ -40,6 +42,25 @@ pub struct Case<'s> {
     pub variant: &'s Variant,
     /// The experiment that runs the variant.
     pub experiment: Experiment,
+}
+
+impl Case<'_> {
+    /// Returns whether a pass rests on a single seed, although other seeds give other operations or faults.
+    #[doc(hidden)]
+    pub fn samples_one_seed(&self) -> bool {
+        let Self { variant, experiment } = self;
+        let is_random = experiment.fault_plan.is_some()
+            || experiment
+                .world
+                .clients
+                .iter()
+                .any(|client| matches!(client.workload, Workload::Generated(_)));
+        is_random
+            && variant.expect.seeds.is_none()
+            && !variant.expect.is_anomaly()
+            && experiment.requirements.is_none()
+            && experiment.known_failure.is_none()
+    }
 }
 
 /// The options for verifying cases.
@@ -105,6 +126,7 @@ impl Verification {
         if !self.is_met()
             || case.variant.expect.verdict != ExpectedVerdict::Linearizable
             || case.experiment.requirements.is_some()
+            || case.experiment.known_failure.is_some()
         {
             return;
         }

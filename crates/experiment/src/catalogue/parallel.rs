@@ -161,6 +161,11 @@ pub(super) fn range_end(range: SeedRange, plan: Plan) -> u64 {
     }
 }
 
+/// Verifies a case with its default seed, on this thread.
+pub(crate) fn verify_default_seed(case: &Case<'_>, limits: Limits) -> Verification {
+    run_unit(case, &Seeds::Default, limits, &AtomicBool::new(false), &|| {}, &|| false)
+}
+
 fn run_unit(
     case: &Case<'_>,
     seeds: &Seeds,

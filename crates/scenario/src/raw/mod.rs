@@ -41,6 +41,8 @@ pub(crate) struct File {
     pub(crate) measurement: Measurement,
     #[serde(default)]
     pub(crate) allow_idle: BTreeMap<String, String>,
+    #[serde(default)]
+    pub(crate) known_failures: BTreeMap<String, String>,
     pub(crate) checks: Option<crate::Checks>,
     pub(crate) number: Option<u32>,
     pub(crate) title: Option<String>,

@@ -217,6 +217,7 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
             model: model_name.map(str::to_owned),
             simulation: file.simulation,
             allow_idle: file.allow_idle,
+            known_failures: file.known_failures,
             measurement: file.measurement,
             checks: file.checks,
             clients: client_fields,

@@ -329,8 +329,11 @@ impl Render for CatalogueResults<'_> {
                 (self.invalid.len(), "could not be loaded"),
             ],
         );
-        let warnings: usize =
-            self.variants.iter().map(|result| result.verification.coverage.warnings().len()).sum();
+        let warnings: usize = self
+            .variants
+            .iter()
+            .map(|result| result.verification.coverage.warnings().len() + usize::from(result.is_one_sample))
+            .sum();
         let verdict = match self.status() {
             Status::Pass if warnings > 0 => format!("all passed, with {}", count(warnings as u64, "warning")),
             Status::Pass => "all passed".to_owned(),
