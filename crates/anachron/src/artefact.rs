@@ -65,6 +65,8 @@ const TEXT_FORMAT: u32 = 9;
 const SWARM_TEXT_FORMAT: u32 = 5;
 /// The first [`TEXT_FORMAT`] in which a comparison keeps the routing and the operator commands of its scenario.
 const FAITHFUL_TEXT_FORMAT: u32 = 7;
+/// The first [`TEXT_FORMAT`] in which shrinking keeps the cause of a violation.
+const SAME_CAUSE_TEXT_FORMAT: u32 = 9;
 
 /// An error from creating or reproducing an artefact.
 #[derive(Debug, thiserror::Error)]

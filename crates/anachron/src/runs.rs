@@ -23,12 +23,14 @@
 
 mod advice;
 mod coverage;
+mod example;
 mod failure;
 mod html;
 mod json;
 mod nearby;
 mod report;
 mod script;
+mod shrink;
 mod text;
 
 use std::sync::atomic::AtomicBool;
@@ -57,6 +59,8 @@ pub use coverage::warnings_text;
 pub use html::Html;
 pub use json::failures_json;
 pub use report::{Report, Status};
+#[doc(hidden)]
+pub use shrink::{Reduction, ShrinkOptions};
 pub use text::Layout;
 
 /// The maximum number of events in a short trace. No built-in scenario produces this many.
@@ -168,23 +172,6 @@ impl<'a> Runner<'a> {
         let mut report = Report::new(self, result, trace, coverage, deadline.after_simulation(), interrupt);
         report.trace_failure();
         Ok(report)
-    }
-
-    /// Reduces the run to a small scenario that fails in the same way, calling `progress` with the best size so far.
-    ///
-    /// `max_runs` defaults to 30,000, or to 1,000 for a node program.
-    ///
-    /// # Errors
-    /// Fails if the run passes or is undecided, or if `interrupt` is set before its failure is known.
-    pub fn shrink(
-        &self,
-        max_runs: Option<u64>,
-        interrupt: &AtomicBool,
-        progress: &(dyn Fn(Size) + Sync),
-    ) -> Result<Shrunk, ShrinkError> {
-        self.with_shrinker(max_runs, interrupt, progress, |shrinker| {
-            shrinker.shrink_case(&self.source.scenario, self.variant, self.seed, self.experiment.requirements)
-        })
     }
 
     pub(crate) fn with_shrinker<T>(

@@ -90,6 +90,7 @@ impl Command {
             "compare" if is_classic && !self.approved.has("MODE") => {
                 crate::sweeps::released_comparison_modes()
             }
+            "shrink" if text_format < super::SAME_CAUSE_TEXT_FORMAT => vec!["--any-cause"],
             _ => Vec::new(),
         };
         if self.approved.subcommand == "compare" && text_format < super::FAITHFUL_TEXT_FORMAT {

@@ -109,7 +109,10 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Value, EXPERIMENT),
             (Scenario, "SCENARIO"),
             (Output, "--out"),
-            (Value, "--seed --variant --max-runs --set --inject-bug --chaos"),
+            (
+                Value,
+                "--seed --variant --max-runs --set --inject-bug --chaos --any-cause --expect-run --engine",
+            ),
         ],
     ),
     (

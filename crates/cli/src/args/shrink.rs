@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
+use anachron::runs::Fingerprint;
 use anachron::studies::Generator;
 use clap::Args;
 
@@ -16,7 +17,8 @@ Examples:
   anachron shrink my-scenario.json --variant async --seed 42 --out small.json
   anachron run small.json
 
-Exit codes: 0 success, 2 invalid input, 3 undecided, 5 the run does not fail";
+Exit codes: 0 success, 2 invalid input, 3 undecided, 4 replay differs,
+5 the run does not fail";
 
 /// Arguments of `shrink`.
 #[derive(Args, Debug)]
@@ -45,6 +47,17 @@ pub(crate) struct ShrinkArgs {
     /// Write the reduced scenario to a file [default: standard output]
     #[arg(short, long, value_name = "FILE")]
     pub out: Option<PathBuf>,
+    /// Accept a smaller run in which the anomaly has another cause
+    #[arg(long)]
+    pub any_cause: bool,
+    /// Exit with code 4 unless the failing run has this fingerprint
+    ///
+    /// To shrink the run of a replay command, replace its `run` with `shrink`.
+    #[arg(long, value_name = "FINGERPRINT", help_heading = "Replay")]
+    pub expect_run: Option<Fingerprint>,
+    /// Version of the simulation engine that produced the failing run
+    #[arg(long, value_name = "VERSION", help_heading = "Replay")]
+    pub engine: Option<u32>,
     /// Maximum number of runs [default: 30000, or 1000 with `--bin`]
     ///
     /// If the limit is reached, the result is the smallest scenario found so far.

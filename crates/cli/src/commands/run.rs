@@ -99,8 +99,12 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
         report.self_check()?;
         note("self-check passed: three runs, with and without tracing, were identical");
     }
-    if let Some(message) = replay_mismatch(args, source.scenario.engine_version(), report.run().fingerprint())
-    {
+    if let Some(message) = replay_mismatch(
+        args.engine,
+        args.expect_run,
+        source.scenario.engine_version(),
+        report.run().fingerprint(),
+    ) {
         return Err(CliError::Message(Exit::Diverged, message));
     }
     let exit = match args.expect {
@@ -192,12 +196,17 @@ fn write_files(
 }
 
 /// Returns an error message if this run does not match `--expect-run` or `--engine`.
-fn replay_mismatch(args: &RunArgs, actual_engine: u32, actual: Fingerprint) -> Option<String> {
-    if args.expect_run == Some(actual) {
+pub(super) fn replay_mismatch(
+    engine: Option<u32>,
+    expected: Option<Fingerprint>,
+    actual_engine: u32,
+    actual: Fingerprint,
+) -> Option<String> {
+    if expected == Some(actual) {
         return None;
     }
     // Engine version 1 printed replay commands without `--engine`.
-    let engine = args.engine.or(args.expect_run.map(|_| 1))?;
+    let engine = engine.or(expected.map(|_| 1))?;
     if !(ENGINE..=LATEST_ENGINE).contains(&engine) {
         return Some(format!(
             "cannot replay a run from engine version {engine}: this build has versions {ENGINE} to {LATEST_ENGINE}\n\
@@ -211,7 +220,7 @@ fn replay_mismatch(args: &RunArgs, actual_engine: u32, actual: Fingerprint) -> O
              hint: `--engine` only checks a replay; to select the engine, pass `--set engine={engine}`"
         ));
     }
-    let expected = args.expect_run?;
+    let expected = expected?;
     Some(format!(
         "fingerprint mismatch: expected {expected}, found {actual}\n\
          hint: check that the scenario, variant and seed are those of the original run"

@@ -5,12 +5,13 @@ use std::path::Path;
 use std::time::Instant;
 
 use anachron::check::AnomalyKind;
-use anachron::runs::{REDUCED_SUFFIX, Runner, ShrinkError, Shrunk, Size};
+use anachron::runs::{REDUCED_SUFFIX, Runner, ShrinkError, ShrinkOptions, Shrunk, Size};
 use anachron::scenarios::{name_after_file, quote_path};
 use anachron_report::jsonl;
 use anachron_report::number::{count, format_elapsed};
 use serde_json::json;
 
+use super::run::replay_mismatch;
 use crate::args::ShrinkArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, interrupted};
@@ -31,6 +32,15 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
     let seed = args.seed.unwrap_or(variant.seed);
     let runner = Runner::new(&source, variant)?.seed(seed).limits(args.budget.limits());
     source::print_variant_warning(variant);
+    if args.engine.is_some() || args.expect_run.is_some() {
+        let actual = source.experiment(variant)?.run_unobserved(seed, &INTERRUPTED).fingerprint;
+        if !interrupted()
+            && let Some(message) =
+                replay_mismatch(args.engine, args.expect_run, source.scenario.engine_version(), actual)
+        {
+            return Err(CliError::Message(Exit::Diverged, message));
+        }
+    }
     let mut outputs = Outputs::new(&[source.file.as_ref()]);
     let target = args.out.as_deref().map(|path| outputs.open(path)).transpose()?;
     let options = program.map(|program| program.command_line(output.style).concat()).unwrap_or_default();
@@ -41,11 +51,23 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
         command: "run",
         options: &options,
     };
-    job.run(
-        |progress| runner.shrink(args.max_runs, &INTERRUPTED, progress),
+    let mut options = ShrinkOptions::default();
+    options.max_runs = args.max_runs;
+    options.any_cause = args.any_cause;
+    let mut change = None;
+    let exit = job.run(
+        |progress| {
+            let reduction = runner.shrink_with(options, &INTERRUPTED, progress)?;
+            change = reduction.change;
+            Ok(reduction.shrunk)
+        },
         args.out.as_deref().zip(target),
         output,
-    )
+    )?;
+    if let Some(change) = change {
+        note(&change);
+    }
+    Ok(exit)
 }
 
 /// The run to shrink, and how to replay the result.

@@ -259,6 +259,7 @@ fn a_shrunk_liveness_failure_keeps_its_checks() {
     dir.anachron(&format!("shrink {flags} --seed {seed} --max-runs 30 --out a.json")).run().assert_code(0);
     dir.anachron("run a.json").run().assert_code(6);
     dir.anachron("run a.json --variant sound").run().assert_code(0);
+    dir.anachron("catalogue a.json --strict").run().assert_code(0);
 }
 
 #[test]

@@ -4,16 +4,20 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
-use anachron_scenario::{Endpoint, Expectation, ExpectedVerdict, Scenario, ScriptedOperation, Variant};
-use anachron_sim::Workload;
-use anachron_sorted::SortedMap;
-use anachron_vocabulary::{Operation, OperationId, Value, VirtualDuration};
+use anachron_scenario::{
+    Available, Completes, Endpoint, Expectation, ExpectedVerdict, OperatorAction, Scenario, Variant,
+};
+use anachron_sim::{FaultView, ScheduledFault, Workload};
+use anachron_vocabulary::{ClientId, Operation, OperationId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::search::Search;
 use super::strategy::without_bug;
+use super::values::renumber_values;
 use super::{Failure, Prepare, Shrinker};
 use crate::assess::Kind;
 use crate::check::Limits;
+use crate::run_failure::Unanswered;
+use crate::strategy::inactive_names;
 use crate::{Experiment, RunResult};
 
 /// Returns a copy of `variant` that expects a passing run, so that no run failure is suppressed as expected.
@@ -46,7 +50,7 @@ pub(super) fn finish_scenario(
         }
         still_fails
     };
-    let edits = [rename_clients, renumber_values, round_duration, restore_healing];
+    let edits = [rename_clients, renumber_values, round_duration, restore_healing, remove_inactive_options];
     if !apply(&edits) {
         for edit in edits {
             apply(&[edit]);
@@ -65,6 +69,9 @@ pub(super) fn finish_scenario(
         });
         search.best = longer.unwrap_or(search.best);
     }
+    if search.caused_by_bug {
+        let_fix_respond(shrinker, &mut search);
+    }
     let (source, failure) = (provenance(original, seed), Failure::from_symptoms(search.original));
     let mut shrunk = describe_scenario(
         shrinker.prepare,
@@ -76,6 +83,26 @@ pub(super) fn finish_scenario(
     shrunk.id = format!("{}-smallest", original.id);
     shrunk.source = format!("{}{source}", shrunk.source);
     shrunk
+}
+
+/// Ends the faults and extends the run, if only that keeps the cluster available without the bug.
+fn let_fix_respond(shrinker: Shrinker<'_>, search: &mut Search<'_>) {
+    let fixed = without_bug(&search.best.variants[0]);
+    let is_available = |scenario: &Scenario| {
+        run_variant(shrinker.prepare, scenario, &fixed, shrinker.settings.limits)
+            .is_some_and(|(_, result)| result.failures().is_empty())
+    };
+    if is_available(&search.best) {
+        return;
+    }
+    let mut longer = search.best.clone();
+    for scheduled in longer.faults.iter_mut().filter(|scheduled| !scheduled.fault.is_instantaneous()) {
+        scheduled.until.get_or_insert(VirtualTime(longer.duration.0));
+    }
+    longer.duration = longer.duration + VirtualDuration::millis(1_000);
+    if is_available(&longer) && search.reproduce(&longer, fixed.seed).is_some() {
+        search.best = longer;
+    }
 }
 
 /// Sets the ID, title and descriptions of a shrunk scenario whose violation a custom checker reported. Unlike
@@ -105,6 +132,7 @@ pub(crate) fn describe_scenario(
     limits: Limits,
 ) -> Scenario {
     let run = |scenario: &Scenario, variant: &Variant| run_variant(prepare, scenario, variant, limits);
+    failing.story = summarize(&failing);
     let variant = failing.variants.remove(0);
     let bug_name = variant.strategy.weakenings.first();
     let bug = bug_name.and_then(|name| {
@@ -119,7 +147,6 @@ pub(crate) fn describe_scenario(
     failing.source = bug.map_or(String::new(), |bug| format!("{}. ", bug.source.trim_end_matches('.')));
     let title = bug.map_or(variant.title.clone(), |bug| capitalize(bug.summary));
     let failing_run = run(&failing, &variant);
-    failing.story = summarize(&failing);
     // An explanation can name a more specific anomaly than its kind, such as a sibling read.
     let explanation = failing_run.as_ref().and_then(|(experiment, result)| experiment.explain(result));
     let specific = explanation
@@ -130,7 +157,7 @@ pub(crate) fn describe_scenario(
     );
     failing.title = format!("{anomaly}: {name}");
     failing.notice = notice(&failing, description, failing_run.as_ref());
-    let mut expect = match &failing_run {
+    let expect = match &failing_run {
         Some((experiment, result)) if failure.is_safety_violation() => {
             Expectation { breaks: Vec::new(), ..expectation(experiment, result) }
         }
@@ -146,13 +173,32 @@ pub(crate) fn describe_scenario(
         if failure.is_safety_violation() {
             fixed.expect = Expectation { converges: None, ..expectation(&experiment, &result) };
         }
-        // Shrinking may have left too little time for a response, which must not fail the run once the bug is fixed.
-        expect.falls_silent = expect.falls_silent.or(fixed.expect.falls_silent);
-        expect.progresses = expect.progresses.or(fixed.expect.progresses);
         failing.variants.push(fixed);
     }
     failing.variants.insert(0, Variant { name, title, notice: None, expect, ..variant });
+    declare_unanswered(prepare, &mut failing, limits);
     failing
+}
+
+/// Declares the clients to which the variant without the bug gives no response, instead of a wrong one.
+fn declare_unanswered(prepare: Prepare<'_>, scenario: &mut Scenario, limits: Limits) {
+    let Some(fixed) = scenario.variants.get(1) else { return };
+    let Some((_, result)) = run_variant(prepare, scenario, fixed, limits) else { return };
+    let unanswered = Unanswered::find_with(prepare, scenario, fixed, &result.run.history);
+    if unanswered.is_told {
+        return;
+    }
+    let clients = (0..scenario.clients.len())
+        .filter(|&client| unanswered.clients.contains(&scenario.clients[client].name))
+        .map(ClientId::from_index)
+        .collect();
+    let by = VirtualTime(scenario.duration.0);
+    scenario.variants[1].expect.available.push(Available {
+        clients,
+        from: VirtualTime::ZERO,
+        by,
+        completes: Completes::None,
+    });
 }
 
 /// Returns the variant that shows that a scenario passes without the injected bug of `failing`.
@@ -211,67 +257,19 @@ fn rename_clients(scenario: &mut Scenario) {
     {
         return;
     }
-    let first_call = |client: usize| match &scenario.clients[client].workload {
-        Workload::Script(operations) => operations.first().map(|operation| operation.at),
-        Workload::Generated(_) => None,
-    };
-    let mut order: Vec<usize> = (0..scenario.clients.len()).collect();
-    anachron_sorted::by_key(&mut order, |&client| first_call(client));
-    for (client, letter) in order.into_iter().zip(letters) {
+    for (client, letter) in clients_by_first_call(scenario).into_iter().zip(letters) {
         scenario.clients[client].name = letter;
     }
     super::edit::relabel_faults(scenario);
 }
 
-/// Replaces the operations' values with 1, 2, 3, … in order of first use. Null and the initial value are kept.
-fn renumber_values(scenario: &mut Scenario) {
-    if matches!(scenario.model, anachron_scenario::Model::KeyValue | anachron_scenario::Model::Counter) {
-        return; // Values are concatenated or summed.
-    }
-    if !scenario.variants[0].expect.keeps.is_empty() {
-        return; // The expectation names the values.
-    }
-    if !scenario.own_initial.is_empty() {
-        return; // A small number could collide with an object's initial value.
-    }
-    let mut uses: Vec<(anachron_vocabulary::VirtualTime, Value)> = Vec::new();
-    let scripts = scenario.clients.iter().filter_map(|client| match &client.workload {
-        Workload::Script(operations) => Some(operations),
+fn clients_by_first_call(scenario: &Scenario) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..scenario.clients.len()).collect();
+    anachron_sorted::by_key(&mut order, |&client| match &scenario.clients[client].workload {
+        Workload::Script(operations) => operations.first().map(|operation| operation.at),
         Workload::Generated(_) => None,
     });
-    for operation in scripts.flatten() {
-        uses.extend(operation.operation.arguments().into_iter().map(|value| (operation.at, value)));
-    }
-    anachron_sorted::by_key(&mut uses, |(at, _)| *at);
-    let mut numbers: SortedMap<String, i64> = SortedMap::new();
-    for (_, value) in
-        uses.into_iter().filter(|(_, value)| *value != Value::Null && *value != scenario.initial)
-    {
-        let next = i64::try_from(numbers.len()).expect("the number of values fits in an `i64`") + 1;
-        numbers.entry(format!("{value:?}")).or_insert(next);
-    }
-    let number = |value: &Value| {
-        numbers.get(&format!("{value:?}")).map_or(value.clone(), |&number| Value::Integer(number))
-    };
-    for client in &mut scenario.clients {
-        let Workload::Script(operations) = &mut client.workload else { continue };
-        for ScriptedOperation { operation, .. } in operations {
-            *operation = match &*operation {
-                Operation::Write(value) => Operation::Write(number(value)),
-                Operation::Append(value) => Operation::Append(number(value)),
-                Operation::Enqueue(value) => Operation::Enqueue(number(value)),
-                Operation::Add(value) => Operation::Add(number(value)),
-                Operation::Remove(value) => Operation::Remove(number(value)),
-                Operation::Contains(value) => Operation::Contains(number(value)),
-                Operation::Claim(value) => Operation::Claim(number(value)),
-                Operation::Resign(value) => Operation::Resign(number(value)),
-                Operation::CompareAndSet { expected, new } => {
-                    Operation::CompareAndSet { expected: number(expected), new: number(new) }
-                }
-                other => other.clone(),
-            };
-        }
-    }
+    order
 }
 
 /// Rounds the duration up to a multiple of 10 ms, or of 100 ms if it exceeds one second.
@@ -285,10 +283,25 @@ fn restore_healing(scenario: &mut Scenario) {
     scenario.afterwards = anachron_scenario::Recovery::default();
 }
 
+/// Removes the options that have no effect in what is left of the scenario.
+fn remove_inactive_options(scenario: &mut Scenario) {
+    let inactive = inactive_names(scenario, &scenario.variants[0]);
+    scenario.variants[0].strategy.options.retain(|name, _| !inactive.contains(name));
+}
+
+/// Returns whether a text is a valid caption that seems to hard-code no result. A label with a rounded time is not.
+fn is_valid_caption(scenario: &Scenario, text: &str) -> bool {
+    let mut probe = Scenario { story: text.to_owned(), notice: String::new(), ..scenario.clone() };
+    for variant in &mut probe.variants {
+        variant.notice = None;
+    }
+    !text.contains(['{', '}']) && probe.lint_captions(&probe.to_json().unwrap_or_default()).is_empty()
+}
+
 /// Summarizes the operations and faults: `A writes 1. B reads. Faults: n1 down.`
 fn summarize(scenario: &Scenario) -> String {
     let mut sentences = Vec::new();
-    for client in &scenario.clients {
+    for client in clients_by_first_call(scenario).into_iter().map(|client| &scenario.clients[client]) {
         let Workload::Script(operations) = &client.workload else { continue };
         let mut actions: Vec<String> = Vec::new();
         for operation in operations {
@@ -297,13 +310,46 @@ fn summarize(scenario: &Scenario) -> String {
                 actions.push(action);
             }
         }
-        sentences.push(format!("{} {}.", client.name, actions.join(", then ")));
+        let sentence = format!("{} {}.", client.name, actions.join(", then "));
+        sentences.push(if is_valid_caption(scenario, &sentence) {
+            sentence
+        } else {
+            format!("{} runs its operations.", client.name)
+        });
     }
-    let faults: Vec<String> = scenario.faults.iter().map(|fault| fault.label.clone()).collect();
+    let mut commands: Vec<String> =
+        scenario.operator.iter().map(|action| describe_action(scenario, action)).collect();
+    commands.dedup();
+    if !commands.is_empty() {
+        sentences.push(format!("The operator {}.", commands.join(", then ")));
+    }
+    let faults: Vec<String> = scenario.faults.iter().map(|fault| describe_fault(scenario, fault)).collect();
     if !faults.is_empty() {
         sentences.push(format!("Faults: {}.", faults.join("; ")));
     }
     sentences.join(" ")
+}
+
+fn describe_action(scenario: &Scenario, action: &OperatorAction) -> String {
+    let names = &scenario.cluster.nodes;
+    let verb = match action.command {
+        OperatorCommand::Promote => return format!("promotes {}", names[action.node.index()]),
+        OperatorCommand::TransferLeadership { .. } => "transfers leadership to",
+        OperatorCommand::AddLearner { .. } => "adds the learner",
+        OperatorCommand::AddVoter { .. } => "adds the voter",
+        OperatorCommand::RemoveNode { .. } => "removes",
+        OperatorCommand::SetVoters { .. } => "sets the voters to",
+    };
+    action.command.nodes().iter().fold(verb.to_owned(), |text, node| text + " " + &names[node.index()])
+}
+
+fn describe_fault(scenario: &Scenario, ScheduledFault { fault, label, .. }: &ScheduledFault) -> String {
+    if is_valid_caption(scenario, label) {
+        return label.clone();
+    }
+    let names: Vec<&str> =
+        fault.endpoints().into_iter().map(|endpoint| scenario.endpoint_name(endpoint)).collect();
+    format!("{} of {}", fault.views().find_map(FaultView::name).unwrap_or("fault"), names.join(" "))
 }
 
 fn describe_operation(operation: &Operation) -> String {

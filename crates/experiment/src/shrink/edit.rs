@@ -11,6 +11,8 @@ use serde_json::Value as Json;
 
 use super::explicit::default_label;
 
+const LOCK_NODES: &str = "lock_nodes";
+
 /// Returns the number of scripted operations.
 pub(super) fn operation_count(scenario: &Scenario) -> usize {
     scenario.clients.iter().map(|client| script(client).len()).sum()
@@ -161,7 +163,7 @@ pub(super) enum Quorums {
 }
 
 /// Removes a node. Returns `None` if it is the only one, if a client would have no node left to contact, or
-/// if an option's value is its name. Options that list several nodes drop it from the list.
+/// if an option's value is its name. The other nodes of a lock service keep their roles. Options that list several nodes drop it from the list.
 pub(super) fn without_node(scenario: &Scenario, removed: NodeId, quorums: Quorums) -> Option<Scenario> {
     let count = scenario.cluster.nodes.len();
     if count < 2 {
@@ -223,8 +225,17 @@ pub(super) fn without_node(scenario: &Scenario, removed: NodeId, quorums: Quorum
         Some(renamed(NodeId::from_index(node)).map(|node| smaller.cluster.nodes[node.index()].clone()))
     };
     for variant in &mut smaller.variants {
+        let servers = lock_servers(&variant.strategy, count);
         for (_, option) in &mut variant.strategy.options {
             *option = adapt_option(option, &rename_node, quorums, count)?;
+        }
+        if let Some(servers) = servers {
+            // The resource follows the lock servers.
+            if removed.index() == servers {
+                return None;
+            }
+            let remaining = servers - usize::from(removed.index() < servers);
+            variant.strategy.options.insert(LOCK_NODES.to_owned(), remaining.into());
         }
     }
     rename_endpoints(&mut smaller, &|endpoint| match endpoint {
@@ -232,6 +243,15 @@ pub(super) fn without_node(scenario: &Scenario, removed: NodeId, quorums: Quorum
         client @ Endpoint::Client(_) => Some(client),
     });
     Some(smaller)
+}
+
+/// Returns the number of lock servers, if the strategy has any. By default, they are all but the last three nodes.
+fn lock_servers(strategy: &anachron_scenario::Strategy, nodes: usize) -> Option<usize> {
+    crate::strategy::find(&strategy.name)?.options.iter().find(|option| option.name == LOCK_NODES)?;
+    match strategy.options.get(LOCK_NODES) {
+        Some(number) => number.as_u64()?.try_into().ok(),
+        None => nodes.checked_sub(3),
+    }
 }
 
 /// Adapts a strategy option to the removal of a node. Returns `None` if the option is the name of that node.

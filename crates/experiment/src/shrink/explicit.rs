@@ -39,6 +39,7 @@ pub(crate) fn from_run(
     explicit.clients = scenario.clients_for(variant);
     explicit.operator = scenario.operator_for(variant).to_vec();
     explicit.variants = vec![Variant { seed, node_choices: Vec::new(), operator: None, ..variant.clone() }];
+    explicit.set_known_failures([].into());
     explicit.fault_plan = None;
     let faults = run.settled_faults.clone().unwrap_or_else(|| experiment.environment(seed).faults);
     explicit.faults = effective_faults(faults, scenario);

@@ -12,13 +12,16 @@
 //! The result does not depend on the number of threads.
 
 mod custom;
+mod declare;
 mod describe;
 mod edit;
 mod explicit;
 mod failure;
 mod passes;
 mod search;
+mod shortcuts;
 mod strategy;
+mod values;
 
 use std::fmt;
 use std::num::NonZeroUsize;
@@ -28,11 +31,13 @@ use anachron_scenario::{Scenario, Variant};
 use anachron_sim::Run;
 
 pub use custom::{CustomChecker, RuleViolation, shrink_by, shrink_faults, shrink_schedule};
+pub use declare::declare_results;
 pub use describe::expect_observed;
 pub(crate) use describe::{describe_scenario, expecting_success};
 pub(crate) use explicit::effective_faults;
 pub use explicit::make_explicit;
 pub use failure::Failure;
+pub use strategy::Constraints;
 
 use crate::assess::{Assessment, LINEARIZABILITY, Severity};
 use crate::check::Limits;
@@ -303,9 +308,9 @@ impl<'a> Shrinker<'a> {
         }
         let (failure, after, runs) =
             (Failure::from_symptoms(search.original), Size::of(&search.best), search.runs);
+        let is_cut_short = is_interrupted || runs >= self.settings.most_runs || (search.is_out_of_steps)();
         // With another engine version, the same seed may give a run that does not fail.
         let scenario = Scenario { engine: Some(search.best.engine_version()), ..describe(search) };
-        let is_cut_short = is_interrupted || runs >= self.settings.most_runs;
         Ok(Shrunk { scenario, failure, before, after, runs, is_cut_short })
     }
 }

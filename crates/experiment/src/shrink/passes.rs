@@ -6,9 +6,9 @@ use anachron_scenario::{ClientPlan, Cluster, Recovery, Scenario};
 use anachron_sim::{ClockSettings, Fault, UnsyncedTail, Workload};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualTime};
 
-use super::Scope;
 use super::edit::{self, Quorums};
 use super::search::Search;
+use super::{Scope, Size};
 
 /// The default number of additional seeds with which a candidate is tried.
 const FEW_SEEDS: u64 = 8;
@@ -42,9 +42,10 @@ pub(super) fn run(search: &mut Search<'_>, scope: Scope) {
     search.evidence = search.reproduce(&search.best, search.best.variants[0].seed);
     search.runs += 1;
     // Scripting a run's random events may have changed its timing.
+    let other_seeds = if search.keeps_cause { FEW_SEEDS } else { MANY_SEEDS };
     if search.evidence.is_none()
-        && search.try_candidates(1, MANY_SEEDS, &|best, _| Some(best.clone())).is_none()
-        && search.is_slow
+        && search.try_candidates(1, other_seeds, &|best, _| Some(best.clone())).is_none()
+        && (search.is_slow || search.keeps_cause)
     {
         return;
     }
@@ -63,11 +64,25 @@ fn run_all(search: &mut Search<'_>) {
             Some(Scenario { afterwards: recovery, ..best.clone() })
         });
     }
-    keep_counterexample(search, if search.is_slow { 0 } else { MANY_SEEDS });
+    if search.keeps_cause {
+        end_after_failure(search);
+
+        start_before_failure(search);
+    }
+    keep_counterexample(
+        search,
+        if search.is_slow {
+            0
+        } else if search.keeps_cause {
+            FEW_SEEDS
+        } else {
+            MANY_SEEDS
+        },
+    );
     // Plain deletion may end in a local minimum, so the first random subsets also draw on what it has removed.
     let whole = search.best.clone();
     // Random subsets only accept a smaller scenario, so they go first where runs are cheap and the failure is short.
-    if search.is_slow || !search.is_safety_violation() {
+    if search.is_slow || search.keeps_cause || !search.is_safety_violation() {
         end_after_failure(search);
         delete_plainly(search);
     }
@@ -78,7 +93,9 @@ fn run_all(search: &mut Search<'_>) {
             end_after_failure(search);
         }
     }
-    try_random_subsets(search, &whole, 3_000);
+    if !search.keeps_cause || !Size::of(&search.best).is_small() {
+        try_random_subsets(search, &whole, 3_000);
+    }
     let mut other_seeds = FEW_SEEDS;
     while !search.should_stop() {
         let before = search.best.clone();
@@ -98,6 +115,9 @@ fn run_all(search: &mut Search<'_>) {
             usize::try_from(search.max_runs.saturating_sub(search.runs) / 2).unwrap_or(usize::MAX);
         if try_random_subsets(search, &before, if search.is_slow { 5_000 } else { spare_runs.min(5_000) }) {
             continue;
+        }
+        if search.keeps_cause {
+            start_before_failure(search);
         }
         restore_defaults(search);
         simplify_times(search);
@@ -359,6 +379,24 @@ fn keep_counterexample(search: &mut Search<'_>, other_seeds: u64) {
     search.try_candidates(1, other_seeds, &|best, _| {
         edit::with_operations(best, &|client, index| counterexample.contains(&(client, index)))
             .filter(|smaller| element_count(smaller) < element_count(best))
+    });
+}
+
+/// Tries removing all but the last moments before the failure, and moving those to the start. That makes every later run cheaper.
+fn start_before_failure(search: &mut Search<'_>) {
+    let Some(failed_at) = search.symptoms().map(|finding| finding.at.0).max() else { return };
+    let starts = [100, 200, 300, 500, 750, 1_000, 1_500, 2_000, 4_000]
+        .map(|length| VirtualTime((failed_at / MILLISECOND).saturating_sub(length) / 10 * 10 * MILLISECOND));
+    search.try_candidates(starts.len(), 2, &|best, index| {
+        let from = starts[index];
+        if from.0 < MIN_INTERVAL {
+            return None;
+        }
+        let mut later = best.clone();
+        for fault in later.faults.iter_mut().filter(|fault| fault.until.is_none_or(|end| end > from)) {
+            fault.at = fault.at.max(from);
+        }
+        edit::trim_start(&later, from, INTERVAL_START)
     });
 }
 

@@ -31,6 +31,10 @@ pub(super) struct Search<'a> {
     pub max_runs: u64,
     /// See [`ShrinkTarget::is_slow`](super::ShrinkTarget::is_slow).
     pub is_slow: bool,
+    /// Whether candidates must have the original's cause, which few random subsets do.
+    pub keeps_cause: bool,
+    /// Returns whether a limit on simulation steps has been reached.
+    pub is_out_of_steps: &'a (dyn Fn() -> bool + Sync),
     /// If runs are slow, the candidates and seeds that were tried since `best` last changed.
     rejected: Vec<(Scenario, u64)>,
     settings: Settings,
@@ -63,6 +67,9 @@ impl<'a> Search<'a> {
             runs: 0,
             max_runs: settings.most_runs,
             is_slow: true,
+            keeps_cause: false,
+
+            is_out_of_steps: &|| false,
             rejected: Vec::new(),
             settings,
             interrupted,
@@ -94,7 +101,7 @@ impl<'a> Search<'a> {
 
     /// Returns whether the search was interrupted or has used up its runs.
     pub(super) fn should_stop(&self) -> bool {
-        self.interrupted.load(Ordering::Relaxed) || self.runs >= self.max_runs
+        self.interrupted.load(Ordering::Relaxed) || self.runs >= self.max_runs || (self.is_out_of_steps)()
     }
 
     /// Switches the best scenario to the next seed after `seed` that has the same failure, and returns that
@@ -142,7 +149,7 @@ impl<'a> Search<'a> {
             jobs = jobs.min(usize::try_from(self.max_runs - self.runs).unwrap_or(usize::MAX));
         }
         let work = || {
-            while !self.interrupted.load(Ordering::Relaxed) {
+            while !self.interrupted.load(Ordering::Relaxed) && !(self.is_out_of_steps)() {
                 let job = next.fetch_add(1, Ordering::Relaxed);
                 if job >= jobs || job > found.load(Ordering::Relaxed) {
                     break;

@@ -1,23 +1,41 @@
 //! Shrinks a run of a built-in or custom strategy, without turning it into one that a correct strategy would fail too.
 
 use std::num::NonZeroUsize;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use anachron_checker::VerdictKind;
-use anachron_scenario::{Check, Scenario, Variant};
+use anachron_scenario::{Check, Model, Scenario, Variant};
 use anachron_sim::{Ending, Fault, catch_panic};
 
 use super::search::Search;
 use super::{
     REDUCED_SUFFIX, Scope, ShrinkError, Shrinker, Shrunk, Size, describe, explicit, passes, require_failure,
+    shortcuts,
 };
 use crate::assess::{Assessment, Kind, Requirements, Severity};
 use crate::check::Limits;
+use crate::rerun::STEPS_PER_OPERATION;
 use crate::strategy::Mode;
 use crate::{Experiment, ExperimentError};
 
 /// The number of runs to spend on one failing seed before trying another that fails in the same way.
 const RUNS_PER_ATTEMPT: u64 = 8_000;
+
+/// The cost of preparing a run, in steps.
+const STEPS_PER_RUN: u64 = 250;
+
+/// Returns whether a candidate's violation with a seed has the same cause as the original's.
+type HasSameCause<'a> = &'a (dyn Fn(&Scenario, u64) -> bool + Sync);
+
+/// Further limits on a search.
+#[doc(hidden)]
+#[derive(Clone, Copy, Default)]
+pub struct Constraints<'a> {
+    /// The test of a candidate's cause. It does not apply if an injected bug or a broken guarantee defines the failure.
+    pub has_same_cause: Option<HasSameCause<'a>>,
+    /// The number of simulation steps after which the search stops. The result is then reproducible only with one thread.
+    pub total_steps: Option<u64>,
+}
 
 /// Decides which candidates may replace a failing run.
 struct Oracle<'a> {
@@ -31,6 +49,11 @@ struct Oracle<'a> {
     /// Whether a campaign generated the scenario, so that its faults are within the strategy's fault model.
     is_generated: bool,
     max_steps: u64,
+    has_same_cause: Option<HasSameCause<'a>>,
+    /// Whether a counterexample must consist of the scenario's own operations, as the original's does.
+    rejects_final_reads: bool,
+    /// The cost of all runs so far.
+    steps: AtomicU64,
 }
 
 impl Oracle<'_> {
@@ -42,6 +65,8 @@ impl Oracle<'_> {
         experiment.world.step_limit = self.max_steps;
         let run = || {
             let result = experiment.run(seed, limits, interrupted);
+            let checking = STEPS_PER_OPERATION * result.run.history.records.len() as u64;
+            self.steps.fetch_add(STEPS_PER_RUN + result.run.statistics.steps + checking, Ordering::Relaxed);
             (result.run.ending == Ending::TimeUp)
                 .then(|| experiment.assess(result, self.requirements, limits, interrupted).1)
         };
@@ -94,15 +119,25 @@ impl Oracle<'_> {
         if !self.caused_by_bug && !self.is_fair(candidate) {
             return None;
         }
+        let steps_before = self.steps.load(Ordering::Relaxed);
         let mut assessment = self.run(candidate, &candidate.variants[0], seed)?;
         if self.requirements.is_some() && self.caused_by_bug {
             // The run without the bug shows that the candidate can confirm a fix.
             assessment =
                 assessment.findings().iter().filter(|finding| finding.kind != Kind::Empty).cloned().collect();
         }
-        (assessment.reproduces(&self.original)
-            && (!self.caused_by_bug || self.passes_without_bug(candidate, seed)))
-        .then_some(assessment)
+        if !assessment.reproduces(&self.original)
+            || self.rejects_final_reads && needs_final_read(&assessment, candidate)
+        {
+            return None;
+        }
+        if let Some(has_same_cause) = self.has_same_cause {
+            // Deriving a cause takes a traced run and replays without its faults.
+            let cost = (self.steps.load(Ordering::Relaxed) - steps_before).min(self.max_steps);
+            self.steps.fetch_add((4 + candidate.faults.len() as u64 / 2) * cost, Ordering::Relaxed);
+            return has_same_cause(candidate, seed).then_some(assessment);
+        }
+        (!self.caused_by_bug || self.passes_without_bug(candidate, seed)).then_some(assessment)
     }
 }
 
@@ -118,6 +153,22 @@ impl Shrinker<'_> {
         variant: &Variant,
         seed: u64,
         requirements: Option<Requirements>,
+    ) -> Result<Shrunk, ShrinkError> {
+        self.shrink_within(scenario, variant, seed, requirements, Constraints::default())
+    }
+
+    /// Like [`shrink_case`](Self::shrink_case), with further constraints.
+    ///
+    /// # Errors
+    /// See [`shrink`](Self::shrink).
+    #[doc(hidden)]
+    pub fn shrink_within(
+        self,
+        scenario: &Scenario,
+        variant: &Variant,
+        seed: u64,
+        requirements: Option<Requirements>,
+        constraints: Constraints<'_>,
     ) -> Result<Shrunk, ShrinkError> {
         let Self { prepare, settings, interrupted, .. } = self;
         let variant = &describe::expecting_success(variant);
@@ -147,6 +198,8 @@ impl Shrinker<'_> {
         let scenario = &with_needed_checks(scenario, requirements.is_some());
         let start = explicit::from_run(scenario, variant, &experiment, seed, &result.run);
         let max_steps = result.run.statistics.steps * 4 + 100_000;
+        let rejects_final_reads =
+            constraints.has_same_cause.is_some() && !needs_final_read(&original, scenario);
         let mut oracle = Oracle {
             shrinker: self,
             start,
@@ -155,14 +208,30 @@ impl Shrinker<'_> {
             caused_by_bug: false,
             is_generated,
             max_steps,
+            has_same_cause: None,
+            rejects_final_reads,
+            steps: AtomicU64::new(0),
         };
         oracle.caused_by_bug =
             !variant.strategy.weakenings.is_empty() && oracle.passes_without_bug(&oracle.start, seed);
+        if !oracle.caused_by_bug && requirements.is_none() {
+            oracle.has_same_cause = constraints.has_same_cause;
+        }
 
+        let is_out_of_steps =
+            || constraints.total_steps.is_some_and(|total| oracle.steps.load(Ordering::Relaxed) >= total);
         let assess = |candidate: &Scenario, seed| oracle.assess(candidate, seed);
         let mut search = self.search(oracle.start.clone(), &oracle.original, &assess);
         search.caused_by_bug = oracle.caused_by_bug;
+        search.keeps_cause = constraints.has_same_cause.is_some();
+
+        search.is_out_of_steps = &is_out_of_steps;
         let source_seed = if oracle.ignores_recovery() || oracle.caused_by_bug && requirements.is_none() {
+            if search.keeps_cause {
+                let shortcuts =
+                    shortcuts::candidates(&oracle.start, &experiment, &oracle.original.findings()[0]);
+                search.try_candidates(shortcuts.len(), 1, &|_, index| Some(shortcuts[index].clone()));
+            }
             let single = Scenario { variants: vec![Variant { seed, ..variant.clone() }], ..scenario.clone() };
             self.shrink_several_seeds(&mut search, &single, &experiment)
         } else {
@@ -197,6 +266,9 @@ impl Shrinker<'_> {
         passes::run(search, Scope::Everything);
         let (mut smallest, mut evidence) = (search.best.clone(), search.evidence.take());
         let (mut latest_seed, mut source_seed) = (variant.seed, variant.seed);
+        if evidence.is_none() && search.keeps_cause {
+            return source_seed;
+        }
         while !self.is_slow && !Size::of(&smallest).is_small() {
             allow_attempt(search);
             search.best.clone_from(scenario);
@@ -212,6 +284,13 @@ impl Shrinker<'_> {
         (search.best, search.evidence) = (smallest, evidence);
         source_seed
     }
+}
+
+/// Returns whether a counterexample has a read that the simulator added after recovery.
+fn needs_final_read(assessment: &Assessment, scenario: &Scenario) -> bool {
+    let mut operations = assessment.symptoms().flat_map(|finding| &finding.operations);
+    // The added operations of a lock are its expiries.
+    scenario.model != Model::Mutex && operations.any(|&(client, _)| client >= scenario.clients.len())
 }
 
 /// Returns a copy whose `checks` are removed, or limited to the mode's own guarantees if the failure needs those.

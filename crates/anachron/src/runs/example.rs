@@ -1,0 +1,97 @@
+//! Shows a long failing run as a small example, with the command that saves it.
+
+use std::num::NonZeroUsize;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use anachron_report::Style;
+use anachron_report::number::count;
+use anachron_report::text::paragraph;
+
+use super::{Reduction, Report, Runner, ShrinkOptions, Status};
+use crate::check::{Limits, VerdictKind};
+use crate::scenarios::{Source, quote};
+
+/// The number of simulation steps that shrinking may take for one example.
+const TOTAL_STEPS: u64 = 400_000;
+
+/// A run with up to this many operations is its own example.
+const SHORT_RUN_OPERATIONS: usize = 16;
+
+/// The maximum number of operations and faults in an example.
+const MAX_EXAMPLE_SIZE: usize = 10;
+
+/// The time limit for checking one history, which only a pathological one reaches.
+const MAX_CHECK_TIME: Duration = Duration::from_secs(1);
+
+impl Report<'_> {
+    /// Describes a shrunk version of a long run that has failed. Empty for any other run.
+    #[doc(hidden)]
+    pub fn small_example(&self, style: Style) -> String {
+        let is_violation = self.run.verdict() == VerdictKind::NotLinearizable;
+        let has_failed = is_violation || self.status() == Status::Failure && !self.run.failures().is_empty();
+        if !has_failed
+            || self.stopped_after_steps().is_some()
+            || self.run.history().records.len() <= SHORT_RUN_OPERATIONS
+            || self.source().program.is_some()
+        {
+            return String::new();
+        }
+        if self.run.trial.run.statistics.steps > TOTAL_STEPS / 10 {
+            return format!("Shrink: {}\n", self.runner.shrink_command(style));
+        }
+        match self.shrunk_text(style) {
+            Some(text) => text,
+            None if is_violation => format!("Shrink: {}\n", self.runner.shrink_command(style)),
+            None => String::new(),
+        }
+    }
+
+    fn shrunk_text(&self, style: Style) -> Option<String> {
+        let Runner { source, variant, seed, limits, .. } = self.runner;
+        let time = limits.time.map_or(MAX_CHECK_TIME, |time| time.min(MAX_CHECK_TIME));
+        let limits = Limits { threads: NonZeroUsize::MIN, time: Some(time), ..limits };
+        let runner = Runner::new(source, variant).ok()?.seed(seed).limits(limits);
+        let options = ShrinkOptions { total_steps: Some(TOTAL_STEPS), ..ShrinkOptions::default() };
+        let reduction = runner.shrink_with(options, self.interrupt, &|_| {}).ok()?;
+        let command = runner.shrink_command(style);
+        let size = reduction.shrunk.after;
+        if size.operations + size.faults > MAX_EXAMPLE_SIZE || self.interrupt.load(Ordering::Relaxed) {
+            return Some(format!("Shrink: {command}\n"));
+        }
+        // The command takes the same steps, but goes on where this search has stopped.
+        let label = if reduction.shrunk.is_cut_short { "Shrink" } else { "Save" };
+        let text = runner.describe(reduction, style)?;
+        Some(format!("{}{label}: {command}\n", paragraph("Example: ", &text, style)))
+    }
+}
+
+impl Runner<'_> {
+    fn shrink_command(&self, style: Style) -> String {
+        let Source { executable, name, options, .. } = self.source;
+        let variant = quote(self.variant.name.as_ref(), style);
+        let file = quote(format!("small-{}-{}.json", self.variant.name, self.seed).as_ref(), style);
+        format!("{executable} shrink {name} --variant {variant}{options} --seed {} --out {file}", self.seed)
+    }
+
+    fn describe(&self, Reduction { shrunk, change }: Reduction, style: Style) -> Option<String> {
+        let mut source = Source::new(shrunk.scenario, String::new());
+        source.strategies = self.source.strategies;
+        let interrupt = AtomicBool::new(false);
+        let runner = Runner::new(&source, &source.scenario.variants[0]).ok()?.full_trace(false);
+        let report = runner.run(&interrupt).ok()?;
+        let nodes = count(shrunk.after.nodes as u64, "node");
+        let mut sentences = vec![format!("{} on {nodes}.", self.variant.name), report.setup(style)];
+        if let (Some(explanation), Some(_)) = (report.run.explanation(), shrunk.failure.anomaly) {
+            sentences.push(format!("{}.", explanation.headline));
+            let mechanism = match source.scenario.variants.len() {
+                1 => report.tested_cause(style)?.mechanism(),
+                _ => "the injected bug".to_owned(),
+            };
+            sentences.extend(change.or((!mechanism.is_empty()).then(|| format!("Cause: {mechanism}."))));
+        } else {
+            sentences.push(format!("Result: {}.", report.assessment.cause()?.text.trim_end_matches('.')));
+        }
+        Some(sentences.join(" "))
+    }
+}
