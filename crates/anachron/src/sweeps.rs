@@ -31,6 +31,7 @@
 mod chaos;
 mod compare;
 mod error;
+mod examples;
 mod file;
 mod header;
 mod identity;

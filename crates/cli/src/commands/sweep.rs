@@ -14,7 +14,7 @@ use anachron_report::number::{count, thousands};
 use anachron_report::{Style, jsonl, text, verdict};
 
 use super::format_throughput;
-use crate::args::SweepArgs;
+use crate::args::{Format, SweepArgs};
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal, request_stop};
 use crate::output::{Output, note};
@@ -33,7 +33,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     let advice = chaos_advice(&source, args, output.style);
     let assumptions = source.named_assumptions();
     // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
-    let (sweep, plot) = exit_on_signal(move || {
+    let (sweep, plot) = exit_on_signal(|| {
         let mut sweep = Sweep::new(&source, &args.to_options())?;
         let plot = args.plot.as_deref().map(|path| PlotFiles::open(path, sweep.outputs())).transpose()?;
         Ok::<_, Error>((sweep, plot))
@@ -50,7 +50,19 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     }
     let (start, stored_runs) = (Instant::now(), sweep.results().runs());
     let results = run(sweep, output)?;
+    let elapsed = start.elapsed();
     print_results(&results, output)?;
+    let wants_examples =
+        matches!(output.format, Format::Human) && !is_measurement(args) && args.expect.is_none();
+    if wants_examples && !results.is_interrupted() && !results.is_shard() {
+        output.flush()?;
+        output.verbatim(&results.small_examples(
+            &source,
+            args.budget.limits(),
+            &INTERRUPTED,
+            output.style,
+        ))?;
+    }
     for command in results.replay_commands() {
         output.line(&format!("Replay: {command}"))?;
     }
@@ -72,16 +84,20 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         Some((_, path)) => note(&format!("interrupted: the plot `{}` was not written", display_path(path))),
         None => {}
     }
-    note(&format_throughput(results.runs() - stored_runs, start.elapsed()));
+    note(&format_throughput(results.runs() - stored_runs, elapsed));
     // Only the merged results show whether something was idle too often.
     Ok(Exit::of_search(&results).strict_sweep(args.strict && !results.is_shard(), &results))
+}
+
+fn is_measurement(args: &SweepArgs) -> bool {
+    !args.metrics.is_empty() || !args.define.is_empty() || args.plot.is_some()
 }
 
 /// Returns what a search with a random workload holds fixed, and the command that draws it.
 fn chaos_advice(source: &Source, args: &SweepArgs, style: Style) -> Option<String> {
     // A measurement or a comparison holds its environment fixed on purpose.
-    let measures = !args.metrics.is_empty() || !args.define.is_empty() || args.plot.is_some();
-    if measures || !args.vary.is_empty() || !args.extra_nodes.is_empty() || args.expect.is_some() {
+    if is_measurement(args) || !args.vary.is_empty() || !args.extra_nodes.is_empty() || args.expect.is_some()
+    {
         return None;
     }
     let source = source.with_changes(&[], &args.overrides.bugs).ok()?;

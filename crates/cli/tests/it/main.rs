@@ -59,6 +59,7 @@ mod shell;
 mod shrink;
 #[cfg(target_os = "linux")]
 mod signals;
+mod small_failures;
 #[cfg(target_os = "linux")]
 mod strategy_options;
 mod streaming;

@@ -104,7 +104,8 @@ pub(super) fn next_steps(report: &Report<'_>, args: &RunArgs, style: Style) -> S
     } else {
         suggestion(report, args, style)
     };
-    advice + &lines.join("\n") + "\n"
+    let example = if args.expect.is_none() { report.small_example(style) } else { String::new() };
+    advice + &example + &lines.join("\n") + "\n"
 }
 
 /// Suggests the variants to try next, as many as fit on one line.

@@ -1,0 +1,47 @@
+//! Chooses the failing runs of a sweep that are shown as small examples.
+
+use std::sync::atomic::AtomicBool;
+
+use anachron_report::Style;
+
+use super::{Limits, Results, Row};
+use crate::runs::Runner;
+use crate::scenarios::Source;
+
+/// The maximum number of variants that get an example.
+const MAX_EXAMPLES: usize = 4;
+
+impl Results {
+    /// Describes a shrunk failure of each of the first variants that had one. `source` is the scenario that was swept.
+    #[doc(hidden)]
+    pub fn small_examples(
+        &self,
+        source: &Source,
+        limits: Limits,
+        interrupt: &AtomicBool,
+        style: Style,
+    ) -> String {
+        let mut failures: Vec<_> = self.rows().filter_map(|row| Some((row, example_seed(row)?))).collect();
+        failures.dedup_by_key(|(row, _)| row.variant());
+        // A broken guarantee matters more than an expected anomaly.
+        anachron_sorted::by_key(&mut failures, |(row, _)| row.causes().is_empty());
+        let examples = failures.into_iter().take(MAX_EXAMPLES).filter_map(|(row, seed)| {
+            let mut source = row.case().source(source, self.injected_bugs()).ok()?;
+            if self.header.chaos.is_some() {
+                source = source.with_chaos(source.scenario.variant(row.variant())?, seed).ok()?;
+            }
+            let runner = Runner::new(&source, source.scenario.variant(row.variant())?).ok()?;
+            Some(runner.seed(seed).limits(limits).full_trace(false).run(interrupt).ok()?.small_example(style))
+        });
+        examples.collect()
+    }
+}
+
+/// Returns the seed of a failing row's replay command.
+fn example_seed(row: Row<'_>) -> Option<u64> {
+    if row.severity() < anachron_experiment::assess::Severity::Failure {
+        return None;
+    }
+    let broken = row.causes().first().map(|&(.., seed)| seed);
+    broken.or_else(|| row.tally().examples.into_iter().flatten().next().map(|(seed, _)| seed))
+}
