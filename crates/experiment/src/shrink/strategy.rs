@@ -21,6 +21,9 @@ use crate::{Experiment, ExperimentError};
 /// The number of runs to spend on one failing seed before trying another that fails in the same way.
 const RUNS_PER_ATTEMPT: u64 = 8_000;
 
+/// The number of runs in which plain deletion must make the failure of an injected bug small.
+const DELETION_RUNS: u64 = 800;
+
 /// The cost of preparing a run, in steps.
 const STEPS_PER_RUN: u64 = 250;
 
@@ -231,6 +234,9 @@ impl Shrinker<'_> {
                 let shortcuts =
                     shortcuts::candidates(&oracle.start, &experiment, &oracle.original.findings()[0]);
                 search.try_candidates(shortcuts.len(), 1, &|_, index| Some(shortcuts[index].clone()));
+                if oracle.caused_by_bug && settings.most_runs >= RUNS_PER_ATTEMPT {
+                    delete_or_restart(&mut search, &oracle.start);
+                }
             }
             let single = Scenario { variants: vec![Variant { seed, ..variant.clone() }], ..scenario.clone() };
             self.shrink_several_seeds(&mut search, &single, &experiment)
@@ -283,6 +289,17 @@ impl Shrinker<'_> {
         }
         (search.best, search.evidence) = (smallest, evidence);
         source_seed
+    }
+}
+
+/// Tries plain deletion first, and returns to `start` if that stalls. A bug that needs rare timing shrinks better by random subsets.
+fn delete_or_restart(search: &mut Search<'_>, start: &Scenario) {
+    search.max_runs = DELETION_RUNS;
+    passes::run(search, Scope::Everything);
+    search.max_runs = RUNS_PER_ATTEMPT;
+    if !search.should_stop() && !Size::of(&search.best).is_small() {
+        search.best.clone_from(start);
+        search.keeps_cause = false;
     }
 }
 
