@@ -74,7 +74,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     if !assumptions.is_empty() && results.rows().any(|row| row.broken_guarantees() > Some(0)) {
         note(&format!(
             "note: the guarantees assume tolerable faults, delays and clocks, so your settings may be the cause: {}\n\
-             hint: to tell that from a bug, sweep without them",
+             hint: to distinguish that from a bug, sweep without them",
             assumptions.join(", ")
         ));
     }

@@ -14,7 +14,9 @@ fn suggestions(output: &TestOutput) -> (Vec<&str>, &str) {
 
 /// Runs a variant, and follows its replay command and its suggestions. Returns the number of suggestions.
 fn follow(id: &str, variant: &str, options: &str) -> usize {
-    let run = |variant: &str| anachron(&format!("run {id} --variant {variant} {options} --width 200")).run();
+    let run = |variant: &str| {
+        anachron(&format!("run {id} --variant {variant} {options} --width 200 --expect linearizable")).run()
+    };
     let output = run(variant);
     let replay = output.find_line("Replay: anachron ").trim_start_matches("Replay: anachron ");
     let replayed = anachron(&format!("{replay} --output jsonl")).run().assert_code(output.code);
