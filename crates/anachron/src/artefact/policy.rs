@@ -42,7 +42,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Scenario, "SCENARIO"),
             (Output, "--report --history --trace"),
             (Value, "--variant --seed --expect --expect-run --engine --set --inject-bug --metric --define"),
-            (Value, "--self-check --verify --levels --full --steps --small --strict --chaos"),
+            (Value, "--self-check --verify --levels --full --steps --small --strict --chaos --between"),
         ],
     ),
     (
@@ -89,7 +89,9 @@ const COMMANDS: [(&str, Arguments); 11] = [
         "campaign",
         &[
             (Output, "--cases --report --out --resume"),
-            (Value, "MODE --all --inject-bug --seeds --generator --chaos"),
+            (Value, EXPERIMENT),
+            (Scenario, "MODE"),
+            (Value, "--all --inject-bug --seeds --generator --chaos --set"),
             (Value, "--seed --seed-count --keep-going --fail-fast --replace --shard"),
         ],
     ),

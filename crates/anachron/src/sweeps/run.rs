@@ -414,6 +414,7 @@ fn adds_seeds(new: &Header, stored: &StoredSweep) -> bool {
         Some(StopAt::Failure) => {
             tally.summary.nothing_observed > 0 || tally.severity(old.expect.is_some()) != Severity::Pass
         }
+        Some(StopAt::BrokenGuarantee) => tally.counts.get(super::tally::BROKEN_GUARANTEE) > Some(&0),
         None => false,
     });
     old.shard.is_none()
