@@ -309,6 +309,7 @@ fn rare_but_correct_runs_pass() {
         "leaderless-siblings-708970",
         "leaderless-majorities-709087",
         "raft-log-701998",
+        "raft-follower-read-index-706606",
     ] {
         anachron(&format!("run chaos1-{case} --output jsonl")).run().assert_code(0);
     }

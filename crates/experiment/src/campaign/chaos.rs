@@ -298,7 +298,7 @@ impl Chaos<'_> {
             // The probes write concurrently by isolating every node, so each node must be a replica.
             fixed.push("n".to_owned());
         }
-        if !draft.shape.is_short() {
+        if theme == Theme::BareQuorum || !draft.shape.is_short() {
             // The probes compete with clients that retry, whose load can exceed what tiny batches carry.
             fixed.push("entries_per_message".to_owned());
         }
