@@ -185,7 +185,8 @@ class Oracle:
                 idle = after["arrival"] - idle_since
                 is_prompt = returned(after) - after["arrival"] < idle
                 has_begun = any(idle_since <= time < after["until"] for time in begins)
-                if idle >= 100 * MS and (is_prompt or has_begun):
+                is_brief = idle < members[count - 1]["until"] - members[count - 1]["arrival"]
+                if idle >= 100 * MS and (is_prompt or (has_begun and not is_brief)):
                     yield start, idle_since
                     start = after["arrival"]
         yield start, gap[1]

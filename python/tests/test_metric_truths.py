@@ -308,3 +308,31 @@ def test_percentile_of_a_queue_is_covered_or_marked(tmp_path, sweeps, percent):
         else:
             assert row["measures"][name]["low"] <= truth <= (row["measures"][name]["high"] or math.inf)
     assert marked >= sweeps / 5
+
+
+def test_a_sparse_group_does_not_change_the_availability_of_all_clients(sweep):
+    clients = load(rate=40, mix={"read": 50, "write": 1})
+    scenario = cluster("abd", clients, [fault(3000, 700, pause="nodes")], latency="120ms", duration="7s")
+    [alone] = sweep(scenario, "available")
+    [beside] = sweep(scenario, "available,writes:available")
+    assert alone["available"] == beside["available"] == pytest.approx(0.9, abs=0.03)
+
+
+def test_an_outage_that_a_slower_row_hides_is_reported(sweep):
+    scenario = cluster("abd", load(operations=999), [fault(1000, 600, pause="nodes")], duration="6s")
+    fast, _ = sweep(scenario, "available", "--vary", "latency=10ms,150ms")
+    assert "`available` is an upper bound" in fast["caveats"]
+
+
+def test_an_unrelated_fault_does_not_split_an_outage(sweep):
+    clients = [load(operations=99, think_time="110ms")[0] | {"timeout": "1s", "retry": {"attempts": 1}}]
+    faults = [fault(1000, 8000, crash="n1"), fault(5000, 500, crash="n3")]
+    [row] = sweep(cluster("lamport", clients, faults, duration="12s"), "outage.mean")
+    assert row["outage.mean"] == pytest.approx(8000, abs=1100)
+
+
+def test_the_only_node_has_the_latency_of_the_cluster_despite_a_backlog(sweep):
+    clients = [load(rate=1000)[0] | {"streams": 1}]
+    scenario = cluster("single-leader", clients, nodes=1, duration="300ms")
+    [row] = sweep(scenario, "latency.write.ok.mean,n1:latency.write.ok.mean")
+    assert row["n1:latency.write.ok.mean"] == row["latency.write.ok.mean"] > 100

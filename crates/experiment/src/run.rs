@@ -384,7 +384,7 @@ impl Experiment {
         environment: &Environment,
         interrupted: &AtomicBool,
     ) -> (Run, TraceMetrics, TraceDetails) {
-        let mut observer = self.observer(None);
+        let mut observer = self.observer(None, environment.duration);
         let run = self.strategy.run_until(environment, &mut observer, interrupted);
         let (metrics, details) =
             observer.meter.finish_workload(workload_end(&run.history, self.world.duration));
@@ -543,7 +543,7 @@ impl Experiment {
         interrupted: &AtomicBool,
     ) -> (RunResult, Trace, Coverage, TraceDetails) {
         let (environment, random) = self.environment_with_origins(seed);
-        let inner = self.observer(trace_limits.map(BoundedRecorder::new));
+        let inner = self.observer(trace_limits.map(BoundedRecorder::new), environment.duration);
         let mut observer = ActivityObserver { inner, activity: Activity::default() };
         let run = self.strategy.run_until(&environment, &mut observer, interrupted);
         let ActivityObserver { inner: observer, activity } = observer;
@@ -558,10 +558,10 @@ impl Experiment {
         (RunResult { seen: collected, ..result }, trace, coverage, details)
     }
 
-    fn observer(&self, recorder: Option<BoundedRecorder>) -> RunObserver {
+    fn observer(&self, recorder: Option<BoundedRecorder>, duration: VirtualDuration) -> RunObserver {
         let collector = MetricsCollector::with_options(
             self.world.nodes,
-            VirtualTime::ZERO + self.world.duration,
+            VirtualTime::ZERO + duration,
             self.measurement.collector.clone(),
         );
         let monitor = InvariantMonitor::with_names(self.nodes.clone());

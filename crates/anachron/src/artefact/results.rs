@@ -79,7 +79,9 @@ fn has_same_fields(recorded: &Json, reproduced: &Json) -> bool {
         // A sweep's header hashes the scenario's text, including its descriptions.
         let is_scenario_hash = name == "digest" && recorded["kind"] == "header";
         let is_ignored = IGNORED_FIELDS.contains(&name.as_str()) && !value.is_object();
-        is_scenario_hash || is_ignored || is_same_value(value, &reproduced[name])
+        // These only qualify the requested metrics.
+        let is_context = name.starts_with('#') || name == "caveats";
+        is_scenario_hash || is_context || is_ignored || is_same_value(value, &reproduced[name])
     })
 }
 

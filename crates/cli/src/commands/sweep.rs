@@ -30,6 +30,16 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
             source::open_or_build(args.scenario.as_deref(), &args.flags, &args.chaos, output.style)?;
         with_overrides(&source, &flags, args)?
     };
+    let scales_scenario = |path: &str| ["latency", "jitter", "duration", "operations"].contains(&path);
+    if args.scenario.is_none()
+        && let Some(varied) = args.vary.iter().find(|varied| scales_scenario(&varied.path))
+    {
+        let name = &varied.path;
+        note(&format!(
+            "note: unlike `--{name}`, `--vary {name}` does not adjust the timeouts or the workload\n\
+             hint: also pass `--{name}` with the largest value, to adjust them for all rows"
+        ));
+    }
     let advice = chaos_advice(&source, args, output.style);
     let assumptions = source.named_assumptions();
     // An output may be a named pipe, and opening one can block, so let a signal exit immediately.

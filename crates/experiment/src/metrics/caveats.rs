@@ -60,7 +60,12 @@ pub(super) fn context_for<'a>(
             add(group, "uncertain-outages", waits::uncertain_outage);
         } else if metric == "available" {
             add(group, "unobserved", waits::unobserved);
-            add("", "max-wait", |set| Some(MetricValue::Ratio { total: set.run.max_wait?, of: 1 }));
+            for prefix in ["", group] {
+                add(prefix, "max-wait", |set| Some(MetricValue::Ratio { total: set.run.max_wait?, of: 1 }));
+            }
+            if group.is_empty() && experiment.measurement.max_wait.is_none() {
+                add("", "hidden-waits", waits::hidden_by_shared_threshold);
+            }
         } else if metric == "idle-messages" && !wants_all {
             add("", "never-idle", |set| proportion((!has_idle_period(set)).into(), 1));
         }
@@ -74,7 +79,7 @@ pub(super) fn context_for<'a>(
     if experiment.measurement.has_rate() {
         add("", "queued", built_in("queued"));
         add("", "growing-backlog", clients::growing_backlog);
-        add("", "completed", |set| {
+        add("", "not-failed", |set| {
             let arrivals = set.operations.len() as u64 + set.unsent();
             proportion(
                 arrivals - set.count(|operation| operation.record.end.is_some() && !operation.is_ok()),
@@ -108,7 +113,7 @@ impl Sums {
             (own.0.abs_diff(other.0) > other.0 / PERIOD_TOLERANCE).then(|| {
                 format!(
                     "`{name}` covers {own} per run, but {other} in the baseline, so the same outage weighs differently; \
-                     give the clients enough `operations` to fill the same `duration`"
+                     keep the clients busy for the same `duration`, with more `operations` or a higher `rate`"
                 )
             })
         })
@@ -161,7 +166,25 @@ impl Sums {
                 (_, "queued") if hits > total / TOLERATED_ONE_IN => format!(
                     "overloaded: {hits} of {total} arrivals had to wait because all `streams` of their client were busy"
                 ),
+                (group, "max-wait") if wants("available") => {
+                    let own = VirtualDuration(hits.checked_div(total)?.try_into().ok()?);
+                    if Some(own) == self.max_wait() {
+                        return None;
+                    }
+                    format!(
+                        "`{group}available` counts only waits of at least {own}, because a group sends fewer requests"
+                    )
+                }
+                (_, "hidden-waits") if hits > total / 100 && wants("available") => format!(
+                    "`available` is an upper bound: a slower row has raised the threshold above waits that take {}% of this row's \
+                     time; add clients, or set `measurement.max_wait`",
+                    hits.saturating_mul(100).checked_div(total)?
+                ),
+                // In the files of earlier releases, this includes the requests that were cut off.
                 (_, "completed") if misses > total / TOLERATED_ONE_IN => format!(
+                    "{misses} of {total} arrivals did not succeed: the system is overloaded or unavailable, or the run is too short"
+                ),
+                (_, "not-failed") if misses > total / TOLERATED_ONE_IN => format!(
                     "{misses} of {total} arrivals did not succeed, so `latency.*.ok` omits them: the system is overloaded or \
                      unavailable"
                 ),

@@ -6,8 +6,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_history::{History, Record};
 use anachron_sim::{Ending, Environment};
-use anachron_trace::NoopObserver;
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{NodeId, VirtualDuration};
 
 use super::observed::Requests;
 use crate::run_failure::workload_records;
@@ -21,13 +20,19 @@ const MAX_ATTEMPTS: usize = 4;
 const STEP_FACTOR: u64 = 4;
 const EXTRA_STEPS: u64 = 20_000;
 
-/// Returns the history of a longer run, or `None` if no request was cut off or the run cannot be continued.
+pub(super) struct Continuation {
+    pub history: History,
+    /// The node to which each operation was last sent.
+    pub nodes: Vec<NodeId>,
+}
+
+/// Returns a longer run, or `None` if no request was cut off or the run cannot be continued.
 pub(super) fn follow(
     experiment: &Experiment,
     result: &RunResult,
     requests: &Requests<'_>,
     interrupted: &AtomicBool,
-) -> Option<History> {
+) -> Option<Continuation> {
     if requests.have_ended() || result.run.ending != Ending::TimeUp || result.panic().is_some() {
         return None;
     }
@@ -43,11 +48,11 @@ pub(super) fn follow(
     for _ in 0..MAX_ATTEMPTS {
         // Timestamps are signed.
         environment.duration = VirtualDuration(duration.0.saturating_add(extra).min(u64::MAX / 2));
-        let run = experiment.strategy.run_until(&environment, &mut NoopObserver, interrupted);
+        let (run, trace, _) = experiment.run_metered(&environment, interrupted);
         if !extends(&run.history.records, workload_records(&result.run.history, duration)) {
             break;
         }
-        let history = continued.insert(run.history);
+        let history = &continued.insert(Continuation { history: run.history, nodes: trace.asked }).history;
         if run.ending != Ending::TimeUp || Requests::new(experiment, result.seed, history, &[]).have_ended() {
             break;
         }

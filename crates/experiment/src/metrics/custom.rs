@@ -196,7 +196,7 @@ impl<'m> Accumulator<'m> {
         match self.metric.aggregation {
             Aggregation::None if self.metric.is_distribution() => self.values.push(value),
             Aggregation::None | Aggregation::Count | Aggregation::Sum => {
-                self.total = self.total.saturating_add(value)
+                self.total = self.total.saturating_add(value);
             }
             Aggregation::First if self.count > 0 => {}
             Aggregation::First | Aggregation::Last => self.total = value,

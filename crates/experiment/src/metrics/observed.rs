@@ -76,7 +76,7 @@ pub(super) struct MeasuredOperation<'r> {
     pub arrival: u64,
     /// The time of the response or timeout, or the end of the run if it has neither.
     pub end: u64,
-    /// The node that it was last sent to before the end of the run.
+    /// The node that it was last sent to.
     pub node: Option<NodeId>,
     /// Whether its client has a rate.
     pub is_open_loop: bool,

@@ -24,6 +24,8 @@ pub struct Selection {
     needs_outcomes: bool,
     /// The default `max_wait` of all the rows that are compared, in nanoseconds.
     shared_max_wait: Option<u64>,
+    /// The same for groups, whose sparser requests must not raise the threshold of all clients together.
+    shared_group_max_wait: Option<u64>,
 }
 
 struct Item {
@@ -100,16 +102,23 @@ impl Selection {
     pub fn for_rows(rows: &[&Experiment], wanted: &[String], interrupted: &AtomicBool) -> Vec<Self> {
         let selections: Vec<Self> = rows.iter().map(|row| Self::with_context(row, wanted)).collect();
         let with_default = selections.iter().zip(rows).filter(|(_, row)| row.measurement.max_wait.is_none());
-        let shared_max_wait =
-            with_default.filter_map(|(selection, row)| selection.max_wait(row, interrupted)).max();
-        selections.into_iter().map(|selection| Self { shared_max_wait, ..selection }).collect()
+        let [shared_max_wait, shared_group_max_wait] = [false, true].map(|is_group| {
+            with_default
+                .clone()
+                .filter_map(|(selection, row)| selection.max_wait(row, is_group, interrupted))
+                .max()
+        });
+        selections
+            .into_iter()
+            .map(|selection| Self { shared_max_wait, shared_group_max_wait, ..selection })
+            .collect()
     }
 
-    /// Returns the threshold of `available`, if that is selected.
-    fn max_wait(&self, experiment: &Experiment, interrupted: &AtomicBool) -> Option<u64> {
+    /// Returns the threshold of `available` for all clients or for the groups, if that metric is selected.
+    fn max_wait(&self, experiment: &Experiment, is_group: bool, interrupted: &AtomicBool) -> Option<u64> {
         let is_available =
             |item: &Item| matches!(item.definition, Definition::BuiltIn(doc) if doc.name == "available");
-        let groups: Vec<&Group> = self
+        let mut groups: Vec<&Group> = self
             .groups
             .iter()
             .filter(|(_, items)| items.iter().any(is_available))
@@ -118,7 +127,11 @@ impl Selection {
         if groups.is_empty() {
             return None;
         }
-        let chosen = experiment.measurement.max_wait.map(|time| time.0).or(self.shared_max_wait);
+        if !is_group && groups.contains(&&Group::All) {
+            groups = vec![&Group::All];
+        }
+        let shared = if is_group { self.shared_group_max_wait } else { self.shared_max_wait };
+        let chosen = experiment.measurement.max_wait.map(|time| time.0).or(shared);
         Some(chosen.unwrap_or_else(|| threshold::calibrate(experiment, &groups, interrupted)))
     }
 
@@ -144,24 +157,28 @@ impl Selection {
         if self.groups.is_empty() && self.over_events.is_empty() {
             return metrics;
         }
-        let requests_in = |history| Requests::new(experiment, result.seed, history, &result.seen.asked);
-        let requests = requests_in(&result.run.history);
+        let requests = Requests::new(experiment, result.seed, &result.run.history, &result.seen.asked);
         let continued = if self.needs_outcomes && experiment.measurement.follows_requests {
             continuation::follow(experiment, result, &requests, interrupted)
         } else {
             None
         };
-        let run = Observed {
+        let [max_wait, group_max_wait] =
+            [false, true].map(|is_group| self.max_wait(experiment, is_group, interrupted));
+        let mut run = Observed {
             experiment,
             result,
-            requests: continued.as_ref().map_or(requests, requests_in),
-            max_wait: self.max_wait(experiment, interrupted),
+            requests: continued.as_ref().map_or(requests, |longer| {
+                Requests::new(experiment, result.seed, &longer.history, &longer.nodes)
+            }),
+            max_wait,
             interrupted,
             details: details.map_or_else(OnceCell::new, OnceCell::from),
             staleness: OnceCell::new(),
         };
         metrics.0.extend(custom::events::measure(&run, &self.over_events));
         for (group, items) in &self.groups {
+            run.max_wait = if *group == Group::All { max_wait } else { group_max_wait };
             let members = Members::new(&run, group);
             for Item { key, window, definition } in items {
                 let set = members.during(window.as_ref());

@@ -4,10 +4,11 @@ use std::ops::Range;
 
 use anachron_vocabulary::VirtualDuration;
 
-use super::MetricValue;
 use super::clients::OperationSet;
 use super::observed::{MeasuredOperation, Observed};
+use super::scope::Group;
 use super::table::proportion;
+use super::{MetricValue, threshold};
 
 /// If no request is pending for this long, the system may have recovered unnoticed.
 const MIN_SILENCE: VirtualDuration = VirtualDuration::millis(100);
@@ -31,6 +32,8 @@ struct Silence {
     next_end: u64,
     /// Whether the next request succeeded, and took less time than the silence.
     is_next_prompt: bool,
+    /// Whether it is shorter than the request before it.
+    is_brief: bool,
 }
 
 impl Waits {
@@ -64,6 +67,7 @@ impl Waits {
                 silences.push(Silence {
                     idle: busy_until..next.arrival,
                     next_end: end_of(next),
+                    is_brief: next.arrival - busy_until < before.end - before.arrival,
                     is_next_prompt: is_success(&next) && next.end - next.arrival < next.arrival - busy_until,
                 });
             }
@@ -89,7 +93,8 @@ impl Silence {
     /// Returns whether an outage has probably outlasted the silence: the next request was held up too, but not by a new fault.
     fn continues_outage(&self, run: &Observed<'_>) -> bool {
         let interval = self.idle.start..self.next_end;
-        !self.is_next_prompt && !run.details().faults.iter().any(|(start, _)| interval.contains(&start.0))
+        !self.is_next_prompt
+            && (self.is_brief || !run.details().faults.iter().any(|(start, _)| interval.contains(&start.0)))
     }
 }
 
@@ -161,4 +166,15 @@ pub(super) fn unobserved(set: &OperationSet<'_>) -> Option<MetricValue> {
     let max_wait = set.run.max_wait?;
     let long = waits.silences.iter().filter(|silence| silence.idle.end - silence.idle.start >= max_wait);
     proportion(long.map(|silence| set.overlap(&silence.idle)).sum(), set.overlap(&waits.span()?))
+}
+
+/// Returns the fraction of time in waits that would count against `available` if the row were not compared with slower ones.
+pub(super) fn hidden_by_shared_threshold(set: &OperationSet<'_>) -> Option<MetricValue> {
+    let waits = set.members.waits();
+    let lengths =
+        threshold::calibrate(set.run.experiment, &[&Group::All], set.run.interrupted)..set.run.max_wait?;
+    let hidden = waits_in(set).filter(|wait| {
+        waits.successes.first() != Some(&wait.end) && lengths.contains(&(wait.end - wait.start))
+    });
+    proportion(hidden.map(|wait| set.overlap(wait)).sum(), set.overlap(&waits.span()?))
 }
