@@ -33,7 +33,8 @@ impl Report<'_> {
                     Some((_, record)) if matches!(record.outcome, Outcome::Ok(_)) => {}
                     Some((id, _)) => called.push(id),
                     None => {
-                        uncalled.push(format!("{}'s {name} at {} was never called", client.name, scripted.at))
+                        uncalled
+                            .push(format!("{}'s {name} at {} was never called", client.name, scripted.at));
                     }
                 }
             }

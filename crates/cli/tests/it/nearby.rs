@@ -85,6 +85,20 @@ fn nearest_failure_is_named_and_its_command_fails() {
     }
 }
 
+#[test]
+fn quorum_anomaly_is_found_although_the_slow_link_also_delays_the_first_read() {
+    let dir = scenario(&json!({
+        "strategy": {"name": "lamport", "options": {"r": 2, "w": 3}},
+        "clients": [
+            client("W", "n2", &json!({"at": "5ms", "f": "write", "arg": 1})),
+            client("A", "n2", &json!({"at": "15ms", "f": "read"})),
+            client("B", "n1", &json!({"at": "35ms", "f": "read"})),
+        ],
+        "faults": [{"at": "0ms", "slow-link": {"from": "n2", "to": ["n1", "n3"], "extra": "60ms"}}],
+    }));
+    follow(&dir, failing_command(&run(&dir, "").assert_code(0)).unwrap()).assert_code(1);
+}
+
 /// A retry would be a second write, which ABD does not claim to tolerate.
 #[test]
 fn search_stays_within_what_the_strategy_tolerates() {

@@ -114,6 +114,24 @@ impl Script {
         edits
     }
 
+    /// Returns the edits with which a slow link holds up an update, but not the operations that follow it.
+    pub(super) fn delays_of_one_update(&self) -> Vec<Edit> {
+        let mut edits = Vec::new();
+        for event in events("faults", &self.file["faults"]).iter().filter(|event| event.kind == "slow-link") {
+            let start = event.start();
+            let later = self.history.records.iter().filter(|record| record.call.0.unsigned_abs() >= start);
+            let Some(next) = later.skip_while(|record| record.operation.is_read()).nth(1) else { continue };
+            let call = next.call.0.unsigned_abs();
+            let clause = format!("{} delays only what is sent before {}", event.title, time_text(call));
+            let edit = match event.end() {
+                Some(end) if end.is_relative => Edit::new(clause, end.path, time_text(call - start)),
+                _ => Edit::new(clause, format!("{}.until", event.path), time_text(call)),
+            };
+            edits.push(edit.with("cluster.network.fifo", false));
+        }
+        edits
+    }
+
     fn stronger(&self, Event { title, path, fields, kind }: &Event<'_>) -> Vec<Edit> {
         let mut edits = Vec::new();
         for (name, current) in fields[kind].as_object().into_iter().flatten() {

@@ -252,7 +252,11 @@ impl<'r, 'a> Search<'r, 'a> {
         let mut seen = BTreeSet::new();
         singles.retain(|single| {
             let Observed { successes, warnings, .. } = &single.observed;
-            seen.insert((single.edit.changes[0].path.clone(), *successes, warnings.len()))
+            seen.insert((
+                single.edit.changes.iter().map(|change| change.path.clone()).collect::<Vec<_>>(),
+                *successes,
+                warnings.len(),
+            ))
         });
         let original = &self.origin.observed;
         singles.sort_by_key(|single| {

@@ -21,6 +21,7 @@ impl Script {
             return edits;
         }
         if self.scenario.cluster.network.between_nodes.fifo {
+            edits.extend(self.delays_of_one_update());
             edits
                 .push(Edit::new("messages can overtake each other", "cluster.network.fifo", false).ranked(1));
         }
