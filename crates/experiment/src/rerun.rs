@@ -42,6 +42,8 @@ impl Observer for Actions {
     }
 }
 
+type EnvironmentEdit<'e> = &'e dyn Fn(&mut Environment);
+
 impl Experiment {
     /// Returns each bug that is injected into a variant, with an experiment that lacks it.
     #[doc(hidden)]
@@ -94,7 +96,7 @@ impl Experiment {
         &self,
         result: &RunResult,
         end: Option<VirtualDuration>,
-    ) -> impl FnMut(&dyn Fn(&mut Environment)) -> Option<(History, HistoryVerdict)> {
+    ) -> impl FnMut(EnvironmentEdit<'_>) -> Option<(History, HistoryVerdict)> {
         let (mut original, run) = (self.environment(result.seed), &result.run);
         // The recovery phase adds nothing to a history but the final reads.
         if run.history.records.iter().all(|record| record.call.0.unsigned_abs() <= original.duration.0) {

@@ -22,9 +22,10 @@ impl Results {
         style: Style,
     ) -> String {
         let mut failures: Vec<_> = self.rows().filter_map(|row| Some((row, example_seed(row)?))).collect();
-        failures.dedup_by_key(|(row, _)| row.variant());
         // A broken guarantee matters more than an expected anomaly.
         anachron_sorted::by_key(&mut failures, |(row, _)| row.causes().is_empty());
+        let mut variants = std::collections::BTreeSet::new();
+        failures.retain(|(row, _)| variants.insert(row.variant()));
         let examples = failures.into_iter().take(MAX_EXAMPLES).filter_map(|(row, seed)| {
             let mut source = row.case().source(source, self.injected_bugs()).ok()?;
             if self.header.chaos.is_some() {

@@ -11,12 +11,12 @@ use anachron_scenario::{Bounds, Completes, ExpectedLevel, ExpectedVerdict, Quant
 use anachron_vocabulary::VirtualDuration;
 
 use super::{Case, Mismatch, VACUOUS_FIELD};
-use crate::assess::Severity;
+use crate::assess::{Kind, Severity};
 use crate::check::Limits;
 use crate::metrics::bounds::to_number;
 use crate::metrics::{Metrics, Sums, Unit};
 use crate::run_failure::{count_completed, silent_since};
-use crate::watch::InvariantViolation;
+use crate::watch::{InvariantViolation, invariant_title};
 use crate::{Experiment, RunResult, find_anomaly};
 
 /// Returns a run with the expectations that it does not meet. A campaign's case gets the campaign's checks, as in `run`
@@ -30,11 +30,11 @@ pub(super) fn check_result(
     if let Some(rule) = &experiment.known_failure {
         let (checked, assessment) = experiment.assess(result, experiment.requirements, limits, interrupted);
         let mut collector = Collector { result: &checked.result, unmet: Vec::new() };
-        if !assessment
-            .findings()
-            .iter()
-            .any(|finding| finding.rule == rule && finding.kind.severity() >= Severity::Failure)
-        {
+        let known = assessment.findings().iter().find(|finding| {
+            [finding.rule, invariant_title(finding.rule)].contains(&rule.as_str())
+                && finding.kind.severity() >= Severity::Failure
+        });
+        if known.is_none() {
             let actual = assessment
                 .cause()
                 .map_or("no failure; if it is fixed, remove it from `known_failures`", |finding| {
@@ -46,6 +46,13 @@ pub(super) fn check_result(
                 actual,
                 assessment.severity() == Severity::Undecided,
             );
+        }
+        // A known stall must not switch off the check of the history.
+        if variant.expect.verdict == ExpectedVerdict::Linearizable
+            && known.is_some_and(|finding| !finding.kind.is_safety())
+            && let Some(violation) = assessment.find(Kind::Consistency)
+        {
+            collector.record("verdict", format!("only the known failure `{rule}`"), &violation.text, false);
         }
         let unmet = collector.unmet;
         // The bug behind a known failure may have other symptoms.

@@ -26,7 +26,9 @@ pub fn declare_results(strategies: &[StrategyEntry], scenario: &mut Scenario, li
             && !is_expected
             && let Some(rule) = failed_rule(&case.experiment, variant, limits)
         {
-            scenario.set_known_failures([(variant.name.clone(), rule.to_owned())].into());
+            scenario.set_known_failures(
+                [(variant.name.clone(), crate::watch::invariant_title(rule).to_owned())].into(),
+            );
         }
     }
 }

@@ -37,24 +37,18 @@ pub(super) fn finish_scenario(
     seed: u64,
     mut search: Search<'_>,
 ) -> Scenario {
-    // Apply the cosmetic changes only if the run still fails with them: all at once, or else one by one.
-    let mut apply = |edits: &[fn(&mut Scenario)]| {
-        let mut changed = search.best.clone();
-        for edit in edits {
-            edit(&mut changed);
-        }
-        let still_fails =
-            changed == search.best || search.reproduce(&changed, changed.variants[0].seed).is_some();
-        if still_fails {
-            search.best = changed;
-        }
-        still_fails
-    };
-    let edits = [rename_clients, renumber_values, round_duration, restore_healing, remove_inactive_options];
-    if !apply(&edits) {
-        for edit in edits {
-            apply(&[edit]);
-        }
+    tidy(
+        &mut search,
+        &[rename_clients, renumber_values, round_duration, restore_healing, remove_inactive_options],
+    );
+    // A weak strategy's long run may fail in any case, although this small one needs the bug.
+    let variant = &search.best.variants[0];
+    if !search.caused_by_bug && !variant.strategy.weakenings.is_empty() && search.keeps_cause {
+        search.caused_by_bug =
+            run_variant(shrinker.prepare, &search.best, &without_bug(variant), shrinker.settings.limits)
+                .is_some_and(|(_, result)| {
+                    result.verdict_kind() == VerdictKind::Linearizable && result.failures().is_empty()
+                });
     }
     // A history with no successful operations is vacuous, so extend the run until one succeeds.
     if search.evidence.as_ref().is_some_and(|evidence| evidence.find(Kind::Empty).is_some()) {
@@ -83,6 +77,27 @@ pub(super) fn finish_scenario(
     shrunk.id = format!("{}-smallest", original.id);
     shrunk.source = format!("{}{source}", shrunk.source);
     shrunk
+}
+
+/// Applies cosmetic changes, as far as the run still fails with them: all at once, or else one by one.
+pub(super) fn tidy(search: &mut Search<'_>, edits: &[fn(&mut Scenario)]) {
+    let mut apply = |edits: &[fn(&mut Scenario)]| {
+        let mut changed = search.best.clone();
+        for edit in edits {
+            edit(&mut changed);
+        }
+        let still_fails =
+            changed == search.best || search.reproduce(&changed, changed.variants[0].seed).is_some();
+        if still_fails {
+            search.best = changed;
+        }
+        still_fails
+    };
+    if !apply(edits) {
+        for &edit in edits {
+            apply(&[edit]);
+        }
+    }
 }
 
 /// Ends the faults and extends the run, if only that keeps the cluster available without the bug.
@@ -134,7 +149,7 @@ pub(crate) fn describe_scenario(
     let run = |scenario: &Scenario, variant: &Variant| run_variant(prepare, scenario, variant, limits);
     failing.story = summarize(&failing);
     let variant = failing.variants.remove(0);
-    let bug_name = variant.strategy.weakenings.first();
+    let bug_name = if caused_by_bug { variant.strategy.weakenings.first() } else { None };
     let bug = bug_name.and_then(|name| {
         let entry = prepare(&failing, &variant).ok()?.entry?;
         entry.injectable_bugs().into_iter().find(|doc| doc.name == name)
@@ -303,13 +318,16 @@ fn summarize(scenario: &Scenario) -> String {
     let mut sentences = Vec::new();
     for client in clients_by_first_call(scenario).into_iter().map(|client| &scenario.clients[client]) {
         let Workload::Script(operations) = &client.workload else { continue };
-        let mut actions: Vec<String> = Vec::new();
-        for operation in operations {
-            let action = describe_operation(&operation.operation);
-            if actions.last() != Some(&action) {
-                actions.push(action);
-            }
-        }
+        let each: Vec<String> =
+            operations.iter().map(|scripted| describe_operation(&scripted.operation)).collect();
+        let actions: Vec<String> = each
+            .chunk_by(|first, second| first == second)
+            .map(|same| match same.len() {
+                1 => same[0].clone(),
+                2 => format!("{} twice", same[0]),
+                _ => format!("{} repeatedly", same[0]),
+            })
+            .collect();
         let sentence = format!("{} {}.", client.name, actions.join(", then "));
         sentences.push(if is_valid_caption(scenario, &sentence) {
             sentence

@@ -244,9 +244,12 @@ impl Shrinker<'_> {
             passes::run(&mut search, Scope::Elements);
             seed
         };
-        self.finish(search, Size::of(&oracle.start), |search| {
+        self.finish(search, Size::of(&oracle.start), |mut search| {
             if requirements.is_none() {
                 return describe::finish_scenario(self, scenario, source_seed, search);
+            }
+            if search.keeps_cause {
+                describe::tidy(&mut search, &[super::values::renumber_values]);
             }
             let mut shrunk = describe::finish_custom_scenario(scenario, seed, search);
             shrunk.id = format!("{}{REDUCED_SUFFIX}", scenario.id.trim_end_matches(REDUCED_SUFFIX));

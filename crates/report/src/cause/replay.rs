@@ -88,7 +88,13 @@ pub(super) fn test(
         let subject = if settings.is_empty() { "No fault" } else { "No other fault" };
         sentences.extend(replays.sentences(&cited, subject));
     } else if is_unexplained && settings.is_empty() {
-        sentences.push("No fault is needed: none had been injected.".to_owned());
+        let is_lossy = links(environment).any(|link| !link.drop.is_zero());
+        let sentence = if is_lossy {
+            "No fault was injected, and message loss was not found to matter."
+        } else {
+            "No fault is needed: none had been injected."
+        };
+        sentences.push(sentence.to_owned());
     }
     cited.extend(settings);
     for bug in cited_bugs {
@@ -293,7 +299,7 @@ impl Replays<'_, '_> {
                     && (is_blamed || marks.numbered.iter().all(|id| is_unchanged(id) && keeps_order(id)));
                 Some(if remains {
                     Finding::Remains
-                } else if is_violation_in_large_history(self.chain.input) {
+                } else if is_violation_in_large_history(self.chain.input) && !is_blamed {
                     Finding::Disappears(change)
                 } else {
                     Finding::Differs(change)
