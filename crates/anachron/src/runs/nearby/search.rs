@@ -15,17 +15,17 @@ use crate::check::{Limits, VerdictKind};
 use crate::runs::{Report, Runner, invariant_title};
 
 /// The steps that all searches around a run may take.
-const MAX_STEPS: u64 = 700_000;
+const MAX_STEPS: u64 = 280_000;
 
 /// The cost of parsing and preparing a script, and the further cost of each operation, in steps.
 const STEPS_PER_SCRIPT: u64 = 400;
 const STEPS_PER_OPERATION: u64 = 30;
 
 /// A run that takes more than this share of the steps has too few affordable neighbours.
-const MAX_STEPS_PER_RUN: u64 = MAX_STEPS / 16;
+const MAX_STEPS_PER_RUN: u64 = MAX_STEPS / 8;
 
 /// The divisor of the remaining steps for a search that should be brief.
-const BRIEF_SHARE: u64 = 4;
+const BRIEF_SHARE: u64 = 2;
 
 /// The size above which a scenario has too many edits even to list.
 const MAX_NODES: usize = 16;
