@@ -26,7 +26,7 @@ fn run(dir: &TestDir, options: &str) -> TestOutput {
     dir.anachron(format!("run s.json {options}").trim()).env("SHELL", "sh").run()
 }
 
-/// Returns the arguments of the command that is said to fail.
+/// Returns the arguments of the printed command, if the output promises that it fails.
 fn failing_command(output: &TestOutput) -> Option<&str> {
     let command = output.stdout.lines().find_map(|line| line.strip_prefix("  Run:    anachron "))?;
     unwrapped(&output.stdout).contains("the run fails").then_some(command)
