@@ -22,7 +22,7 @@ mod drains;
 use anachron_history::{History, Record};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::command::Command;
-use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use crate::Model;
 use crate::subhistory::has_numeric_literal;
@@ -232,13 +232,10 @@ fn merge_registers(history: &mut History, rewrite: fn(&mut Record, &str) -> bool
             Operation::MultiRead(_) | Operation::MultiWrite(_) | Operation::Transaction(_)
         )
     };
-    let objects: SortedSet<Key> = history.records.iter().filter(is_multi).map(|record| record.key).collect();
-    let shared_key = match objects.first() {
-        Some(&shared_key) if objects.len() == 1 => Some(shared_key),
-        // Without exactly one such object, operations on single registers are left unchanged: there is either
-        // nothing to merge them into, or no way to choose.
-        _ => None,
-    };
+    let mut objects = history.records.iter().filter(is_multi).map(|record| record.key);
+    // Without exactly one such object, operations on single registers are left unchanged: there is either
+    // nothing to merge them into, or no way to choose.
+    let shared_key = objects.next().filter(|&first| objects.all(|key| key == first));
     let names: Vec<String> = history.keys.iter().map(str::to_owned).collect();
     rewrite_each(history, |record| {
         let is_single = !is_multi(&&*record);

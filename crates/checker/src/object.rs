@@ -492,18 +492,25 @@ fn step_bag(
         Operation::Read => {
             let is_valid = match reply {
                 None => true,
-                Some(Reply::Value(result)) => elements(result).is_some_and(|mut result| {
-                    result.sort_unstable();
-                    let current =
-                        before.iter().flat_map(|(element, count)| std::iter::repeat_n(element, *count));
-                    result.iter().eq(current)
-                }),
+                Some(Reply::Value(Value::Null)) => before.is_empty(),
+                Some(Reply::Value(Value::List(result))) => has_same_elements(before, result),
                 Some(_) => false,
             };
             is_valid.then(|| before.clone())
         }
         _ => None,
     }
+}
+
+/// Returns whether a list has exactly the elements of a bag, in any order.
+fn has_same_elements(bag: &BTreeMap<Value, usize>, list: &[Value]) -> bool {
+    // A search tries a read in many states, and most of them have another size.
+    if bag.values().sum::<usize>() != list.len() {
+        return false;
+    }
+    let mut sorted: Vec<&Value> = list.iter().collect();
+    sorted.sort_unstable();
+    sorted.into_iter().eq(bag.iter().flat_map(|(element, &count)| std::iter::repeat_n(element, count)))
 }
 
 /// Removes one occurrence of an element. Returns whether it was present.

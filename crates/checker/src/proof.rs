@@ -32,6 +32,7 @@
 //! | `stale_value` | A value was read after it was replaced, and nothing could have restored it | Registers, keys |
 //! | `supply` | Reads need more writes of a value than can have happened | Registers, keys, multi-registers, transactions |
 //! | `appends` | A string lost part of its value, and nothing could have overwritten it | Keys |
+//! | `characters` | A string has more or fewer copies of a character than its appends allow | Keys |
 //! | `splits` | No sequence of appends builds the string that a read returned | Keys |
 //! | `sums` | The increments in flight cannot explain some reads, given the sum of the earlier ones | Counters |
 //! | `lengths` | No omitted updates reconcile the lengths that appends returned with each other or with reads | Keys |
@@ -44,6 +45,7 @@
 
 mod appends;
 mod certificate;
+mod characters;
 mod commands;
 mod counting;
 mod double_grant;
@@ -75,8 +77,9 @@ use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Step, Val
 pub use self::renamed::{Held, Moment};
 pub use crate::renamed::proof::*;
 use crate::{CheckOptions, Model, SubhistoryVerdict, Verdict};
-pub(crate) use appends::need_overwrite;
+pub(crate) use appends::{is_violation as lacks_overwrite, need_overwrite};
 pub use certificate::{Counterexample, CounterexampleOperation, Linearization, OperationForm, Start};
+pub(crate) use characters::{find_miscount, miscounted_characters};
 pub(crate) use commands::Relaxation;
 pub(crate) use initial_values::initial_candidates;
 pub(crate) use lengths::{is_length_counterexample, is_length_evidence, is_length_violation};
@@ -434,6 +437,7 @@ pub(crate) fn verify_with_effort(
             verify_sums(object, options, operations, effort).map(drop)
         }
         Start::WithOthers if splits::is_violation(object, options, operations) => Ok(()),
+        Start::WithOthers if find_miscount(object, options, operations).is_some() => Ok(()),
         Start::WithOthers => with_others::verify(object, options, operations, effort),
         Start::Any if tokens::is_violation(object, options, operations) => Ok(()),
         Start::Any if stale_value::is_violation(object, options, operations) => Ok(()),

@@ -4,7 +4,7 @@
 //! Impossible value: c1 read 2703, which is 1 more than the highest possible value
 //! ```
 //!
-//! The verifier checks these arguments (`proof/sums.rs` and `proof/splits.rs`).
+//! The verifier checks these arguments (`proof/sums.rs`, `proof/splits.rs` and `proof/characters.rs`).
 
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
@@ -15,9 +15,11 @@ use super::fact::{Fact, OthersFact, Quantity};
 use super::kind::AnomalyKind;
 use super::omitted::{MAX_LISTED, is_verified};
 use super::render::{Renderer, count_of, format_occurrences, list};
-use super::subject::Subject;
-use crate::proof::{MAX_EFFORT, ObjectRecords, SumWindow, verify_sums};
-use crate::{CheckOptions, Counterexample, CounterexampleOperation, Model, Start};
+use super::subject::{Subject, value_text};
+use crate::proof::{
+    MAX_EFFORT, ObjectRecords, SumWindow, find_miscount, lacks_overwrite, miscounted_characters, verify_sums,
+};
+use crate::{CheckOptions, Counterexample, CounterexampleOperation, Model, OperationForm, Start};
 
 /// Returns `None` unless `operations`, in call order, are a counterexample by one of those arguments.
 pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperation]) -> Option<Explanation> {
@@ -48,19 +50,51 @@ pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperati
     numbered.retain(|&id| id != anomalous);
     numbered.push(anomalous);
     let renderer = Renderer::numbered(subject, &numbered);
-    let Argument { kind, headline, mut sentences, conclusion } = match window {
+    let argument = match window {
         Some(window) => describe_sums(&renderer, window)?,
-        None => describe_appends(&renderer, &numbered).filter(|_| is_verified(subject, &counterexample))?,
+        None => describe_appends(&renderer, &numbered)
+            .or_else(|| describe_miscount(&renderer, operations, &numbered))
+            .filter(|_| is_verified(subject, &counterexample))?,
     };
-    sentences
-        .push(Sentence { facts: vec![Fact::Others(OthersFact::Verified(counterexample))], text: conclusion });
-    Some(Explanation {
+    Some(argument.conclude(counterexample, numbered))
+}
+
+/// Explains two reads of a string, in call order, that only an overwrite between them could reconcile.
+pub(super) fn explain_diverging_reads(
+    subject: &Subject<'_>,
+    operations: &[CounterexampleOperation],
+) -> Option<Explanation> {
+    let &[CounterexampleOperation { id: first, .. }, CounterexampleOperation { id: second, .. }] = operations
+    else {
+        return None;
+    };
+    let earlier = value_text(subject.observed_value(first)?);
+    let later = value_text(subject.observed_value(second)?);
+    let records = ObjectRecords::for_key(subject.history(), subject.key());
+    let are_reads = [first, second].iter().all(|&id| subject.record(id).operation == Operation::Read);
+    if !are_reads || !lacks_overwrite(&records, &CheckOptions::new(subject.model()), operations) {
+        return None;
+    }
+    let renderer = Renderer::numbered(subject, &[first, second]);
+    let mut facts = vec![Fact::Did(second)];
+    let (kind, problem) = if earlier.starts_with(&later) {
+        facts.push(Fact::FinishedBefore { earlier: first, later: second });
+        (AnomalyKind::StaleRead, "the later result is shorter")
+    } else {
+        (AnomalyKind::AppendFork, "neither is a prefix of the other")
+    };
+    let argument = Argument {
         kind,
-        headline: format!("{}: {headline}", kind.title()),
-        sentences,
-        numbered,
-        extent: None,
-    })
+        headline: format!("{} and {}, but {problem}", renderer.operation(first), renderer.operation(second)),
+        sentences: vec![step(&renderer, vec![Fact::Did(first)]), step(&renderer, facts)],
+        conclusion: format!(
+            "Only appends can have changed {} between these reads, so the later result must extend the earlier one.",
+            renderer.object()
+        ),
+    };
+    let counterexample =
+        Counterexample { operations: operations.to_vec(), start: Start::Any, ..Counterexample::default() };
+    Some(argument.conclude(counterexample, vec![first, second]))
 }
 
 struct Argument {
@@ -68,6 +102,23 @@ struct Argument {
     headline: String,
     sentences: Vec<Sentence>,
     conclusion: String,
+}
+
+impl Argument {
+    fn conclude(self, counterexample: Counterexample, numbered: Vec<OperationId>) -> Explanation {
+        let Self { kind, headline, mut sentences, conclusion } = self;
+        sentences.push(Sentence {
+            facts: vec![Fact::Others(OthersFact::Verified(counterexample))],
+            text: conclusion,
+        });
+        Explanation {
+            kind,
+            headline: format!("{}: {headline}", kind.title()),
+            sentences,
+            numbered,
+            extent: None,
+        }
+    }
 }
 
 fn step(renderer: &Renderer<'_>, facts: Vec<Fact>) -> Sentence {
@@ -229,5 +280,59 @@ fn describe_appends(renderer: &Renderer<'_>, ids: &[OperationId]) -> Option<Argu
         headline: format!("{}, which {problem}", renderer.operation(read)),
         sentences: facts.into_iter().map(|facts| step(renderer, facts)).collect(),
         conclusion,
+    })
+}
+
+/// Describes a read with too many or too few copies of a character, unless a single append is known to be duplicated.
+fn describe_miscount(
+    renderer: &Renderer<'_>,
+    operations: &[CounterexampleOperation],
+    ids: &[OperationId],
+) -> Option<Argument> {
+    let subject = renderer.subject;
+    let &[append, read] = ids else { return None };
+    if subject.model() != Model::KeyValue
+        || operations.iter().any(|entry| entry.kept != OperationForm::AsItWas)
+    {
+        return None;
+    }
+    let options = CheckOptions::new(Model::KeyValue).initial(subject.initial().clone());
+    let records = ObjectRecords::for_key(subject.history(), subject.key());
+    let (character, copies) = find_miscount(&records, &options, operations)?;
+    let label = renderer.label(read);
+    let quoted = renderer.quoted(&character.to_string());
+    let (kind, problem, bound) = if copies.read > copies.max {
+        (
+            AnomalyKind::DuplicateAppend,
+            format!("{} too many", copies.read - copies.max),
+            format!(
+                "had started when {label} returned, it contains {quoted} at most {}",
+                format_occurrences(copies.max)
+            ),
+        )
+    } else {
+        let is_complete = |last| {
+            miscounted_characters(&records, subject.initial(), subject.record(last))
+                .is_some_and(|wrong| wrong.is_empty())
+        };
+        (
+            subject.missed_append(read, is_complete),
+            format!("{} too few", copies.min - copies.read),
+            format!(
+                "had returned before {label} started, it contains {quoted} at least {}",
+                format_occurrences(copies.min)
+            ),
+        )
+    };
+    let found = format_occurrences(copies.read);
+    Some(Argument {
+        kind,
+        headline: format!("{}, which contains {quoted} {found}: {problem}", renderer.operation(read)),
+        sentences: vec![step(renderer, vec![Fact::Did(append)]), step(renderer, vec![Fact::Did(read)])],
+        conclusion: format!(
+            "Nothing had overwritten {}. After {} and the other appends that {bound}. But the result contains it {found}.",
+            renderer.object(),
+            renderer.label(append)
+        ),
     })
 }

@@ -190,16 +190,22 @@ impl Quantity {
 
     /// Returns the observed bounds at the start and at the end of an interval.
     fn endpoint_bounds(&self, subject: &Subject<'_>, interval: Interval) -> [Bounds; 2] {
-        let first = match interval.from {
+        [self.bounds_at_start(subject, interval.from), self.bounds_at_end(subject, interval.until)]
+    }
+
+    fn bounds_at_start(&self, subject: &Subject<'_>, from: IntervalStart) -> Bounds {
+        match from {
             IntervalStart::Start => [self.initial_value(subject); 2],
             IntervalStart::Call(_) => self.limits(subject),
             IntervalStart::After(id) => self.observed_bounds(subject, id)[1],
-        };
-        let last = match interval.until {
+        }
+    }
+
+    fn bounds_at_end(&self, subject: &Subject<'_>, until: IntervalEnd) -> Bounds {
+        match until {
             IntervalEnd::Before(id) => self.observed_bounds(subject, id)[0],
             IntervalEnd::End(_) => self.limits(subject),
-        };
-        [first, last]
+        }
     }
 }
 
@@ -319,7 +325,7 @@ pub(super) fn end_bound(
     raises: bool,
     net_change: i128,
 ) -> i128 {
-    quantity.endpoint_bounds(subject, interval)[0][usize::from(raises)] + net_change
+    quantity.bounds_at_start(subject, interval.from)[usize::from(raises)] + net_change
 }
 
 /// Returns whether the observation at the end of the interval violates `bound`.
@@ -330,7 +336,11 @@ fn violates_bound(
     raises: bool,
     bound: i128,
 ) -> bool {
-    let [_, [min, max]] = quantity.endpoint_bounds(subject, interval);
+    is_beyond(quantity.bounds_at_end(subject, interval.until), raises, bound)
+}
+
+/// Returns whether an observation lies above `bound`, or below it if `raises` is false.
+fn is_beyond([min, max]: Bounds, raises: bool, bound: i128) -> bool {
     if raises { min > bound } else { max < bound }
 }
 

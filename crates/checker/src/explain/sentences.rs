@@ -71,8 +71,9 @@ impl Renderer<'_> {
                 self.describe_writers(value, *is_initial, writers, *until)
             }
             Fact::NoMakerBetween { value, from, until } => format!(
-                "No operation can set {object} to {value} between {} and {}: each one either returned \
+                "No operation can set {object} to {} between {} and {}: each one either returned \
                  before {} started or started after {} returned.",
+                super::render::abbreviate(value),
                 self.label(*from),
                 self.label(*until),
                 self.label(*from),

@@ -163,11 +163,11 @@ impl<'h> ElementIndex<'h> {
                 unknown.push(id);
             } else if let Some(contents) = observed_contents(record) {
                 by_call.push((id, record));
-                by_element.extend(contents.iter().map(|element| (element, id)));
+                by_element.extend(contents.chunk_by(Value::eq).map(|copies| (&copies[0], id)));
             }
         }
         let mut by_element = SortedMap::grouped(by_element);
-        // A read that returned an element twice appears twice in that element's list.
+        // A read that returned an element twice may appear twice in that element's list.
         by_element.values_mut().for_each(Vec::dedup);
         anachron_sorted::by_key(&mut by_call, |(id, record)| (record.call, *id));
         let mut by_return = by_call.clone();
@@ -272,6 +272,15 @@ pub(crate) fn find_for_one_element(
             &SortedSet::from([element]),
         );
         let candidate = projection.find_counterexample(budget);
+        // The verifier rejects evidence that was not minimized. But the elements of a multiset are independent, so a
+        // projection's violation is that of the object.
+        if candidate.is_some()
+            && !budget.minimize
+            && subhistory.model == Model::Multiset
+            && !subhistory.has_commands()
+        {
+            return candidate;
+        }
         if best.offer(candidate, budget) {
             break;
         }

@@ -1,21 +1,25 @@
 //! Finds an invented, duplicated, lost or late append in a long string, by splitting one read into its appends.
 //!
-//! The other minimizers keep every append that the read contains. `proof/splits.rs` needs only those that are at fault.
+//! The other minimizers keep every append that the read contains. `proof/splits.rs` needs only those that are at fault. If
+//! the appends cannot be told apart, `proof/characters.rs` counts them instead.
 
 use anachron_history::Timestamp;
 use anachron_sorted::SortedMap;
-use anachron_vocabulary::{Operation, OperationId};
+use anachron_vocabulary::{Operation, OperationId, Value};
 
 use super::proposals::Proposer;
 use super::scans::build_candidate;
 use crate::OperationForm::{AsItWas, AsUnknown};
-use crate::decide::SMALL_OBJECT;
+use crate::decide::{MAX_READABLE_SIZE, SMALL_OBJECT};
 use crate::explain::appends::{Split, appends_by_suffix, split_read};
 use crate::explain::{Fact, Subject};
+use crate::proof::{ObjectRecords, miscounted_characters};
 use crate::{Budget, Counterexample, Model, OperationForm, Start, Subhistory};
 
 /// The number of reads to split. A violation can be certain before a single read shows it.
 const MAX_READS: usize = 8;
+/// The number of reads whose characters are counted. Appends in flight can hide a wrong count from several reads.
+const MAX_COUNTED_READS: usize = 64;
 /// A string of at most this many pieces has a short counterexample anyway.
 const SHORT_STRING: usize = 8;
 
@@ -38,7 +42,8 @@ pub(crate) fn find_counterexample(
     }
     let subject =
         Subject::new(subhistory.history, subhistory.key, subhistory.model, subhistory.initial.clone());
-    for read in reads.into_iter().take(MAX_READS) {
+    let mut long = None;
+    for &read in reads.iter().take(MAX_READS) {
         let candidates = match split_read(&subject, read) {
             Split::Impossible => {
                 vec![Counterexample { minimal: true, ..candidate(&subject, read, &[], AsItWas) }]
@@ -46,14 +51,46 @@ pub(crate) fn find_counterexample(
             Split::Unique(pieces) if pieces.len() > SHORT_STRING => {
                 find_candidates(&subject, read, &pieces[1..])
             }
-            _ => return None,
+            Split::Unique(_) => return None,
+            Split::Ambiguous => break,
         };
         if let Some(found) =
             candidates.into_iter().find(|found| Proposer::new(subhistory, budget).accepts(found))
         {
-            return Some(found);
+            if found.operations.len() <= MAX_READABLE_SIZE {
+                return Some(found);
+            }
+            long = Some(found);
+            break;
         }
         budget.poll().ok()?;
+    }
+    if subhistory.ids.len() < SMALL_OBJECT {
+        return long;
+    }
+    find_by_counting(&subject, &reads, budget)
+        .filter(|found| Proposer::new(subhistory, budget).accepts(found))
+        .or(long)
+}
+
+/// Returns the first of `reads` with a wrong number of copies of a character, and the last append of that character before it.
+fn find_by_counting(
+    subject: &Subject<'_>,
+    reads: &[OperationId],
+    budget: &mut Budget<'_>,
+) -> Option<Counterexample> {
+    let object = ObjectRecords::for_key(subject.history(), subject.key());
+    for &read in reads.iter().take(MAX_COUNTED_READS) {
+        budget.poll().ok()?;
+        let miscounted = miscounted_characters(&object, subject.initial(), subject.record(read))?;
+        // The rarest character says the most about which append is at fault.
+        let Some((&character, _)) = miscounted.iter().min_by_key(|(_, copies)| copies.max) else { continue };
+        let appends = subject.non_failed().filter(|&id| {
+            subject.precedes(id, read)
+                && matches!(&subject.record(id).operation, Operation::Append(Value::Text(suffix)) if suffix.contains(character))
+        });
+        let last = appends.max_by_key(|&id| (subject.record(id).call, id))?;
+        return Some(candidate(subject, read, &[last], AsItWas));
     }
     None
 }

@@ -46,7 +46,7 @@ pub(crate) fn need_overwrite(a: &Record, b: &Record) -> bool {
 }
 
 /// Returns whether the counterexample is two operations that need an overwrite, and the history has none.
-pub(super) fn is_violation(
+pub(crate) fn is_violation(
     object: &ObjectRecords<'_>,
     options: &CheckOptions,
     operations: &[CounterexampleOperation],

@@ -143,12 +143,17 @@ pub(super) fn find_linearization(
     let wanted = WantedWrites::new(object, entries);
     let blockers = session_predecessors(object, entries);
     let twins = earlier_twins(object, entries, &blockers);
+    let calls: Vec<_> = entries.iter().map(|entry| object.record(entry.id).call).collect();
+    let returned = |index: usize| object.record(entries[index].id).returned();
+    let mut by_return: Vec<usize> = (0..entries.len()).filter(|&index| is_required(index)).collect();
+    anachron_sorted::by_key(&mut by_return, |&index| (returned(index).is_none(), returned(index)));
     let mut visited: BTreeSet<(Vec<bool>, ReplayState)> = BTreeSet::new();
     let mut stack = vec![(vec![false; entries.len()], start, Vec::new())];
+    let mut enabled = Vec::new();
     while let Some((linearized, state, order)) = stack.pop() {
-        if (0..entries.len()).all(|index| linearized[index] || !is_required(index)) {
+        let Some(&first) = by_return.iter().find(|&&index| !linearized[index]) else {
             return SearchResult::Linearizable(order);
-        }
+        };
         if !visited.insert((linearized.clone(), state.clone())) {
             continue;
         }
@@ -156,16 +161,13 @@ pub(super) fn find_linearization(
             return SearchResult::LimitExceeded;
         }
         // The remaining operation that returned first must precede all that were called after its return.
-        let first_return = (0..entries.len())
-            .filter(|&index| !linearized[index] && is_required(index))
-            .filter_map(|index| object.record(entries[index].id).returned())
-            .min();
-        let is_enabled = |next: usize| {
-            let call = object.record(entries[next].id).call;
+        let first_return = returned(first);
+        enabled.clear();
+        enabled.extend((0..entries.len()).filter(|&next| {
             !linearized[next]
+                && first_return.is_none_or(|returned| calls[next] <= returned)
                 && [twins[next], blockers[next]].into_iter().flatten().all(|earlier| linearized[earlier])
-                && first_return.is_none_or(|returned| call <= returned)
-        };
+        }));
         let apply = |next: usize| {
             let mut after = state.clone();
             let operation = &object.record(entries[next].id).operation;
@@ -177,22 +179,19 @@ pub(super) fn find_linearization(
             };
             is_legal.then_some(after)
         };
-        let observer = (0..entries.len()).find(|&next| {
+        let observer = enabled.iter().find(|&&next| {
             entries[next].kept == OperationForm::AsItWas
-                && is_enabled(next)
                 && !unobserved::may_mutate(object.record(entries[next].id))
                 && apply(next).is_some()
         });
-        for next in observer.map_or(0..entries.len(), |observer| observer..observer + 1) {
-            if is_enabled(next)
-                && !wanted.can_skip(&linearized, next)
+        for &next in observer.map_or(&enabled[..], std::slice::from_ref) {
+            if !wanted.can_skip(&linearized, next)
                 && let Some(after) = apply(next)
             {
-                let (mut linearized, mut order) = (linearized.clone(), order.clone());
+                let mut linearized = linearized.clone();
                 linearized[next] = true;
-                order.push(entries[next].id);
                 if !can_prune(&linearized, &after, next) {
-                    stack.push((linearized, after, order));
+                    stack.push((linearized, after, [&order[..], &[entries[next].id]].concat()));
                 }
             }
         }

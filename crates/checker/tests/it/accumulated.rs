@@ -2,7 +2,10 @@
 
 use anachron_checker::explain::{AnomalyKind, Explanation, Subject, explain_first};
 use anachron_checker::testing::{TestRng, cases, format_history, inject_violation};
-use anachron_checker::{CheckOptions, Model, Start, VerdictKind, naive, proof};
+use anachron_checker::{
+    CheckOptions, Counterexample, CounterexampleOperation, Model, OperationForm, Start, Verdict, VerdictKind,
+    naive, proof,
+};
 use anachron_history::History;
 use anachron_vocabulary::{Key, Value};
 use expect_test::expect;
@@ -87,6 +90,51 @@ fn a_lost_append_is_found_although_a_later_one_contains_it() {
         let found = explain(&history, Model::KeyValue);
         assert_eq!(found.map(|explanation| explanation.kind), lost.map(|_| AnomalyKind::LostAppend));
     }
+}
+
+#[test]
+fn appends_that_cannot_be_told_apart_are_counted() {
+    let options = CheckOptions::new(Model::KeyValue);
+    let store = Store { values: 3, ..Store::new(Model::KeyValue, 600, 2) };
+    for seed in 0..cases(30) {
+        let correct = store.history(seed);
+        assert_eq!(explain(&correct, Model::KeyValue), None);
+        let duplicated = Store { fault: Some(Fault::Duplicated), ..store }.history(seed);
+        assert_eq!(explain(&duplicated, Model::KeyValue).unwrap().kind, AnomalyKind::DuplicateAppend);
+        let lost = Store { fault: Some(Fault::Lost), ..store }.history(seed);
+        assert!(explain(&lost, Model::KeyValue).unwrap().headline.contains("1 too few"));
+        for broken in [duplicated, lost] {
+            let verdict = check_and_verify(&broken, &options);
+            assert!(proof::verify(&correct, &options, &verdict.parts[0]).is_err());
+        }
+    }
+}
+
+#[test]
+fn no_pair_of_operations_refutes_a_linearizable_string() {
+    let rng = &mut TestRng::new(4);
+    let options = CheckOptions::new(Model::KeyValue);
+    let mut refuted = 0;
+    for seed in 0..cases(2_000) {
+        let history = Store { values: 2, ..Store::random(Model::KeyValue, 9, rng) }.history(seed);
+        let holds = naive::linearization(&history, &options).is_some();
+        let mut claim = check_and_verify(&history, &options).parts.remove(0);
+        let ids: Vec<_> = history.iter().map(|(id, _)| id).collect();
+        let is_refuted =
+            ids.iter().flat_map(|&first| ids.iter().map(move |&second| [first, second])).any(|pair| {
+                let operations =
+                    pair.map(|id| CounterexampleOperation { id, kept: OperationForm::AsItWas }).to_vec();
+                claim.verdict = Verdict::NotLinearizable(Counterexample {
+                    operations,
+                    start: Start::WithOthers,
+                    ..Counterexample::default()
+                });
+                proof::verify(&history, &options, &claim).is_ok()
+            });
+        assert!(!(holds && is_refuted), "{}", format_history(&history));
+        refuted += u64::from(is_refuted);
+    }
+    assert!(refuted > cases(200), "{refuted}");
 }
 
 #[test]

@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use anachron_vocabulary::{Operation, OperationId, Value};
 
 use super::{
-    Bounds, counter_change, end_bound, has_subset_sum, increments, is_still_held, permit_count, total_delta,
-    violates_bound,
+    Bounds, counter_change, end_bound, has_subset_sum, increments, is_beyond, is_still_held, permit_count,
+    total_delta, violates_bound,
 };
 use crate::explain::candidate::Candidate;
 use crate::explain::elements::{detectors, removed_element};
@@ -149,36 +149,62 @@ fn promising_intervals(
     opposing.retain(|&(id, _)| subject.is_ok(id));
     anachron_sorted::by_key(&mut possible, |&(id, _)| timing.returned(id).map_or(i64::MAX, |time| time.0));
     anachron_sorted::by_key(&mut opposing, |&(id, _)| timing.call(id).0);
-    // For each start, the numbers of changes of both kinds that lie before it, and the change that it is itself.
-    let mut cuts = vec![(IntervalStart::Start, 0, 0, 0)];
+    let side = usize::from(raises);
+    let start_bound = |from| quantity.bounds_at_start(subject, from)[side];
+    let from = IntervalStart::Start;
+    let mut cuts = vec![Cut { from, possible_before: 0, opposing_before: 0, bound: start_bound(from) }];
     for &first in starts {
-        let past = possible.partition_point(|&(id, _)| timing.precedes(id, first));
-        let called = opposing.partition_point(|&(id, _)| timing.call(id) < timing.call(first));
-        let overlapping = opposing.partition_point(|&(id, _)| !timing.precedes(first, id));
-        let own = quantity.delta(subject, first)[usize::from(raises)];
-        cuts.push((IntervalStart::Call(first), past, called, 0));
-        cuts.push((
-            IntervalStart::After(first),
-            past,
-            overlapping,
-            if (own > 0) == raises { own } else { 0 },
-        ));
+        let possible_before = possible.partition_point(|&(id, _)| timing.precedes(id, first));
+        let own = quantity.delta(subject, first)[side];
+        cuts.push(Cut {
+            from: IntervalStart::Call(first),
+            possible_before,
+            opposing_before: opposing.partition_point(|&(id, _)| timing.call(id) < timing.call(first)),
+            bound: start_bound(IntervalStart::Call(first)),
+        });
+        cuts.push(Cut {
+            from: IntervalStart::After(first),
+            possible_before,
+            opposing_before: opposing.partition_point(|&(id, _)| !timing.precedes(first, id)),
+            bound: start_bound(IntervalStart::After(first)) - if (own > 0) == raises { own } else { 0 },
+        });
     }
     let mut intervals = Vec::new();
     for until in ends.iter().flat_map(|&id| [IntervalEnd::Before(id), IntervalEnd::End(id)]) {
         let whole = Interval { from: IntervalStart::Start, until };
         let possible = suffix_sums(&possible, |id| whole.may_contain(timing, id));
         let opposing = suffix_sums(&opposing, |id| whole.must_contain(timing, id));
-        let violated = cuts.iter().rev().filter_map(|&(from, past, called, own)| {
-            let interval = Interval { from, until };
-            let bound =
-                end_bound(subject, quantity, interval, raises, possible[past] + opposing[called] - own);
-            (violates_bound(subject, quantity, interval, raises, bound) && interval.is_valid(timing))
-                .then_some(interval)
+        let observed = quantity.bounds_at_end(subject, until);
+        let violated = cuts.iter().rev().filter_map(|cut| {
+            let interval = Interval { from: cut.from, until };
+            let bound = cut.bound + possible[cut.possible_before] + opposing[cut.opposing_before];
+            (is_beyond(observed, raises, bound) && interval.is_valid(timing)).then_some(interval)
         });
         intervals.extend(violated.take(LAST_ENDPOINTS));
     }
     intervals
+}
+
+/// The start of an interval, and the numbers of changes that lie before it.
+struct Cut {
+    from: IntervalStart,
+    possible_before: usize,
+    opposing_before: usize,
+    /// The bound on the quantity there, less the operation's own change if that would count twice.
+    bound: i128,
+}
+
+/// Returns the changes that can lie between two of the endpoints.
+fn changes_between(
+    timing: &TimeBounds<'_>,
+    endpoints: &[OperationId],
+    deltas: &[(OperationId, Bounds)],
+) -> Vec<(OperationId, Bounds)> {
+    let first = endpoints.iter().min_by_key(|&&id| timing.call(id));
+    let last = endpoints.iter().max_by_key(|&&id| timing.returned(id));
+    let Some((&first, &last)) = first.zip(last) else { return Vec::new() };
+    let span = Interval { from: IntervalStart::Call(first), until: IntervalEnd::End(last) };
+    deltas.iter().filter(|(id, _)| span.may_contain(timing, *id)).copied().collect()
 }
 
 /// Returns the sum of the counted changes in each suffix, including the empty one.
@@ -223,12 +249,16 @@ pub(crate) fn find_count_violation(
                     })
                     .concat()
             };
+        let nearby = changes_between(&timing, &endpoints, &deltas);
         for interval in intervals.into_iter().take_while(|_| !budget.stopped()) {
             if !interval.is_valid(&timing) {
                 continue;
             }
+            let candidates = if interval.from == IntervalStart::Start { &deltas } else { &nearby };
+            let inside: Vec<_> =
+                candidates.iter().filter(|(id, _)| interval.may_contain(&timing, *id)).copied().collect();
             for raises in [false, true] {
-                let violation = check_interval(subject, &timing, &quantity, interval, raises, &deltas);
+                let violation = check_interval(subject, &timing, &quantity, interval, raises, &inside);
                 if let Some(violation) = violation
                     && best.as_ref().is_none_or(|best| violation.cost() < best.cost())
                 {
@@ -240,24 +270,23 @@ pub(crate) fn find_count_violation(
     best.map(|violation| build_candidate(subject, violation)).into_iter().collect()
 }
 
-/// Returns the violation in one interval and direction, if there is one.
+/// Returns the violation in one interval and direction, if there is one. `inside` has the changes that can lie in it.
 fn check_interval(
     subject: &Subject<'_>,
     timing: &TimeBounds<'_>,
     quantity: &Quantity,
     interval: Interval,
     raises: bool,
-    deltas: &[(OperationId, Bounds)],
+    inside: &[(OperationId, Bounds)],
 ) -> Option<CountViolation> {
     let side = usize::from(raises);
     let is_violation = |net_change: i128| {
         let bound = end_bound(subject, quantity, interval, raises, net_change);
         violates_bound(subject, quantity, interval, raises, bound)
     };
-    let inside = || deltas.iter().filter(|(id, _)| interval.may_contain(timing, *id));
     let is_in_direction = |delta: i128| if raises { delta > 0 } else { delta < 0 };
     let possible: Vec<OperationId> =
-        inside().filter(|(_, delta)| is_in_direction(delta[side])).map(|(id, _)| *id).collect();
+        inside.iter().filter(|(_, delta)| is_in_direction(delta[side])).map(|(id, _)| *id).collect();
     let mut net_change = total_delta(subject, quantity, &possible, raises);
     let mut definite = Vec::new();
     if !is_violation(net_change) {
@@ -267,7 +296,7 @@ fn check_interval(
                 && subject.is_ok(*id)
                 && interval.must_contain(timing, *id)
         };
-        let mut opposing: Vec<(OperationId, Bounds)> = inside().filter(is_opposing).copied().collect();
+        let mut opposing: Vec<(OperationId, Bounds)> = inside.iter().filter(is_opposing).copied().collect();
         // Skip the sort if even all of the opposing operations together are not enough.
         if !is_violation(net_change + opposing.iter().map(|(_, delta)| delta[side]).sum::<i128>()) {
             return None;
@@ -385,9 +414,12 @@ fn headline(subject: &Subject<'_>, violation: &CountViolation) -> (AnomalyKind, 
                                 "{acquired} permits of {object} were acquired before enough had been released"
                             )
                         }
-                        capacity => format!(
-                            "{acquired} permits of {object} were held concurrently, but its limit is {capacity}"
-                        ),
+                        capacity => {
+                            let held = acquired + total_delta(subject, quantity, possible, false);
+                            format!(
+                                "{held} permits of {object} were held concurrently, but its limit is {capacity}"
+                            )
+                        }
                     };
                     (AnomalyKind::TooManyHolders, headline)
                 }

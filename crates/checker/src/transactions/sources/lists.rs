@@ -58,11 +58,17 @@ impl<'h> Sources<'h> {
         }
         let mut appended: Vec<Vec<&'h Value>> = vec![Vec::new(); lists.len()];
         let mut witnesses: Vec<Option<ExternalRead<'h>>> = vec![None; lists.len()];
+        // Equal reads of a key usually share their memory, so most need no comparison.
+        let mut last_prefixes: Vec<&[Value]> = vec![&[]; lists.len()];
         for read in reads() {
             let key = read.key as usize;
             let List { initial, longest: Some(longest), .. } = lists[key] else { continue };
             let is_longest = (read.transaction, read.step) == (longest.transaction, longest.step);
-            let is_prefix = starts_with(external_elements(&longest), external_elements(read));
+            let is_prefix = std::ptr::eq(last_prefixes[key], external_elements(read))
+                || starts_with(external_elements(&longest), external_elements(read));
+            if is_prefix {
+                last_prefixes[key] = external_elements(read);
+            }
             if !starts_with(external_elements(read), initial) {
                 return Err(read.with_anomaly(ReadAnomaly::Garbage, read.value, None));
             }
