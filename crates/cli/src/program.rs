@@ -48,6 +48,8 @@ pub(crate) struct Loaded {
     pub program: Option<Program>,
     /// The variant for a single run, if that is not the first.
     pub variant: Option<String>,
+    /// The paths in `--set` that only the strategies replaced by the program have.
+    replaced_paths: Vec<String>,
 }
 
 impl Request<'_> {
@@ -58,7 +60,9 @@ impl Request<'_> {
             let (source, flags) = open(&flags, crate::strategies())?;
             return match self.program.arguments.first() {
                 Some(argument) => Err(unexpected_argument(argument, &source)),
-                None => Ok(Loaded { source, flags, program: None, variant: None }),
+                None => {
+                    Ok(Loaded { source, flags, program: None, variant: None, replaced_paths: Vec::new() })
+                }
             };
         };
         let program = program.trust(self.changes);
@@ -86,8 +90,15 @@ impl Request<'_> {
                 flags.strategies.extend(source.scenario.variants.iter().map(|variant| variant.name.clone()));
             }
         }
+        let mut replaced_paths = Vec::new();
         if flags.strategies.is_empty() {
+            let original = source.clone();
             program.configure(&mut source, style)?;
+            for change in self.changes.iter().filter(|change| change.path.contains("strategy.")) {
+                if accepts(&original, change) && !accepts(&source, change) {
+                    replaced_paths.push(change.path.clone());
+                }
+            }
         } else {
             program.add_to(&mut source, style)?;
         }
@@ -97,7 +108,7 @@ impl Request<'_> {
             flags.strategies.extend_from_slice(&own);
         }
         let variant = listed.or(own.into_iter().next());
-        Ok(Loaded { source, flags, program: Some(program), variant })
+        Ok(Loaded { source, flags, program: Some(program), variant, replaced_paths })
     }
 }
 
@@ -110,15 +121,27 @@ impl Loaded {
         variant: Option<&str>,
         seed: Option<u64>,
     ) -> Result<Self, CliError> {
-        let source =
-            self.source.with_flags(&self.flags, &overrides.set)?.with_changes(&[], &overrides.bugs)?;
+        let mut changes = overrides.set.clone();
+        for path in &self.replaced_paths {
+            note(&format!(
+                "warning: `--set {path}` has no effect, because the program replaces that strategy"
+            ));
+            changes.retain(|change| change.path != *path);
+        }
+        let source = self.source.with_flags(&self.flags, &changes)?.with_changes(&[], &overrides.bugs)?;
         let variant = variant.map(str::to_owned).or(self.variant);
         let source = chaos.apply(source, variant.as_deref(), seed)?;
         if self.program.is_some() {
             print_notes(&source);
         }
-        Ok(Self { source, flags: Flags::default(), program: self.program, variant })
+        Ok(Self { source, flags: Flags::default(), variant, ..self })
     }
+}
+
+fn accepts(source: &Source, change: &Change) -> bool {
+    source.with_changes(std::slice::from_ref(change), &[]).is_ok_and(|changed| {
+        changed.scenario.variants.iter().any(|variant| changed.experiment(variant).is_ok())
+    })
 }
 
 /// Warns about a built-in scenario that a program can run, but that says little about it.
