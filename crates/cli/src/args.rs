@@ -189,7 +189,8 @@ pub(crate) enum Command {
     /// Test unmodified database servers under faults
     ///
     /// Runs real servers, such as etcd, Redis or PostgreSQL, and their clients on simulated hosts in virtual time, and checks
-    /// the history. Running again with the same seed reproduces a run exactly. The cluster file contains shell commands, so run
+    /// the history. A seed replays on the same machine and in the same environment, unless the run reaches its CPU limit.
+    /// The cluster file contains shell commands, so run
     /// only files that you trust. See docs/guides/simulate-a-cluster.md for a complete example.
     #[command(after_help = cluster::HELP)]
     Cluster(Box<ClusterArgs>),

@@ -105,7 +105,7 @@ impl Names {
             if slot.number == FREE {
                 return None;
             }
-            if slot.hash == low_bits(hash) && self.name(slot.number) == name {
+            if slot.hash == low_bits(hash) && is_same(self.name(slot.number), name) {
                 return Some(slot.number);
             }
         }
@@ -140,6 +140,13 @@ impl Names {
             self.insert(number, hash(self.name(number).as_bytes()));
         }
     }
+}
+
+/// Compares two names. For short ones, calling `memcmp` costs more than the comparison.
+#[inline]
+pub(crate) fn is_same(a: &str, b: &str) -> bool {
+    const SHORT: usize = 12;
+    if a.len() > SHORT { a == b } else { a.len() == b.len() && a.bytes().zip(b.bytes()).all(|(a, b)| a == b) }
 }
 
 impl fmt::Debug for Names {

@@ -312,7 +312,8 @@ impl Checker {
     pub fn check_input(&self, mut input: Input) -> Result<Report, Error> {
         input.0.number_events();
         let event_times = std::mem::take(&mut input.0.event_times);
-        let mut report = self.check_numbered(input)?;
+        let mut report =
+            self.in_textbook_terms(&input.0.parsed).as_ref().unwrap_or(self).check_numbered(input)?;
         report.event_times = event_times;
         Ok(report)
     }

@@ -172,6 +172,9 @@ impl Task {
         if result.state != State::NotDefined {
             return Ok(result);
         }
+        if let Some(answer) = self.textbook_answer(guarantee, verdict) {
+            return Ok(answer);
+        }
         let (title, reason) = (guarantee.title(options.model), result.evidence.join(" "));
         Err(Error::Guarantee(format!(
             "{title} is not defined for the history: {reason}\nhint: use only reads, and writes of unique values"
@@ -225,9 +228,13 @@ impl Task {
         begin("explaining the violation");
         let (explanation, is_unclassified) = deadline.explain(|budget| {
             let known = isolation.as_deref().and_then(Isolation::explanation);
+            // Looking for a better argument repeats the search, and a large counterexample would not yield one.
+            let is_large =
+                verdict.violation().is_some_and(|(_, found)| found.operations.len() > SMALL_HISTORY);
             // A count of writes has that kind too, but its own title.
-            let known =
-                known.filter(|explanation| explanation.title() != AnomalyKind::NoOrder.title()).cloned();
+            let known = known
+                .filter(|explanation| is_large || explanation.title() != AnomalyKind::NoOrder.title())
+                .cloned();
             known.or_else(|| explain_first_within(history, options, &verdict, budget))
         });
         let has_ids = parsed.notes.contains(&Note::UniqueIds);

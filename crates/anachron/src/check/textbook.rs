@@ -20,7 +20,9 @@ use anachron_vocabulary::{Key, Operation, Outcome, Reply, Step};
 
 use super::analysis::Deadline;
 use super::pipeline::Task;
-use super::{Checker, Error, Guarantee, History, Model, Report, Setting, Value, Verdict, VerdictKind};
+use super::{
+    Checker, Error, Guarantee, History, IsolationLevel, Model, Report, Setting, Value, Verdict, VerdictKind,
+};
 
 /// The size of the largest history that gets answers which the caller did not request.
 const MAX_OPERATIONS: usize = 1_000;
@@ -114,7 +116,32 @@ pub(super) fn missing_times(subject: &str) -> Error {
     ))
 }
 
+impl Task {
+    /// Decides a level for a history in textbook notation, whose values may repeat.
+    pub(super) fn textbook_answer(
+        &self,
+        guarantee: Guarantee,
+        verdict: &HistoryVerdict,
+    ) -> Option<GuaranteeResult> {
+        let level = guarantee.consistency_level().filter(|&level| !needs_real_time(level))?;
+        if self.parsed.format_name() != "textbook" {
+            return None;
+        }
+        let Self { parsed, options, deadline, .. } = self;
+        let question =
+            Question { history: &parsed.history, options, verdict, deadline, configurations: u64::MAX };
+        reads_from::try_all(question, level).ok()?.filter(|result| result.state != State::NotDefined)
+    }
+}
+
 impl Checker {
+    /// Returns the checker that a textbook means, if that differs: its `causal` is causal memory.
+    pub(super) fn in_textbook_terms(&self, parsed: &Parsed) -> Option<Self> {
+        let is_causal = self.guarantee?.isolation_level() == Some(IsolationLevel::CAUSAL);
+        (is_causal && parsed.format_name() == "textbook")
+            .then(|| self.clone().expect(Guarantee::from(Level::CausalMemory)))
+    }
+
     /// Returns the guarantee that a history without times must have.
     fn guarantee_without_times(&self) -> Guarantee {
         self.guarantee
@@ -198,7 +225,17 @@ impl Checker {
         checker.limits.time = self.limits.time.map(|time| time.saturating_sub(report.elapsed()));
         if let Some(mut registers) = registers {
             let guarantee = self.guarantee_without_times();
-            let checker = checker.expect(guarantee).model(Model::Register);
+            // For single operations, the causal consistency of transactions is causal convergence.
+            let is_causal = guarantee.isolation_level() == Some(IsolationLevel::CAUSAL);
+            if is_causal {
+                report.notes.push(format!(
+                    "for a recorded history without times, `causal` means causal convergence; for the textbooks' definition, pass {}",
+                    self.syntax.quote(Setting::Level, Guarantee::from(Level::CausalMemory).name())
+                ));
+            }
+            let checker = checker
+                .expect(if is_causal { Level::CausalConvergence.into() } else { guarantee })
+                .model(Model::Register);
             let other = checker.prepare_keys(&mut registers).and_then(|options| {
                 checker.check_without_times(registers, options, Vec::new(), MAX_CONFIGURATIONS)
             });

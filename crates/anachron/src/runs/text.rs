@@ -293,11 +293,7 @@ impl Report<'_> {
             } else {
                 paragraph(
                     "  ",
-                    &format!(
-                        "A campaign checks only the guarantee of {}: {}.",
-                        mode.name,
-                        mode.promise.label()
-                    ),
+                    &format!("The run needs only the guarantee of {}: {}.", mode.name, mode.promise.label()),
                     style,
                 )
             };

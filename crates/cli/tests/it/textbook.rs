@@ -65,6 +65,29 @@ fn recorded_reads_and_writes_are_answered_as_registers() {
     ] {
         check(TWO_ORDERS, &format!("--expect {level}")).assert_code(code);
     }
-    check(TWO_ORDERS, "--expect causal").assert_stderr_has("with `--model register`, it holds");
+    check(TWO_ORDERS, "--expect causal")
+        .assert_stdout_has("VIOLATED: causal convergence")
+        .assert_stderr_has("`--expect causal-memory`");
     assert_eq!(verdict(TWO_ORDERS)["model"], "transactions");
+}
+
+#[test]
+fn causal_means_causal_memory_on_a_whiteboard() {
+    let changes_mind = "P1: W(x)a\nP2: W(x)b\nP3: R(x)a R(x)b R(x)a";
+    check(changes_mind, "--expect causal").assert_code(1);
+    check(changes_mind, "--expect weak-causal").assert_code(0);
+    check("P1: W(x)a___R(x)b\nP2: W(x)b___R(x)a", "--expect causal").assert_code(0);
+}
+
+#[test]
+fn a_timed_whiteboard_may_repeat_values() {
+    check("P1: W(x)0 @0-1 W(x)1 @2-3\nP2: R(x)0 @4-5", "--expect pram").assert_code(0);
+    check("P1: W(x)0 @0-1 W(x)1 @2-3\nP2: R(x)1 @4-5 R(x)0 @6-7", "--expect pram").assert_code(1);
+}
+
+#[test]
+fn registers_may_start_as_false_or_none() {
+    check("P1: W(x)true R(y)false\nP2: W(y)true R(x)true", "").assert_code(0);
+    check("P1: W(x)true R(y)false\nP2: W(y)true R(x)false", "").assert_code(1);
+    check("P1: W(x)1\nP2: R(x)None R(x)1", "").assert_code(0);
 }

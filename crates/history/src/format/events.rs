@@ -37,6 +37,7 @@ use super::timestamp::TimeFormat;
 use super::verb::{ResultShape, Verb};
 use super::{ReadOptions, Reading};
 use crate::Names;
+use crate::names::is_same;
 
 /// A field of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -593,10 +594,4 @@ fn parse_name<'r>(node: &'r Node<'r>) -> ParseResult<Option<Cow<'r, str>>> {
         Data::Text(_) | Data::Integer(_) => Some(node.word()),
         _ => Some(key_name(&node.value()?).into()),
     })
-}
-
-/// Compares short names, for which calling `memcmp` costs more than the comparison.
-#[inline]
-fn is_same(a: &str, b: &str) -> bool {
-    a.len() == b.len() && a.bytes().zip(b.bytes()).all(|(a, b)| a == b)
 }

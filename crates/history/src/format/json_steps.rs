@@ -50,7 +50,11 @@ impl StepReader {
     pub(super) fn results(&mut self, json: &mut Json<'_>) -> ParseResult<Arc<[Value]>> {
         self.values.clear();
         json.elements("an array with one value per step", |json| {
-            self.values.push(json.nested_value(1)?);
+            // The reads of a large set are mostly integers, which cost less to read than to return as a result.
+            match json.short_integer() {
+                Some(number) => self.values.push(Value::Integer(number)),
+                None => self.values.push(json.nested_value(1)?),
+            }
             Ok(())
         })?;
         Ok(self.values.drain(..).collect())

@@ -98,7 +98,7 @@ impl<'a> Textbook<'a> {
         require_unambiguous_names(&entries)?;
         let initial = match declaration {
             Some(declaration) => Some(declaration.value_of_all(&entries)?),
-            None => starts_at_zero(&entries).then_some(Value::Integer(0)),
+            None => conventional_initial(&entries),
         };
         Ok(Self { entries, initial, order })
     }
@@ -179,16 +179,23 @@ impl<'a> Declaration<'a> {
     }
 }
 
-/// Returns whether the objects are registers that follow the convention of starting with 0, rather than with `NIL`.
-fn starts_at_zero(entries: &[Entry<'_>]) -> bool {
+/// Returns 0 or `false` if the objects are registers that follow the convention of starting with it, rather than with `NIL`.
+fn conventional_initial(entries: &[Entry<'_>]) -> Option<Value> {
     let calls = || entries.iter().map(|entry| &entry.call);
     let observed = || {
         let expected = calls().filter_map(|call| call.argument.as_ref()?.children().first());
-        calls().filter_map(|call| call.result.as_ref()).chain(expected)
+        calls()
+            .filter(|call| call.verb != Verb::CompareAndSet)
+            .filter_map(|call| call.result.as_ref())
+            .chain(expected)
     };
-    calls().all(|call| matches!(call.verb, Verb::Read | Verb::Write | Verb::CompareAndSet | Verb::GetAndSet))
-        && observed().any(|value| value.integer() == Some(0))
-        && !observed().any(Node::is_null)
+    let are_registers = calls()
+        .all(|call| matches!(call.verb, Verb::Read | Verb::Write | Verb::CompareAndSet | Verb::GetAndSet));
+    if !are_registers || observed().any(Node::is_null) {
+        return None;
+    }
+    let zero = observed().find(|value| value.integer() == Some(0));
+    zero.or_else(|| observed().find(|value| value.flag() == Some(false)))?.value().ok()
 }
 
 /// Rejects names that may or may not denote the same thing, because either guess could give a wrong verdict.

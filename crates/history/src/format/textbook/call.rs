@@ -151,7 +151,7 @@ impl<'a> Call<'a> {
             None if needs_boolean || returns_value(verb) => {
                 return Err(RawError::expected(at, format!("the result of `{verb}`"))
                     .found("none")
-                    .note("write results as in `R(x)1`, `q.deq():a` and `cas(x,0,1):true`, or in a response such as `A q:a`"));
+                    .note("write results as in `R(x)1`, `q.deq():a`, `s.read():{1,2}` and `cas(x,0,1):true`, or in a response such as `A q:a`"));
             }
             Some(value) if returns_nothing(verb) && value.flag() != Some(true) => {
                 return Err(RawError::expected(
