@@ -39,6 +39,8 @@ pub(crate) fn lint_changed_workspaces(root: &Path, counts: &mut Counts) -> Resul
     let is_changed = |workspace: &&str| {
         let mut git = Command::new("git");
         git.current_dir(root).args(["diff", "--quiet", LAST_RELEASE, "--", &format!("{workspace}/*.rs")]);
+        let nested = separate_workspaces().filter(|other| other.starts_with(&format!("{workspace}/")));
+        git.args(nested.map(|other| format!(":!{other}")));
         !succeeds(&mut git)
     };
     separate_workspaces().filter(is_changed).try_for_each(|workspace| lint(root, workspace, counts))
