@@ -49,8 +49,9 @@ pub enum Start {
     #[default]
     Initial,
     /// From the initial state, with the omitted operations taken into account. Each may take effect any number of times
-    /// between its call and its return, except that an increment of a counter keeps its outcome. Used for reads of
-    /// strings and counters, which depend on every earlier update.
+    /// between its call and its return, except that an increment of a counter keeps its outcome. So does an append,
+    /// if a read and one append are refuted by counting characters. Used for reads of strings and counters, which
+    /// depend on every earlier update.
     WithOthers,
     /// From any state, so that earlier operations are irrelevant. Used for counting arguments over an
     /// interval, out-of-order fencing tokens, stale values, lost appends and locks that were granted twice.

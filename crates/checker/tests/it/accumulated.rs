@@ -7,7 +7,7 @@ use anachron_checker::{
     naive, proof,
 };
 use anachron_history::History;
-use anachron_vocabulary::{Key, Value};
+use anachron_vocabulary::{Key, Operation, Value};
 use expect_test::expect;
 
 use crate::notation::check_and_verify;
@@ -107,6 +107,18 @@ fn appends_that_cannot_be_told_apart_are_counted() {
             let verdict = check_and_verify(&broken, &options);
             assert!(proof::verify(&correct, &options, &verdict.parts[0]).is_err());
         }
+    }
+}
+
+#[test]
+fn diverging_reads_are_named_although_the_string_is_overwritten_later() {
+    for (result, kind) in [("1,2", None), ("2,1", Some(AnomalyKind::AppendFork))] {
+        let text = format!(
+            "A: app x 1 @0-9; B: app x 2 @0-9; C: lr x 1,2 @10-11; C: lr x {result} @12-13; A: app x 3 @20-21"
+        );
+        let mut history = crate::notation::history(&text).expect("appends and reads");
+        history.records[4].operation = Operation::Delete;
+        assert_eq!(explain(&history, Model::KeyValue).map(|explanation| explanation.kind), kind);
     }
 }
 

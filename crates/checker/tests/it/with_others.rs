@@ -8,7 +8,7 @@ use anachron_checker::{
     CheckOptions, Counterexample, CounterexampleOperation, Model, OperationForm, Specification as _, Start,
 };
 use anachron_history::History;
-use anachron_vocabulary::Outcome;
+use anachron_vocabulary::{Operation, Outcome};
 
 /// Returns whether some linearization contains every operation in the bit set `required`, and any subset of the others.
 fn can_linearize(history: &History, options: &CheckOptions, required: u32) -> bool {
@@ -67,6 +67,13 @@ fn accepted_counterexamples_have_no_linearization() {
                 if rng.permille(500) {
                     operations.push(CounterexampleOperation { id, kept });
                     required |= u32::from(kept != OperationForm::AsUnknown) << id.index();
+                }
+            }
+            let is_append = |id| matches!(history.record(id).operation, Operation::Append(_));
+            if operations.len() == 2 && operations.iter().filter(|entry| is_append(entry.id)).count() == 1 {
+                // So does an append, if characters are counted.
+                for (id, record) in history.iter() {
+                    required |= u32::from(is_append(id) && record.returned().is_some()) << id.index();
                 }
             }
             let counterexample =

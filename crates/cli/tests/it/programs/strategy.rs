@@ -165,7 +165,7 @@ fn an_unsupported_operation_names_the_remedy() {
 fn an_option_of_the_replaced_strategy_is_ignored_with_a_warning() {
     let dir = directory();
     dir.write("raft.json", WORKLOAD.replace("abd", "raft"));
-    raft(&dir, "run raft.json --set strategy.options.pre_vote=false", "")
+    raft(&dir, "run raft.json --set strategy.options.pre_vote=false --set strategy.options.warm_up=4s", "")
         .assert_code(0)
         .assert_stderr_has("has no effect");
     raft(&dir, "run raft.json --set strategy.options.unknown=false", "").assert_code(2);
