@@ -77,7 +77,7 @@ use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Step, Val
 pub use self::renamed::{Held, Moment};
 pub use crate::renamed::proof::*;
 use crate::{CheckOptions, Model, SubhistoryVerdict, Verdict};
-pub(crate) use appends::{is_violation as lacks_overwrite, need_overwrite};
+pub(crate) use appends::{is_violation as is_append_violation, need_overwrite};
 pub use certificate::{Counterexample, CounterexampleOperation, Linearization, OperationForm, Start};
 pub(crate) use characters::{find_miscount, miscounted_characters};
 pub(crate) use commands::Relaxation;

@@ -17,7 +17,8 @@ use super::omitted::{MAX_LISTED, is_verified};
 use super::render::{Renderer, count_of, format_occurrences, list};
 use super::subject::{Subject, value_text};
 use crate::proof::{
-    MAX_EFFORT, ObjectRecords, SumWindow, find_miscount, lacks_overwrite, miscounted_characters, verify_sums,
+    MAX_EFFORT, ObjectRecords, SumWindow, find_miscount, is_append_violation, miscounted_characters,
+    verify_sums,
 };
 use crate::{CheckOptions, Counterexample, CounterexampleOperation, Model, OperationForm, Start};
 
@@ -72,7 +73,7 @@ pub(super) fn explain_diverging_reads(
     let later = value_text(subject.observed_value(second)?);
     let records = ObjectRecords::for_key(subject.history(), subject.key());
     let are_reads = [first, second].iter().all(|&id| subject.record(id).operation == Operation::Read);
-    if !are_reads || !lacks_overwrite(&records, &CheckOptions::new(subject.model()), operations) {
+    if !are_reads || !is_append_violation(&records, &CheckOptions::new(subject.model()), operations) {
         return None;
     }
     let renderer = Renderer::numbered(subject, &[first, second]);
@@ -283,7 +284,8 @@ fn describe_appends(renderer: &Renderer<'_>, ids: &[OperationId]) -> Option<Argu
     })
 }
 
-/// Describes a read with too many or too few copies of a character, unless a single append is known to be duplicated.
+/// Describes a read with too many or too few copies of a character. A weakened append is known to be the duplicate, and is left to
+/// the detectors, which name it.
 fn describe_miscount(
     renderer: &Renderer<'_>,
     operations: &[CounterexampleOperation],
@@ -311,12 +313,12 @@ fn describe_miscount(
             ),
         )
     } else {
-        let is_complete = |last| {
-            miscounted_characters(&records, subject.initial(), subject.record(last))
-                .is_some_and(|wrong| wrong.is_empty())
-        };
+        let catches_up = last_read_before_overwrite(subject)
+            .filter(|&last| subject.precedes(read, last))
+            .and_then(|last| miscounted_characters(&records, subject.initial(), subject.record(last)))
+            .is_some_and(|wrong| wrong.is_empty());
         (
-            subject.missed_append(read, is_complete),
+            if catches_up { AnomalyKind::StaleRead } else { AnomalyKind::LostAppend },
             format!("{} too few", copies.min - copies.read),
             format!(
                 "had returned before {label} started, it contains {quoted} at least {}",
@@ -335,4 +337,17 @@ fn describe_miscount(
             renderer.label(append)
         ),
     })
+}
+
+fn last_read_before_overwrite(subject: &Subject<'_>) -> Option<OperationId> {
+    let overwrites = subject
+        .non_failed()
+        .filter(|&id| !matches!(subject.record(id).operation, Operation::Read | Operation::Append(_)));
+    let first = overwrites.min_by_key(|&id| subject.record(id).call);
+    let reads = subject
+        .non_failed()
+        .filter(|&id| subject.record(id).operation == Operation::Read && subject.is_ok(id));
+    reads
+        .filter(|&id| first.is_none_or(|first| subject.precedes(id, first)))
+        .max_by_key(|&id| subject.record(id).call)
 }

@@ -273,7 +273,7 @@ pub(crate) fn find_for_one_element(
         );
         let candidate = projection.find_counterexample(budget);
         // The verifier rejects evidence that was not minimized. But the elements of a multiset are independent, so a
-        // projection's violation is that of the object.
+        // projection's violation is that of the object. `earliest` builds the certificate later.
         if candidate.is_some()
             && !budget.minimize
             && subhistory.model == Model::Multiset

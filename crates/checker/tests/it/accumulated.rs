@@ -112,12 +112,13 @@ fn appends_that_cannot_be_told_apart_are_counted() {
 
 #[test]
 fn diverging_reads_are_named_although_the_string_is_overwritten_later() {
-    for (result, kind) in [("1,2", None), ("2,1", Some(AnomalyKind::AppendFork))] {
+    for (result, kind) in [("1,2,1,2", None), ("2,1,2,1", Some(AnomalyKind::AppendFork))] {
         let text = format!(
-            "A: app x 1 @0-9; B: app x 2 @0-9; C: lr x 1,2 @10-11; C: lr x {result} @12-13; A: app x 3 @20-21"
+            "A: app x 1 @0-9; B: app x 2 @0-9; E: app x 1 @0-9; F: app x 2 @0-9; \
+             D: lr x 1,2,1,2 @10-13; C: lr x {result} @12-13; A: app x 3 @20-21"
         );
         let mut history = crate::notation::history(&text).expect("appends and reads");
-        history.records[4].operation = Operation::Delete;
+        history.records[6].operation = Operation::Delete;
         assert_eq!(explain(&history, Model::KeyValue).map(|explanation| explanation.kind), kind);
     }
 }

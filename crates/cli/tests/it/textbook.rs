@@ -90,4 +90,7 @@ fn registers_may_start_as_false_or_none() {
     check("P1: W(x)true R(y)false\nP2: W(y)true R(x)true", "").assert_code(0);
     check("P1: W(x)true R(y)false\nP2: W(y)true R(x)false", "").assert_code(1);
     check("P1: W(x)1\nP2: R(x)None R(x)1", "").assert_code(0);
+    check("P1: W(x)none\nP2: R(x)0 R(x)none", "").assert_code(0);
+    check("P1: W(f)true W(turn)1 R(g)false\nP2: R(turn)0", "").assert_code(0);
+    check("P1: W(f)true W(turn)1\nP2: R(turn)0 R(turn)1 R(f)false", "").assert_code(1);
 }

@@ -24,7 +24,7 @@ use crate::strategy::{Preserve, draw_options};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
 pub(super) use given::Given;
 
-/// The version of `--chaos`. It increases, as does the number in [`NAME`], whenever a release gives a seed another scenario.
+/// The version of `--chaos`. It increases, as does the number in `NAME`, whenever a release gives a seed another scenario.
 pub const CHAOS_VERSION: u32 = 1;
 
 /// The name of the generator in IDs and saved campaigns.

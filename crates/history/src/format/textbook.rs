@@ -96,6 +96,7 @@ impl<'a> Textbook<'a> {
             return Err(error.found("none").note(processes::INTERVAL_HINT));
         }
         require_unambiguous_names(&entries)?;
+        let entries = if declaration.is_none() { with_conventional_values(entries) } else { entries };
         let initial = match declaration {
             Some(declaration) => Some(declaration.value_of_all(&entries)?),
             None => conventional_initial(&entries),
@@ -177,6 +178,28 @@ impl<'a> Declaration<'a> {
             _ => self.value.value(),
         }
     }
+}
+
+/// Reads a result of `None` as `NIL` unless it is also an argument, and flags as 0 and 1 if other registers start with 0.
+fn with_conventional_values(mut entries: Vec<Entry<'_>>) -> Vec<Entry<'_>> {
+    let is_none = |value: &Node<'_>| value.text().is_some_and(|text| text.eq_ignore_ascii_case("none"));
+    let calls = || entries.iter().map(|entry| &entry.call);
+    let results = || calls().filter_map(|call| call.result.as_ref());
+    let mut arguments = calls().filter_map(|call| call.argument.as_ref());
+    let stores_none = arguments.any(|value| is_none(value) || value.children().iter().any(is_none));
+    let mixes_flags = calls().all(|call| matches!(call.verb, Verb::Read | Verb::Write))
+        && results().any(|value| value.integer() == Some(0))
+        && results().any(|value| value.flag() == Some(false));
+    for value in
+        entries.iter_mut().flat_map(|entry| entry.call.argument.iter_mut().chain(&mut entry.call.result))
+    {
+        match value.flag() {
+            Some(flag) if mixes_flags => value.data = Data::Integer(flag.into()),
+            None if is_none(value) && !stores_none => value.data = Data::Null,
+            _ => {}
+        }
+    }
+    entries
 }
 
 /// Returns 0 or `false` if the objects are registers that follow the convention of starting with it, rather than with `NIL`.

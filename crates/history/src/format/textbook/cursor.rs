@@ -120,7 +120,7 @@ impl<'a> Cursor<'a> {
         let rest = self.rest();
         let length = rest.find(|c: char| !c.is_alphanumeric() && !"_'′".contains(c)).unwrap_or(rest.len());
         // Several underscores draw a timeline.
-        let length = rest[..length].find("__").unwrap_or(length);
+        let length = rest[..length].find("___").unwrap_or(length);
         rest.starts_with(char::is_alphanumeric).then(|| self.take(length))
     }
 
@@ -173,7 +173,7 @@ impl<'a> Cursor<'a> {
         }
         self.number().or_else(|| {
             Some(match self.word()? {
-                word if word.is(&["nil", "null", "none", "EmptyException"]) => Node::new(at, Data::Null),
+                word if word.is(&["nil", "null", "EmptyException"]) => Node::new(at, Data::Null),
                 word if word.is(&["true", "false"]) => Node::new(at, Data::Bool(word.is(&["true"]))),
                 word => word.to_node(),
             })
