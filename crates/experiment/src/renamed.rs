@@ -545,6 +545,30 @@ impl crate::metrics::Metrics {
     }
 }
 
+impl crate::metrics::Selection {
+    #[deprecated(since = "0.1.0", note = "use `compute`")]
+    #[doc(hidden)]
+    pub fn measure(
+        &self,
+        experiment: &crate::Experiment,
+        result: &crate::RunResult,
+        details: Option<&anachron_watch::metrics::TraceDetails>,
+    ) -> crate::metrics::Metrics {
+        self.compute(experiment, result, details.cloned(), &false.into())
+    }
+
+    #[deprecated(since = "0.1.0", note = "use `compute`")]
+    #[doc(hidden)]
+    pub fn measure_again(
+        &self,
+        experiment: &crate::Experiment,
+        result: &crate::RunResult,
+        interrupted: &std::sync::atomic::AtomicBool,
+    ) -> crate::metrics::Metrics {
+        self.compute(experiment, result, None, interrupted)
+    }
+}
+
 impl crate::metrics::CustomMetric {
     #[deprecated(since = "0.1.0", note = "renamed to `default_statistic`")]
     #[doc(hidden)]

@@ -211,7 +211,7 @@ impl Figure {
         let mut sums = Sums::default();
         let measure = |experiment: &Experiment, result: &crate::RunResult| {
             on_run();
-            selection.measure(experiment, result, None, &AtomicBool::new(false))
+            selection.compute(experiment, result, None, &AtomicBool::new(false))
         };
         sweep_together(
             &[&experiment],

@@ -97,7 +97,7 @@ pub fn sums_of_run(
     interrupted: &AtomicBool,
 ) -> Sums {
     let mut sums = Sums::default();
-    sums.add(&Selection::with_context(experiment, selected).measure(experiment, run, None, interrupted));
+    sums.add(&Selection::with_context(experiment, selected).compute(experiment, run, None, interrupted));
     sums
 }
 

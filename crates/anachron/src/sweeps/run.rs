@@ -341,7 +341,7 @@ impl Sweep {
                     Outcome::from_assessment(seed, outcome.fingerprint, &assessment);
                 outcome = Outcome { decision, kind, core, ..outcome };
             }
-            let metrics = selections[row].measure(experiment, &result, Some(details), interrupted);
+            let metrics = selections[row].compute(experiment, &result, Some(details), interrupted);
             // Measuring may simulate the seed again, which an interrupt cuts short.
             if !names.is_empty() && interrupted.load(Ordering::Relaxed) {
                 return None;

@@ -193,7 +193,7 @@ impl Metrics {
             let metrics = docs.map(|doc| doc.name).chain(experiment.own.iter().map(|custom| &*custom.name));
             names.extend(metrics.map(|metric| format!("{prefix}{metric}")));
         }
-        Selection::all(experiment).with(experiment, &names).measure(
+        Selection::all(experiment).with(experiment, &names).compute(
             experiment,
             result,
             None,
@@ -207,6 +207,6 @@ impl Metrics {
     /// The seed is simulated again for metrics over events, and to follow requests that the end of the run has cut off. To compare
     /// `available` between experiments, give their scenarios the same `measurement.max_wait`.
     pub fn from_run(experiment: &Experiment, result: &RunResult) -> Self {
-        Selection::all(experiment).measure(experiment, result, None, &AtomicBool::new(false))
+        Selection::all(experiment).compute(experiment, result, None, &AtomicBool::new(false))
     }
 }

@@ -146,7 +146,7 @@ impl Selection {
 
     /// Computes the metrics of a run, and simulates it again if they need more than the result and `details` hold.
     /// They may be wrong if `interrupted` has been set.
-    pub fn measure(
+    pub fn compute(
         &self,
         experiment: &Experiment,
         result: &RunResult,
