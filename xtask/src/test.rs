@@ -83,13 +83,8 @@ const SLOW_IDLE_STEPS: &[Step] = &[
     },
     Step { name: "workflows", hint: "fix the files in .github/workflows", run: check_workflows },
     Step {
-        name: "default features",
-        hint: "code that is not behind a feature must not use an item that is",
-        run: |root, counts| compatibility::check_features(root, &["default"], counts),
-    },
-    Step {
         name: "released programs",
-        hint: "the programs in xtask/released-programs must work unchanged",
+        hint: "the programs in xtask/released-programs must work unchanged, with the library's default features",
         run: compatibility::run_released_programs,
     },
     Step {
