@@ -31,7 +31,7 @@ const MAX_RETRIES: usize = 20;
 /// If a counterexample has more than [`MAX_RETRIES`] updates, only this many of the last ones are tested as possible
 /// retries, because each test checks the entire history again.
 const LATEST_UPDATES: usize = 4;
-/// None of them is tested if the verdict needed more than this many configurations per operation.
+/// No retry is tested if the verdict needed more than this many configurations per operation, counting at least 1,000.
 const COSTLY_SEARCH: u64 = 30;
 
 /// The settings that the caller left at their defaults.
@@ -231,6 +231,9 @@ impl Hints<'_> {
     /// violation when duplicated with the same call and return times.
     fn retries(&self) -> Option<String> {
         self.checks.remaining()?;
+        if self.verdict.configurations() > COSTLY_SEARCH * self.history.records.len().max(1_000) as u64 {
+            return None;
+        }
         let mut history = Cow::Borrowed(self.history);
         let mut verdict = Cow::Borrowed(self.verdict);
         let mut retried: Vec<OperationId> = Vec::new();
@@ -240,9 +243,6 @@ impl Hints<'_> {
                 counterexample.operations.iter().map(|operation| operation.id).collect();
             updates.retain(|&id| is_blind_update(history.record(id)) && !retried.contains(&id));
             if updates.len() > MAX_RETRIES {
-                if verdict.configurations() > COSTLY_SEARCH * history.records.len() as u64 {
-                    return None;
-                }
                 updates.drain(..updates.len() - LATEST_UPDATES);
             }
             let found = updates.into_iter().find_map(|id| {

@@ -74,7 +74,14 @@ impl Clocks {
         for &node in order {
             effort.poll((1 + predecessors.get(node).len()) * (1 + width / 16))?;
             clock.fill(0);
-            for earlier in predecessors.get(node) {
+            // Pruning adds ever tighter edges, so the last ones usually imply the others.
+            for earlier in predecessors.get(node).iter().rev() {
+                if let Some(&(chain, position)) = chains.locations.get(earlier.node as usize)
+                    && columns.contains(&chain)
+                    && clock[(chain - columns.start) as usize] >= position
+                {
+                    continue;
+                }
                 let other = &entries[earlier.node as usize * width..][..width];
                 clock
                     .iter_mut()

@@ -92,8 +92,16 @@ impl Events<'_, '_> {
             let runs = writers.by_chain(version.key, 0..chains.count);
             effort.spend(runs.len() * (1 + readers.len()))?;
             let origin = self.overwrite_event(source);
+            let (origin_chain, origin_position) = chains.locate(origin);
+            let origin_clock = clocks.get(origin);
             for (chain, run) in runs {
-                let first = run.partition_point(|writer| !reaches(origin, self.commit(writer.transaction)));
+                // The writers up to this position precede the origin, so their own clocks need not be fetched.
+                let ancestors = origin_clock[chain as usize];
+                let first = run.partition_point(|writer| {
+                    writer.position <= ancestors
+                        || clocks.get(self.commit(writer.transaction))[origin_chain as usize]
+                            < origin_position
+                });
                 if let Some(later) =
                     run[first..].iter().map(|writer| writer.transaction).find(|&writer| writer != source)
                 {
@@ -105,6 +113,9 @@ impl Events<'_, '_> {
                 }
                 for &reader in readers {
                     let last = clocks.get(self.start(reader))[chain as usize];
+                    if last <= ancestors {
+                        continue;
+                    }
                     let before = &run[..run.partition_point(|writer| writer.position <= last)];
                     let earlier =
                         before.iter().rev().map(|other| other.transaction).find(|&other| other != reader);
