@@ -45,6 +45,7 @@ pub use names::{closest, did_you_mean, name_after_file, related};
 #[doc(hidden)]
 pub use number::Number;
 pub(crate) use program::{PROGRAM_STRATEGY, ProgramInfo};
+pub(crate) use shell::split_quoted;
 pub use shell::{quote, quote_path};
 pub use source::{Source, ensure_memory, strategy_warning};
 

@@ -39,7 +39,7 @@ const COMMANDS: [&str; 30] = [
     "sweep reading.json --variant lease --seeds 0..4 --out all.jsonl --plot all.svg",
     "sweep reading.json --variant lease --seeds 0..4 --resume all.jsonl",
     "sweep reading.json --variant lease --seeds 0..3 --out all.jsonl --replace",
-    "sweep reading.json --variant lease --seeds 0..4 --every-run --out all.csv",
+    "sweep reading.json --variant lease --seeds 0..4 --every-run --out runs.csv",
     "sweep reading.json --variant lease --seeds 0..4 --shard 1/2 --out shard-1.jsonl",
     "sweep reading.json --variant lease --seeds 0..4 --shard 2/2 --out shard-2.jsonl",
     "merge shard-1.jsonl shard-2.jsonl --out merged.jsonl",

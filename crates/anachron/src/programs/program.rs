@@ -96,6 +96,7 @@ impl Program {
         }
         env::split_paths(&env::var_os("PATH")?)
             .map(|directory| directory.join(&self.name))
+            .flat_map(|file| [file.with_added_extension(env::consts::EXE_EXTENSION), file])
             .find(|file| file.is_file())
     }
 

@@ -6,14 +6,21 @@ use std::path::Path;
 use anachron_history::shell;
 use anachron_report::Style;
 
+use crate::artefact::command::split_words;
+
 /// Quotes a word for a POSIX shell or, on Windows, for cmd and PowerShell, unless `SHELL` is set, as it is in Git Bash. The
 /// result has no control characters, so it is safe to display.
 pub fn quote(word: &OsStr, style: Style) -> String {
-    if cfg!(windows) && std::env::var_os("SHELL").is_none() {
-        quote_windows(word)
-    } else {
-        shell::quote(word, style.ascii)
-    }
+    if has_windows_shell() { quote_windows(word) } else { shell::quote(word, style.ascii) }
+}
+
+fn has_windows_shell() -> bool {
+    cfg!(windows) && std::env::var_os("SHELL").is_none()
+}
+
+/// Splits words that [`quote`] has quoted.
+pub(crate) fn split_quoted(text: &str) -> Option<Vec<String>> {
+    if has_windows_shell() { Some(split_windows(text.trim_start())) } else { split_words(text).ok() }
 }
 
 /// Like [`quote`], but adds `./` if the path would look like an option.
@@ -40,6 +47,29 @@ fn quote_windows(word: &OsStr) -> String {
     format!("\"{}\"", parts.collect::<Vec<_>>().join("\"\""))
 }
 
+/// Splits words that [`quote_windows`] has quoted.
+fn split_windows(text: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    let mut characters = text.chars().peekable();
+    while characters.peek().is_some() {
+        let is_quoted = characters.next_if_eq(&'"').is_some();
+        let mut word = String::new();
+        while let Some(character) = characters.next_if(|&next| is_quoted || next != ' ') {
+            if character == '"' {
+                let backslashes = word.len() - word.trim_end_matches('\\').len();
+                word.truncate(word.len() - backslashes / 2);
+                if characters.next_if_eq(&'"').is_none() {
+                    break;
+                }
+            }
+            word.push(character);
+        }
+        characters.next_if_eq(&' ');
+        words.push(word);
+    }
+    words
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -58,6 +88,7 @@ mod tests {
             ("", r#""""#),
         ] {
             assert_eq!(quote_windows(word.as_ref()), quoted);
+            assert_eq!(split_windows(&format!("{quoted} a {quoted}")), [word, "a", word]);
         }
         assert!(!quote_windows("a\nb\u{1b}".as_ref()).contains(char::is_control));
     }

@@ -7,8 +7,7 @@ use anachron_report::Style;
 use serde::{Deserialize, Serialize};
 
 use super::Row;
-use crate::artefact::command::split_words;
-use crate::scenarios::{Flags, Source, quote};
+use crate::scenarios::{Flags, Source, quote, split_quoted};
 
 /// The options that a replay may have, besides the [`Flags`] that set one field. A sweep file may be untrusted, so
 /// it must not be able to suggest one that runs a program or writes a file.
@@ -77,7 +76,7 @@ fn path_argument(path: &Path) -> Option<String> {
 }
 
 fn unquote(text: &str) -> Option<Vec<String>> {
-    split_words(text).ok().filter(|words| join(words, Style::default()) == text.trim_start())
+    split_quoted(text).filter(|words| join(words, Style::default()) == text.trim_start())
 }
 
 fn join(words: &[String], style: Style) -> String {

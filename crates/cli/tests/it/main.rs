@@ -44,6 +44,7 @@ mod memory_limits;
 mod models;
 #[cfg(target_os = "linux")]
 mod nearby;
+#[cfg(target_os = "linux")]
 mod output_files;
 #[cfg(target_os = "linux")]
 mod persistence;
