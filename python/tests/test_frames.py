@@ -3,6 +3,7 @@
 import gc
 import json
 import math
+import os
 import random
 from collections.abc import Callable
 from datetime import datetime, timezone
@@ -64,7 +65,12 @@ def check_file(file: Path, rows: list[dict[str, Any]]) -> tuple[str, str | None]
 
 @pytest.mark.filterwarnings("ignore::FutureWarning")
 @pytest.mark.parametrize("builder", FRAME_BUILDERS)
-@settings(max_examples=60, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
+@settings(
+    max_examples=60 if os.environ.get("ANACHRON_ALL_CASES") else 20,
+    deadline=None,
+    derandomize=True,
+    suppress_health_check=list(HealthCheck),
+)
 @given(rows=histories(VALUES))
 def test_frame_matches_jsonl_or_is_rejected(
     tmp_path_factory: pytest.TempPathFactory, builder: str, rows: list[dict[str, Any]]

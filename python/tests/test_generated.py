@@ -75,6 +75,7 @@ def test_commands_agree_and_safe_modes_pass(tmp_path, engine):
     assert counts["violations"] >= ROUNDS, counts
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_removing_what_is_idle_leaves_the_history_unchanged(tmp_path, engine):
     counts = Counter()

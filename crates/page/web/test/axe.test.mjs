@@ -35,7 +35,9 @@ const singleRunKind = (name) => /^(stories|frames).(?!index)/.exec(name)?.[1];
  */
 function configurations(name, index) {
   const kind = singleRunKind(name);
-  if (kind === undefined) return WIDTHS.map((width) => ({ width, schemes: ["light", "dark"] }));
+  // A page overflows on a phone first.
+  const widths = process.env.ANACHRON_ALL_CASES === undefined ? WIDTHS.slice(1) : WIDTHS;
+  if (kind === undefined) return widths.map((width) => ({ width, schemes: ["light", "dark"] }));
   const offset = kind === "frames" ? 1 : 0;
   return [{ width: WIDTHS[(index + offset) % 2], schemes: [["light", "dark"][((index >> 1) + offset) % 2]] }];
 }
