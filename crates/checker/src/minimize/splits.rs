@@ -1,7 +1,7 @@
 //! Finds an invented, duplicated, lost or late append in a long string, by splitting one read into its appends.
 //!
 //! The other minimizers keep every append that the read contains. `proof/splits.rs` needs only those that are at fault. If
-//! the appends cannot be told apart, `proof/characters.rs` counts them instead.
+//! the appends are indistinguishable, `proof/characters.rs` counts them instead.
 
 use anachron_history::Timestamp;
 use anachron_sorted::SortedMap;

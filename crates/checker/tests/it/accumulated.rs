@@ -93,7 +93,7 @@ fn a_lost_append_is_found_although_a_later_one_contains_it() {
 }
 
 #[test]
-fn appends_that_cannot_be_told_apart_are_counted() {
+fn indistinguishable_appends_are_counted() {
     let options = CheckOptions::new(Model::KeyValue);
     let store = Store { values: 3, ..Store::new(Model::KeyValue, 600, 2) };
     for seed in 0..cases(30) {

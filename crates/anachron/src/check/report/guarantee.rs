@@ -20,7 +20,7 @@ impl Report {
         let task = &self.task;
         if self.verdict() != Verdict::Violation
             || task.checker.guarantee == Some(Guarantee::EVENTUAL)
-            // Waiting would not cure these, although Jepsen's definition overlooks some of them.
+            // A delay cannot explain these, although Jepsen's definition overlooks some of them.
             || matches!(self.anomaly(), Some(AnomalyKind::Phantom | AnomalyKind::DeliveredTwice))
             || self.lacks_times()
             || task.deadline.has_passed()
