@@ -190,8 +190,8 @@ pub(crate) enum Command {
     ///
     /// Runs real servers, such as etcd, Redis or PostgreSQL, and their clients on simulated hosts in virtual time, and checks
     /// the history. A seed replays on the same machine and in the same environment, unless the run reaches its CPU limit.
-    /// The cluster file contains shell commands, so run
-    /// only files that you trust. See docs/guides/simulate-a-cluster.md for a complete example.
+    /// The cluster file contains shell commands, so run only files that you trust.
+    /// See docs/guides/simulate-a-cluster.md for a complete example.
     #[command(after_help = cluster::HELP)]
     Cluster(Box<ClusterArgs>),
     /// Grade a node program with a test suite
