@@ -72,3 +72,16 @@ fn a_mode_without_a_successful_operation_does_not_pass() {
     let campaign = format!("campaign raft-log --seeds {}", empty["seed"]);
     anachron(&campaign).run().assert_code(5).assert_stdout_has("No operation succeeded in raft-log");
 }
+
+#[test]
+fn the_command_in_a_report_of_mutants_writes_that_report() {
+    // The default `--max-seeds` would find this bug.
+    let bug = "abd-async-write-back";
+    let dir = TestDir::new();
+    dir.anachron(&format!("mutants {bug} --seeds 2 --max-seeds 3 --report first.md")).run().assert_code(0);
+    let report = dir.read("first.md");
+    assert!(report.contains("**0 of 1 bugs**"), "{report}");
+    let command = report.split('`').find(|text| text.starts_with("anachron mutants")).unwrap();
+    dir.anachron(&format!("{} {bug}", command.strip_prefix("anachron ").unwrap())).run().assert_code(0);
+    assert_eq!(dir.read("FILE"), report);
+}
