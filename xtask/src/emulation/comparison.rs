@@ -24,7 +24,7 @@ const INPUTS: [(&str, &str); 7] = [
 ];
 
 /// The commands that must give the same results everywhere. Later ones read the files of earlier ones.
-const COMMANDS: [&str; 30] = [
+const COMMANDS: [&str; 29] = [
     "run lost-acked-write-on-failover --report run.html --history history.jsonl --trace trace.jsonl",
     "run lost-acked-write-on-failover --variant raft",
     "run utf-16.json",
@@ -51,7 +51,6 @@ const COMMANDS: [&str; 30] = [
     "catalogue mine.json",
     "completions powershell",
     "man --dir man",
-    "help run",
     "run missing.json",
     "sweep reading.json --out missing/all.jsonl",
     "new mine",
@@ -127,6 +126,7 @@ impl<'a> Comparison<'a> {
         }
         let result = self.compare_files();
         self.record("files", result);
+        self.expect("help run", 0, "--expect-run");
         self.expect("cluster cluster.toml", 2, "Linux");
         for (line, node, text) in [
             ("test -w lin-kv --nodes 3 --time-limit 8 --rate 5 --live", "raft_node", "✓ LINEARIZABLE"),
