@@ -74,7 +74,7 @@ fn a_mode_without_a_successful_operation_does_not_pass() {
 }
 
 #[test]
-fn the_command_in_a_report_of_mutants_writes_that_report() {
+fn the_command_in_a_report_of_mutants_keeps_the_seed_limit() {
     // The default `--max-seeds` would find this bug.
     let bug = "abd-async-write-back";
     let dir = TestDir::new();
