@@ -74,7 +74,7 @@ fn regenerate_long_reports(root: &Path, _: &mut Counts) -> Result<(), String> {
     let anachron = binary::find_or_build_optimized(root)?;
     for arguments in [
         "reproduce --report reports/reproductions.md",
-        "mutants --seeds 100 --max-seeds 8000 --cases scenarios/weakenings --report reports/injected-bugs.md",
+        "mutants --seeds 100 --max-seeds 8000 --report reports/injected-bugs.md",
         "campaign --seeds 0..10_000 --report reports/strategy-campaign.md",
     ] {
         run_command(Command::new(&anachron).current_dir(root).args(arguments.split(' ')))?;
