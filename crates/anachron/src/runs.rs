@@ -33,11 +33,13 @@ mod script;
 mod shrink;
 mod text;
 
+use std::cell::OnceCell;
 use std::sync::atomic::AtomicBool;
 
+use anachron_experiment::assess::{Judge, Recording, Variants};
 use anachron_experiment::shrink::{Settings, Shrinker};
 use anachron_experiment::watch::INVARIANTS;
-use anachron_experiment::{Ending, Experiment};
+use anachron_experiment::{Ending, Experiment, RunResult};
 use anachron_scenario::{Scenario, Variant};
 use anachron_trace::{MAX_EVENTS, TraceLimits};
 use anachron_vocabulary::{CaptionSegment, OperationFact, Placeholder};
@@ -164,12 +166,24 @@ impl<'a> Runner<'a> {
     pub fn run(self, interrupt: &'a AtomicBool) -> Result<Report<'a>, Error> {
         let deadline = Deadline::start(self.limits, interrupt);
         let limits = deadline.verdict_limits(self.all_levels);
-        let (result, trace, coverage) =
-            self.experiment.run_accounted_with_trace(self.seed, limits, self.trace_limits(), interrupt);
-        if result.run.ending == Ending::Interrupted {
-            return Err(Error::Interrupted { operations: result.run.history.records.len() });
+        // The explanation and the later checks share what the simulation has left of the time limit.
+        let remaining = OnceCell::new();
+        let explain = |experiment: &Experiment, result: &RunResult| {
+            remaining.get_or_init(|| deadline.after_simulation()).explain_run(experiment, result)
+        };
+        let prepare = &|scenario: &_, variant: &_| self.source.prepare(scenario, variant);
+        let judge = Judge {
+            recording: Recording::Trace(self.trace_limits()),
+            variants: Some(Variants { scenario: &self.source.scenario, own: self.variant, prepare }),
+            explain: Some(&explain),
+            ..Judge::new(&self.experiment, limits, interrupt)
+        };
+        let run = judge.run(&self.experiment, self.seed);
+        if run.result.run.ending == Ending::Interrupted {
+            return Err(Error::Interrupted { operations: run.result.run.history.records.len() });
         }
-        let mut report = Report::new(self, result, trace, coverage, deadline.after_simulation(), interrupt);
+        let deadline = remaining.into_inner().expect("a whole run is explained");
+        let mut report = Report::new(self, run, deadline, interrupt);
         report.trace_failure();
         Ok(report)
     }

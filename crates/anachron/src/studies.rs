@@ -42,6 +42,8 @@ pub use anachron_experiment::explore::{Clocks as ClockModel, Settings as Explore
 pub use anachron_experiment::find_anomaly;
 pub use anachron_experiment::matrix::SEEDS as MATRIX_SEEDS;
 pub use anachron_experiment::mutants::Mutant;
+#[doc(hidden)]
+pub use campaign::PlannedCampaign;
 pub use campaign::{CampaignOptions, CampaignResults};
 pub use catalogue::{CatalogueResults, Selection, UnmetExpectation};
 pub use explore::Exploration;
@@ -269,7 +271,9 @@ impl Evaluator<'_> {
         let hint = match self.strategies.iter().find(|entry| entry.name == name) {
             Some(entry) => {
                 let modes = names(std::slice::from_ref(entry)).join(", ");
-                format!("\nhint: `{name}` is a strategy; choose from its modes: {modes}")
+                format!(
+                    "\nhint: `{name}` is a strategy; choose from its modes: {modes}\nhint: or add `--chaos` to a campaign, which draws its options"
+                )
             }
             None => did_you_mean(name, &names(self.strategies)),
         };

@@ -28,25 +28,33 @@
 //! A complete sweep file has the same bytes regardless of the number of threads, shards and interrupts. A crash loses about a
 //! second of work. Memory use does not grow with the number of seeds.
 
+mod build_id;
 mod chaos;
 mod compare;
+mod criterion;
 mod error;
 mod examples;
 mod file;
+mod fixed;
 mod header;
 mod identity;
 mod merge;
 pub mod metrics;
+mod modes;
 mod options;
+mod plan;
 mod plot;
 mod provenance;
 mod records;
 mod replay;
 mod report;
 mod results;
+mod rows;
 mod run;
 mod saved;
+mod selection;
 mod tally;
+mod warnings;
 
 pub use anachron_experiment::check::Limits;
 #[cfg(feature = "clusters")]
@@ -57,8 +65,13 @@ pub use anachron_page::grid;
 pub use anachron_report::plot::Axis;
 pub use compare::Comparison;
 pub(crate) use compare::released_comparison_modes;
+#[doc(hidden)]
+pub use criterion::Criterion;
 pub use error::{Error, MergeProblem, Mismatch};
 pub use merge::Merge;
+#[doc(hidden)]
+pub use modes::ModeSettings;
+pub(crate) use modes::{FALLBACKS, ModeRun, stored_counts};
 pub use options::{Options, Parameter, Shard, StopAt, Storage};
 pub use plot::{ImageFile, PlotFiles, PlotStyle};
 pub(crate) use provenance::FileHashes;
@@ -68,11 +81,18 @@ pub(crate) use provenance::hash_file;
 pub(crate) use provenance::is_script;
 pub use provenance::{HOST_SIMULATION, RunIdentity};
 pub use records::RunRecord;
+#[doc(hidden)]
+pub use replay::Recorded;
 pub use results::{Results, Row};
+#[doc(hidden)]
+pub use rows::SmallCase;
 #[cfg(feature = "clusters")]
 pub(crate) use run::Repeat;
 pub use run::Sweep;
+#[cfg(any(feature = "programs", feature = "clusters"))]
 pub(crate) use saved::{Programs, Repeatability};
 pub(crate) use tally::Entry;
 #[cfg(feature = "clusters")]
 pub(crate) use tally::SavedCase;
+#[doc(hidden)]
+pub use warnings::Warning;

@@ -53,8 +53,9 @@ pub(crate) use run::{OverrideArgs, RunArgs};
 pub(crate) use serve::ServeArgs;
 pub(crate) use shrink::{ArtefactArgs, MutantsArgs, ReproduceArgs, ShrinkArgs};
 pub(crate) use site::SiteArgs;
-pub(crate) use sweep::{CompareArgs, MergeArgs, SweepArgs};
+pub(crate) use sweep::{CompareArgs, MergeArgs, PlotArgs, SweepArgs};
 pub(crate) use test::{Concurrency, TestArgs};
+pub(crate) use values::VariedParameter;
 pub(crate) use values::{Expected, Initial, parse_expected};
 use values::{parse_size, parse_threads, parse_time};
 
@@ -230,7 +231,7 @@ pub(crate) enum Command {
     /// cost of stronger consistency.
     #[command(after_help = sweep::COMPARE_HELP)]
     Compare(CompareArgs),
-    /// Combine the output files of several sweeps
+    /// Combine, select from or plot the files of sweeps
     ///
     /// The files must either be shards of one sweep (see `anachron sweep --shard`) or cover consecutive seed ranges. The result
     /// is identical to the output of a single sweep over all the seeds.

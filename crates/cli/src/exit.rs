@@ -6,9 +6,10 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anachron::studies::Severity;
-use anachron::sweeps::Results;
+use anachron::sweeps::{Criterion, Results, Row};
 use anachron_report::{Style, text};
 
+use crate::commands::sweep::note_warnings;
 use crate::output::note;
 
 /// An exit code. Scripts rely on the numbers, so they never change.
@@ -45,7 +46,7 @@ pub(crate) enum Context {
     CompleteShard,
     /// A shard that ran out of time.
     PartialShard,
-    /// Two runs of a cluster's seed differed.
+    /// Two runs of a seed differed.
     Nondeterministic,
     /// The client of a cluster broke.
     BrokenTest,
@@ -65,17 +66,20 @@ const EXCEPTIONS: [(Context, &[Severity], Exit); 5] = {
     ]
 };
 
+const STRICT: &str = "`--strict` requires a result without warnings";
+
 impl Context {
     /// Returns the context of a shard.
-    pub(crate) fn shard(is_complete: bool) -> Self {
+    fn shard(is_complete: bool) -> Self {
         if is_complete { Self::CompleteShard } else { Self::PartialShard }
     }
 
     /// Returns the contexts of a search that has ended.
-    pub(crate) fn of_search(results: &Results) -> [Option<Self>; 2] {
+    pub(crate) fn of_search(results: &Results) -> [Option<Self>; 3] {
         [
             results.is_shard().then(|| Self::shard(results.is_complete())),
             results.nondeterministic_seed().map(|_| Self::Nondeterministic),
+            (results.criterion() == Criterion::Guarantees).then_some(Self::Campaign),
         ]
     }
 }
@@ -101,20 +105,15 @@ impl Exit {
         if self != Self::Success || !is_strict || is_exercised {
             return self;
         }
-        let message = "`--strict` requires a result without warnings";
-        CliError::Message(Self::Empty, message.to_owned())
+        CliError::Message(Self::Empty, STRICT.to_owned())
             .with_hint("fix each warning, or accept it in a scenario with `\"allow_idle\": {\"NAME\": \"the reason\"}`")
             .report()
     }
 
     /// Like [`strict`](Self::strict), for a sweep that may have been loaded from files.
     pub(crate) fn strict_sweep(self, is_strict: bool, results: &Results) -> Self {
-        let lacks_account = results.rows().any(|row| row.coverage().runs() < row.summary().seeds);
-        if self == Self::Success && is_strict && lacks_account {
-            let message = "`--strict` needs to know what each run exercised, which campaigns and earlier releases do not record";
-            return CliError::Message(Self::Empty, message.to_owned())
-                .with_hint("run the sweep again, with `--replace`")
-                .report();
+        if self == Self::Success && is_strict && note_warnings(results, Row::strict_warnings) {
+            return CliError::Message(Self::Empty, STRICT.to_owned()).report();
         }
         self.strict(is_strict, results.is_fully_exercised())
     }

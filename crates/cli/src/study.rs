@@ -102,6 +102,13 @@ pub(crate) fn save_scenario(path: &Path, scenario: &Scenario) -> Result<(), CliE
     save(Some(OutputTarget::open(path, &[])?), || json)
 }
 
+/// Like [`save_scenario`], and says so.
+pub(crate) fn save_case(path: &Path, scenario: &Scenario) -> Result<(), CliError> {
+    save_scenario(path, scenario)?;
+    note(&format!("Wrote {}", display_path(path)));
+    Ok(())
+}
+
 /// Returns the error that ends an interrupted study before it writes its report.
 pub(crate) fn interrupted_error() -> CliError {
     CliError::Message(

@@ -1,15 +1,17 @@
 //! Defines what it means for a run to fail, whether it ran a strategy, a node program or a cluster.
 //!
 //! ```text
-//! run ─▶ every check ─▶ Assessment ─┬▶ severity ─▶ status, exit code
-//!                                   ├▶ cause ─▶ groups of failures
-//!                                   └▶ symptoms ─▶ what shrinking preserves
+//! seed ─▶ Judge ─▶ Assessment ─┬▶ Policy ─▶ severity ─▶ status, exit code
+//!                              ├▶ cause ─▶ groups of failures
+//!                              └▶ symptoms ─▶ what shrinking preserves
 //! ```
 //!
 //! This module is shared between Anachron's crates, and is not a stable interface.
 
 pub(crate) mod convergence;
 mod driver;
+mod judge;
+mod policy;
 mod promised;
 mod simulation;
 
@@ -18,11 +20,14 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_history::History;
 use anachron_sim::{PANIC_INVARIANT, Panic};
 use anachron_vocabulary::{OperationId, VirtualTime};
+use serde::{Deserialize, Serialize};
 
 use crate::run_failure::RunFailure;
 use crate::watch::{InvariantViolation, invariant_title};
 
-pub use driver::{Retry, SeedSearch, Subject, judge};
+pub use driver::{Retry, SeedSearch, Subject, assess_with_retry};
+pub use judge::{Explain, Judge, Judged, Observed, Recording, Variants};
+pub use policy::{Policy, UNANSWERED};
 pub use promised::Promised;
 pub use simulation::{Checked, Requirements};
 
@@ -60,7 +65,8 @@ pub enum Kind {
 }
 
 /// The overall result of one or more runs. Later variants take precedence.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Severity {
     /// There is no finding.
     #[default]

@@ -41,12 +41,13 @@ pub use warnings::CoverageWarning;
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Coverage {
     runs: u64,
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "SortedMap::is_empty")]
+    #[serde(serialize_with = "write_map", deserialize_with = "read_map")]
     pub(crate) states: SortedMap<&'static str, u64>,
     /// The numbers of calls and of successes, by operation name.
     #[serde(serialize_with = "write_map", deserialize_with = "read_map")]
     operations: SortedMap<&'static str, [u64; 2]>,
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "is_zero")]
     max_keys: usize,
     subjects: Arc<[Subject]>,
     /// One entry per subject.
@@ -183,6 +184,11 @@ impl Coverage {
     fn entries(&self) -> impl Iterator<Item = (&Subject, &Counts)> {
         self.subjects.iter().zip(&self.counts)
     }
+}
+
+#[allow(clippy::trivially_copy_pass_by_ref)] // serde requires this signature
+fn is_zero(number: &usize) -> bool {
+    *number == 0
 }
 
 fn add_pair(sum: &mut [u64; 2], counts: [u64; 2]) {

@@ -14,7 +14,7 @@ use anachron_vocabulary::{Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use anachron_watch::RunObserver;
 use anachron_watch::metrics::{MetricsCollector, TraceDetails};
 
-use crate::assess::convergence;
+use crate::assess::{Observed, convergence};
 use crate::campaign::CoverageObserver;
 use crate::check::{Limits, check_history};
 use crate::coverage::{ActivityObserver, Checklist, Coverage};
@@ -374,8 +374,8 @@ impl Experiment {
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> (RunResult, Coverage) {
-        let (result, coverage, _) = self.run_detailed(seed, limits, interrupted);
-        (result, coverage)
+        let (result, observed) = self.run_observed(seed, limits, false, interrupted);
+        (result, observed.account)
     }
 
     /// Runs the strategy in `environment` without checking it, and returns what the trace shows for metrics.
@@ -391,17 +391,19 @@ impl Experiment {
         (run, metrics, details)
     }
 
-    pub(crate) fn run_detailed(
+    pub(crate) fn run_observed(
         &self,
         seed: u64,
         limits: Limits,
+        counts_states: bool,
         interrupted: &AtomicBool,
-    ) -> (RunResult, Coverage, TraceDetails) {
+    ) -> (RunResult, Observed) {
         let needs_events = self.measurement.keeps_events && self.own.iter().any(|metric| metric.of_events);
         let trace_limits =
             needs_events.then_some(TraceLimits { events: MAX_EVENTS, bytes: usize::MAX, in_words: false });
-        let (result, trace, coverage, details) = self.run_recorded(seed, limits, trace_limits, interrupted);
-        (RunResult { events: trace.events, ..result }, coverage, details)
+        let (result, mut observed) =
+            self.run_recorded(seed, limits, trace_limits, counts_states, interrupted);
+        (RunResult { events: std::mem::take(&mut observed.trace.events), ..result }, observed)
     }
 
     /// Gives a saved account of this experiment's runs the scenario's current labels and `allow_idle`.
@@ -430,8 +432,7 @@ impl Experiment {
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> (RunResult, Coverage) {
-        let mut observer =
-            CoverageObserver::new(InvariantMonitor::with_names(self.nodes.clone()), environment.nodes);
+        let mut observer = self.states_observer(environment);
         let run = self.strategy.run_until(environment, &mut observer, &AtomicBool::new(false));
         let coverage = observer.finish(&run);
         let violations = observer.monitor.into_violations(self.keeps_commits);
@@ -452,8 +453,8 @@ impl Experiment {
         interrupted: &AtomicBool,
     ) -> (RunResult, Vec<Event>) {
         let trace_limits = TraceLimits { events: MAX_EVENTS, bytes: usize::MAX, in_words: true };
-        let (result, trace, ..) = self.run_recorded(seed, limits, Some(trace_limits), interrupted);
-        (result, trace.events)
+        let (result, observed) = self.run_recorded(seed, limits, Some(trace_limits), false, interrupted);
+        (result, observed.trace.events)
     }
 
     /// Like [`run`](Self::run), but also returns a trace that is bounded by `trace_limits`.
@@ -481,7 +482,8 @@ impl Experiment {
         trace_limits: TraceLimits,
         interrupted: &AtomicBool,
     ) -> (RunResult, Trace, Coverage) {
-        let (result, trace, coverage, _) = self.run_recorded(seed, limits, Some(trace_limits), interrupted);
+        let (result, Observed { trace, account: coverage, .. }) =
+            self.run_recorded(seed, limits, Some(trace_limits), false, interrupted);
         let Some((_, until)) = trace.part else { return (result, trace, coverage) };
         let history = &result.run.history;
         let relevant = match self.explain(&result) {
@@ -540,22 +542,30 @@ impl Experiment {
         seed: u64,
         limits: Limits,
         trace_limits: Option<TraceLimits>,
+        counts_states: bool,
         interrupted: &AtomicBool,
-    ) -> (RunResult, Trace, Coverage, TraceDetails) {
+    ) -> (RunResult, Observed) {
         let (environment, random) = self.environment_with_origins(seed);
         let inner = self.observer(trace_limits.map(BoundedRecorder::new), environment.duration);
-        let mut observer = ActivityObserver { inner, activity: Activity::default() };
+        let states = counts_states.then(|| self.states_observer(&environment));
+        let mut observer = ActivityObserver { inner, activity: Activity::default(), states };
         let run = self.strategy.run_until(&environment, &mut observer, interrupted);
-        let ActivityObserver { inner: observer, activity } = observer;
+        let ActivityObserver { inner: observer, activity, states } = observer;
+        let states = states.map(|mut states| states.finish(&run)).unwrap_or_default();
         let violations = observer.watch.into_violations(self.keeps_commits);
         let trace_bytes = observer.chronicle.as_ref().map_or(0, BoundedRecorder::bytes);
         let limits = Limits { memory: limits.memory.saturating_sub(trace_bytes), ..limits };
         let result = self.check_run(seed, run, violations, limits, interrupted);
         let trace = observer.chronicle.map(BoundedRecorder::into_trace).unwrap_or_default();
-        let coverage = self.checklist.account(&result, activity, &random);
+        let account = self.checklist.account(&result, activity, &random);
         let (collected, details) =
             observer.meter.finish_workload(workload_end(&result.run.history, self.world.duration));
-        (RunResult { seen: collected, ..result }, trace, coverage, details)
+        let observed = Observed { account, states, trace, details: Some(details), ..Observed::default() };
+        (RunResult { seen: collected, ..result }, observed)
+    }
+
+    fn states_observer(&self, environment: &Environment) -> CoverageObserver {
+        CoverageObserver::new(InvariantMonitor::with_names(self.nodes.clone()), environment.nodes)
     }
 
     fn observer(&self, recorder: Option<BoundedRecorder>, duration: VirtualDuration) -> RunObserver {

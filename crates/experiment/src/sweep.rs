@@ -9,18 +9,16 @@ mod in_order;
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::ops::{ControlFlow, Range};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
-use anachron_sim::Ending;
 use anachron_trace::Fingerprint;
-use anachron_watch::metrics::TraceDetails;
 
-use crate::assess::{Assessment, Checked, Kind, SeedSearch, Severity};
+use crate::assess::{Assessment, Judge, Judged, Kind, SeedSearch, Severity};
 use crate::check::Limits;
 use crate::run_failure::RunFailure;
-use crate::{Coverage, Experiment, RunResult};
+use crate::{Experiment, RunResult};
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::sweep::*;
@@ -53,6 +51,25 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    /// Summarizes a run. The verdict refers to linearizability.
+    #[doc(hidden)]
+    pub fn of_run(Judged { result, anomaly, .. }: &Judged) -> Self {
+        let violation = result.verdict().first_violation(&result.run.history);
+        let final_state = result.run.rest.as_ref();
+        Self {
+            seed: result.seed,
+            fingerprint: result.run.fingerprint,
+            decision: result.verdict_kind(),
+            kind: *anomaly,
+            core: violation.map_or(0, |(_, counterexample)| counterexample.operations.len()),
+            converged: final_state.and_then(anachron_sim::FinalState::convergence),
+            progressed: final_state.map(|final_state| final_state.progressed),
+            cut_off: result.run.step_limit_reached,
+            observes_nothing: result.run.history.is_vacuous(),
+            troubles: result.failures().to_vec(),
+        }
+    }
+
     /// Summarizes the assessment of a run. The verdict refers to the consistency model that the run had to satisfy.
     #[doc(hidden)]
     pub fn from_assessment(seed: u64, fingerprint: Fingerprint, assessment: &Assessment) -> Self {
@@ -290,48 +307,10 @@ pub fn sweep_together<M: Send>(
 ) {
     let per_thread_limits = Limits { threads, ..limits }.per_thread();
     let work = |row: usize, seed| {
-        let (outcome, result, ..) = run_seed(experiments[row], seed, per_thread_limits, interrupted)?;
-        Some((outcome, measure(experiments[row], &result)))
+        let experiment = experiments[row];
+        let run = Judge::new(experiment, per_thread_limits, interrupted).run_to_end(experiment, seed)?;
+        Some((Outcome::of_run(&run), measure(experiment, &run.result)))
     };
     SeedSearch { seeds, rows: experiments.len(), time: None, threads, is_slow: false, interrupted }
         .run(&work, &mut |outcomes| on_seed(&outcomes));
-}
-
-/// Runs and assesses one seed of a sweep. Returns `None` if an interrupt may have affected the result.
-#[doc(hidden)]
-pub fn run_seed(
-    experiment: &Experiment,
-    seed: u64,
-    limits: Limits,
-    interrupted: &AtomicBool,
-) -> Option<(Outcome, RunResult, Assessment, Coverage, TraceDetails)> {
-    let (result, coverage, details) = experiment.run_detailed(seed, limits, interrupted);
-    if result.run.ending == Ending::Interrupted {
-        return None;
-    }
-    let (checked, assessment) = experiment.assess(result, experiment.requirements, limits, interrupted);
-    let is_doubtful =
-        checked.result.verdict_kind() == VerdictKind::Undecided || experiment.requirements.is_some();
-    (!is_doubtful || !interrupted.load(Ordering::Relaxed))
-        .then(|| (summarize(&checked), checked.result, assessment, coverage, details))
-}
-
-/// Summarizes the result of a run.
-#[doc(hidden)]
-pub fn summarize(Checked { result, anomaly, .. }: &Checked) -> Outcome {
-    let violation = result.verdict().first_violation(&result.run.history);
-    let counterexample_size = violation.map_or(0, |(_, counterexample)| counterexample.operations.len());
-    let final_state = result.run.rest.as_ref();
-    Outcome {
-        seed: result.seed,
-        fingerprint: result.run.fingerprint,
-        decision: result.verdict_kind(),
-        kind: *anomaly,
-        core: counterexample_size,
-        converged: final_state.and_then(anachron_sim::FinalState::convergence),
-        progressed: final_state.map(|final_state| final_state.progressed),
-        cut_off: result.run.step_limit_reached,
-        observes_nothing: result.run.history.is_vacuous(),
-        troubles: result.failures().to_vec(),
-    }
 }

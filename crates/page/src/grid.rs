@@ -72,6 +72,8 @@ pub struct Subject {
     pub arguments: String,
     /// The fields that the user has named, if each seed draws the others.
     pub chaos: Option<Vec<String>>,
+    /// The generator that draws the whole scenario, if the variant is a mode of a campaign.
+    pub generator: Option<&'static str>,
     /// The command that replays a seed.
     pub replay: Option<ReplayTemplate>,
     /// What else a replay needs.

@@ -74,6 +74,7 @@ enum Request {
         #[serde(flatten)]
         run: RunParams,
         named: Vec<String>,
+        generator: Option<String>,
     },
 }
 
@@ -145,7 +146,9 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
         }
         Request::Fork(params) => playground::fork(&PreparedRun::new(&params)?)?,
         Request::Play(params) => playground::play(&PreparedRun::new(&params)?, limits())?,
-        Request::Draw { run, named } => grid::draw(&PreparedRun::new(&run)?, named)?,
+        Request::Draw { run, named, generator } => {
+            grid::draw(&PreparedRun::new(&run)?, named, generator.as_deref())?
+        }
         Request::Check(params) => CheckedHistory::new(&params)?.view(params.origin.as_deref()),
         Request::CheckVerdict(params) => CheckedHistory::new(&params)?.verdict(),
         Request::Order(OrderParams { subject: Subject::Run(params), order }) => {

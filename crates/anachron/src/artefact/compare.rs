@@ -59,7 +59,11 @@ impl Differences {
             {
                 continue;
             }
-            if !artefact.is_from_this_release() && has_same_results(name, is_stdout, run.subcommand, intact) {
+            // A sweep file names its build, and one release can have several.
+            let is_sweep_file = intact.is_some_and(|(old, _)| old.starts_with(r#"{"v":1,"kind":"header","#));
+            if (is_sweep_file || !artefact.is_from_this_release())
+                && has_same_results(name, is_stdout, run.subcommand, intact)
+            {
                 differences.reformatted.push(name.clone());
             } else {
                 let location = texts.and_then(|(old, new)| first_difference(old, new));

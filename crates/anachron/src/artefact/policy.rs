@@ -50,7 +50,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
         &[
             (Value, EXPERIMENT),
             (Scenario, "SCENARIO"),
-            (Output, "--plot --out --resume --report"),
+            (Output, "--plot --out --resume --report --junit --cases"),
             (Value, "--seeds --variant --vary --set --against --inject-bug --metric --define --expect"),
             (Value, "--until-violation --fail-fast --replace --every-run --shard --label --axis --title"),
             (Value, "--seed --seed-count --keep-going"),
@@ -71,7 +71,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
         &[
             (Input, "FILE --scenario"),
             (Output, "--out --plot --junit"),
-            (Value, "--replace --label --axis --title --strict --versus --metric"),
+            (Value, "--replace --label --axis --title --strict --versus --metric --variant --against"),
         ],
     ),
     (
@@ -89,7 +89,8 @@ const COMMANDS: [(&str, Arguments); 11] = [
     (
         "campaign",
         &[
-            (Output, "--cases --report --out --resume"),
+            (Output, "--cases --report --out --resume --junit --plot"),
+            (Value, "--strict --variant --vary --label --axis --title --versus"),
             (Value, EXPERIMENT),
             (Scenario, "MODE"),
             (Value, "--all --inject-bug --seeds --generator --chaos --set"),

@@ -18,7 +18,7 @@ use anachron_scenario::Scenario;
 use serde_json::{Deserializer, Value as Json};
 
 /// JSON fields that hold prose, describe the checker's work, or depend on the release.
-const IGNORED_FIELDS: [&str; 15] = [
+const IGNORED_FIELDS: [&str; 16] = [
     "title",
     "theme",
     "story",
@@ -29,6 +29,7 @@ const IGNORED_FIELDS: [&str; 15] = [
     "said",
     "text",
     "version",
+    "build",
     "metric_version",
     "checksum",
     "check_ms",

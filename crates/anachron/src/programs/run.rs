@@ -8,7 +8,7 @@ use std::time::Instant;
 use anachron_checker::explain::{AnomalyKind, Explanation, Subject, explain_within};
 use anachron_checker::{Budget, CheckOptions, HistoryVerdict};
 use anachron_experiment::Experiment;
-use anachron_experiment::assess::{self, Assessment, judge};
+use anachron_experiment::assess::{self, Assessment, assess_with_retry};
 use anachron_experiment::check::check_history as check_linearizability;
 use anachron_experiment::run_failure::{RunFailure, unexpected_failures};
 use anachron_experiment::watch::InvariantViolation;
@@ -156,7 +156,8 @@ impl<'a> TestRun<'a> {
             run.verdict =
                 Verdict::Inconclusive("the nodes were too slow for the final reads to be checked".to_owned());
         }
-        let (mut run, assessment) = judge(&Generated { test, generator, interrupt, without_backlog }, run)?;
+        let (mut run, assessment) =
+            assess_with_retry(&Generated { test, generator, interrupt, without_backlog }, run)?;
         if !run.shared_state.is_aborted() {
             run.unsent_operations = scheduled.saturating_sub(run.history().records.len());
         }

@@ -87,7 +87,7 @@ impl Test {
     #[doc(hidden)]
     pub fn search<'a>(
         &'a self,
-        sweep: Sweep,
+        mut sweep: Sweep,
         interrupt: &'a AtomicBool,
         on_run: &(dyn Fn(&TestRun<'a>) + Sync),
     ) -> Result<(Results, Option<TestRun<'a>>), SearchError> {
@@ -113,9 +113,9 @@ impl Test {
             on_run(&run);
             let mut kept = lock();
             *kept = kept.take().into_iter().chain([run]).min_by_key(rank);
-            Some((entry, ()))
+            Some(entry)
         };
-        let results = sweep.drive(true, interrupt, &work, |_, _| ControlFlow::Continue(()))?;
+        let results = sweep.drive(interrupt, &work, &mut |_| ControlFlow::Continue(()))?;
         if interrupt.load(Ordering::Relaxed) && !results.is_complete() {
             return Ok((results, None));
         }

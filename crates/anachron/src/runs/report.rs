@@ -4,14 +4,14 @@ use std::io::{self, Write};
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
-use anachron_experiment::assess::{Assessment, Checked, Expectation, Finding, Severity};
-use anachron_experiment::run_failure::{RunFailure, Unanswered};
-use anachron_experiment::{Coverage, Experiment, RunResult};
+use anachron_experiment::assess::{Assessment, Expectation, Judged, Policy, Severity};
+use anachron_experiment::run_failure::Unanswered;
+use anachron_experiment::{Coverage, Experiment};
 use anachron_history::write_json_lines;
 use anachron_page::{ScenarioRun, node_names};
 use anachron_report::{Cause, NodeName, ReportInput, jsonl};
 use anachron_scenario::{Claims, ExpectedVerdict, Variant};
-use anachron_trace::{NoopObserver, Trace};
+use anachron_trace::NoopObserver;
 use anachron_vocabulary::VirtualTime;
 
 use super::nearby::Neighbourhood;
@@ -88,39 +88,20 @@ pub struct Report<'a> {
 impl<'a> Report<'a> {
     pub(super) fn new(
         runner: Runner<'a>,
-        result: RunResult,
-        trace: Trace,
-        coverage: Coverage,
+        Judged { result, assessment, explanation, unanswered, observed, .. }: Judged,
         deadline: Deadline<'a>,
         interrupt: &'a AtomicBool,
     ) -> Self {
-        let (source, history) = (runner.source, &result.run.history);
+        let (source, trace) = (runner.source, observed.trace);
         let mut variant = runner.variant.clone();
         // A node program has no expected verdict, so a violation must not be described as unexpected.
         if Source::has_default_expectation(&variant) && result.verdict_kind() == VerdictKind::NotLinearizable
         {
             variant.expect.verdict = ExpectedVerdict::NotLinearizable;
         }
-        let explanation = deadline.explain_run(&runner.experiment, &result);
-        let (experiment, limits) = (&runner.experiment, deadline.verdict_limits(runner.all_levels));
-        let unanswered = if experiment.requirements.is_none()
-            && result.verdict_kind() == VerdictKind::Linearizable
-            && !history.is_vacuous()
-        {
-            let prepare = &|scenario: &_, variant: &_| source.prepare(scenario, variant);
-            Unanswered::find_with(prepare, &source.scenario, &variant, history)
-        } else {
-            Unanswered::default()
-        };
-        let anomaly = explanation.as_ref().map(|explanation| explanation.kind);
-        let (Checked { result, .. }, mut assessment) =
-            experiment.assess_explained(result, anomaly, experiment.requirements, limits, interrupt);
-        assessment.extend(
-            (!unanswered.is_told).then(|| Finding::from(&RunFailure::Unanswered(unanswered.clone()))),
-        );
         Self {
             assessment,
-            coverage,
+            coverage: observed.account,
             nodes: node_names(&source.scenario.cluster),
             run: Run { trial: result, events: trace.events, explanation },
             traced_interval: trace.part,
@@ -164,16 +145,17 @@ impl<'a> Report<'a> {
     /// Returns the overall result for a history that should be linearizable. A scenario of the full generator, or a shrunk
     /// failure of any campaign, needs to satisfy only the guarantee of its mode.
     pub fn status(&self) -> Status {
-        if self.experiment().requirements.is_some_and(|requirements| !requirements.rejects_weak_histories) {
-            return Status::new(self.assessment.severity());
-        }
-        self.status_expecting(VerdictKind::Linearizable, None)
+        self.status_under(Policy::RUN)
     }
 
     /// Returns the overall result for a history that should have this verdict and, if given, this anomaly.
     pub fn status_expecting(&self, verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> Status {
-        let (expectation, run) = (Expectation { verdict, anomaly }, (&self.run.trial, self.anomaly()));
-        Status::new(self.assessment.severity_expecting(expectation, run, self.experiment()))
+        self.status_under(Policy::RUN.expecting(Some(Expectation { verdict, anomaly })))
+    }
+
+    fn status_under(&self, policy: Policy) -> Status {
+        let requirements = self.experiment().requirements;
+        Status::new(policy.severity_of(&self.assessment, &self.run.trial, self.anomaly(), requirements))
     }
 
     /// Returns the kind of anomaly, if the history is not linearizable.

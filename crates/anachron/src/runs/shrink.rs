@@ -3,6 +3,7 @@
 use std::num::NonZeroUsize;
 use std::sync::atomic::AtomicBool;
 
+use anachron_experiment::assess::{Judge, UNANSWERED, Variants};
 use anachron_experiment::shrink::{Constraints, declare_results};
 use anachron_page::{ScenarioRun, node_names};
 use anachron_report::{Cause, Style};
@@ -101,6 +102,24 @@ impl Runner<'_> {
             change = Some(text);
         }
         Ok(Reduction { shrunk, change })
+    }
+
+    /// Describes the run's failure if it only has one that shrinking cannot keep.
+    #[doc(hidden)]
+    pub fn obstacle_to_shrinking(&self, interrupt: &AtomicBool) -> Option<String> {
+        let Scenario { variants, .. } = &self.source.scenario;
+        if variants.len() == 1 && self.variant.expect.available.is_empty() {
+            return None;
+        }
+        let prepare = &|scenario: &_, variant: &_| self.source.prepare(scenario, variant);
+        let judge = Judge {
+            variants: Some(Variants { scenario: &self.source.scenario, own: self.variant, prepare }),
+            ..Judge::new(&self.experiment, self.limits, interrupt)
+        };
+        match judge.run_to_end(&self.experiment, self.seed)?.assessment.findings() {
+            [finding] if finding.rule == UNANSWERED => Some(finding.text.clone()),
+            _ => None,
+        }
     }
 
     /// Returns the cause of a run's violation, unless it clearly differs from a `wanted` one.

@@ -4,7 +4,7 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use anachron_experiment::assess::{Requirements, SeedSearch};
+use anachron_experiment::assess::{Judge, Requirements, SeedSearch};
 use anachron_experiment::campaign::{Case, Generator, Runner, SeedReport, is_case_id, scenarios};
 use anachron_experiment::check::Limits;
 use anachron_experiment::strategy::mode::Convergence;
@@ -233,10 +233,12 @@ impl Campaign {
         let (interrupted, first, limits) = (&AtomicBool::new(false), seeds.start, self.limits.per_thread());
         let run = |_, seed| {
             let case = plan.runner.case(seed);
-            let mut report =
-                SeedReport::new(&case.experiment, self.requirements(plan, &case), seed, limits, interrupted);
-            report.check_determinism(&case.experiment, seed - first, interrupted);
-            Some(report)
+            let judge = Judge {
+                requirements: Some(self.requirements(plan, &case)),
+                determinism_index: Some(seed - first),
+                ..Judge::new(&case.experiment, limits, interrupted)
+            };
+            Some(SeedReport::judged_by(judge, &case.experiment, seed))
         };
         let mut findings = Findings::default();
         let search = SeedSearch {

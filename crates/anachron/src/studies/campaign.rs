@@ -4,23 +4,18 @@ mod render;
 mod retries;
 
 use std::ops::{ControlFlow, Range};
-use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anachron_experiment::assess::{Kind, Severity};
-use anachron_experiment::campaign::{Cause, Coverage, Generator, Runner, SeedReport, SeedResult, Tally};
-use anachron_experiment::shrink::{Settings, ShrinkError, Shrunk, Size};
+use anachron_experiment::campaign::{Cause, Coverage, Generator, Runner, SeedResult, Tally};
+use anachron_experiment::shrink::{ShrinkError, Size};
 use anachron_experiment::strategy::{Mode, StrategyEntry};
 use anachron_scenario::Model;
-use anachron_trace::Fingerprint;
 
 use super::{Error, Evaluator, Event, Status, StrategyMode, is_custom};
 use crate::scenarios::PROGRAM_STRATEGY;
-use crate::sweeps::{self, Entry, FileHashes, Programs, Repeatability, Row, Sweep};
+use crate::sweeps::{self, FALLBACKS, ModeRun, ModeSettings, Results, Row, SmallCase, Sweep, stored_counts};
 use render::RunRecord;
-
-/// The name under which a sweep counts the seeds whose generated scenario the strategy rejected.
-const FALLBACKS: &str = "fallbacks";
 
 /// The settings of [`Evaluator::campaign_with`]. Start from [`CampaignOptions::default`] and assign to its fields.
 #[derive(Clone, Debug)]
@@ -49,7 +44,17 @@ pub struct CampaignResults {
     modes: Vec<ModeResult>,
     options: CampaignOptions,
     is_complete: bool,
-    is_complete_shard: Option<bool>,
+    /// The results of the sweep, unless there was no seed or no mode.
+    totals: Option<Results>,
+}
+
+/// A campaign that is ready to run.
+#[doc(hidden)]
+pub struct PlannedCampaign {
+    /// The sweep, with a row for each mode.
+    pub sweep: Sweep,
+    modes: Vec<StrategyMode>,
+    search: sweeps::Options,
 }
 
 struct ModeResult {
@@ -64,7 +69,7 @@ struct ModeResult {
     fallbacks: u64,
     /// See [`Findings::untested_models`](crate::strategy::Findings::untested_models).
     untested_models: Vec<Model>,
-    /// The number of seeds that were loaded from a file. The coverage, the anomalies and the digest omit them.
+    /// The number of seeds that were loaded from a file. The anomalies and the digest omit them.
     resumed: u64,
     /// The remedy for violations that occur only if clients retry.
     retry_hint: Option<String>,
@@ -81,7 +86,7 @@ struct FailureGroup {
     scenario: String,
     /// The command that replays the first run.
     replay: String,
-    shrunk: Option<Shrunk>,
+    shrunk: Option<SmallCase>,
 }
 
 impl Evaluator<'_> {
@@ -128,113 +133,129 @@ impl Evaluator<'_> {
         options: &CampaignOptions,
         search: &sweeps::Options,
     ) -> Result<CampaignResults, Error> {
-        let bug = options.bug.as_deref();
-        let bugs = |entry: &StrategyEntry| entry.injectable_bugs().into_iter().map(|bug| bug.name);
-        let has_bug = |(entry, _): &&StrategyMode| bug.is_none_or(|bug| bugs(entry).any(|name| name == bug));
-        let modes: Vec<StrategyMode> = modes.iter().filter(has_bug).copied().collect();
-        if let Some(bug) = bug.filter(|_| modes.is_empty()) {
-            let available = self.strategies.iter().flat_map(bugs).filter(|&name| name != bug).collect();
-            return Err(Error::UnknownBug { name: bug.to_owned(), available });
+        if modes.is_empty() && options.bug.is_none() || search.seeds.as_ref().is_some_and(Range::is_empty) {
+            let modes = self.modes_with_bug(modes, options)?;
+            let modes = modes.iter().map(|(_, mode)| ModeResult::new(mode, options.generator)).collect();
+            return Ok(CampaignResults { modes, options: options.clone(), is_complete: true, totals: None });
         }
-        let mut results = CampaignResults {
-            modes: Vec::new(),
-            options: options.clone(),
-            is_complete: true,
-            is_complete_shard: None,
-        };
-        if search.seeds.as_ref().is_some_and(Range::is_empty) {
-            results.modes.extend(modes.iter().map(|(_, mode)| ModeResult::new(mode, options.generator)));
-            return Ok(results);
-        }
+        self.run_campaign(self.plan_campaign(modes, options, search)?, options)
+    }
+
+    /// Plans the sweep of [`campaign_search`](Self::campaign_search), so that the caller can open further outputs.
+    ///
+    /// # Errors
+    /// See [`campaign_search`](Self::campaign_search).
+    #[doc(hidden)]
+    pub fn plan_campaign(
+        &self,
+        modes: &[StrategyMode],
+        options: &CampaignOptions,
+        search: &sweeps::Options,
+    ) -> Result<PlannedCampaign, Error> {
+        let modes = self.modes_with_bug(modes, options)?;
+        let settings = ModeSettings { generator: options.generator, bug: options.bug.as_deref() };
+        let search = sweeps::Options { limits: self.limits, ..search.clone() };
+        let sweep = Sweep::of_modes(self, &modes, settings, &search).map_err(sweep_error)?;
+        Ok(PlannedCampaign { sweep, modes, search })
+    }
+
+    /// Runs a planned campaign.
+    ///
+    /// # Errors
+    /// See [`campaign_search`](Self::campaign_search).
+    #[doc(hidden)]
+    pub fn run_campaign(
+        &self,
+        plan: PlannedCampaign,
+        options: &CampaignOptions,
+    ) -> Result<CampaignResults, Error> {
+        let PlannedCampaign { mut sweep, modes, search } = plan;
+        sweep.warnings().iter().for_each(|warning| self.emit(Event::Warning(warning)));
+
         // A file records each seed for all modes at once. Without one, the modes take turns, so that they get equal time.
-        let batches = modes.chunks(if search.storage.path().is_some() { modes.len().max(1) } else { 1 });
+        let batch_size = if sweep.is_saved() { modes.len() } else { 1 };
         let mut remaining_time = search.time;
-        for (remaining, batch) in (1..=u32::try_from(batches.len()).unwrap_or(u32::MAX)).rev().zip(batches) {
-            let runners = batch.iter().map(|(entry, mode)| {
-                Runner::new(entry, mode, bug, options.generator)
-                    .map_err(|error| Error::UnsupportedMode { mode: mode.name, reason: error.message() })
-            });
-            let runners = runners.collect::<Result<Vec<_>, _>>()?;
-            let (start, time) = (Instant::now(), remaining_time.map(|time| time / remaining));
-            let search = sweeps::Options { time, limits: self.limits, ..search.clone() };
-            let (totals, tested) = self.test_modes(batch, &runners, options, &search)?;
+        let mut tested = Vec::new();
+        while tested.len() < modes.len() {
+            let rows = tested.len()..tested.len() + batch_size;
+            let turns = u32::try_from((modes.len() - rows.start) / batch_size).unwrap_or(u32::MAX);
+            let start = Instant::now();
+            let time = remaining_time.map(|time| time / turns);
+            let results = self.test_modes(&mut sweep, &modes, rows.clone(), time, options.generator)?;
             remaining_time = remaining_time.map(|time| time.saturating_sub(start.elapsed()));
-            for ((mut result, runner), &mode) in tested.into_iter().zip(&runners).zip(batch) {
-                result.retry_hint = self.retry_hint(mode, &result, options);
-                result.untested_models = runner.untested_models();
+
+            for (row, mut result) in rows.zip(results) {
+                result.retry_hint = self.retry_hint(modes[row], &result, options);
+                result.untested_models = sweep.untested_models(row);
                 if options.shrinks {
-                    result.failures.iter_mut().for_each(|group| self.shrink_first(runner, group));
+                    result.failures.iter_mut().for_each(|group| self.shrink_first(&sweep, row, group));
                 }
                 self.emit(Event::Result(&result));
-                results.modes.push(result);
+                tested.push(result);
             }
-            (results.is_complete, results.is_complete_shard) = (
-                !self.is_interrupted() && !totals.is_interrupted(),
-                totals.is_shard().then_some(totals.is_complete()),
-            );
-            if !results.is_complete
-                || search.stop_at.is_some() && totals.rows().any(|row| !row.causes().is_empty())
-            {
+            let has_stopped =
+                search.stop_at.is_some() && tested.iter().any(|result| !result.failures.is_empty());
+            if has_stopped || self.is_interrupted() || sweep.results().is_interrupted() {
                 break;
             }
         }
-        Ok(results)
+
+        let totals =
+            sweep.results().keeping_rows(&Vec::from_iter(0..tested.len()), &[]).map_err(sweep_error)?;
+        let is_complete = !self.is_interrupted() && !totals.is_interrupted();
+        Ok(CampaignResults { modes: tested, options: options.clone(), is_complete, totals: Some(totals) })
     }
 
-    /// Runs one sweep with a row for each mode.
-    fn test_modes(
+    /// Returns the modes whose strategy has the injected bug, if there is one.
+    fn modes_with_bug(
         &self,
         modes: &[StrategyMode],
-        runners: &[Runner<'_>],
         options: &CampaignOptions,
-        search: &sweeps::Options,
-    ) -> Result<(sweeps::Results, Vec<ModeResult>), Error> {
-        let sweep_error = |error| Error::Sweep(Box::new(error));
-        let names: Vec<&str> = modes.iter().map(|(_, mode)| mode.name).collect();
-        let sweep = self.plan_campaign(&names, options, search).map_err(sweep_error)?;
-        sweep.warnings().iter().for_each(|warning| self.emit(Event::Warning(warning)));
-        let (seeds, limits) = (sweep.remaining_seeds(), self.limits.per_thread());
-        let run = |row: usize, seed: u64| {
-            let ((strategy, mode), runner) = (modes[row], &runners[row]);
-            let case = runner.case(seed);
-            let mut report = runner.run(&case, limits, self.interrupted);
-            if is_custom(strategy) {
-                report.check_determinism(
-                    &case.experiment,
-                    seed.saturating_sub(seeds.start),
-                    self.interrupted,
-                );
-            }
-            // The interrupt may have cut short a check, or the check of a retry.
-            (report.cause.is_none() || !self.is_interrupted())
-                .then(|| (sweep_entry(mode, &report, runner.is_fallback(&case)), (report, case.name())))
-        };
-        let mut results: Vec<_> =
-            modes.iter().map(|(_, mode)| ModeResult::new(mode, options.generator)).collect();
-        // A file has only the first seed of each cause, so run those again to describe them.
-        for (index, (result, row)) in results.iter_mut().zip(sweep.results().rows()).enumerate() {
-            result.resumed = row.summary().seeds;
-            for (cause, _, seed) in row.causes() {
-                let Some((entry, (report, scenario))) = run(index, seed) else { break };
-                if entry.cause.as_deref() != Some(cause) && row.summary().first_undecided != Some(seed) {
-                    let details = format!(
-                        "the saved failure of seed {seed} ({cause}) does not recur\nhint: if the strategy has changed, start a new file"
-                    );
-                    return Err(Error::Nondeterministic { mode: modes[index].1.name, details });
-                }
-                result.add_failure(report, scenario, self);
-            }
+    ) -> Result<Vec<StrategyMode>, Error> {
+        let Some(bug) = options.bug.as_deref() else { return Ok(modes.to_vec()) };
+        let bugs = |entry: &StrategyEntry| entry.injectable_bugs().into_iter().map(|bug| bug.name);
+        let has_bug = |(entry, _): &&StrategyMode| bugs(entry).any(|name| name == bug);
+        let modes: Vec<StrategyMode> = modes.iter().filter(has_bug).copied().collect();
+        if modes.is_empty() {
+            let available = self.strategies.iter().flat_map(bugs).filter(|&name| name != bug).collect();
+            return Err(Error::UnknownBug { name: bug.to_owned(), available });
         }
+        Ok(modes)
+    }
+
+    /// Runs some rows of the sweep, and describes their runs as they end.
+    fn test_modes(
+        &self,
+        sweep: &mut Sweep,
+        modes: &[StrategyMode],
+        rows: Range<usize>,
+        time: Option<Duration>,
+        generator: Generator,
+    ) -> Result<Vec<ModeResult>, Error> {
+        let modes = &modes[rows.clone()];
+        let mut results: Vec<_> = modes.iter().map(|(_, mode)| ModeResult::new(mode, generator)).collect();
+        // A file has only the first seed of each cause, so run those again to describe them.
+        for (result, row) in results.iter_mut().zip(sweep.results().rows().skip(rows.start)) {
+            result.resumed = row.summary().seeds;
+            let entries = row
+                .causes()
+                .into_iter()
+                .filter_map(|(.., seed)| sweep.run_seed(row.index, seed, self.interrupted));
+            entries.filter_map(|entry| entry.mode_run).for_each(|run| result.add_failure(&run, self));
+        }
+
         let mut error = None;
-        let observer = |_: &[sweeps::RunRecord<'_>], runs: Vec<(SeedReport, String)>| {
+        let mut observer = |records: &[sweeps::RunRecord<'_>]| {
             self.emit(Event::Advanced);
-            for ((report, scenario), result) in runs.into_iter().zip(&mut results) {
-                let mode = result.tally.mode;
+            for (run, result) in
+                records.iter().filter_map(|record| record.entry.mode_run.as_deref()).zip(&mut results)
+            {
+                let (mode, report) = (result.tally.mode, &run.report);
                 if let Some(finding) = report.assessment.find(Kind::Nondeterminism) {
                     error = Some(Error::Nondeterministic { mode: mode.name, details: finding.text.clone() });
                     return ControlFlow::Break(());
                 }
-                if search.time.is_some() && result.tally.seeds.is_multiple_of(256) {
+                if time.is_some() && result.tally.seeds.is_multiple_of(256) {
                     self.emit(Event::Message(&format!("seed {}", report.result.seed)));
                 }
                 if report.cause.is_some() {
@@ -242,99 +263,42 @@ impl Evaluator<'_> {
                 }
                 self.emit(Event::Result(&RunRecord {
                     mode,
-                    report: &report,
-                    scenario: &scenario,
-                    engine: options.generator.engine(),
+                    report,
+                    scenario: &run.scenario,
+                    engine: generator.engine(),
                 }));
                 result.tally.add(&report.result);
-                result.coverage.merge(&report.coverage);
-                result.add_failure(report, scenario, self);
+                result.add_failure(run, self);
             }
             ControlFlow::Continue(())
         };
-        let task = if let [name] = names[..] { name } else { "campaign" };
-        let progress = search.time.is_none().then_some((seeds.end - seeds.start, "seed"));
-        let totals = self
-            .task(task, progress, || sweep.drive(self.has_program(), self.interrupted, &run, observer))
+        let task = if let [(_, mode)] = modes { mode.name } else { "campaign" };
+        let seeds = if sweep.is_saved() { sweep.remaining_seeds() } else { sweep.results().seeds() };
+        let progress = time.is_none().then_some((seeds.end - seeds.start, "seed"));
+        self.task(task, progress, || sweep.run_rows(rows.clone(), time, self.interrupted, &mut observer))
             .map_err(sweep_error)?;
-        results.iter_mut().zip(totals.rows()).for_each(|(result, row)| result.set_totals(row));
-        error.map_or(Ok((totals, results)), Err)
+
+        let totals = sweep.results().rows().skip(rows.start);
+        results.iter_mut().zip(totals).for_each(|(result, row)| result.set_totals(row));
+        error.map_or(Ok(results), Err)
     }
 
-    fn has_program(&self) -> bool {
-        !self.program_command.is_empty()
-    }
-
-    fn plan_campaign(
-        &self,
-        modes: &[&str],
-        options: &CampaignOptions,
-        search: &sweeps::Options,
-    ) -> Result<Sweep, sweeps::Error> {
-        let digest =
-            options.bug.iter().fold(options.generator.name().to_owned(), |name, bug| format!("{name}+{bug}"));
-        let programs = self.has_program().then(|| Programs {
-            directory: PathBuf::new(),
-            scripts: Some(FileHashes::of_program(self.program_files)),
-            // A campaign confirms its saved failures itself.
-            repeatability: Repeatability::Impossible,
-        });
-        let inputs: Vec<_> = self.program_files.iter().map(PathBuf::as_path).collect();
-        Sweep::with_rows(
-            ("campaign", &(digest + self.program_command)),
-            modes,
-            &inputs,
-            programs.as_ref(),
-            search,
-        )
-    }
-
-    fn shrink_first(&self, runner: &Runner<'_>, group: &mut FailureGroup) {
-        let most_runs = if self.has_program() { MAX_SHRINK_RUNS / 10 } else { MAX_SHRINK_RUNS };
-        let settings = Settings { threads: self.limits.threads, limits: self.limits, most_runs };
-        let on_smaller = &|_, size: Size| self.emit(Event::Message(&size.to_string()));
-        let case = runner.case(group.first.seed);
+    fn shrink_first(&self, sweep: &Sweep, row: usize, group: &mut FailureGroup) {
+        let on_smaller = &|size: Size| self.emit(Event::Message(&size.to_string()));
         let task = format!("shrinking {}", group.scenario);
-        match self.task(&task, None, || runner.shrink(&case, settings, self.interrupted, on_smaller)) {
-            Ok(shrunk) => group.shrunk = Some(shrunk),
+        match self.task(&task, None, || sweep.shrink(row, group.first.seed, self.interrupted, on_smaller)) {
+            Ok(case) => group.shrunk = Some(case),
             Err(ShrinkError::Interrupted) => {}
             Err(error) => self.emit(Event::Warning(&format!("warning: {}: {error}", group.scenario))),
         }
     }
 }
 
-/// The maximum number of runs for shrinking one failure.
-const MAX_SHRINK_RUNS: u64 = 10_000;
-
-/// Returns the totals of a campaign that a sweep file stores, with their names in the file.
-fn stored_counts(tally: &mut Tally) -> [(&'static str, &mut u64); 10] {
-    [
-        ("called", &mut tally.called),
-        ("answered", &mut tally.answered),
-        ("faults", &mut tally.faults),
-        ("violations", &mut tally.violations),
-        ("undecided", &mut tally.undecided),
-        ("graded", &mut tally.graded),
-        ("holds", &mut tally.holds),
-        ("broken", &mut tally.broken),
-        ("diverged", &mut tally.diverged),
-        ("stuck", &mut tally.stuck),
-    ]
-}
-
-fn sweep_entry(mode: &'static Mode, report: &SeedReport, is_fallback: bool) -> Entry {
-    let mut entry = Entry::new(
-        report.result.seed,
-        report.result.fingerprint.unwrap_or(Fingerprint(0)),
-        &report.assessment,
-    );
-    // Only a whole campaign, not each run, needs a successful operation.
-    (entry.cause, entry.outcome.observes_nothing) = (report.cause.as_ref().map(ToString::to_string), false);
-    let mut tally = Tally::new(mode);
-    tally.add(&report.result);
-    entry.counts.extend(stored_counts(&mut tally).map(|(name, count)| (name, *count)));
-    entry.counts.push((FALLBACKS, is_fallback.into()));
-    entry
+fn sweep_error(error: sweeps::Error) -> Error {
+    match error {
+        sweeps::Error::UnsupportedMode { mode, reason } => Error::UnsupportedMode { mode, reason },
+        error => Error::Sweep(Box::new(error)),
+    }
 }
 
 impl ModeResult {
@@ -362,6 +326,7 @@ impl ModeResult {
         }
         self.tally.undecided = self.tally.undecided.max(row.summary().undecided);
         self.severity = row.severity();
+        self.coverage.clone_from(row.coverage());
         self.excused = row.excused().map(|(label, runs)| (label.to_owned(), runs)).collect();
         for (_, runs, seed) in row.causes() {
             self.failures
@@ -372,16 +337,13 @@ impl ModeResult {
     }
 
     /// Starts a group if the run is the first with its cause.
-    fn add_failure(
-        &mut self,
-        SeedReport { result, cause, .. }: SeedReport,
-        scenario: String,
-        evaluator: &Evaluator<'_>,
-    ) {
-        let Some(cause) = cause.filter(|cause| self.failures.iter().all(|group| group.cause != *cause))
+    fn add_failure(&mut self, ModeRun { report, scenario }: &ModeRun, evaluator: &Evaluator<'_>) {
+        let Some(cause) =
+            report.cause.clone().filter(|cause| self.failures.iter().all(|group| group.cause != *cause))
         else {
             return;
         };
+        let (result, scenario) = (report.result.clone(), scenario.clone());
         let expect =
             result.fingerprint.map(|fingerprint| format!(" --expect-run {fingerprint}")).unwrap_or_default();
         let engine = self.generator.engine();
@@ -398,21 +360,10 @@ impl ModeResult {
     }
 }
 
-impl FailureGroup {
-    /// Returns the name of the file for the shrunk scenario.
-    fn file_name(&self) -> String {
-        let seed = format!("-{}", self.first.seed);
-        let (id, bug) =
-            self.scenario.split_once('+').map_or((&*self.scenario, None), |(id, bug)| (id, Some(bug)));
-        let bug = bug.map(|bug| format!("-{bug}")).unwrap_or_default();
-        format!("{}{seed}{bug}.json", id.strip_suffix(&seed).unwrap_or(id))
-    }
-}
-
 impl CampaignResults {
     /// Returns the overall result. Any failed run gives [`Status::Violation`], even if its history is consistent.
     pub fn status(&self) -> Status {
-        match self.severity() {
+        match self.totals.as_ref().map_or(Severity::Empty, Results::severity) {
             _ if !self.is_complete => Status::Interrupted,
             Severity::Violation | Severity::Failure => Status::Violation,
             Severity::Undecided => Status::Undecided,
@@ -421,19 +372,10 @@ impl CampaignResults {
         }
     }
 
-    /// Returns the most severe result of the runs so far.
+    /// Returns the results of the sweep, unless there was nothing to run.
     #[doc(hidden)]
-    pub fn severity(&self) -> Severity {
-        let is_empty = self.runs() == 0 || self.untested_mode().is_some();
-        let undecided = (self.undecided() > 0).then_some(Severity::Undecided);
-        let severities = self.modes.iter().map(|mode| mode.severity).chain(undecided);
-        severities.fold(if is_empty { Severity::Empty } else { Severity::Pass }, Ord::max)
-    }
-
-    /// Returns whether a shard has run all its seeds, or `None` if the campaign is not sharded.
-    #[doc(hidden)]
-    pub fn is_complete_shard(&self) -> Option<bool> {
-        self.is_complete_shard
+    pub fn totals(&self) -> Option<&Results> {
+        self.totals.as_ref()
     }
 
     /// Returns the number of runs, over all modes.
@@ -449,7 +391,9 @@ impl CampaignResults {
     /// Returns the shrunk scenario of each mode and cause, with a file name for it.
     pub fn shrunk_scenarios(&self) -> impl Iterator<Item = (String, &crate::Scenario)> {
         let groups = self.modes.iter().flat_map(|mode| &mode.failures);
-        groups.filter_map(|group| Some((group.file_name(), &group.shrunk.as_ref()?.scenario)))
+        groups
+            .filter_map(|group| group.shrunk.as_ref())
+            .map(|case| (case.file_name.clone(), &case.shrunk.scenario))
     }
 
     /// Returns the name of the first mode in which no operation succeeded, if there is one.

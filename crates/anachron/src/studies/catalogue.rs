@@ -220,7 +220,7 @@ impl Evaluator<'_> {
         let on_verified = &mut |index: usize, verification: &Verification| {
             let (source, variant) = selected[index];
             let mut verification = verification.clone();
-            verification.check_responses(&source.scenario, &cases[index]);
+            verification.check_responses_with(source.strategies, &source.scenario, &cases[index]);
             if !verification.is_met() || !verification.warnings.is_empty() {
                 self.emit(Event::Failed);
             }

@@ -1,137 +1,103 @@
-//! Runs the rows of a sweep whose seeds draw their own scenarios.
+//! Runs a row whose seeds draw whatever the user has not named.
 
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
-use anachron_experiment::Experiment;
-use anachron_experiment::assess::{Finding, Kind, Severity};
-use anachron_experiment::campaign::{Coverage, NamedSubjects, Runner};
-use anachron_experiment::strategy::inactive_names;
-use anachron_experiment::sweep::summarize;
-use anachron_scenario::{Check, Variant};
+use anachron_experiment::assess::{Finding, Judge, Kind, Recording, Severity};
+use anachron_experiment::campaign::{NamedSubjects, Runner};
+use anachron_experiment::strategy::{StrategyEntry, inactive_names};
+use anachron_scenario::Check;
+use anachron_trace::Fingerprint;
 
-use super::header::Header;
+use super::fixed::FixedRow;
+use super::rows::RunSettings;
 use super::tally::{BROKEN_GUARANTEE, Entry};
-use super::{Error, Limits, Results};
-use crate::scenarios::{self, Source, undrawable};
+use super::{Error, Row};
+use crate::scenarios::{self, undrawable};
 
 /// The number of seeds that are drawn in search of a scenario in which an injected bug can act.
 const SAMPLED_SEEDS: u64 = 300;
 
 pub(super) struct ChaosRow {
+    /// The user's own scenario.
+    pub own: FixedRow,
+    pub runner: Runner<'static>,
+    strategy: &'static StrategyEntry,
     named: NamedSubjects,
     names_faults: bool,
-    source: Source,
-    variant: Variant,
-    runner: Runner<'static>,
     /// The reason why a seed could not run, which ends the sweep.
     error: OnceLock<scenarios::Error>,
 }
 
-/// Returns the rows of a chaos sweep, or none for any other sweep.
-pub(super) fn rows(header: &Header, experiments: &[(Source, Experiment)]) -> Result<Vec<ChaosRow>, Error> {
-    if header.chaos.is_none() {
-        return Ok(Vec::new());
-    }
-    if !header.metrics.is_empty() || !header.custom_metrics.is_empty() {
-        let message = "metrics and plots need the same environment for every seed\nhint: remove `--chaos`";
-        return Err(Error::Syntax(message.to_owned()));
-    }
-    let rows = header.cases.iter().zip(experiments).map(|(case, (source, own))| {
-        let variant = source.variant(Some(&case.variant))?.clone();
-        let runner = source.chaos_runner(&variant)?;
+impl ChaosRow {
+    pub(super) fn new(own: FixedRow) -> Result<Self, Error> {
+        let FixedRow { source, variant, experiment, .. } = &own;
+        let runner = source.chaos_runner(variant)?;
+        let strategy = source.strategies.iter().find(|entry| entry.name == variant.strategy.name);
+        let strategy = strategy.expect("the runner has found the strategy");
         let names_faults =
             runner.case(0).scenario.checks().is_some_and(|checks| checks.require.contains(&Check::FaultsAct));
-        let named = NamedSubjects::new(own, names_faults, &|bug| {
+        let named = NamedSubjects::new(experiment, names_faults, &|bug| {
             let mut cases = (0..SAMPLED_SEEDS).map(|seed| runner.case(seed));
             cases.any(|case| inactive_names(&case.scenario, case.variant()).iter().all(|name| name != bug))
         });
-        Ok(ChaosRow {
-            named,
-            names_faults,
-            source: source.with_chaos_option(),
-            variant,
-            runner,
-            error: OnceLock::new(),
-        })
-    });
-    rows.collect()
-}
+        Ok(Self { own, runner, strategy, named, names_faults, error: OnceLock::new() })
+    }
 
-impl ChaosRow {
     /// Runs and checks a seed. The verdict is about linearizability, and the cause about the configuration's own guarantees.
-    pub(super) fn run(&self, seed: u64, limits: Limits, interrupted: &AtomicBool) -> Option<Entry> {
+    pub(super) fn run(&self, seed: u64, settings: RunSettings<'_>) -> Option<Entry> {
         let case = self
             .runner
             .generated_case(seed)
             .map_err(|error| self.error.get_or_init(|| undrawable(seed, &error)))
             .ok()?;
-        let experiment = &case.experiment;
-        let (result, mut coverage) =
-            experiment.run_with_coverage(&experiment.environment(seed), limits, interrupted);
-        let account = if self.names_faults {
-            experiment.run_accounted(seed, limits, interrupted).1
-        } else {
-            Coverage::default()
+        let judge = Judge {
+            requirements: Some(self.runner.requirements(&case)),
+            recording: if self.names_faults { Recording::AccountAndStates } else { Recording::States },
+            determinism_index: settings.determinism_index(self.strategy, seed),
+            ..Judge::new(&case.experiment, settings.limits, settings.interrupted)
         };
-        self.named.add_to(&mut coverage, &account);
-        let (checked, assessment) =
-            experiment.assess(result, Some(self.runner.requirements(&case)), limits, interrupted);
-        let mut outcome = summarize(&checked);
+        let run = judge.run_to_end(&case.experiment, seed)?;
+        let mut entry = Entry::of_run(&run, settings.policy);
+
         // Replicas that differ, or recover late, matter only if the configuration promises otherwise.
+        let (assessment, outcome) = (&run.assessment, &mut entry.outcome);
         outcome.converged = outcome.converged.map(|_| assessment.find(Kind::Divergence).is_none());
         outcome.progressed = outcome.progressed.map(|_| assessment.find(Kind::Liveness).is_none());
         if assessment.severity() == Severity::Undecided {
             outcome.decision = VerdictKind::Undecided;
             outcome.troubles.clear();
         }
-        let failure = if assessment.has_failed() { assessment.cause().map(Finding::label) } else { None };
-        let counts = coverage.states().chain([(BROKEN_GUARANTEE, failure.is_some().into())]).collect();
-        let entry = Entry {
-            coverage,
-            cause: failure,
-            excused: assessment.excused(),
-            counts,
-            ..Entry::of_scenario(outcome)
-        };
-        (!interrupted.load(Ordering::Relaxed)).then_some(entry)
-    }
-}
+        if assessment.has_failed() {
+            entry.cause = assessment.cause().map(Finding::label);
+        }
 
-/// Returns a replay command for each row that had a problem. A broken guarantee takes precedence over an expected anomaly.
-pub(super) fn replay_commands(results: &Results, rows: Vec<ChaosRow>) -> Result<Vec<String>, Error> {
-    let mut commands = Vec::new();
-    for (row, ChaosRow { source, variant, runner, error, .. }) in results.rows().zip(rows) {
-        if let Some(error) = error.into_inner() {
+        entry.coverage = run.observed.states;
+        self.named.add_to(&mut entry.coverage, &run.observed.account);
+        entry.counts =
+            entry.coverage.states().chain([(BROKEN_GUARANTEE, entry.cause.is_some().into())]).collect();
+        Some(entry)
+    }
+
+    /// Returns the command that replays the row's first broken guarantee, or else its `example`. Fails if a seed could not run.
+    pub(super) fn replay_command(
+        &mut self,
+        row: Row<'_>,
+        example: Option<(u64, Fingerprint)>,
+    ) -> Result<Option<String>, Error> {
+        if let Some(error) = self.error.take() {
             return Err(error.into());
         }
         let broken = row.causes().first().map(|&(.., seed)| {
-            (seed, runner.case(seed).experiment.run_unobserved(seed, &AtomicBool::new(false)).fingerprint)
+            (
+                seed,
+                self.runner.case(seed).experiment.run_unobserved(seed, &AtomicBool::new(false)).fingerprint,
+            )
         });
-        if let Some((seed, fingerprint)) = broken.or(row.tally().examples.into_iter().flatten().next()) {
-            commands.push(source.replay_command(&variant, seed, fingerprint));
-        }
-    }
-    Ok(commands)
-}
-
-impl Results {
-    /// Returns the result of a chaos sweep if an anomaly that a weak strategy permits is not a failure.
-    #[doc(hidden)]
-    pub fn severity_of_guarantees(&self) -> Severity {
-        let severities = self.rows().map(|row| {
-            let summary = row.summary();
-            if row.broken_guarantees() > Some(0) {
-                Severity::Failure
-            } else if summary.undecided > 0 {
-                Severity::Undecided
-            } else if summary.nothing_observed == summary.seeds {
-                Severity::Empty
-            } else {
-                Severity::Pass
-            }
-        });
-        severities.max().unwrap_or(Severity::Empty)
+        let source = self.own.source.with_chaos_option();
+        Ok(broken
+            .or(example)
+            .map(|(seed, fingerprint)| source.replay_command(&self.own.variant, seed, fingerprint)))
     }
 }

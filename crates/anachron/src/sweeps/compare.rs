@@ -13,8 +13,10 @@ use anachron_report::number::count;
 use anachron_report::plot::{Chart, Panel, Plot, svg};
 use anachron_scenario::{Change, Model};
 
+use super::fixed::FixedRow;
 use super::header::{Case, Header};
 use super::plot::display_estimate;
+use super::rows::Cases;
 use super::{Error, Limits, Options, Results, Row, Sweep};
 use crate::scenarios::Source;
 
@@ -89,8 +91,10 @@ impl Comparison {
         limits: Limits,
     ) -> Result<(Self, Sweep), Error> {
         let (comparison, mut sweep) = Self::plan_with(adapt::rewrite, source, modes, seeds, limits)?;
-        for (_, experiment) in &mut sweep.experiments {
-            experiment.cut_off_requests();
+        for row in &mut sweep.rows {
+            if let Cases::Fixed(row) = row {
+                row.experiment.cut_off_requests();
+            }
         }
         Ok((comparison, sweep))
     }
@@ -132,7 +136,13 @@ impl Comparison {
         header.statistics = statistic_names(first, &header.metrics);
         let case = |mode: &&Mode| Case::new(mode.name);
         header.cases = comparison.modes.iter().map(case).collect();
-        Ok((comparison, Sweep::from_experiments(header, experiments, limits)?))
+        let mut rows = Vec::new();
+        for ((source, experiment), case) in experiments.into_iter().zip(&header.cases) {
+            let variant = source.variant(Some(&case.variant))?.clone();
+            // A mode is not meant to meet the expectations of the scenario's own variants.
+            rows.push(FixedRow { compares_variants: false, ..FixedRow::new(source, variant, experiment) });
+        }
+        Ok((comparison, Sweep::from_rows(header, rows, limits)?))
     }
 
     /// Plots the results of this comparison's sweep.

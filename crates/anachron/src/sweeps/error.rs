@@ -99,7 +99,7 @@ pub enum Error {
     /// The list of files to merge is empty.
     #[error("no files to merge")]
     NothingToMerge,
-    /// Merging cannot convert between JSON Lines and CSV.
+    /// Merging cannot convert CSV to JSON Lines.
     #[error(
         "the output file `{}` has a different format from the input files\nhint: give it the same extension as the input files",
         display_path(.0)
@@ -126,6 +126,9 @@ pub enum Error {
     /// The SVG converter failed.
     #[error("`rsvg-convert` failed: {0}")]
     Converter(String),
+    /// A campaign cannot run this mode, for example because the strategy rejects its cluster size.
+    #[error("cannot test mode `{mode}`: {reason}")]
+    UnsupportedMode { mode: &'static str, reason: String },
 }
 
 impl Error {
@@ -149,7 +152,9 @@ pub enum Mismatch {
     HostSimulation { found: Option<u32>, expected: Option<u32> },
     #[error("it was created with a different version of `{}`", display_path(.0.as_ref()))]
     Program(String),
-    #[error("seed {0} gives a different run or result, so a program has changed or is not deterministic")]
+    #[error(
+        "seed {0} gives a different run or result, so a strategy, a program or this build has changed, or is not deterministic"
+    )]
     Run(u64),
     #[error("it was created with different settings, options or programs")]
     Settings,
@@ -181,6 +186,8 @@ pub enum Mismatch {
     CrashAll,
     #[error("it was created with other contents of the varied delay files")]
     DelayFiles,
+    #[error("it was created by {}", if *is_campaign { "a campaign" } else { "a sweep" })]
+    Command { is_campaign: bool },
 }
 
 fn list_metrics(names: &[String]) -> String {
@@ -216,4 +223,6 @@ pub enum MergeProblem {
     StoppedEarly,
     #[error("its seeds overlap those of another file, starting at seed {0}")]
     Overlap(u64),
+    #[error("it is from {0}, whose runs cannot be compared with those of the other files")]
+    Build(String),
 }

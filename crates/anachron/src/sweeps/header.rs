@@ -13,7 +13,7 @@ use serde_json::{Map, Value as Json};
 use super::options::change;
 use super::provenance::FileHashes;
 use super::replay::Replay;
-use super::{Error, Mismatch, Options, Shard, StopAt, identity};
+use super::{Criterion, Error, Mismatch, Options, Shard, StopAt, identity};
 use crate::scenarios::{CHAOS_VERSION, Change, Source};
 
 /// A change to the definitions of some metrics.
@@ -97,6 +97,15 @@ pub(crate) struct Header {
     /// Absent unless the sweep runs a scenario, and from the files of earlier builds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay: Option<Replay>,
+    /// Absent from the searches of `test` and `cluster`, and from the files of earlier builds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub criterion: Option<Criterion>,
+    /// The build that made all the runs. Also absent if several did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub build: Option<String>,
+    /// Whether the baseline was chosen after the runs, so that they are not paired with its runs.
+    #[serde(rename = "unpaired", default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unpaired: bool,
 }
 
 /// A shard, and the seed range that it is a part of.
@@ -122,6 +131,12 @@ pub(crate) struct Case {
 impl Case {
     pub(super) fn new(variant: &str) -> Self {
         Self { variant: variant.to_owned(), parameters: Map::new(), extra_nodes: None }
+    }
+
+    /// Returns whether a stored run may be of this row. A CSV record has no `point`, so it matches every row of its variant.
+    pub(super) fn may_have(&self, record: &Json) -> bool {
+        record["variant"] == self.variant
+            && record["point"].as_object().is_none_or(|point| *point == self.parameters)
     }
 
     /// Returns the scenario of this row.
@@ -231,6 +246,9 @@ impl Header {
             behavior_hash: None,
             delay_hash: None,
             replay: None,
+            criterion: None,
+            build: None,
+            is_unpaired: false,
             first_seed: seeds.start,
             end_seed: seeds.end,
             shard: shard.map(|shard| Sharding {
@@ -343,6 +361,10 @@ impl Header {
         let scripts = self.scripts.as_ref().zip(other.scripts.as_ref());
         let changed = scripts.and_then(|(own, other)| own.conflict(other));
         let checks = [
+            (
+                self.modes().is_some() == other.modes().is_some(),
+                Mismatch::Command { is_campaign: other.modes().is_some() },
+            ),
             (self.engine == other.engine, Mismatch::Engine { found: other.engine, expected: self.engine }),
             (
                 self.host.zip(other.host).is_none_or(|(own, other)| own == other),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::Limits;
+use super::{Criterion, Limits};
 use crate::scenarios::Change;
 
 /// The options of a sweep. When a sweep is resumed, every unset option except for the limits is taken from its file.
@@ -51,6 +51,12 @@ pub struct Options {
     pub storage: Storage,
     /// The number of threads, and the time and memory for checking.
     pub limits: Limits,
+    /// What is required of each run. Only a chaos sweep can test guarantees.
+    #[doc(hidden)]
+    pub criterion: Criterion,
+    /// The commit of this build, if it is known.
+    #[doc(hidden)]
+    pub commit: Option<&'static str>,
 }
 
 /// The file in which a sweep saves its results. The extension, `.jsonl` or `.csv`, selects the format.

@@ -9,16 +9,15 @@
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::metrics::Metrics;
-use anachron_experiment::run_failure::RunFailure;
+use anachron_experiment::assess::{Severity, UNANSWERED};
 use anachron_experiment::sweep::Outcome;
 use anachron_report::jsonl;
 use anachron_report::number::wilson;
 use serde_json::{Value as Json, json};
 
-use super::Row;
 use super::header::{Case, Header};
 use super::metrics::{self, Statistic, Unit};
+use super::{Criterion, Entry, Row};
 use crate::runs::failures_json;
 use crate::scenarios::Number;
 
@@ -30,83 +29,97 @@ const SUMMARY_COLUMNS: &str = "seeds violations undecided rate rate_low rate_hig
 #[derive(Clone, Copy, Debug)]
 pub struct RunRecord<'a> {
     pub(super) header: &'a Header,
-    pub(super) case: &'a Case,
-    pub(super) outcome: &'a Outcome,
-    pub(super) metrics: &'a Metrics,
-    pub(super) cause: Option<&'a str>,
-    pub(super) passed: bool,
+    pub(crate) row: usize,
+    pub(crate) entry: &'a Entry,
 }
 
 impl<'a> RunRecord<'a> {
     /// Returns the name of the variant.
     pub fn variant(self) -> &'a str {
-        &self.case.variant
+        &self.header.cases[self.row].variant
     }
 
     /// Returns the seed, the verdict and any run failures.
     pub fn outcome(self) -> &'a Outcome {
-        self.outcome
+        &self.entry.outcome
     }
 
     /// Returns whether the history is not linearizable.
     pub fn is_violation(self) -> bool {
-        self.outcome.decision == VerdictKind::NotLinearizable
+        self.outcome().decision == VerdictKind::NotLinearizable
+    }
+
+    /// Returns whether the sweep counts the run as a failure.
+    #[doc(hidden)]
+    pub fn has_failed(self) -> bool {
+        self.entry.severity >= Severity::Failure
+    }
+
+    /// Returns whether the run has the warning that a client received no response.
+    pub(super) fn is_unanswered(self) -> bool {
+        self.entry.counts.iter().any(|&(name, _)| name == UNANSWERED)
+    }
+
+    /// Returns whether a file records the run even if it does not record every run.
+    pub(super) fn is_notable(self) -> bool {
+        self.entry.severity > Severity::Empty
+            || self.entry.cause.is_some()
+            || self.is_unanswered()
+            || self.is_violation() && self.header.criterion() == Criterion::Guarantees
     }
 
     /// Returns the run as a JSON Lines record of kind `seed`.
     pub fn to_json(self) -> String {
-        let Self { header, case, outcome, .. } = self;
+        jsonl::line("seed", self.fields())
+    }
+
+    pub(super) fn to_csv(self) -> String {
+        run_csv(self.header, &self.header.cases[self.row], &self.fields())
+    }
+
+    fn fields(self) -> Json {
+        let Self { header, entry, .. } = self;
+        let case = &header.cases[self.row];
+        let outcome = &entry.outcome;
         let mut fields = json!({ "variant": case.variant });
         if !case.parameters.is_empty() {
             fields["point"] = case.parameters.clone().into();
         }
         fields["seed"] = outcome.seed.into();
-        fields["verdict"] = self.verdict().into();
+        fields["verdict"] =
+            if outcome.observes_nothing { "nothing-observed" } else { outcome.decision.name() }.into();
         fields["anomaly"] = outcome.kind.map(AnomalyKind::name).into();
-        fields["core"] = self.counterexample_size().into();
+        fields["core"] = (outcome.core > 0).then_some(outcome.core).into();
         fields["converged"] = outcome.converged.into();
         fields["progressed"] = outcome.progressed.into();
         fields["troubles"] = failures_json(&outcome.troubles).into();
-        if let Some(cause) = self.cause {
-            fields["cause"] = cause.into();
+        if let Some(cause) = &entry.cause {
+            fields["cause"] = cause.as_str().into();
         }
+        if self.is_unanswered() {
+            fields["warnings"] = json!([UNANSWERED]);
+        }
+        fields["result"] = json!(entry.severity);
         fields["fingerprint"] = outcome.fingerprint.to_string().into();
         fields["engine"] = case.parameters.get("engine").cloned().unwrap_or(header.engine.into());
         if !header.metrics.is_empty() {
-            fields["measures"] = metrics::to_json(&self.statistics());
+            fields["measures"] = metrics::to_json(&metrics::statistics(&entry.metrics, &header.metrics));
         }
-        jsonl::line("seed", fields)
+        fields
     }
+}
 
-    pub(super) fn to_csv(self) -> String {
-        let outcome = self.outcome;
-        let cells = [
-            outcome.seed.to_string(),
-            self.verdict().to_owned(),
-            cell(outcome.kind.map(AnomalyKind::name)),
-            cell(self.counterexample_size()),
-            cell(outcome.converged),
-            cell(outcome.progressed),
-            outcome.troubles.iter().map(RunFailure::name).collect::<Vec<_>>().join(" "),
-            outcome.fingerprint.to_string(),
-        ];
-        let values = statistic_values(&self.header.statistics, &self.statistics())
-            .into_iter()
-            .map(|[value, ..]| cell(value));
-        csv_line(case_cells(self.header, self.case).chain(cells).chain(values))
-    }
-
-    fn verdict(self) -> &'static str {
-        if self.outcome.observes_nothing { "nothing-observed" } else { self.outcome.decision.name() }
-    }
-
-    fn counterexample_size(self) -> Option<usize> {
-        (self.outcome.core > 0).then_some(self.outcome.core)
-    }
-
-    fn statistics(self) -> Vec<Statistic> {
-        metrics::statistics(self.metrics, &self.header.metrics)
-    }
+/// Converts the JSON record of a run to CSV.
+pub(super) fn run_csv(header: &Header, case: &Case, record: &Json) -> String {
+    let cells = RUN_COLUMNS.split(' ').map(|column| match &record[column] {
+        Json::Null => String::new(),
+        Json::Array(failures) => {
+            failures.iter().filter_map(|failure| failure["trouble"].as_str()).collect::<Vec<_>>().join(" ")
+        }
+        value => unquoted(value),
+    });
+    let values = header.statistics.iter().map(|name| cell(record["measures"][name].as_f64()));
+    csv_line(case_cells(header, case).chain(cells).chain(values))
 }
 
 pub(super) fn summary_json(row: Row<'_>) -> String {
@@ -150,6 +163,9 @@ pub(super) fn summary_json(row: Row<'_>) -> String {
         extra_fields["chaos"] = header.chaos.into();
         extra_fields["broken_guarantees"] = broken.into();
         extra_fields["states"] = row.states().collect();
+    }
+    if header.criterion.is_some() {
+        extra_fields["result"] = json!(row.severity());
     }
     if let Some(max_wait) = row.max_wait() {
         extra_fields["max_wait_ns"] = max_wait.0.into();

@@ -1,12 +1,15 @@
-//! The arguments that a sweep file records, so that its failures can be replayed without the original command.
+//! The arguments that a sweep file records, so that it can be resumed and its failures replayed without the original command.
 
 use std::path::Path;
 
-use anachron_experiment::Experiment;
 use anachron_report::Style;
+use anachron_scenario::canonical_json;
 use serde::{Deserialize, Serialize};
 
-use super::Row;
+use super::file::StoredSweep;
+use super::fixed::FixedRow;
+use super::selection::pick;
+use super::{Error, ModeSettings, Results, Row};
 use crate::scenarios::{Flags, Source, quote, split_quoted};
 
 /// The options that a replay may have, besides the [`Flags`] that set one field. A sweep file may be untrusted, so
@@ -19,6 +22,27 @@ pub(crate) struct Replay {
     /// The scenario, or the flags that build it.
     scenario: Vec<String>,
     rows: Vec<RowArguments>,
+    /// The text of a scenario file, for when the file is missing or has changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    text: Option<String>,
+}
+
+/// What a sweep file records of the command that created it.
+#[doc(hidden)]
+pub enum Recorded<'a> {
+    /// A sweep of a scenario or of flags.
+    Scenario {
+        /// The arguments of `run` for the first row.
+        arguments: Vec<String>,
+        /// The number of `--set` options, at the end, that belong to that row rather than to the scenario.
+        row_changes: usize,
+        /// The text of the scenario, if it came from a file.
+        text: Option<&'a str>,
+    },
+    /// A campaign of modes, whose names are those of the variants.
+    Modes(ModeSettings<'a>),
+    /// The file is from `test`, `cluster` or an early build.
+    Unknown,
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -29,15 +53,27 @@ struct RowArguments {
 
 impl Replay {
     /// Returns `None` if an argument cannot be recorded, such as a path that is not UTF-8.
-    pub(super) fn new(source: &Source, rows: &[(Source, Experiment)]) -> Option<Self> {
+    pub(super) fn new(source: &Source, rows: &[FixedRow]) -> Option<Self> {
         let scenario = match &source.path {
             Some(path) => vec![path_argument(path)?],
             None => unquote(&source.name)?,
         };
-        let rows = rows.iter().map(|(row, _)| {
+        let rows = rows.iter().map(|FixedRow { source: row, .. }| {
             Some(RowArguments { options: unquote(&row.options)?, engine: row.scenario.engine_version() })
         });
-        Some(Self { scenario, rows: rows.collect::<Option<_>>()? })
+        let text = source.path.as_ref().map(|_| canonical_json(&source.text).replace('\r', ""));
+        Some(Self { scenario, rows: rows.collect::<Option<_>>()?, text })
+    }
+
+    /// Keeps the path and the text of a `saved` sweep that is resumed from that text.
+    pub(super) fn keep_origin(&mut self, saved: &Self) {
+        if self.text.is_none() && saved.text.is_some() {
+            self.clone_from(saved);
+        }
+    }
+
+    pub(super) fn keep_rows(&mut self, kept: &[usize]) {
+        self.rows = pick(&self.rows, kept);
     }
 
     /// Replaces the scenario by a file, unless flags have built it.
@@ -48,12 +84,43 @@ impl Replay {
     }
 }
 
-impl Row<'_> {
-    /// Returns the arguments of `anachron run` that replay a seed, quoted for a shell, or `None` if the sweep has not recorded them.
+impl Results {
+    /// Reads the description of the sweep in a file, without its results. Returns `None` if the file is missing or empty.
+    ///
+    /// # Errors
+    /// Fails if it is not a sweep file.
     #[doc(hidden)]
-    pub fn replay_arguments(self, seed: u64, style: Style) -> Option<String> {
+    pub fn open_header(path: &Path) -> Result<Option<Self>, Error> {
+        StoredSweep::read(path)?.map(|stored| Self::new(stored.header, None)).transpose()
+    }
+
+    /// Returns what is recorded of the command. That never includes a node program, because the file may be untrusted.
+    #[doc(hidden)]
+    pub fn recorded(&self) -> Recorded<'_> {
+        if let Some(settings) = self.header.modes() {
+            return Recorded::Modes(settings);
+        }
+        let row = self.rows().next().expect("a sweep has a row");
+        let Some(arguments) = row.recorded_words() else { return Recorded::Unknown };
+        Recorded::Scenario {
+            arguments,
+            row_changes: row.parameters().len() + usize::from(row.case().extra_nodes.is_some()),
+            text: self.header.replay.as_ref().and_then(|replay| replay.text.as_deref()),
+        }
+    }
+
+    /// Returns whether the sweep runs a node program or a cluster.
+    #[doc(hidden)]
+    pub fn has_programs(&self) -> bool {
+        self.header.host.is_some()
+    }
+}
+
+impl Row<'_> {
+    /// Returns the arguments of `anachron run` that select the row.
+    fn recorded_words(self) -> Option<Vec<String>> {
         let replay = self.header().replay.as_ref()?;
-        let RowArguments { options, engine } = replay.rows.get(self.index)?;
+        let options = &replay.rows.get(self.index)?.options;
         let mut words =
             [&replay.scenario[..], &["--variant".to_owned(), self.variant().to_owned()], options].concat();
         let is_allowed = |name: &str| OPTIONS.contains(&name) || Flags::path_of(name, &[]).is_some();
@@ -62,6 +129,14 @@ impl Row<'_> {
             return None;
         }
         words.extend(self.header().chaos.map(|version| format!("--chaos={version}")));
+        Some(words)
+    }
+
+    /// Returns the arguments of `anachron run` that replay a seed, quoted for a shell, or `None` if the sweep has not recorded them.
+    #[doc(hidden)]
+    pub fn replay_arguments(self, seed: u64, style: Style) -> Option<String> {
+        let words = self.recorded_words()?;
+        let engine = self.header().replay.as_ref()?.rows.get(self.index)?.engine;
         let example = self.tally().examples.into_iter().flatten().find(|(other, _)| *other == seed);
         let expected =
             example.map(|(_, fingerprint)| format!(" --expect-run {fingerprint}")).unwrap_or_default();

@@ -5,11 +5,12 @@ mod findings;
 mod result;
 mod seeds;
 
+use anachron_experiment::campaign;
 use anachron_page::grid::{self, Grid, ReplayTemplate, Subject};
 use anachron_report::Style;
 use anachron_report::number::{count, thousands};
 
-use super::{Error, PlotStyle, Results, Row, identity, plot};
+use super::{Error, ModeSettings, PlotStyle, Results, Row, identity, plot};
 use crate::scenarios::embedded::{PLACEHOLDER_SEED, replay_template};
 use crate::scenarios::{Source, quote};
 pub(super) use seeds::SeedMap;
@@ -33,7 +34,7 @@ impl Results {
                         &mut grid,
                     )
                 }
-                None => row.stored_subject(executable, style),
+                None => row.with_mode_scenario(row.stored_subject(executable, style), &mut grid),
             };
             grid.findings.extend(findings::of_row(self, row, &subject, executable));
             grid.subjects.push(Subject { label: row.label(), ..subject });
@@ -41,7 +42,7 @@ impl Results {
             grid.rows.push(grid::Row { label: row.label(), summary: row.totals(), cells });
         }
         let first = self.header.first_seed;
-        let seeds = self.progress.next_seed - first;
+        let seeds = self.rows().map(|row| row.summary().seeds).max().unwrap_or(0);
         if let Some(map) = &self.seed_map
             && seeds > 0
         {
@@ -58,19 +59,6 @@ impl Results {
     #[doc(hidden)]
     pub fn plot(&self, style: &PlotStyle) -> String {
         plot::svg(self, style)
-    }
-
-    /// Returns the command line of `run` that a sweep file records for its first row, and how many of the last `--set`
-    /// options belong to that row rather than to the scenario. That of a program is incomplete, so it gives `None`.
-    #[doc(hidden)]
-    pub fn recorded_arguments(&self) -> Option<(Vec<String>, usize)> {
-        if self.header.host.is_some() {
-            return None;
-        }
-        let row = self.rows().next()?;
-        let command = format!("anachron run {}", row.replay_arguments(0, Style::default())?);
-        let changes = row.parameters().len() + usize::from(row.case().extra_nodes.is_some());
-        Some((crate::artefact::command::split_words(&command).ok()?, changes))
     }
 
     /// Returns whether `source` behaves like the scenario that was swept.
@@ -110,6 +98,27 @@ impl Row<'_> {
         }
     }
 
+    /// Lets the browser draw and run the scenarios of a built-in mode.
+    fn with_mode_scenario(self, subject: Subject, grid: &mut Grid) -> Subject {
+        let Some(ModeSettings { generator, bug }) = self.header().modes() else { return subject };
+        let Some((_, mode)) = campaign::find(self.variant()) else {
+            return Subject {
+                hint: "This report's simulator has only the built-in strategies.".to_owned(),
+                ..subject
+            };
+        };
+        let bugs = Vec::from_iter(bug.map(str::to_owned));
+        let source = Source::load(campaign::builtin_scenario_id(mode, 0))
+            .and_then(|source| source.with_changes(&[], &bugs));
+        let Ok(source) = source else { return subject };
+        Subject {
+            replay: subject.replay,
+            chaos: Some(Vec::new()),
+            generator: Some(generator.name()),
+            ..source.subject(&source.scenario.variants[0], false, grid)
+        }
+    }
+
     /// Describes how to replay the row from what its sweep file records. That is never a program to run, because the file
     /// may be untrusted.
     fn stored_subject(self, executable: &str, style: Style) -> Subject {
@@ -126,17 +135,15 @@ impl Row<'_> {
             return Subject { hint: hint.to_owned(), ..Subject::default() };
         }
         let option = |name: &str, value: &str| format!(" --{name}={}", quote(value.as_ref(), style));
-        if header.scenario == "campaign" && header.behavior_hash.is_none() && header.host.is_none() {
-            let mut names = header.text_hash.split('+');
-            let generator = match names.next().unwrap_or_default() {
-                "chaos" => " --chaos".to_owned(),
-                name => option("generator", name),
-            };
-            let bugs: String = names.map(|bug| option("inject-bug", bug)).collect();
+        if let Some(ModeSettings { generator, bug }) = header.modes() {
+            let generator = generator.option();
+            let bugs = bug.map(|bug| option("inject-bug", bug)).unwrap_or_default();
             let mode = quote(variant.trim_start_matches('-').as_ref(), style);
-            let start = format!("{executable} campaign {mode}{generator}{bugs}");
+            let start = format!("{executable} campaign {mode} {generator}{bugs}");
+            let end =
+                if header.host.is_some() { "  # append the campaign's --bin and arguments" } else { "" };
             return Subject {
-                replay: Some(ReplayTemplate { start, ..ReplayTemplate::default() }),
+                replay: Some(ReplayTemplate { start, end: end.to_owned(), ..ReplayTemplate::default() }),
                 ..Subject::default()
             };
         }

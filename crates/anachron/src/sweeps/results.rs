@@ -15,7 +15,7 @@ use super::header::{Case, Header};
 use super::metrics::{Estimate, Statistic};
 use super::report::SeedMap;
 use super::tally::{BROKEN_GUARANTEE, EMPTY_RUN, SavedCase, Tally};
-use super::{Error, RunIdentity, Summary, records};
+use super::{Criterion, Error, RunIdentity, Summary, records};
 use crate::runs::{Coverage, Status};
 
 /// The progress and running totals of a sweep.
@@ -35,6 +35,8 @@ pub struct Results {
     /// For each row, the index of the row that it is compared with.
     pub(super) baselines: Vec<usize>,
     pub(super) replay_commands: Vec<String>,
+    /// The row of each replay command.
+    pub(super) rows_of_commands: Vec<usize>,
     pub(super) is_out_of_time: bool,
     /// The results by seed, if a report needs them.
     pub(super) seed_map: Option<SeedMap>,
@@ -52,6 +54,7 @@ impl Results {
             header,
             progress,
             replay_commands: Vec::new(),
+            rows_of_commands: Vec::new(),
             is_out_of_time: false,
             seed_map: None,
         })
@@ -67,6 +70,12 @@ impl Results {
             Some(reason) => Err(Error::Invalid { path: stored.path, reason }),
             None => Self::new(stored.header, stored.progress),
         }
+    }
+
+    /// Returns what is required of each run.
+    #[doc(hidden)]
+    pub fn criterion(&self) -> Criterion {
+        self.header.criterion()
     }
 
     /// Returns the ID of the scenario.
@@ -117,8 +126,7 @@ impl Results {
 
     /// Returns whether every run has an account of what it exercised, and no row has a [warning](Coverage::warnings).
     pub fn is_fully_exercised(&self) -> bool {
-        self.rows()
-            .all(|row| row.coverage().runs() == row.summary().seeds && row.coverage().warnings().is_empty())
+        self.rows().all(|row| row.coverage().runs() == row.summary().seeds && row.warnings().is_empty())
     }
 
     /// Returns the identity of a run of a node program or a cluster, if its seed is the first with its cause.
@@ -220,7 +228,7 @@ impl Results {
 #[derive(Clone, Copy, Debug)]
 pub struct Row<'a> {
     results: &'a Results,
-    pub(super) index: usize,
+    pub(crate) index: usize,
 }
 
 impl<'a> Row<'a> {
@@ -237,8 +245,9 @@ impl<'a> Row<'a> {
     }
 
     /// Returns the most severe result of any run.
-    pub(crate) fn severity(self) -> Severity {
-        self.tally().severity(self.header().expect.is_some())
+    #[doc(hidden)]
+    pub fn severity(self) -> Severity {
+        self.tally().severity(self.header())
     }
 
     /// Returns the name of the variant.
@@ -290,7 +299,7 @@ impl<'a> Row<'a> {
     /// Returns whether some runs had no successful operation, but too few to keep the row from passing.
     #[doc(hidden)]
     pub fn has_few_empty_runs(self) -> bool {
-        self.tally().has_few_empty_runs()
+        !self.tally().has_too_many_empty_runs(self.header(), false) && self.first_empty_seed().is_some()
     }
 
     /// Returns what the runs have exercised. It omits any runs that an earlier release has saved.
@@ -336,7 +345,7 @@ impl<'a> Row<'a> {
 
     /// Returns the sum of one of the [`counts`](super::Entry::counts) of the runs.
     pub(crate) fn count(self, name: &str) -> u64 {
-        self.tally().counts.get(name).copied().unwrap_or(0)
+        self.tally().count(name)
     }
 
     /// Returns the first seed with which a replica panicked, and the panic's message.
@@ -380,6 +389,13 @@ impl<'a> Row<'a> {
         caveats.extend(
             self.baseline().and_then(|row| sums.comparison_caveat(&row.tally().metrics, &header.metrics)),
         );
+        if header.is_unpaired && self.baseline().is_some() {
+            caveats.push(
+                "the baseline was chosen after the sweep, so the differences are not paired by seed and their intervals may be \
+                 wider than necessary"
+                    .to_owned(),
+            );
+        }
         let revised = header.metrics_revised_since(header.metric_version);
         if !revised.is_empty() {
             caveats.push(format!(
@@ -406,7 +422,15 @@ impl<'a> Row<'a> {
     /// row has no baseline or the difference cannot be estimated.
     pub fn difference(self, statistic: &str) -> Option<Estimate> {
         let (tally, baseline) = (self.tally(), self.baseline()?.tally());
-        let difference = tally.pairs.difference(statistic, &tally.metrics, &baseline.metrics)?;
+        let difference = if self.header().is_unpaired {
+            let estimate = |tally: &Tally| {
+                let statistics = tally.metrics.statistics(&[statistic.to_owned()]);
+                statistics.into_iter().find(|other| other.name == statistic).map(|found| found.estimate)
+            };
+            estimate(tally)?.minus(estimate(baseline)?, 0.0)
+        } else {
+            tally.pairs.difference(statistic, &tally.metrics, &baseline.metrics)?
+        };
         let is_exact = tally.summary.all_runs_identical() && baseline.summary.all_runs_identical();
         Some(if is_exact { difference.without_interval() } else { difference })
     }

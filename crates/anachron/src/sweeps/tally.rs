@@ -4,36 +4,24 @@ use std::collections::BTreeMap;
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::assess::{Assessment, Expectation, Finding, Severity};
+use anachron_experiment::assess::{Assessment, Finding, Judged, Policy, Severity};
 use anachron_experiment::metrics::{Metrics, Pairs, Sums};
 use anachron_experiment::sweep::{Outcome, SameRun, Summary};
 use anachron_experiment::{Coverage, intern};
 use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
 
-use super::Error;
+use super::criterion::Severities;
+use super::header::Header;
+use super::modes::ModeRun;
 use super::provenance::{FileHashes, RunIdentity};
+use super::saved::{SAMPLES, Sample};
 
 /// The milestone of a scenario's run in which no operation succeeded.
 pub(super) const EMPTY_RUN: &str = "no successful operation";
 
 /// The count of the chaos runs that broke a guarantee of their own configuration.
 pub(super) const BROKEN_GUARANTEE: &str = "broken guarantee";
-
-/// The share of a scenario's runs in which random faults may block every operation, before the sweep counts as having tested little.
-const MAX_EMPTY_PERCENT: u64 = 20;
-
-/// Parses the verdict that counts as a pass.
-pub(super) fn parse_expectation(text: &str) -> Result<Expectation, Error> {
-    let verdicts = [VerdictKind::Linearizable, VerdictKind::NotLinearizable, VerdictKind::Undecided];
-    let anomaly = text.strip_prefix("not-linearizable:").and_then(AnomalyKind::from_name);
-    let verdict = verdicts.into_iter().find(|verdict| verdict.name() == text);
-    let verdict = verdict.or(anomaly.map(|_| VerdictKind::NotLinearizable));
-    Ok(Expectation {
-        verdict: verdict.ok_or_else(|| Error::Syntax(format!("unknown verdict `{text}`")))?,
-        anomaly,
-    })
-}
 
 /// A run of a cluster that a search has saved as a file. It has all that is needed to write that file again.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -49,7 +37,10 @@ pub(crate) struct SavedCase {
 }
 
 /// What one run contributes to a [`Tally`].
+#[derive(Debug)]
 pub(crate) struct Entry {
+    /// The result under the sweep's policy.
+    pub severity: Severity,
     pub outcome: Outcome,
     pub metrics: Metrics,
     /// What the run has exercised.
@@ -67,40 +58,50 @@ pub(crate) struct Entry {
     /// The identity of a run of programs that has a cause and can be replayed.
     pub identity: Option<RunIdentity>,
     pub saved: Option<SavedCase>,
+    /// The run of a mode.
+    pub mode_run: Option<Box<ModeRun>>,
 }
 
 impl Entry {
+    /// Creates the entry of a run for which every finding counts.
     pub(crate) fn new(seed: u64, fingerprint: Fingerprint, assessment: &Assessment) -> Self {
         Self {
             cause: assessment.cause().map(Finding::label),
-            excused: assessment.excused(),
-            ..Self::of_outcome(Outcome::from_assessment(seed, fingerprint, assessment))
+            ..Self::of_outcome(Outcome::from_assessment(seed, fingerprint, assessment), assessment)
         }
     }
 
-    pub(super) fn of_scenario(outcome: Outcome) -> Self {
+    /// Creates the entry of a scenario's run.
+    pub(super) fn of_run(run: &Judged, policy: Policy) -> Self {
+        let outcome = Outcome::of_run(run);
         let milestones = outcome.observes_nothing.then(|| EMPTY_RUN.to_owned()).into_iter().collect();
-        Self { milestones, ..Self::of_outcome(outcome) }
+        Self { severity: policy.severity(run), milestones, ..Self::of_outcome(outcome, &run.assessment) }
     }
 
-    pub(super) fn of_outcome(outcome: Outcome) -> Self {
+    fn of_outcome(outcome: Outcome, assessment: &Assessment) -> Self {
         Self {
+            severity: assessment.severity(),
             outcome,
             metrics: Metrics::default(),
             coverage: Coverage::default(),
             cause: None,
-            excused: Vec::new(),
+            excused: assessment.excused(),
             counts: Vec::new(),
             milestones: Vec::new(),
             binaries: FileHashes::default(),
             identity: None,
             saved: None,
+            mode_run: None,
         }
     }
 }
 
 #[derive(Clone, PartialEq, Default, Debug)]
 pub(crate) struct Tally {
+    /// Absent if the other totals must imply it, as in the file of an earlier release.
+    pub severities: Option<Severities>,
+    /// The first runs, for confirming a saved sweep.
+    pub samples: Vec<Sample>,
     pub summary: Summary,
     /// The number of runs that were decided, but not as expected.
     pub unexpected: u64,
@@ -132,33 +133,13 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    /// Returns whether the runs without a successful operation are those of a scenario, and too few to matter.
-    pub(super) fn has_few_empty_runs(&self) -> bool {
-        self.first_seeds.contains_key(EMPTY_RUN)
-            && self.summary.nothing_observed.saturating_mul(100)
-                <= self.summary.seeds.saturating_mul(MAX_EMPTY_PERCENT)
+    /// Returns the sum of one of the [`Entry::counts`].
+    pub(super) fn count(&self, name: &str) -> u64 {
+        self.counts.get(name).copied().unwrap_or(0)
     }
 
-    /// Returns the most severe result of any run.
-    pub(super) fn severity(&self, has_expectation: bool) -> Severity {
-        let Summary { violations, undecided, unsound, nothing_observed, .. } = self.summary;
-        let counts = [
-            (Severity::Violation, if has_expectation { self.unexpected } else { violations }),
-            (Severity::Failure, unsound),
-            (Severity::Undecided, if has_expectation { self.unconfirmed } else { undecided }),
-            (Severity::Failure, self.counts.get(BROKEN_GUARANTEE).copied().unwrap_or(0)),
-            (Severity::Empty, if self.has_few_empty_runs() { 0 } else { nothing_observed }),
-            (Severity::Empty, self.coverage.has_reached_no_fault().into()),
-        ];
-        counts
-            .into_iter()
-            .filter(|&(_, runs)| runs > 0)
-            .map(|(severity, _)| severity)
-            .fold(Severity::Pass, Ord::max)
-    }
-
-    /// Counts a run and returns whether it passed.
-    pub(super) fn add(&mut self, entry: &Entry, expectation: Option<Expectation>) -> bool {
+    /// Counts the run of the next seed.
+    pub(super) fn add(&mut self, entry: &Entry, header: &Header) {
         let Entry {
             outcome,
             metrics,
@@ -170,7 +151,13 @@ impl Tally {
             binaries,
             identity,
             saved,
+            ..
         } = entry;
+        self.severities = Some(self.severities(header).plus(Severities::of_run(entry.severity)));
+        // The searches of `test` and `cluster` record every run instead.
+        if header.criterion.is_some() {
+            self.add_samples(&[Sample::of(outcome)]);
+        }
         self.binaries.extend(binaries);
         self.metrics.add(metrics);
         self.coverage.merge(coverage);
@@ -192,6 +179,7 @@ impl Tally {
         self.keep_first_cases(saved.as_slice());
         self.summary.add(outcome);
         self.failed_and_vacuous += u64::from(outcome.observes_nothing && outcome.has_run_failure());
+        let expectation = header.policy().expectation;
         let of_verdict = expectation.unwrap_or_default().severity(outcome.decision, outcome.kind);
         let is_unexpected = expectation.is_some() && of_verdict != Severity::Pass;
         let is_undecided = outcome.decision == VerdictKind::Undecided;
@@ -208,7 +196,13 @@ impl Tally {
         for (example, _) in self.examples.iter_mut().zip(problems).filter(|(_, occurred)| *occurred) {
             example.get_or_insert((outcome.seed, outcome.fingerprint));
         }
-        of_verdict == Severity::Pass && !outcome.has_run_failure() && cause.is_none()
+    }
+
+    /// Adds the samples of the seeds that follow those counted so far.
+    fn add_samples(&mut self, samples: &[Sample]) {
+        if self.samples.len() as u64 == self.summary.seeds {
+            self.samples.extend(samples.iter().take(SAMPLES.saturating_sub(self.samples.len())));
+        }
     }
 
     fn keep_first_cases(&mut self, cases: &[SavedCase]) {
@@ -221,7 +215,11 @@ impl Tally {
     }
 
     /// Adds the totals of `later`, whose seeds follow those of this tally.
-    pub(super) fn merge(&mut self, later: &Self) {
+    pub(super) fn merge(&mut self, later: &Self, header: &Header) {
+        if self.severities.or(later.severities).is_some() {
+            self.severities = Some(self.severities(header).plus(later.severities(header)));
+        }
+        self.add_samples(&later.samples);
         self.summary.merge(&later.summary);
         self.unexpected += later.unexpected;
         self.unconfirmed += later.unconfirmed;
@@ -315,6 +313,10 @@ pub(super) struct StoredTally {
     saved: Vec<SavedCase>,
     #[serde(default, skip_serializing_if = "is_default")]
     failed_and_vacuous: u64,
+    #[serde(default, skip_serializing_if = "is_default")]
+    severities: Option<Severities>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    samples: Vec<Sample>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -368,6 +370,8 @@ impl From<&Tally> for StoredTally {
             identities: tally.identities.clone(),
             coverage: tally.coverage.clone(),
             saved: tally.saved.clone(),
+            severities: tally.severities,
+            samples: tally.samples.clone(),
         }
     }
 }
@@ -437,6 +441,8 @@ impl TryFrom<StoredTally> for Tally {
             unconfirmed,
             failed_and_vacuous: stored.failed_and_vacuous,
             saved: stored.saved,
+            severities: stored.severities,
+            samples: stored.samples,
             examples,
             metrics,
             coverage,

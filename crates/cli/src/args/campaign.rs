@@ -10,14 +10,17 @@ use clap::Args;
 
 use super::Budget;
 use super::search::{SearchArgs, SeedArgs};
-use super::values::{parse_change, parse_generator, parse_seed_count, parse_threads};
+use super::sweep::PlotArgs;
+use super::values::{
+    VariedParameter, parse_change, parse_generator, parse_seed_count, parse_threads, parse_vary,
+};
 
 pub(super) const CAMPAIGN_HELP: &str = "\
 Examples:
   anachron campaign --seed-count 100
   anachron campaign raft-lease chain --time 10min
   anachron campaign raft --chaos --nodes 5 --loss 0.05
-  anachron campaign --seed-count 10_000 --report campaign.md
+  anachron campaign --seed-count 10_000 --report campaign.html
 
 Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
 3 undecided, 5 no seeds, or a mode with no successful operations";
@@ -27,8 +30,7 @@ Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
 pub(crate) struct CampaignArgs {
     /// Modes to test (see `anachron list --modes`) [default: all whose guarantee can be checked]
     ///
-    /// With `--chaos`, a scenario or strategies may take their place. Then, or with the experiment's flags, the output is that of
-    /// `sweep`, and no failure is shrunk.
+    /// With `--chaos`, a scenario or strategies may take their place.
     #[arg(value_name = "MODE")]
     pub mode: Vec<OsString>,
     /// The flags that `--chaos` holds fixed.
@@ -37,6 +39,12 @@ pub(crate) struct CampaignArgs {
     /// With --chaos, hold a field fixed, e.g. strategy.options.pre_vote=false
     #[arg(long, value_name = "PATH=VALUE", value_parser = parse_change, requires = "chaos")]
     pub set: Vec<Change>,
+    /// With --chaos, vary a field, e.g. loss=0,5%
+    #[arg(long, value_name = "PATH=VALUES", value_parser = parse_vary, requires = "chaos")]
+    pub vary: Vec<VariedParameter>,
+    /// Variant of the scenario to test [default: all]
+    #[arg(long, value_name = "NAME")]
+    pub variant: Vec<String>,
     /// A node program.
     #[command(flatten)]
     pub program: super::ProgramArgs,
@@ -49,7 +57,7 @@ pub(crate) struct CampaignArgs {
     ///
     /// Unless modes are given, every mode whose strategy has the bug is tested. `anachron list --strategies <NAME>` lists a
     /// strategy's bugs.
-    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG", conflicts_with = "report")]
+    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG")]
     pub bug: Option<String>,
     /// The seeds.
     #[command(flatten)]
@@ -63,19 +71,31 @@ pub(crate) struct CampaignArgs {
     /// group is reduced to a small scenario.
     #[arg(long, value_name = "DIR")]
     pub cases: Option<PathBuf>,
-    /// Algorithm for generating random faults
+    /// Algorithm for generating random faults [default: full]
     ///
     /// `swarm` picks a small random subset of the fault types for each seed, and mixes short and long runs. `classic` injects
     /// most fault types in every run, at fixed rates. `full` adds to `swarm` every operation that the strategy supports,
     /// several keys, process kills followed by a power loss, and disk loss where the strategy tolerates it.
-    #[arg(long, value_name = "NAME", default_value = Generator::default().name(), value_parser = parse_generator(), conflicts_with = "chaos")]
-    pub generator: Generator,
+    #[arg(long, value_name = "NAME", value_parser = parse_generator(), conflicts_with = "chaos")]
+    pub generator: Option<Generator>,
     /// Whether the seed draws the scenario.
     #[command(flatten)]
     pub chaos: super::ChaosArg,
-    /// Write the results as a Markdown report
+    /// Write a report: an .html file in which each cell opens its run, or else Markdown
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
+    /// Write the results as JUnit XML, with replay commands
+    #[arg(long, value_name = "FILE")]
+    pub junit: Option<PathBuf>,
+    /// Exit with code 5 if a pass has a warning, such as a state that no run reached
+    #[arg(long)]
+    pub strict: bool,
+    /// Plot the share of the runs that break a guarantee, as .svg, .pdf or .png
+    #[arg(long, value_name = "FILE", help_heading = "Plot")]
+    pub plot: Option<PathBuf>,
+    /// Plot options.
+    #[command(flatten)]
+    pub style: PlotArgs,
     /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,

@@ -2,10 +2,10 @@
 
 use std::fs;
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anachron::sweeps::{self, Options, RunIdentity, StopAt, Storage};
+use anachron::sweeps::{self, Options, Results, RunIdentity, StopAt, Storage};
 use clap::Args;
 
 use super::values::{Seeds, Shard, parse_count, parse_seeds, parse_shard, parse_time};
@@ -102,6 +102,8 @@ pub(crate) struct SearchArgs {
     #[arg(short, long, value_name = "FILE", help_heading = "Search")]
     pub out: Option<PathBuf>,
     /// Resume the search saved in this file, or start it if the file does not exist
+    ///
+    /// The file of a `sweep` or a `campaign` records its scenario and options, so only a node program must be named again.
     #[arg(long, value_name = "FILE", conflicts_with = "out", help_heading = "Search")]
     resume: Option<PathBuf>,
     /// Overwrite the results in the `--out` file
@@ -109,8 +111,8 @@ pub(crate) struct SearchArgs {
     replace: bool,
     /// Run only one shard of the seed range, e.g. 3/10
     ///
-    /// The command exits with code 0 when the shard is complete, even if some runs failed. Combine the shards' output files
-    /// with `anachron merge`.
+    /// A shard that is saved exits with code 0 when it is complete, even if some runs failed. Combine the shards' files with
+    /// `anachron merge`.
     #[arg(long, value_name = "N/TOTAL", value_parser = parse_shard, help_heading = "Search")]
     shard: Option<Shard>,
 }
@@ -128,11 +130,18 @@ impl SearchArgs {
         self.out.as_ref().or(self.resume.as_ref())
     }
 
+    /// Returns the file to resume and the description of its search, if the file exists.
+    pub(crate) fn saved(&self) -> Result<Option<(&Path, Results)>, CliError> {
+        let Some(path) = self.resume.as_deref().filter(|path| path.is_file()) else { return Ok(None) };
+        Ok(Results::open_header(path)?.map(|results| (path, results)))
+    }
+
     /// Returns the options for `sweep`.
     pub(crate) fn sweep_options(&self, seeds: Option<Seeds>) -> Options {
         let mut options = Options::default();
         options.seeds = seeds.map(|seeds| seeds.first..seeds.end).or(self.seed_count.map(|count| 0..count));
         options.time = self.time;
+        options.commit = super::COMMIT;
         options.shard = self.shard.and_then(|shard| sweeps::Shard::new(shard.number, shard.total));
         options.stop_at = self.fail_fast.then_some(StopAt::Failure);
         options.storage = match (self.resume.clone(), self.out.clone()) {

@@ -23,7 +23,7 @@ Examples:
   anachron sweep --strategy raft --seed-count 20 --bin python3 -- raft.py
   anachron sweep my-scenario.json --vary cluster.network.latency=1ms,5ms,20ms
   anachron sweep my-scenario.json --seed-count 1_000_000 --out all.jsonl
-  anachron sweep my-scenario.json --seed-count 1_000_000 --resume all.jsonl
+  anachron sweep --resume all.jsonl
   anachron sweep my-scenario.json --seed-count 1_000_000 --shard 3/10 --out shard-3.jsonl
 
 Exit codes: 0 all linearizable, 1 violation, 2 invalid input, 3 undecided,
@@ -33,8 +33,8 @@ failure";
 /// Arguments of `sweep`.
 #[derive(Args, Debug)]
 pub(crate) struct SweepArgs {
-    /// Built-in scenario (see `anachron list`) or scenario file; optional with --strategy or --bin
-    #[arg(value_name = "SCENARIO", required_unless_present_any = ["strategy", "bin"])]
+    /// Built-in scenario (see `anachron list`) or scenario file; optional with --strategy, --bin or --resume
+    #[arg(value_name = "SCENARIO", required_unless_present_any = ["strategy", "bin", "resume"])]
     pub scenario: Option<OsString>,
     /// The flags that build or modify the scenario.
     #[command(flatten)]
@@ -77,6 +77,12 @@ pub(crate) struct SweepArgs {
     /// Write an HTML report in which each cell opens its run
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
+    /// Write the results as JUnit XML, with replay commands
+    #[arg(long, value_name = "FILE")]
+    pub junit: Option<PathBuf>,
+    /// Shrink the first run of each kind of failure, and save it in this directory
+    #[arg(long, value_name = "DIR")]
+    pub cases: Option<PathBuf>,
 
     /// Exit with 0 only if every run has this verdict
     ///
@@ -86,7 +92,8 @@ pub(crate) struct SweepArgs {
     pub expect: Option<Expected>,
     /// Exit with code 5 if a fault, command, option or operation was not exercised
     ///
-    /// Without this option, that is a warning. A scenario can accept it in its `allow_idle` field.
+    /// Without this option, that is a warning. A scenario can accept it in its `allow_idle` field. Without `--chaos`, every run must
+    /// also have a successful operation.
     #[arg(long, help_heading = "Checks")]
     pub strict: bool,
     /// Stop at the first linearizability violation
@@ -140,25 +147,30 @@ pub(crate) struct SweepArgs {
 
 impl SweepArgs {
     pub(crate) fn to_options(&self) -> Options {
-        let parameter = |varied: &VariedParameter| {
-            Parameter::new(&varied.path, varied.changes.iter().map(|change| change.value.clone()))
-        };
         let seeds = if self.scenario.is_some() { self.seeds.selected() } else { self.seeds.counted() };
         let mut options = self.search.sweep_options(seeds);
         options.variants.clone_from(&self.variant);
-        options.parameters = self.vary.iter().map(parameter).collect();
+        options.parameters = self.vary.iter().map(VariedParameter::to_parameter).collect();
         options.extra_nodes.clone_from(&self.extra_nodes);
         options.injected_bugs.clone_from(&self.overrides.bugs);
         options.expect = self.expect.map(Expected::name);
         options.stop_at = self.until_violation.then_some(StopAt::Violation).or(options.stop_at);
         options.metrics.clone_from(&self.metrics);
-        options.default_metrics.extend(self.plot.as_ref().map(|_| "violations".to_owned()));
+        if self.plot.is_some() && !self.chaos.is_set() {
+            options.default_metrics.push("violations".to_owned());
+        }
         options.custom_metrics = self.define.iter().map(|metric| metric.text.clone()).collect();
         options.baseline.clone_from(&self.against);
         options.chaos = self.chaos.is_set();
         options.every_run = self.every_run;
         options.limits = self.budget.limits();
         options
+    }
+}
+
+impl VariedParameter {
+    pub(crate) fn to_parameter(&self) -> Parameter {
+        Parameter::new(&self.path, self.changes.iter().map(|change| change.value.clone()))
     }
 }
 
@@ -249,10 +261,11 @@ pub(crate) struct CompareArgs {
 pub(super) const MERGE_HELP: &str = "\
 Examples:
   anachron merge shard-*.jsonl --out all.jsonl
-  anachron merge all.jsonl --out /dev/null --metric throughput --plot a.svg
+  anachron merge all.jsonl --metric throughput --plot a.svg
+  anachron merge all.jsonl --variant raft --out raft.csv
 
 Exit codes: 0 merged (even with violations), 2 invalid input; with --strict,
-those of `sweep --strict`";
+those of `sweep --strict` or `campaign --strict`";
 
 /// Arguments of `merge`.
 #[derive(Args, Debug)]
@@ -260,17 +273,25 @@ pub(crate) struct MergeArgs {
     /// Files written by the `--out` option of `sweep`, `campaign`, `test` or `cluster`, in any order
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<PathBuf>,
-    /// Write the combined results to this file
+    /// Write the combined results to this .jsonl or .csv file
     #[arg(short, long, value_name = "FILE")]
-    pub out: PathBuf,
+    pub out: Option<PathBuf>,
     /// Overwrite the `--out` file even if it contains seeds missing from the inputs
-    #[arg(long)]
+    #[arg(long, requires = "out")]
     pub replace: bool,
-    /// Exit as `sweep --strict` would have for all the seeds
+    /// Exit as the search would have with --strict, for all the seeds
     ///
     /// A violation then gives code 1. Code 5 means that a fault, command, option or operation was not exercised.
     #[arg(long)]
     pub strict: bool,
+    /// Keep only this variant or mode
+    ///
+    /// May be repeated.
+    #[arg(long, value_name = "NAME")]
+    pub variant: Vec<String>,
+    /// Compare the metrics with another baseline: a variant or PATH=VALUE
+    #[arg(long, value_name = "BASELINE")]
+    pub against: Vec<String>,
     /// Print and plot only these of the saved metrics
     ///
     /// Any percentile of a saved distribution can be named. The `--out` file keeps all metrics.

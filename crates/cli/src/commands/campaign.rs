@@ -1,84 +1,155 @@
-//! `anachron campaign`: tests each mode's guarantee under random faults.
+//! `anachron campaign`: a sweep in which only a broken guarantee is a failure.
 
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
 use std::time::Instant;
 
-use anachron::scenarios::{Flags, built_in};
-use anachron::studies::{CampaignOptions, Generator, Severity, Status};
-use anachron::sweeps::{StopAt, Sweep};
+use anachron::scenarios::{Flags, Source, built_in};
+use anachron::studies::{CampaignOptions, Generator, Status};
+use anachron::sweeps::{Criterion, Error, Mismatch, Options, Recorded, StopAt};
 
-use crate::args::CampaignArgs;
-use crate::exit::{CliError, Context, Exit};
+use super::sweep::report::{Reports, Requested, open_text};
+use super::sweep::search::{Search, View};
+use super::sweep::{Subject, saved};
+use crate::args::{CampaignArgs, VariedParameter};
+use crate::exit::{CliError, Exit};
 use crate::interrupt::exit_on_signal;
 use crate::output::{Output, note};
-use crate::output_target::{OutputTarget, check_directory, display_path};
-use crate::program::{self, Loaded, Placement, Request};
-use crate::study;
+use crate::output_target::check_directory;
+use crate::program::{self, Placement};
+use crate::{caveats, study};
 
 /// The directory for shrunk failures if `--time` is given without `--cases`.
 const DEFAULT_CASES: &str = "failures";
 
-/// Runs the selected campaigns, prints their results, and writes any shrunk failures and the report.
+/// What a campaign tests.
+enum Target {
+    /// Modes, for which a generator draws whole scenarios. An empty list stands for the default ones.
+    Modes(Vec<OsString>, CampaignOptions),
+    /// A scenario or flags, around which `--chaos` draws the rest.
+    Scenario(Box<Source>),
+}
+
+/// Runs a campaign, prints its results, and writes any shrunk failures and reports.
 pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let program = args.program.to_program()?;
-    let others: Vec<&OsString> =
-        args.mode.iter().filter(|name| program.is_none() || *name != program::NAME).collect();
-    let modes = study::evaluator().modes_named(&others);
-    let scenario = match &args.mode[..] {
-        [name] if modes.is_err() && is_scenario(name) => Some(name.as_os_str()),
-        _ => None,
+    let is_html =
+        |path: &&Path| path.extension().is_some_and(|end| end.eq_ignore_ascii_case("html") || end == "htm");
+    let html = args.report.as_deref().filter(is_html);
+    let markdown = args.report.as_deref().filter(|_| html.is_none());
+    if html.is_some() {
+        caveats::start();
+    }
+    let requested = Requested {
+        command: "campaign",
+        html,
+        junit: args.junit.as_deref(),
+        plot: args.plot.as_deref(),
+        style: &args.style,
+        is_strict: args.strict,
     };
-    let is_strategy = |name: &OsString| Flags::is_strategy(&name.to_string_lossy(), crate::strategies());
-    let names_strategies = modes.is_err() && args.chaos.is_set() && others.iter().copied().all(is_strategy);
-    if scenario.is_some()
-        || names_strategies
-        || !args.set.is_empty()
-        || args.flags.to_flags() != Flags::default()
+    let mut options = args.search.options(args.seeds.selected())?;
+    options.limits = args.budget.limits();
+    let cases = args.cases.as_deref().or(options.time.map(|_| Path::new(DEFAULT_CASES)));
+
+    match target(args, output)? {
+        Target::Modes(names, mut settings) => {
+            cases.map_or(Ok(()), check_directory)?;
+            settings.shrinks = cases.is_some();
+            let files = Files { requested, markdown, cases };
+            test_modes(args, &names, &settings, &options, &files, output)
+        }
+        Target::Scenario(source) => {
+            options.criterion = Criterion::Guarantees;
+            options.chaos = true;
+            options.stop_at = options.stop_at.map(|_| StopAt::BrokenGuarantee);
+            options.injected_bugs.extend(args.bug.clone());
+            options.variants.clone_from(&args.variant);
+            options.parameters = args.vary.iter().map(VariedParameter::to_parameter).collect();
+            let view = if args.mode.is_empty()
+                && args.flags.to_flags() == Flags::default()
+                && args.program.bin.is_none()
+            {
+                View::take_from(&mut options)
+            } else {
+                View::default()
+            };
+            Search {
+                source: *source,
+                options,
+                view,
+                requested,
+                markdown,
+                cases,
+                shows_examples: false,
+                advice: None,
+            }
+            .run(output)
+        }
+    }
+}
+
+/// Interprets the names and flags, or else the file that is resumed.
+fn target(args: &CampaignArgs, output: &Output) -> Result<Target, CliError> {
+    let names: Vec<&OsString> =
+        args.mode.iter().filter(|name| args.program.bin.is_none() || *name != program::NAME).collect();
+    let are_modes = study::evaluator().modes_named(&names).is_ok();
+    let mut subject = Subject {
+        scenario: match &args.mode[..] {
+            [name] if !are_modes && is_scenario(name) => Some(name.as_os_str()),
+            _ => None,
+        },
+        flags: args.flags.to_flags(),
+        set: &args.set,
+        vary: &args.vary,
+        chaos: &args.chaos,
+        program: &args.program,
+        placement: Placement::Alone,
+    };
+    let mut settings = CampaignOptions::default();
+    let generator = if args.chaos.is_set() { Some(Generator::Chaos) } else { args.generator };
+    settings.generator = generator.unwrap_or_default();
+    settings.bug.clone_from(&args.bug);
+
+    if subject.is_unspecified()
+        && args.mode.is_empty()
+        && !args.all
+        && let Some((path, results)) = args.search.saved()?
     {
-        return campaign_with_settings(scenario, args, output);
+        if let Recorded::Modes(recorded) = results.recorded() {
+            settings.generator = generator.unwrap_or(recorded.generator);
+            settings.bug = settings.bug.or(recorded.bug.map(str::to_owned));
+            return Ok(Target::Modes(results.variants().into_iter().map(OsString::from).collect(), settings));
+        }
+        if args.generator.is_some() || results.rows().all(|row| row.broken_guarantees().is_none()) {
+            let mismatch = Mismatch::Command { is_campaign: false };
+            return Err(Error::ResumeMismatch { path: path.to_owned(), mismatch }.into());
+        }
+        let source = saved::resume(path, &results, (&args.program, subject.placement), output.style)?;
+        return Ok(Target::Scenario(Box::new(source)));
     }
-    let mut modes = modes?;
-    if modes.is_empty() && (program.is_none() || args.all) {
-        modes = study::evaluator().modes();
-        // Some bugs show only in a mode whose histories cannot be checked.
-        modes.retain(|(_, mode)| {
-            args.all || args.chaos.is_set() || args.bug.is_some() || mode.promise.is_checkable()
-        });
+
+    let is_strategy = |name: &&OsString| Flags::is_strategy(&name.to_string_lossy(), crate::strategies());
+    let are_strategies = !are_modes && args.chaos.is_set() && names.iter().all(is_strategy);
+    if subject.is_unspecified() && !are_strategies {
+        return Ok(Target::Modes(args.mode.clone(), settings));
     }
-    let mut evaluator = study::evaluator();
-    if let Some(program) = program {
-        program.lockstep_notice().inspect(|notice| note(notice));
-        evaluator = program.evaluator(&evaluator, output.style)?;
-        modes.extend(evaluator.modes_named(&[program::NAME])?);
+    if !args.chaos.is_set() {
+        return Err(
+            CliError::usage("only a chaos campaign takes a scenario or its flags").with_hint("add `--chaos`")
+        );
     }
-    let mut options = CampaignOptions::default();
-    let search = args.search.options(args.seeds.selected())?;
-    let cases = args.cases.as_deref().or(search.time.map(|_| Path::new(DEFAULT_CASES)));
-    cases.map_or(Ok(()), check_directory)?;
-    options.generator = if args.chaos.is_set() { Generator::Chaos } else { args.generator };
-    options.shrinks = cases.is_some();
-    options.bug.clone_from(&args.bug);
-    super::sweep::ensure_distinct(args.search.file(), [&args.report])?;
-    let inputs: Vec<&Path> = evaluator.program_files.iter().map(Path::new).collect();
-    let report = args.report.as_deref().map(|path| OutputTarget::open(path, &inputs)).transpose()?;
-    let start = Instant::now();
-    let results = study::run_with(&evaluator, args.budget.limits(), output, |evaluator| {
-        evaluator.campaign_search(&modes, &options, &search)
-    })?;
-    output.print(&results)?;
-    study::print_duration(results.runs(), "run", start, output)?;
-    for (directory, (name, scenario)) in cases.into_iter().cycle().zip(results.shrunk_scenarios()) {
-        let path = directory.join(name);
-        study::save_scenario(&path, scenario)?;
-        note(&format!("Wrote {}", display_path(&path)));
+    if subject.scenario.is_none() {
+        subject.flags.strategies.extend(args.mode.iter().map(|mode| mode.to_string_lossy().into_owned()));
     }
-    if results.status() == Status::Interrupted {
-        return Err(study::interrupted_error());
+    if args.all
+        || subject.scenario.is_none() && subject.flags.strategies.is_empty() && args.program.bin.is_none()
+    {
+        return Err(CliError::usage(
+            "these flags need a mode or a scenario, and cannot be used with `--all`",
+        )
+        .with_hint("for example, `anachron campaign raft --chaos --nodes 5`"));
     }
-    study::save(report, || results.markdown())?;
-    let shard = results.is_complete_shard().map(Context::shard);
-    Ok(Exit::of(results.severity(), &[Some(Context::Campaign), shard]))
+    Ok(Target::Scenario(Box::new(subject.load(output.style)?)))
 }
 
 fn is_scenario(name: &OsStr) -> bool {
@@ -86,62 +157,67 @@ fn is_scenario(name: &OsStr) -> bool {
     path.extension().is_some() || path.exists() || name.to_str().and_then(built_in).is_some()
 }
 
-/// Runs a chaos sweep around the user's scenario or flags, in which only a broken guarantee is a failure.
-fn campaign_with_settings(
-    scenario: Option<&OsStr>,
+/// The outputs of a campaign.
+struct Files<'a> {
+    requested: Requested<'a>,
+    markdown: Option<&'a Path>,
+    cases: Option<&'a Path>,
+}
+
+/// Runs a campaign of modes, whose table and JSON records differ from those of a scenario.
+fn test_modes(
     args: &CampaignArgs,
+    names: &[OsString],
+    settings: &CampaignOptions,
+    options: &Options,
+    files: &Files<'_>,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    if !args.chaos.is_set() {
-        return Err(
-            CliError::usage("only a chaos campaign takes a scenario or its flags").with_hint("add `--chaos`")
-        );
+    if !args.variant.is_empty() {
+        return Err(CliError::usage("`--variant` needs a scenario").with_hint(
+            "name the modes to test, or select from a saved campaign with `anachron merge --variant`",
+        ));
     }
-    if args.all || args.cases.is_some() || args.report.is_some() {
-        return Err(CliError::usage(
-            "`--all`, `--cases` and `--report` do not apply to a scenario or its flags",
-        )
-        .with_hint("remove them; to save a failure, replace `run` with `shrink` in its replay command"));
+    let mut evaluator = study::evaluator();
+    evaluator.limits = options.limits;
+    let program = args.program.to_program()?;
+    let others: Vec<&OsString> =
+        names.iter().filter(|name| program.is_none() || *name != program::NAME).collect();
+    let mut modes = evaluator.modes_named(&others)?;
+    if modes.is_empty() && (program.is_none() || args.all) {
+        modes = evaluator.modes();
+        // Some bugs show only in a mode whose histories cannot be checked.
+        modes.retain(|(_, mode)| {
+            args.all || args.chaos.is_set() || args.bug.is_some() || mode.promise.is_checkable()
+        });
     }
-    let mut flags = args.flags.to_flags();
-    if scenario.is_none() {
-        flags.strategies.extend(args.mode.iter().map(|mode| mode.to_string_lossy().into_owned()));
-        if flags.strategies.is_empty() && args.program.bin.is_none() {
-            return Err(CliError::usage("these flags need a mode or a scenario")
-                .with_hint("for example, `anachron campaign raft --chaos --nodes 5`"));
-        }
+    if let Some(program) = program {
+        program.lockstep_notice().inspect(|notice| note(notice));
+        evaluator = program.evaluator(&evaluator, output.style)?;
+        modes.extend(evaluator.modes_named(&[program::NAME])?);
     }
-    let request = Request {
-        scenario,
-        flags,
-        chaos: &args.chaos,
-        program: &args.program,
-        placement: Placement::Alone,
-        changes: &args.set,
-    };
-    let Loaded { source, flags, .. } = request.load(output.style)?;
-    let source = source.with_flags(&flags, &args.set)?;
-    program::print_notes(&source);
-    let mut options = args.search.options(args.seeds.selected())?;
-    options.chaos = true;
-    options.stop_at = options.stop_at.map(|_| StopAt::BrokenGuarantee);
-    options.injected_bugs.extend(args.bug.clone());
-    options.limits = args.budget.limits();
+
     // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
-    let sweep = exit_on_signal(|| Sweep::new(&source, &options))?;
-    sweep.warnings().iter().for_each(|warning| note(warning));
-    let results = super::sweep::run(sweep, output)?;
-    super::sweep::print_results(&results, output)?;
-    for command in results.replay_commands() {
-        output.line(&format!("Replay: {command}"))?;
+    let mut plan = exit_on_signal(|| evaluator.plan_campaign(&modes, settings, options))?;
+    let planned = plan.sweep.results().clone();
+    let reports = Reports::open(&files.requested, &planned, plan.sweep.outputs())?;
+    let markdown = open_text(files.markdown, plan.sweep.outputs())?;
+    if reports.needs_seeds() {
+        plan.sweep.map_seeds()?;
     }
-    if results.is_interrupted() {
-        return Ok(Exit::Interrupted);
+
+    let start = Instant::now();
+    let results = study::run_with(&evaluator, options.limits, output, |evaluator| {
+        evaluator.run_campaign(plan, settings)
+    })?;
+    output.print(&results)?;
+    study::print_duration(results.runs(), "run", start, output)?;
+    for (directory, (name, scenario)) in files.cases.into_iter().cycle().zip(results.shrunk_scenarios()) {
+        study::save_case(&directory.join(name), scenario)?;
     }
-    let severity = results.severity_of_guarantees();
-    if severity == Severity::Pass {
-        output.line(&format!("{} Every guarantee held.", output.style.verdict(true)))?;
-    }
-    let [shard, _] = Context::of_search(&results);
-    Ok(Exit::of(severity, &[shard, Some(Context::Campaign)]))
+    let Some(totals) = results.totals().filter(|_| results.status() != Status::Interrupted) else {
+        return Err(study::interrupted_error());
+    };
+    study::save(markdown, || results.markdown())?;
+    reports.write(totals, None, &[], Exit::of_search(totals), output.style)
 }

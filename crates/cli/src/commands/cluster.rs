@@ -181,7 +181,7 @@ fn exit_code(run: &ClusterRun, totals: Option<&Results>) -> Result<Exit, CliErro
         return Ok(Exit::Interrupted);
     }
     let error = run.test_error();
-    let [shard, nondeterministic] = totals.map(Context::of_search).unwrap_or_default();
+    let [shard, nondeterministic, _] = totals.map(Context::of_search).unwrap_or_default();
     let differs = (run.is_deterministic() == Some(false)).then_some(Context::Nondeterministic);
     let contexts = [shard, nondeterministic, differs, error.as_ref().map(|_| Context::BrokenTest)];
     let severity = run.status().severity().max(totals.map(Results::severity).unwrap_or_default());

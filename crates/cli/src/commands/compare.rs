@@ -33,7 +33,7 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
     let plot = exit_on_signal(|| {
         args.plot.as_deref().map(|path| ImageFile::open(path, sweep.outputs())).transpose()
     })?;
-    let results = sweep::run(sweep, output)?;
+    let results = sweep::run(&mut sweep, output)?;
     results.rows().try_for_each(|row| output.json_line(|| row.to_json()))?;
     for (change, modes) in &comparison.overrides {
         output.json_line(|| jsonl::line("override", json!({ "variants": modes, "text": change })))?;

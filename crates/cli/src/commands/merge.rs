@@ -1,23 +1,22 @@
 //! `anachron merge`: combines the files of several sweeps.
 
 use std::collections::BTreeSet;
-use std::ffi::OsString;
-use std::path::{Path, PathBuf};
 
-use anachron::scenarios::{Flags, Source, quote};
+use anachron::scenarios::quote;
+use anachron::studies::Severity;
 use anachron::sweeps::grid::Grid;
-use anachron::sweeps::{Error, Merge, PlotFiles, Results, Row};
+use anachron::sweeps::{Error, Merge, Recorded, Results, Row};
+use anachron_report::Style;
 use anachron_report::number::count;
 use anachron_report::text::{paragraph, sanitize};
-use anachron_report::{Style, junit};
 
-use super::sweep::{ensure_distinct, print_results, report};
-use crate::args::{Command, MergeArgs, RunArgs};
+use super::sweep::report::{self, Reports, Requested};
+use super::sweep::{ensure_distinct, print_results, saved};
+use crate::args::MergeArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal};
 use crate::output::{Output, note};
-use crate::output_target::OutputTarget;
-use crate::{caveats, ci, source, study};
+use crate::{caveats, source, study};
 
 const MISSING_SCENARIO: &str = "warning: the report cannot open its runs, because the sweep's scenario is missing or has changed\n\
                                 hint: merge in the sweep's directory, or pass the original file with `--scenario`";
@@ -27,28 +26,39 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
         caveats::start();
     }
     // A path may be a named pipe, and opening one can block, so let a signal exit immediately.
-    let prepared = exit_on_signal(|| {
-        let mut merge = Merge::new(&args.files, &args.out, args.replace)?;
-        if let Some(path) = &args.scenario {
-            merge.set_scenario_path(path);
-        }
-        if args.report.is_some() {
-            merge.map_seeds()?;
-        }
-        let results = merge.results().with_metrics(&args.metrics)?;
-        let plot = args.plot.as_deref().map(|path| PlotFiles::open(path, merge.outputs())).transpose()?;
-        Ok((merge, results, plot))
-    });
-    let (mut merge, results, plot) = prepared.map_err(|error| match error {
-        Error::Occupied(error) => CliError::from(*error)
-            .with_hint("choose another path for `--out`, or pass `--replace` to overwrite the file"),
-        error => error.into(),
-    })?;
-    protect_scenario(args, &results)?;
-    let html = report::open(args.report.as_deref(), merge.outputs())?;
-    let junit = exit_on_signal(|| args.junit.as_deref().map(|path| merge.outputs().open(path)).transpose())?;
-    let source = html.as_ref().and_then(|_| swept_scenario(&results));
+    let mut merge = exit_on_signal(|| Merge::open(&args.files))?;
+    if let Some(path) = &args.scenario {
+        merge.set_scenario_path(path);
+    }
+    if args.report.is_some() {
+        merge.map_seeds()?;
+    }
+    protect_scenario(args, merge.results())?;
+    let needs_source = args.report.is_some() || args.files.len() > 1;
+    let source =
+        if needs_source { saved::load(merge.results(), None, output.style).ok().flatten() } else { None };
+
+    merge.select(&args.variant, &args.against)?;
+    if let Some(path) = &args.out {
+        exit_on_signal(|| merge.set_output(path, args.replace)).map_err(|error| match error {
+            Error::Occupied(error) => CliError::from(*error)
+                .with_hint("choose another path for `--out`, or pass `--replace` to overwrite the file"),
+            error => error.into(),
+        })?;
+    }
+    let results = merge.results().with_metrics(&args.metrics)?;
+    let requested = Requested {
+        command: "merge",
+        html: args.report.as_deref(),
+        junit: args.junit.as_deref(),
+        plot: args.plot.as_deref(),
+        style: &args.style,
+        is_strict: args.strict,
+    };
+    let reports = Reports::open(&requested, &results, merge.outputs())?;
+    merge.confirm(source.as_ref(), &study::evaluator())?.inspect(|warning| note(warning));
     merge.write(Some(&INTERRUPTED))?;
+
     let seeds = count(results.seeds().end - results.seeds().start, "seed");
     let files = count(args.files.len() as u64, "file");
     output.text(&paragraph(
@@ -58,62 +68,23 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     ))?;
     print_results(&results, output)?;
     print_saved_failures(&results, output)?;
-    let mut grid = report::build(&results, source.as_ref(), &[], output.style)?;
-    print_replays(&results, &grid, output)?;
-    let style = args.style.to_style();
-    for warning in style.warnings(&results) {
-        note(&warning);
-    }
-    plot.map_or(Ok(()), |plot| plot.write(&results, &style))?;
-    let exit = if args.strict { Exit::of_search(&results) } else { Exit::Success };
-    let exit = exit.strict_sweep(args.strict, &results);
-    report::mark_strict_failure(&mut grid, &results, exit);
-    let cases = results.test_cases(&grid, args.strict);
-    if ci::is_github() {
-        ci::annotate_cases(if exit == Exit::Success { &[] } else { &cases });
-        ci::append_step_summary(&results.markdown(&grid));
-    }
-    let suite = junit::Suite { name: results.scenario().to_owned(), cases };
-    study::save(junit.map(OutputTarget), || junit::document("anachron merge", &[suite]))?;
-    if let Some(target) = html {
-        if source.is_none() && results.recorded_arguments().is_some() {
-            note(MISSING_SCENARIO);
-        }
-        report::write(target, grid, &results, args.plot.as_ref().map(|_| style))?;
-    }
-    Ok(exit)
-}
+    let source = source.filter(|_| args.report.is_some());
+    print_replays(&results, &report::build(&results, source.as_ref(), &[], output.style)?, output)?;
 
-/// Parses the [`Results::recorded_arguments`].
-fn recorded_run(results: &Results) -> Option<(RunArgs, usize)> {
-    let (words, row_changes) = results.recorded_arguments()?;
-    match crate::args::parse(words.into_iter().map(OsString::from)).ok()?.command? {
-        Command::Run(run) => Some((run, row_changes)),
-        _ => None,
+    let has_scenario = matches!(results.recorded(), Recorded::Scenario { .. }) && !results.has_programs();
+    if args.report.is_some() && source.is_none() && has_scenario {
+        note(MISSING_SCENARIO);
     }
+    let exit = if args.strict { Exit::of_search(&results) } else { Exit::Success };
+    reports.write(&results, source.as_ref(), &[], exit, output.style)
 }
 
 /// Fails if a report would overwrite the sweep's scenario, even one that has been edited since.
 fn protect_scenario(args: &MergeArgs, results: &Results) -> Result<(), CliError> {
-    let file = args.scenario.clone().or_else(|| recorded_run(results)?.0.scenario.map(PathBuf::from));
+    let file = args.scenario.clone().or_else(|| saved::scenario_path(results));
     ensure_distinct(file.filter(|file| file.exists()).as_ref(), [&args.report, &args.junit]).map_err(|_| {
         CliError::usage("a report must not overwrite the sweep's scenario").with_hint("choose another path")
     })
-}
-
-/// Loads the scenario that the sweep files name, provided that it still has their hash.
-fn swept_scenario(results: &Results) -> Option<Source> {
-    let (run, row_changes) = recorded_run(results)?;
-    let flags = run.flags.to_flags();
-    let (mut source, flags) = match run.scenario.as_deref().map(Path::new) {
-        // The sweep may have read a pipe, which would now block.
-        Some(path) if path.exists() && !path.is_file() => return None,
-        Some(path) => (Source::load_with(path, crate::strategies()).ok()?, flags),
-        None => (flags.to_source(crate::strategies()).ok()?, Flags::default()),
-    };
-    source.executable = source::executable(Style::default());
-    let changes = &run.overrides.set[..run.overrides.set.len().checked_sub(row_changes)?];
-    source.with_flags(&flags, changes).ok().filter(|source| results.is_sweep_of(source))
 }
 
 /// Prints a replay command for each cause of failure in each variant. Causes that share their first run share a command.
@@ -127,7 +98,7 @@ fn print_replays(results: &Results, grid: &Grid, output: &mut Output) -> Result<
         let row = rows[run.subject];
         let subject = &grid.subjects[run.subject];
         // A run without a template has a saved file, which is printed separately.
-        if !row.has_passed()
+        if row.severity() != Severity::Pass
             && subject.replay.is_some()
             && causes.insert((row.variant(), &finding.cause))
             && commands.insert(command)

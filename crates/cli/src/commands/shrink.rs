@@ -65,6 +65,10 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
     let mut options = ShrinkOptions::default();
     options.max_runs = args.max_runs;
     options.any_cause = args.any_cause;
+    if let Some(reason) = runner.obstacle_to_shrinking(&INTERRUPTED) {
+        return Err(CliError::Message(Exit::Empty, format!("cannot shrink seed {seed}: {reason}"))
+            .with_hint("a response is required only by comparison with the scenario's other variants or `expect.available`, which shrinking drops; `anachron run` shows the run"));
+    }
     let mut change = None;
     let exit = job.run(
         |progress| {

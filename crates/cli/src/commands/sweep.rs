@@ -3,127 +3,140 @@
 mod errors;
 mod render;
 pub(super) mod report;
+pub(super) mod saved;
+pub(super) mod search;
 
+use std::ffi::OsStr;
 use std::ops::ControlFlow;
 use std::path::{PathBuf, absolute};
-use std::time::Instant;
 
-use anachron::runs::Status;
 use anachron::scenarios::{self, Change, Flags, Number, Source};
-use anachron::sweeps::{Error, PlotFiles, Results, Sweep};
+use anachron::sweeps::{Results, Sweep};
 use anachron_report::number::{count, thousands};
 use anachron_report::{Style, jsonl, text, verdict};
 
-use super::format_throughput;
-use crate::args::{Format, SweepArgs};
+use crate::args::{ChaosArg, ProgramArgs, SweepArgs, VariedParameter};
 use crate::exit::{CliError, Exit};
-use crate::interrupt::{INTERRUPTED, exit_on_signal, request_stop};
-use crate::output::{Output, note, status};
+use crate::interrupt::{INTERRUPTED, request_stop};
+use crate::output::{Output, note};
 use crate::output_target::display_path;
 use crate::program::{self, Loaded, Placement, Request};
 use crate::progress::Progress;
 use crate::{caveats, source};
+pub(crate) use render::note_warnings;
 pub(super) use render::{dash, exercised, print_causes, print_results, print_warnings};
+use report::Requested;
+use search::{Search, View};
 
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
     if args.report.is_some() {
         caveats::start();
     }
-    ensure_distinct_values(args)?;
-    let source = load(args, output.style)?;
-    let scales_scenario = |path: &str| ["latency", "jitter", "duration", "operations"].contains(&path);
-    if args.scenario.is_none()
-        && let Some(varied) = args.vary.iter().find(|varied| scales_scenario(&varied.path))
-    {
-        let name = &varied.path;
-        note(&format!(
-            "note: unlike `--{name}`, `--vary {name}` does not adjust the timeouts or the workload\n\
-             hint: also pass `--{name}` with the largest value, to adjust them for all rows"
-        ));
-    }
-    let advice = chaos_advice(&source, args, output.style);
-    let assumptions = source.named_assumptions();
-    // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
-    let (mut sweep, plot) = exit_on_signal(|| {
-        let mut sweep = Sweep::new(&source, &args.to_options())?;
-        let plot = args.plot.as_deref().map(|path| PlotFiles::open(path, sweep.outputs())).transpose()?;
-        Ok::<_, Error>((sweep, plot))
-    })?;
-    let html = report::open(args.report.as_deref(), sweep.outputs())?;
-    if html.is_some() {
-        sweep.map_seeds()?;
-    }
-    for warning in sweep.warnings() {
-        note(warning);
-    }
-    args.style.to_style().warnings(sweep.results()).iter().for_each(|warning| note(warning));
-    if let Some(path) = args.search.out.as_deref().filter(|_| sweep.results().is_complete()) {
-        let path = display_path(path);
-        note(&format!(
-            "`{path}` already contains this sweep, so nothing was run\nhint: pass `--replace` to run it again"
-        ));
-    }
-    let (start, stored_runs) = (Instant::now(), sweep.results().runs());
-    let results = run(sweep, output)?;
-    let elapsed = start.elapsed();
-    print_results(&results, output)?;
-    let mut remarks = Vec::new();
-    let wants_examples =
-        matches!(output.format, Format::Human) && !is_measurement(args) && args.expect.is_none();
-    if wants_examples && !results.is_interrupted() && !results.is_shard() {
-        output.flush()?;
-        let examples = results.small_examples(&source, args.budget.limits(), &INTERRUPTED, output.style);
-        output.verbatim(&examples)?;
-        remarks.push(examples);
-    }
-    for command in results.replay_commands() {
-        output.line(&format!("Replay: {command}"))?;
-    }
-    let is_plain = results.rows().all(|row| row.broken_guarantees().is_none());
-    if let Some(advice) = advice.filter(|_| is_plain && results.status() == Status::Pass) {
-        output.verbatim(&advice)?;
-        remarks.push(advice);
-    }
-    output.flush()?;
-    if !assumptions.is_empty() && results.rows().any(|row| row.broken_guarantees() > Some(0)) {
-        note(&format!(
-            "note: the guarantees assume tolerable faults, delays and clocks, so your settings may be the cause: {}\n\
-             hint: to distinguish that from a bug, sweep without them",
-            assumptions.join(", ")
-        ));
-    }
-    render::note_harmless_replays(&results, output.style);
-    match plot.zip(args.plot.as_deref()) {
-        Some((plot, _)) if !results.is_interrupted() => plot.write(&results, &args.style.to_style())?,
-        Some((_, path)) => note(&format!("interrupted: the plot `{}` was not written", display_path(path))),
-        None => {}
-    }
-    status(&format_throughput(results.runs() - stored_runs, elapsed));
-    // Only the merged results show whether something was idle too often.
-    let exit = Exit::of_search(&results).strict_sweep(args.strict && !results.is_shard(), &results);
-    if let Some(target) = html {
-        let mut grid = report::build(&results, Some(&source), &remarks, output.style)?;
-        report::mark_strict_failure(&mut grid, &results, exit);
-        report::write(target, grid, &results, args.plot.as_ref().map(|_| args.style.to_style()))?;
-    }
-    Ok(exit)
-}
-
-fn load(args: &SweepArgs, style: Style) -> Result<Source, CliError> {
-    let varied = args.vary.iter().flat_map(|varied| &varied.changes);
-    let changes: Vec<Change> = args.overrides.set.iter().chain(varied).cloned().collect();
-    let request = Request {
+    let subject = Subject {
         scenario: args.scenario.as_deref(),
         flags: args.flags.to_flags(),
+        set: &args.overrides.set,
+        vary: &args.vary,
         chaos: &args.chaos,
         program: &args.program,
         placement: Placement::BesideVariants,
-        changes: &changes,
     };
-    let Loaded { source, flags, .. } = request.load(style)?;
-    let source = with_overrides(&source, &flags, args)?;
-    program::print_notes(&source);
-    Ok(source)
+    let mut options = args.to_options();
+    let mut view = View::default();
+    let saved = if subject.is_unspecified() { args.search.saved()? } else { None };
+    let source = match &saved {
+        Some((path, results)) => {
+            options.criterion = results.criterion();
+            view = View::take_from(&mut options);
+            saved::resume(path, results, (&args.program, subject.placement), output.style)?
+        }
+        None => subject.load(output.style)?,
+    };
+    let advice = if saved.is_none() { chaos_advice(&source, args, output.style) } else { None };
+    let requested = Requested {
+        command: "sweep",
+        html: args.report.as_deref(),
+        junit: args.junit.as_deref(),
+        plot: args.plot.as_deref(),
+        style: &args.style,
+        is_strict: args.strict,
+    };
+    let shows_examples = !is_measurement(args) && args.expect.is_none();
+    Search {
+        source,
+        options,
+        view,
+        requested,
+        markdown: None,
+        cases: args.cases.as_deref(),
+        shows_examples,
+        advice,
+    }
+    .run(output)
+}
+
+/// The arguments that say what a sweep or a campaign runs.
+pub(super) struct Subject<'a> {
+    pub scenario: Option<&'a OsStr>,
+    pub flags: Flags,
+    pub set: &'a [Change],
+    pub vary: &'a [VariedParameter],
+    pub chaos: &'a ChaosArg,
+    pub program: &'a ProgramArgs,
+    pub placement: Placement,
+}
+
+impl Subject<'_> {
+    /// Returns whether the arguments leave the scenario to a file that is resumed.
+    pub(super) fn is_unspecified(&self) -> bool {
+        self.scenario.is_none()
+            && self.flags == Flags::default()
+            && self.set.is_empty()
+            && self.vary.is_empty()
+    }
+
+    pub(super) fn load(&self, style: Style) -> Result<Source, CliError> {
+        let Self { scenario, set, vary, chaos, program, placement, .. } = *self;
+        if scenario.is_none() && self.flags.strategies.is_empty() && program.bin.is_none() {
+            let hint = if self.is_unspecified() {
+                "the file does not exist yet, so name a scenario or a `--strategy` to start it"
+            } else {
+                "name a scenario or a `--strategy`, or remove the flags, `--set` and `--vary` to continue what `--resume` has saved"
+            };
+            return Err(CliError::usage("there is no scenario to run").with_hint(hint));
+        }
+        ensure_distinct_values(vary)?;
+
+        let changes: Vec<Change> =
+            set.iter().chain(vary.iter().flat_map(|varied| &varied.changes)).cloned().collect();
+        let request =
+            Request { scenario, flags: self.flags.clone(), chaos, program, placement, changes: &changes };
+        let Loaded { source, flags, .. } = request.load(style)?;
+        let source = self.with_overrides(&source, &flags)?;
+        program::print_notes(&source);
+
+        let scales_scenario = |path: &str| ["latency", "jitter", "duration", "operations"].contains(&path);
+        if scenario.is_none()
+            && let Some(varied) = vary.iter().find(|varied| scales_scenario(&varied.path))
+        {
+            let name = &varied.path;
+            note(&format!(
+                "note: unlike `--{name}`, `--vary {name}` does not adjust the timeouts or the workload\n\
+                 hint: also pass `--{name}` with the largest value, to adjust them for all rows"
+            ));
+        }
+        Ok(source)
+    }
+
+    /// Applies the flags and `--set`. If the result is valid only together with a varied field, also applies each field's first value,
+    /// which every row then overrides.
+    fn with_overrides(&self, source: &Source, flags: &Flags) -> Result<Source, scenarios::Error> {
+        source.with_flags(flags, self.set).or_else(|error| {
+            let first_values = self.vary.iter().filter_map(|varied| varied.changes.first());
+            let changes: Vec<_> = self.set.iter().chain(first_values).cloned().collect();
+            source.with_flags(flags, &changes).or(Err(error))
+        })
+    }
 }
 
 fn is_measurement(args: &SweepArgs) -> bool {
@@ -147,9 +160,9 @@ fn chaos_advice(source: &Source, args: &SweepArgs, style: Style) -> Option<Strin
 }
 
 /// Fails if two values of a field are the same number, such as `0.01` and `1/100`. Data files could not tell their rows apart.
-fn ensure_distinct_values(args: &SweepArgs) -> Result<(), CliError> {
+fn ensure_distinct_values(vary: &[VariedParameter]) -> Result<(), CliError> {
     let number = |change: &Change| Number::parse(change.value.to_string().trim_matches('"'));
-    for changes in args.vary.iter().map(|varied| &varied.changes) {
+    for changes in vary.iter().map(|varied| &varied.changes) {
         for (index, change) in changes.iter().enumerate().filter(|(_, change)| number(change).is_some()) {
             if let Some(earlier) = changes[..index].iter().find(|earlier| number(earlier) == number(change)) {
                 let [earlier, change] =
@@ -159,16 +172,6 @@ fn ensure_distinct_values(args: &SweepArgs) -> Result<(), CliError> {
         }
     }
     Ok(())
-}
-
-/// Applies the flags and `--set`. If the result is valid only together with a varied field, also applies each field's first value,
-/// which every row then overrides.
-fn with_overrides(source: &Source, flags: &Flags, args: &SweepArgs) -> Result<Source, scenarios::Error> {
-    source.with_flags(flags, &args.overrides.set).or_else(|error| {
-        let first_values = args.vary.iter().filter_map(|varied| varied.changes.first());
-        let changes: Vec<_> = args.overrides.set.iter().chain(first_values).cloned().collect();
-        source.with_flags(flags, &changes).or(Err(error))
-    })
 }
 
 /// Fails if the file for a search's results is also named as another output.
@@ -194,13 +197,13 @@ pub(super) fn show_progress(task: &str, sweep: &Sweep, output: &Output) -> Progr
 }
 
 /// Prints a heading and runs a sweep, showing its progress.
-pub(super) fn run(sweep: Sweep, output: &mut Output) -> Result<Results, CliError> {
+pub(super) fn run(sweep: &mut Sweep, output: &mut Output) -> Result<Results, CliError> {
     print_heading(sweep.results(), output)?;
-    let progress = show_progress(sweep.results().scenario(), &sweep, output);
+    let progress = show_progress(sweep.results().scenario(), sweep, output);
     let mut printed = Ok(());
-    let results = sweep.run_with(&INTERRUPTED, |runs| {
+    let results = sweep.search(&INTERRUPTED, &mut |runs| {
         progress.advance();
-        if runs.iter().any(|run| run.is_violation()) {
+        if runs.iter().any(|run| run.has_failed()) {
             progress.record_violation();
         }
         printed = runs.iter().try_for_each(|run| output.json_line(|| run.to_json()));

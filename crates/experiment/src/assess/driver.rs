@@ -51,7 +51,7 @@ pub struct Retry<C> {
 ///
 /// # Errors
 /// Fails if the retry cannot be run.
-pub fn judge<S: Subject>(subject: &S, run: S::Run) -> Result<(S::Run, Assessment), S::Error> {
+pub fn assess_with_retry<S: Subject>(subject: &S, run: S::Run) -> Result<(S::Run, Assessment), S::Error> {
     let first = subject.assess(&run);
     let is_allowed =
         |retry: &Retry<_>| first.findings.iter().all(|finding| retry.may_excuse.contains(&finding.kind));
@@ -186,7 +186,8 @@ mod tests {
     fn a_retry_excuses_only_what_it_names_and_retests() {
         for replaces_run in [false, true] {
             let result = |first, second, retests| {
-                let (_, assessment) = judge(&Scripted { second, retests, replaces_run }, first).unwrap();
+                let (_, assessment) =
+                    assess_with_retry(&Scripted { second, retests, replaces_run }, first).unwrap();
                 (assessment.severity(), assessment.excused().len())
             };
             assert_eq!(result(&[Kind::Liveness], &[], true), (Severity::Pass, 1));

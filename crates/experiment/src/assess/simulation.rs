@@ -11,9 +11,7 @@ use anachron_history::{History, Record};
 use anachron_sim::{Environment, FinalState};
 use anachron_vocabulary::{Key, Value, VirtualTime};
 
-use super::{
-    Assessment, Expectation, Finding, Kind, LINEARIZABILITY, Promised, Retry, Severity, Subject, judge,
-};
+use super::{Assessment, Finding, Kind, LINEARIZABILITY, Promised, Retry, Subject, assess_with_retry};
 use crate::campaign::{incomplete_after_healing, is_probe_client};
 use crate::check::Limits;
 use crate::run_failure::{RunFailure, summary_lines};
@@ -71,7 +69,7 @@ pub struct Checked {
 }
 
 impl Experiment {
-    /// Assesses a run of this experiment.
+    /// Assesses a run of this experiment that has already been simulated.
     #[doc(hidden)]
     pub fn assess(
         &self,
@@ -80,13 +78,16 @@ impl Experiment {
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> (Checked, Assessment) {
-        let anomaly = self.first_violation(&result).and_then(|(subject, found)| classify(subject, found));
-        self.assess_explained(result, anomaly, requirements, limits, interrupted)
+        let anomaly = self.classify(&result);
+        self.assess_classified(result, anomaly, requirements, limits, interrupted)
+    }
+
+    pub(super) fn classify(&self, result: &RunResult) -> Option<AnomalyKind> {
+        self.first_violation(result).and_then(|(subject, found)| classify(subject, found))
     }
 
     /// Like [`assess`](Self::assess), for a run whose violation, if any, has already been classified.
-    #[doc(hidden)]
-    pub fn assess_explained(
+    pub(super) fn assess_classified(
         &self,
         result: RunResult,
         anomaly: Option<AnomalyKind>,
@@ -95,7 +96,7 @@ impl Experiment {
         interrupted: &AtomicBool,
     ) -> (Checked, Assessment) {
         let subject = Simulation { experiment: self, requirements, limits, interrupted };
-        let Ok((mut checked, assessment)) = judge(&subject, subject.check(result, anomaly, None));
+        let Ok((mut checked, assessment)) = assess_with_retry(&subject, subject.check(result, anomaly, None));
         if requirements.is_some() {
             let result = &mut checked.result;
             result.troubles.retain(|failure| assessment.findings().contains(&failure.into()));
@@ -115,41 +116,6 @@ impl RunResult {
                 Some(Finding::not_linearizable(&self.run.history, self.verdict(), anomaly))
             }
         }
-    }
-}
-
-impl Assessment {
-    /// Returns the result of an assessed run whose history should have an expected verdict, instead of being linearizable.
-    pub fn severity_expecting(
-        &self,
-        expectation: Expectation,
-        (result, anomaly): (&RunResult, Option<AnomalyKind>),
-        experiment: &Experiment,
-    ) -> Severity {
-        let verdict = result.verdict_kind();
-        let is_vacuous = result.run.history.is_vacuous() && result.invariant_violations().next().is_none();
-        let counts = |finding: &&Finding| match finding.kind {
-            _ if finding.rule == LINEARIZABILITY => false,
-            Kind::Panic | Kind::Consistency => true,
-            Kind::Empty => is_vacuous,
-            // Outside a campaign, a scenario in which nothing ever succeeds is reported as empty rather than as stuck.
-            _ if is_vacuous => experiment.requirements.is_some(),
-            // A weak history does not excuse a broken promise.
-            _ if experiment
-                .requirements
-                .is_some_and(|required| required.promised.is_some() && !required.mode.is_linearizable()) =>
-            {
-                true
-            }
-            // The bug behind an expected violation may have other symptoms.
-            _ => verdict != VerdictKind::NotLinearizable,
-        };
-        let of_verdict = if is_vacuous { Severity::Pass } else { expectation.severity(verdict, anomaly) };
-        self.findings()
-            .iter()
-            .filter(counts)
-            .map(|finding| finding.kind.severity())
-            .fold(of_verdict, Ord::max)
     }
 }
 

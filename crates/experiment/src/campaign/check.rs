@@ -1,4 +1,4 @@
-//! Checks one run against the guarantees of its mode.
+//! The public form of a run that was checked against the guarantees of its mode.
 
 use std::fmt;
 use std::sync::atomic::AtomicBool;
@@ -11,12 +11,14 @@ use anachron_vocabulary::Outcome;
 
 use super::scenario::PROBE_CLIENTS;
 use super::{Coverage, SeedResult};
-use crate::assess::{Assessment, Checked, Finding, Kind, LINEARIZABILITY, Requirements};
+use crate::assess::{
+    Assessment, Finding, Judge, Judged, Kind, LINEARIZABILITY, Policy, Recording, Requirements, Severity,
+};
 use crate::check::Limits;
 use crate::run_failure::RunFailure;
 use crate::strategy::Mode;
 use crate::watch::invariant_title;
-use crate::{Experiment, RunResult, determinism};
+use crate::{Experiment, RunResult};
 
 /// The check results, failure cause and coverage of one seed.
 #[derive(Clone, Debug)]
@@ -31,6 +33,9 @@ pub struct SeedReport {
     /// The findings from which `result` and `cause` are derived.
     #[doc(hidden)]
     pub assessment: Assessment,
+    /// The result under the policy of a campaign.
+    #[doc(hidden)]
+    pub severity: Severity,
 }
 
 impl SeedReport {
@@ -43,31 +48,23 @@ impl SeedReport {
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> Self {
-        let environment = experiment.environment(seed);
-        let faults = environment.faults.len();
-        let run = || {
-            let (result, coverage) = experiment.run_with_coverage(&environment, limits, interrupted);
-            let (checked, assessment) = experiment.assess(result, Some(requirements), limits, interrupted);
-            Self {
-                result: seed_result(&checked, faults),
-                cause: Cause::of(&assessment),
-                coverage,
-                assessment,
-            }
-        };
-        catch_panic(run).unwrap_or_else(|panic| panic_report(seed, &panic, faults))
+        let judge = Judge { requirements: Some(requirements), ..Judge::new(experiment, limits, interrupted) };
+        Self::judged_by(judge, experiment, seed)
     }
 
-    /// Runs the seed again if it did not pass or its `index` in the search is sampled, and adds a finding if the runs differ.
+    /// Runs one seed, counting the states that it reaches. A panic anywhere in the strategy is a finding.
     #[doc(hidden)]
-    pub fn check_determinism(&mut self, experiment: &Experiment, index: u64, interrupted: &AtomicBool) {
-        if (self.cause.is_some() || determinism::is_sampled(index))
-            && let Some(fingerprint) = self.result.fingerprint
-            && let Some(difference) =
-                determinism::check(experiment, self.result.seed, fingerprint, interrupted)
-        {
-            self.assessment.extend([Finding::nondeterminism(difference.to_string())]);
-            self.cause = Cause::of(&self.assessment);
+    pub fn judged_by(judge: Judge<'_>, experiment: &Experiment, seed: u64) -> Self {
+        let judge = Judge { recording: Recording::States, ..judge };
+        match catch_panic(|| judge.run(experiment, seed)) {
+            Ok(run) => Self {
+                result: seed_result(&run),
+                cause: Cause::of(&run.assessment),
+                severity: Policy::CAMPAIGN.severity(&run),
+                coverage: run.observed.states,
+                assessment: run.assessment,
+            },
+            Err(panic) => panic_report(seed, &panic, experiment.environment(seed).faults.len()),
         }
     }
 }
@@ -154,7 +151,7 @@ pub(super) fn check_seed(
     SeedReport::new(experiment, requirements, seed, limits, interrupted)
 }
 
-fn seed_result(Checked { result, anomaly, level }: &Checked, faults: usize) -> SeedResult {
+fn seed_result(Judged { result, anomaly, level, observed, .. }: &Judged) -> SeedResult {
     let (mut broken, mut stuck, mut at_rest) = (Vec::new(), Vec::new(), true);
     for failure in result.failures() {
         match failure {
@@ -179,7 +176,7 @@ fn seed_result(Checked { result, anomaly, level }: &Checked, faults: usize) -> S
         stuck,
         called: records.len(),
         answered: records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_))).count(),
-        faults,
+        faults: observed.faults,
     }
 }
 
@@ -202,7 +199,13 @@ fn panic_report(seed: u64, panic: &Panic, faults: usize) -> SeedReport {
     let detail = panic.location.clone().unwrap_or_default();
     let finding = Finding { detail, ..Finding::new(Kind::Panic, PANIC_INVARIANT, &result.broken[0]) };
     let assessment = Assessment::from_iter([finding]);
-    SeedReport { result, cause: Cause::of(&assessment), coverage: Coverage::default(), assessment }
+    SeedReport {
+        result,
+        cause: Cause::of(&assessment),
+        severity: assessment.severity(),
+        coverage: Coverage::default(),
+        assessment,
+    }
 }
 
 pub(crate) fn is_probe_client(name: &str) -> bool {

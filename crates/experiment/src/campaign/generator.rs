@@ -53,6 +53,23 @@ impl Generator {
         }
     }
 
+    /// Returns the generator that has this [`name`](Self::name).
+    #[doc(hidden)]
+    pub fn from_name(name: &str) -> Option<Self> {
+        [Self::Full, Self::Swarm, Self::Classic, Self::Chaos]
+            .into_iter()
+            .find(|generator| generator.name() == name)
+    }
+
+    /// Returns the option that selects the generator on the command line.
+    #[doc(hidden)]
+    pub fn option(self) -> String {
+        match self.name().strip_prefix("chaos") {
+            Some(version) => format!("--chaos={version}"),
+            None => format!("--generator={}", self.name()),
+        }
+    }
+
     /// Returns the engine version of the generator's scenarios.
     #[doc(hidden)]
     pub fn engine(self) -> u32 {

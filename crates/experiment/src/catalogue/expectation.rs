@@ -11,7 +11,7 @@ use anachron_scenario::{Bounds, Completes, ExpectedLevel, ExpectedVerdict, Quant
 use anachron_vocabulary::VirtualDuration;
 
 use super::{Case, Mismatch, VACUOUS_FIELD};
-use crate::assess::{Kind, Severity};
+use crate::assess::{Judged, Kind, Severity};
 use crate::check::Limits;
 use crate::metrics::bounds::to_number;
 use crate::metrics::{Metrics, Sums, Unit};
@@ -23,13 +23,10 @@ use crate::{Experiment, RunResult, find_anomaly};
 /// and `sweep`.
 pub(super) fn check_result(
     Case { variant, experiment }: &Case<'_>,
-    result: RunResult,
-    limits: Limits,
-    interrupted: &AtomicBool,
+    Judged { result, assessment, .. }: Judged,
 ) -> (RunResult, Vec<Mismatch>) {
     if let Some(rule) = &experiment.known_failure {
-        let (checked, assessment) = experiment.assess(result, experiment.requirements, limits, interrupted);
-        let mut collector = Collector { result: &checked.result, unmet: Vec::new() };
+        let mut collector = Collector { result: &result, unmet: Vec::new() };
         let known = assessment.findings().iter().find(|finding| {
             [finding.rule, invariant_title(finding.rule)].contains(&rule.as_str())
                 && finding.kind.severity() >= Severity::Failure
@@ -56,17 +53,16 @@ pub(super) fn check_result(
         }
         let unmet = collector.unmet;
         // The bug behind a known failure may have other symptoms.
-        return (RunResult { troubles: Vec::new(), ..checked.result }, unmet);
+        return (RunResult { troubles: Vec::new(), ..result }, unmet);
     }
     let mut unmet = check_expectations(variant, experiment, &result);
     let Some(requirements) = experiment.requirements else { return (result, unmet) };
-    let (checked, assessment) = experiment.assess(result, Some(requirements), limits, interrupted);
     // The assessment reports liveness and convergence as failures of the run.
     unmet.retain(|mismatch| match mismatch.field {
         "verdict" | "kind" => requirements.rejects_weak_histories,
         field => [VACUOUS_FIELD, "invariants"].contains(&field),
     });
-    let mut collector = Collector { result: &checked.result, unmet };
+    let mut collector = Collector { result: &result, unmet };
     for finding in assessment.findings() {
         let severity = finding.kind.severity();
         if matches!(severity, Severity::Violation | Severity::Undecided) {
@@ -79,7 +75,7 @@ pub(super) fn check_result(
         }
     }
     let unmet = collector.unmet;
-    (checked.result, unmet)
+    (result, unmet)
 }
 
 /// Returns the expectations that a run does not meet, except for its certificate and consistency levels.

@@ -18,13 +18,16 @@ mod parallel;
 mod reference;
 
 use std::num::NonZeroUsize;
+use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{ExpectedVerdict, Scenario, Variant};
 use anachron_sim::Workload;
 use anachron_trace::Fingerprint;
 
+use crate::assess::{Judge, Variants};
 use crate::check::Limits;
 use crate::run_failure::{RunFailure, Unanswered};
+use crate::strategy::{StrategyEntry, built_in_strategies};
 use crate::{Coverage, Experiment};
 
 #[cfg(feature = "simulation")]
@@ -123,6 +126,17 @@ impl Verification {
     /// Does nothing unless the variant is expected to be linearizable and has met its expectations. A campaign's case may
     /// leave clients without a response.
     pub fn check_responses(&mut self, scenario: &Scenario, case: &Case<'_>) {
+        self.check_responses_with(built_in_strategies(), scenario, case);
+    }
+
+    /// Like [`check_responses`](Self::check_responses), for variants that may use any of `strategies`.
+    #[doc(hidden)]
+    pub fn check_responses_with(
+        &mut self,
+        strategies: &[StrategyEntry],
+        scenario: &Scenario,
+        case: &Case<'_>,
+    ) {
         if !self.is_met()
             || case.variant.expect.verdict != ExpectedVerdict::Linearizable
             || case.experiment.requirements.is_some()
@@ -131,11 +145,17 @@ impl Verification {
             return;
         }
         let seed = case.variant.seed;
-        let run = case.experiment.run_unobserved(seed, &std::sync::atomic::AtomicBool::new(false));
-        self.unanswered = Unanswered::find(scenario, case.variant, &run.history);
+        let prepare = &|scenario: &_, variant: &_| Experiment::with_strategies(strategies, scenario, variant);
+        let interrupted = AtomicBool::new(false);
+        let judge = Judge {
+            variants: Some(Variants { scenario, own: case.variant, prepare }),
+            ..Judge::new(&case.experiment, Limits::default(), &interrupted)
+        };
+        let run = judge.run(&case.experiment, seed);
+        self.unanswered = run.unanswered;
         if !self.unanswered.is_told {
             let failure = RunFailure::Unanswered(self.unanswered.clone());
-            self.warnings.push(Warning { trouble: failure, seed, fingerprint: run.fingerprint });
+            self.warnings.push(Warning { trouble: failure, seed, fingerprint: run.result.run.fingerprint });
         }
     }
 

@@ -1,18 +1,17 @@
 //! Distributes the runs of many variants over threads and merges the results of each variant.
 
-use std::ops::Range;
-use std::sync::Mutex;
+use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::thread;
 
 use anachron_scenario::{Occurs, SeedRange};
-use anachron_sorted::SortedMap;
 
 use super::expectation::{check_certificate_and_levels, check_result};
 use super::{Case, Mismatch, Plan, Verification, Warning};
 use crate::RunResult;
+use crate::assess::Judge;
 use crate::check::Limits;
 use crate::run_failure::RunFailure;
+use crate::sweep::in_batches;
 
 /// The number of seeds in one unit of work.
 const BATCH_SIZE: u64 = 32;
@@ -30,29 +29,6 @@ enum Seeds {
     Range(Range<u64>),
 }
 
-/// The state of a variant whose units are still running.
-struct Progress {
-    units_left: usize,
-    /// The first unit that is known to have found a matching seed.
-    first_match: Option<usize>,
-    /// The results of the finished units, by index.
-    finished: SortedMap<usize, Verification>,
-}
-
-impl Progress {
-    /// Merges the units up to the first one that found a matching seed. How much of the later ones ran depends on the
-    /// timing of the threads.
-    fn finish(&mut self) -> Verification {
-        let mut verification = Verification::default();
-        for (_, partial) in std::mem::take(&mut self.finished) {
-            if verification.found_at.is_none() {
-                verification.merge(partial);
-            }
-        }
-        verification
-    }
-}
-
 /// Verifies every case. Calls `on_run` after each run, and `on_result` for each case, in order.
 ///
 /// Setting `interrupted` stops the work after the current runs. Unfinished cases are marked as interrupted.
@@ -64,78 +40,36 @@ pub fn verify(
     on_result: &mut (dyn FnMut(usize, &Verification) + Send),
 ) {
     let units: Vec<WorkUnit> = (0..cases.len()).flat_map(|case| work_units(cases, case, plan)).collect();
-    let progress: Vec<Mutex<Progress>> = (0..cases.len())
-        .map(|case| {
-            let units_left = units.iter().filter(|unit| unit.case == case).count();
-            Mutex::new(Progress { units_left, first_match: None, finished: SortedMap::new() })
-        })
-        .collect();
-    let reorder_buffer = Mutex::new((0, SortedMap::new(), on_result));
-    let next = AtomicUsize::new(0);
     let threads = plan.threads.get().min(units.len()).max(1);
     let limits =
         Limits { threads: std::num::NonZeroUsize::MIN, memory: plan.limits.memory / threads, ..plan.limits };
-    let work = || {
-        loop {
-            let index = next.fetch_add(1, Ordering::Relaxed);
-            let Some(unit) = units.get(index) else { break };
-            let case = &cases[unit.case];
-            let is_settled = || lock(&progress[unit.case]).first_match.is_some_and(|first| first < index);
-            let partial = run_unit(case, &unit.seeds, limits, interrupted, on_run, &is_settled);
-            let mut progress = lock(&progress[unit.case]);
-            progress.first_match =
-                progress.first_match.into_iter().chain(partial.found_at.map(|_| index)).min();
-            progress.finished.insert(index, partial);
-            progress.units_left -= 1;
-            if progress.units_left > 0 {
-                continue;
-            }
-            let mut verification = progress.finish();
-            if let Some(range) = case.variant.expect.seeds.filter(|range| range.occurs == Occurs::Within)
-                && verification.found_at.is_none()
-                && !verification.interrupted
-                && let Some(mismatch) = verification.first_mismatch.take()
-            {
-                verification.missed.push(Mismatch {
-                    field: "seeds",
-                    expected: format!(
-                        "at least one seed in {}..{} that meets the expectations",
-                        range.from, range.to
-                    ),
-                    found: "no such seed (the first seed is shown)".to_owned(),
-                    ..mismatch
-                });
-            }
-            anachron_sorted::by_key(&mut verification.missed, |unmet| (unmet.seed, unmet.field));
-            report_in_order(&mut lock(&reorder_buffer), unit.case, verification);
+
+    // For each case, the first unit that is known to have found a matching seed. The later ones are not needed.
+    let first_matches: Vec<AtomicUsize> = cases.iter().map(|_| AtomicUsize::new(usize::MAX)).collect();
+    let work = |index: u64| {
+        let index = usize::try_from(index).ok()?;
+        let WorkUnit { case, ref seeds } = units[index];
+        let is_settled = || first_matches[case].load(Ordering::Relaxed) < index;
+        let partial = run_unit(&cases[case], seeds, limits, interrupted, on_run, &is_settled);
+        if partial.found_at.is_some() {
+            first_matches[case].fetch_min(index, Ordering::Relaxed);
         }
+        Some((index, partial))
     };
-    thread::scope(|scope| {
-        for _ in 0..threads {
-            scope.spawn(work);
+
+    let mut verification = Verification::default();
+    let mut consume = |(index, partial): (usize, Verification)| {
+        if verification.found_at.is_none() {
+            verification.merge(partial);
         }
-    });
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().expect("no thread panics while it holds the lock")
-}
-
-/// The index of the next case to report, the results that finished out of order, and the callback.
-type ReorderBuffer<'o> =
-    (usize, SortedMap<usize, Verification>, &'o mut (dyn FnMut(usize, &Verification) + Send));
-
-/// Passes results to the callback in the order of the cases.
-fn report_in_order(
-    (next_case, pending, on_result): &mut ReorderBuffer<'_>,
-    case: usize,
-    verification: Verification,
-) {
-    pending.insert(case, verification);
-    while let Some(verification) = pending.remove(next_case) {
-        on_result(*next_case, &verification);
-        *next_case += 1;
-    }
+        let case = units[index].case;
+        if units.get(index + 1).is_none_or(|next| next.case != case) {
+            on_result(case, &std::mem::take(&mut verification).finish(&cases[case]));
+        }
+        ControlFlow::Continue(())
+    };
+    // After an interrupt, the remaining units return at once, so that every case is still reported.
+    in_batches(1, 0..units.len() as u64, plan.threads, &AtomicBool::new(false), &work, &mut consume);
 }
 
 fn work_units(cases: &[Case<'_>], case: usize, plan: Plan) -> Vec<WorkUnit> {
@@ -188,8 +122,9 @@ fn run_unit(
             partial.interrupted = true;
             break;
         }
-        let (result, coverage) = case.experiment.run_accounted(seed, limits, interrupted);
-        let (result, mut unmet) = check_result(case, result, limits, interrupted);
+        let mut run = Judge::new(&case.experiment, limits, interrupted).run(&case.experiment, seed);
+        let coverage = std::mem::take(&mut run.observed.account);
+        let (result, mut unmet) = check_result(case, run);
         if is_default_seed && occurs != Occurs::Never {
             unmet.extend(check_certificate_and_levels(case, &result, limits, interrupted));
         }
@@ -258,6 +193,27 @@ fn forbidden_result(case: &Case<'_>, result: &RunResult) -> Mismatch {
 }
 
 impl Verification {
+    /// Completes the merged results of all the units of a case.
+    fn finish(mut self, case: &Case<'_>) -> Self {
+        if let Some(range) = case.variant.expect.seeds.filter(|range| range.occurs == Occurs::Within)
+            && self.found_at.is_none()
+            && !self.interrupted
+            && let Some(mismatch) = self.first_mismatch.take()
+        {
+            self.missed.push(Mismatch {
+                field: "seeds",
+                expected: format!(
+                    "at least one seed in {}..{} that meets the expectations",
+                    range.from, range.to
+                ),
+                found: "no such seed (the first seed is shown)".to_owned(),
+                ..mismatch
+            });
+        }
+        anachron_sorted::by_key(&mut self.missed, |unmet| (unmet.seed, unmet.field));
+        self
+    }
+
     /// Merges the result of another unit of the same case.
     fn merge(&mut self, other: Self) {
         self.runs += other.runs;

@@ -5,10 +5,14 @@ use anachron_trace::{Activity, Audit, Event, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use anachron_watch::RunObserver;
 
+use crate::campaign::CoverageObserver;
+
 pub(crate) struct ActivityObserver {
     pub(crate) inner: RunObserver,
     /// Stays empty if a replica panics, or if a custom strategy does not pass its observer to the simulator.
     pub(crate) activity: Activity,
+    /// Present if the states that a campaign looks for are counted too.
+    pub(crate) states: Option<CoverageObserver>,
 }
 
 impl Observer for ActivityObserver {
@@ -25,10 +29,16 @@ impl Observer for ActivityObserver {
     }
 
     fn observe(&mut self, event: Event) {
+        if let Some(states) = &mut self.states {
+            states.observe(event.clone());
+        }
         self.inner.observe(event);
     }
 
     fn ask(&mut self, time: VirtualTime, operation: OperationId, node: NodeId) {
+        if let Some(states) = &mut self.states {
+            states.ask(time, operation, node);
+        }
         self.inner.ask(time, operation, node);
     }
 
@@ -49,10 +59,22 @@ impl Observer for ActivityObserver {
     }
 
     fn hear(&mut self, time: VirtualTime, sender: NodeId, claim: Claim) {
+        if let Some(states) = &mut self.states {
+            states.hear(time, sender, claim);
+        }
         self.inner.hear(time, sender, claim);
     }
 
     fn audit(&mut self, audit: &Audit<'_>) {
+        if let Some(states) = &mut self.states {
+            states.audit(audit);
+        }
         self.inner.audit(audit);
+    }
+
+    fn sometimes(&mut self, state: &'static str, is_reached: bool) {
+        if let Some(states) = &mut self.states {
+            states.sometimes(state, is_reached);
+        }
     }
 }

@@ -12,7 +12,7 @@ use super::{
     REDUCED_SUFFIX, Scope, ShrinkError, Shrinker, Shrunk, Size, describe, explicit, passes, require_failure,
     shortcuts,
 };
-use crate::assess::{Assessment, Kind, Requirements, Severity};
+use crate::assess::{Assessment, Judge, Judged, Kind, Requirements, Severity};
 use crate::check::Limits;
 use crate::rerun::STEPS_PER_OPERATION;
 use crate::strategy::Mode;
@@ -67,11 +67,12 @@ impl Oracle<'_> {
         let mut experiment = prepare(scenario, variant).ok()?;
         experiment.world.step_limit = self.max_steps;
         let run = || {
-            let result = experiment.run(seed, limits, interrupted);
+            let judge =
+                Judge { requirements: self.requirements, ..Judge::new(&experiment, limits, interrupted) };
+            let Judged { result, assessment, .. } = judge.run(&experiment, seed);
             let checking = STEPS_PER_OPERATION * result.run.history.records.len() as u64;
             self.steps.fetch_add(STEPS_PER_RUN + result.run.statistics.steps + checking, Ordering::Relaxed);
-            (result.run.ending == Ending::TimeUp)
-                .then(|| experiment.assess(result, self.requirements, limits, interrupted).1)
+            (result.run.ending == Ending::TimeUp).then_some(assessment)
         };
         catch_panic(run).ok()?.filter(|_| !interrupted.load(Ordering::Relaxed))
     }

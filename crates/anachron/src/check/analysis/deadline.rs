@@ -87,7 +87,7 @@ impl<'a> Deadline<'a> {
     /// Returns a deadline with the time that is left after a simulation, but at least the grace period. The
     /// simulation cannot be timed separately from its check, so it may have used up the budget.
     #[must_use]
-    pub fn after_simulation(self) -> Self {
+    pub fn after_simulation(&self) -> Self {
         Self::start(Limits { time: Some(self.remaining().max(self.grace())), ..self.limits }, self.interrupt)
     }
 

@@ -16,6 +16,7 @@ use super::{CampaignResults, FailureGroup, ModeResult};
 use crate::strategy::findings::{coverage_lines, percentage};
 use crate::strategy::operation_coverage;
 use crate::studies::{Render, mark};
+use crate::sweeps::{Results, SmallCase};
 
 pub(super) struct RunRecord<'a> {
     pub(super) mode: &'a Mode,
@@ -31,6 +32,9 @@ impl CampaignResults {
         let remarks: Vec<String> = self.modes.iter().flat_map(ModeResult::remarks).collect();
         if !remarks.is_empty() {
             let _ = writeln!(text, "\n## Remarks\n\n- {}", remarks.join("\n- "));
+        }
+        if let Some(bug) = &self.options.bug {
+            let _ = writeln!(text, "\nThese runs have the injected bug `{bug}`.");
         }
         let generator = self.options.generator.name();
         let _ = write!(
@@ -59,14 +63,9 @@ impl CampaignResults {
         let mut text =
             coverage_lines(total.states().map(|(state, runs)| (state, runs, applicable_runs(state))));
         text += &operation_coverage::text(&total);
-        for ModeResult { tally, coverage, untested_models, .. } in &self.modes {
-            let mode = tally.mode.name;
-            for gap in operation_coverage::gaps(coverage, untested_models) {
-                text += &paragraph("warning: ", &format!("{mode}: {gap}"), style);
-            }
-            let unreached = coverage.unreached().collect::<Vec<_>>().join("; ");
-            if !unreached.is_empty() {
-                text += &paragraph("warning: ", &format!("no run of {mode} reached: {unreached}"), style);
+        for row in self.totals.iter().flat_map(Results::rows) {
+            for warning in row.warnings() {
+                text += &paragraph("warning: ", &format!("{}: {}", row.variant(), warning.text), style);
             }
         }
         if text.is_empty() { text } else { format!("\n{text}") }
@@ -129,10 +128,7 @@ impl ModeResult {
                 self.fallbacks,
                 "used the classic generator, because the strategy rejected the generated scenario",
             ),
-            (
-                self.resumed,
-                "came from the file; the coverage, anomalies and digest cover only the other runs",
-            ),
+            (self.resumed, "came from the file; the anomalies and the digest cover only the other runs"),
         ];
         let others = others.into_iter().filter(|(runs, _)| *runs > 0);
         excused.chain(others.map(|(runs, text)| format!("{name}: {} {text}", count(runs, "run")))).collect()
@@ -167,12 +163,8 @@ impl ModeResult {
             let summary = format!("{cause} ({})", count(*runs, "run"));
             let mut text = paragraph("  ", &summary, style);
             text += &paragraph(&format!("    Seed {}: ", first.seed), &group.symptoms(mode), style);
-            if let Some(shrunk) = shrunk {
-                text += &paragraph(
-                    "    Shrunk: ",
-                    &format!("{}, in {}", shrunk.size_text(), group.file_name()),
-                    style,
-                );
+            if let Some(SmallCase { file_name, shrunk }) = shrunk {
+                text += &paragraph("    Shrunk: ", &format!("{}, in {file_name}", shrunk.size_text()), style);
             }
             format!("{text}Replay: {replay}\n")
         });
@@ -208,8 +200,8 @@ impl FailureGroup {
     }
 
     fn to_json(&self) -> Json {
-        let shrunk = self.shrunk.as_ref().map(|shrunk| {
-            json!({"file": self.file_name(), "operations": shrunk.after.operations, "faults": shrunk.after.faults,
+        let shrunk = self.shrunk.as_ref().map(|SmallCase { file_name, shrunk }| {
+            json!({"file": file_name, "operations": shrunk.after.operations, "faults": shrunk.after.faults,
                    "operator_actions": shrunk.scenario.operator.len()})
         });
         json!({

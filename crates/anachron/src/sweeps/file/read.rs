@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read as _, Write};
 use std::path::{Path, PathBuf};
 
+use anachron_report::jsonl;
 use serde::Deserialize;
 
 use super::{CHECKSUM_FIELD, Format, LineWriter, Prefix, StoredPrefix};
@@ -146,12 +147,16 @@ impl StoredSweep {
         let mut first = None;
         self.visit_runs(&mut |record| {
             first.get_or_insert_with(|| SavedRun::from_record(record));
+            Ok(())
         })?;
         Ok(first.flatten())
     }
 
     /// Calls `visit` with each intact run record. That of a CSV file has a string for each column.
-    pub(crate) fn visit_runs(&self, visit: &mut dyn FnMut(&serde_json::Value)) -> io::Result<()> {
+    pub(crate) fn visit_runs(
+        &self,
+        visit: &mut dyn FnMut(&serde_json::Value) -> io::Result<()>,
+    ) -> io::Result<()> {
         let cells = |row: &[u8]| {
             let mut reader = csv::ReaderBuilder::new().has_headers(false).from_reader(row);
             reader.records().next().and_then(Result::ok).unwrap_or_default()
@@ -166,8 +171,7 @@ impl StoredSweep {
                 visit(&match self.format {
                     Format::JsonLines => serde_json::from_slice(line).unwrap_or_default(),
                     Format::Csv => names.iter().zip(&cells(line)).collect(),
-                });
-                Ok(())
+                })
             },
         )
     }
@@ -175,6 +179,32 @@ impl StoredSweep {
     /// Copies the intact run records.
     pub(crate) fn copy_runs(&self, out: &mut LineWriter<impl Write>) -> io::Result<()> {
         copy_runs(&self.path, self.csv.as_ref().unwrap_or(&self.log), self.format, &self.header, out)
+    }
+
+    /// Writes the run records that belong in a file with another `format`, or with a `header` that has only some of the variants.
+    pub(crate) fn convert_runs(
+        &self,
+        header: &Header,
+        format: Format,
+        out: &mut LineWriter<impl Write>,
+    ) -> io::Result<()> {
+        if format == self.format && header.cases.len() == self.header.cases.len() {
+            return self.copy_runs(out);
+        }
+        self.visit_runs(&mut |record| {
+            let Some(case) = header.cases.iter().find(|case| case.may_have(record)) else { return Ok(()) };
+            match (self.format, format) {
+                (_, Format::JsonLines) => out.write_line(jsonl::line("seed", record.clone())),
+                (Format::JsonLines, Format::Csv) if header.every_run => {
+                    out.write_line(records::run_csv(header, case, record))
+                }
+                (Format::JsonLines, Format::Csv) => Ok(()),
+                (Format::Csv, Format::Csv) => {
+                    let cells = record.as_object().into_iter().flat_map(serde_json::Map::values);
+                    out.write_line(records::csv_line(cells.map(records::unquoted)))
+                }
+            }
+        })
     }
 }
 

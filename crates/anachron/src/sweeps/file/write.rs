@@ -202,7 +202,7 @@ impl Appender {
         let mut write = || {
             for run in runs {
                 match self.file.format {
-                    Format::JsonLines if run.header.every_run || !run.passed => {
+                    Format::JsonLines if run.header.every_run || run.is_notable() => {
                         self.main.write_line(run.to_json())?;
                     }
                     Format::Csv if run.header.every_run => self.main.write_line(run.to_csv())?,

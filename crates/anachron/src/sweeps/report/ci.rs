@@ -5,7 +5,7 @@ use anachron_page::grid::{Finding, Grid};
 use anachron_report::junit::{Case, Outcome};
 
 use crate::studies::markdown::{escape_cell, header, row};
-use crate::sweeps::{Results, Row};
+use crate::sweeps::{Results, Row, Warning};
 
 impl Results {
     /// Returns a test case for each row of the sweep's [`grid`](Self::grid). If `is_strict`, a warning is an error.
@@ -24,7 +24,7 @@ impl Results {
             if !lines.is_empty() && !hint.is_empty() {
                 lines.push(hint.clone());
             }
-            let warnings = row.warnings();
+            let warnings = row.warning_lines();
             lines.extend_from_slice(&warnings);
             let details = lines.join("\n");
             let outcome = match (row.severity(), warnings.into_iter().next()) {
@@ -44,7 +44,7 @@ impl Results {
         let mut text = format!("### {}: {}\n\n", escape_cell(&grid.title), escape_cell(&grid.headline));
         text += &header(&["Variant", "Result"]);
         for own in self.rows() {
-            let result = [vec![own.totals()], own.warnings()].concat().join("; ");
+            let result = [vec![own.totals()], own.warning_lines()].concat().join("; ");
             text += &row(&[&escape_cell(&own.label()), &escape_cell(&result)]);
         }
         if !grid.findings.is_empty() {
@@ -60,20 +60,11 @@ impl Results {
 }
 
 impl Row<'_> {
-    /// Returns whether the row lets its sweep pass.
-    #[doc(hidden)]
-    pub fn has_passed(self) -> bool {
-        self.severity() == Severity::Pass
-    }
-
     /// Returns the reasons why `--strict` rejects the row.
-    fn warnings(self) -> Vec<String> {
-        let coverage = self.coverage();
-        let mut warnings: Vec<String> =
-            coverage.warnings().iter().map(|warning| format!("warning: {warning}")).collect();
-        if coverage.runs() < self.summary().seeds {
-            warnings.push("warning: the file does not record what each run exercised".to_owned());
-        }
-        warnings
+    fn warning_lines(self) -> Vec<String> {
+        let line = |Warning { text, hint }| {
+            if hint.is_empty() { format!("warning: {text}") } else { format!("warning: {text}; {hint}") }
+        };
+        self.warnings().into_iter().chain(self.strict_warnings()).map(line).collect()
     }
 }

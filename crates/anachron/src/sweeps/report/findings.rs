@@ -3,12 +3,15 @@
 use std::cmp::Reverse;
 
 use anachron_checker::VerdictKind;
+use anachron_experiment::assess::{Severity, UNANSWERED};
 use anachron_page::grid::{Finding, Run, Status, Subject};
 use anachron_report::Style;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::sanitize;
 
-use super::result::{EMPTY, Rules, UNDECIDED, UNEXPECTED, anomaly_label, failure_label, status_of_cause};
+use super::result::{
+    EMPTY, Rules, UNANSWERED_CLIENT, UNDECIDED, UNEXPECTED, anomaly_label, failure_label, status_of_cause,
+};
 use crate::scenarios::quote_path;
 use crate::sweeps::{Results, Row};
 
@@ -68,6 +71,29 @@ pub(super) fn of_row(results: &Results, row: Row<'_>, subject: &Subject, executa
     findings
 }
 
+impl Results {
+    /// Returns the row and the first seed of each kind of failure in each row that fails.
+    #[doc(hidden)]
+    pub fn first_failures(&self) -> Vec<(usize, u64)> {
+        let mut failures = Vec::new();
+        for row in self.rows().filter(|row| row.severity() >= Severity::Failure) {
+            // A chaos sweep also fails on the anomalies that its strategy permits.
+            let counts = |group: &Group| {
+                group.status == Status::Failed || group.status == Status::Expected && row.causes().is_empty()
+            };
+            failures.extend(
+                groups(row)
+                    .into_iter()
+                    .filter(counts)
+                    .filter_map(|group| Some((row.index, group.first_seed?))),
+            );
+        }
+        failures.sort_unstable();
+        failures.dedup();
+        failures
+    }
+}
+
 fn groups(row: Row<'_>) -> Vec<Group> {
     let summary = row.summary();
     let rules = Rules::new(row.header());
@@ -109,6 +135,12 @@ fn groups(row: Row<'_>) -> Vec<Group> {
             row.first_empty_seed(),
         ));
     }
+    groups.push(Group::new(
+        UNANSWERED_CLIENT,
+        Status::Inconclusive,
+        row.count(UNANSWERED),
+        row.first_unanswered_seed(),
+    ));
     groups.retain(|group| group.runs > 0);
     groups
 }

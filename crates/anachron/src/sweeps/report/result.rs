@@ -2,20 +2,23 @@
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::assess::{Expectation, Severity};
+use anachron_experiment::assess::{Expectation, Severity, UNANSWERED};
 use anachron_experiment::run_failure::RunFailure;
 use anachron_experiment::watch::invariant_title;
 use anachron_page::grid::Status;
 use anachron_trace::{Fingerprint, PANIC_INVARIANT};
+use serde::Deserialize as _;
 use serde_json::Value as Json;
 
 use crate::sweeps::RunRecord;
+use crate::sweeps::header::Header;
 
 /// The labels that an assessment also gives to these findings.
 pub(super) const UNDECIDED: &str = "undecided result";
 pub(super) const EMPTY: &str = "nothing to check";
 
 pub(super) const UNEXPECTED: &str = "unexpected verdict";
+pub(super) const UNANSWERED_CLIENT: &str = "unanswered client";
 
 /// What a sweep requires of a run.
 #[derive(Clone, Copy, Debug)]
@@ -30,6 +33,8 @@ pub(super) struct RunResult<'a> {
     pub fingerprint: Fingerprint,
     pub cause: Option<&'a str>,
     pub is_empty: bool,
+    severity: Severity,
+    is_unanswered: bool,
     verdict: VerdictKind,
     anomaly: Option<AnomalyKind>,
     /// The keys of its run failures in a [`Summary`](crate::sweeps::Summary).
@@ -52,7 +57,8 @@ pub(super) fn failure_label(key: &str) -> String {
 }
 
 pub(super) fn status_of_cause(cause: &str) -> Status {
-    if cause.starts_with(UNDECIDED) || cause.starts_with(EMPTY) {
+    // A campaign's label is shorter than an assessment's.
+    if cause.starts_with("undecided") || cause.starts_with(EMPTY) {
         Status::Inconclusive
     } else {
         Status::Failed
@@ -60,6 +66,10 @@ pub(super) fn status_of_cause(cause: &str) -> Status {
 }
 
 impl Rules {
+    pub(super) fn new(header: &Header) -> Self {
+        Self { expectation: header.policy().expectation, permits_anomalies: header.chaos.is_some() }
+    }
+
     pub(super) fn status_of_verdict(self, verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> Status {
         match self.expectation.unwrap_or_default().severity(verdict, anomaly) {
             Severity::Pass => Status::Passed,
@@ -72,7 +82,7 @@ impl Rules {
 
 impl<'a> RunResult<'a> {
     pub(super) fn new(record: RunRecord<'a>) -> Self {
-        let outcome = record.outcome;
+        let outcome = record.outcome();
         let failures = outcome.troubles.iter().map(|failure| match failure {
             RunFailure::Broken(violation) => violation.invariant,
             other => other.name(),
@@ -80,7 +90,9 @@ impl<'a> RunResult<'a> {
         Self {
             seed: outcome.seed,
             fingerprint: outcome.fingerprint,
-            cause: record.cause,
+            cause: record.entry.cause.as_deref(),
+            severity: record.entry.severity,
+            is_unanswered: record.is_unanswered(),
             is_empty: outcome.observes_nothing,
             verdict: outcome.decision,
             anomaly: outcome.kind,
@@ -89,7 +101,7 @@ impl<'a> RunResult<'a> {
     }
 
     /// Reads a stored record. In one from a CSV file, every field is a string.
-    pub(super) fn parse(record: &'a Json) -> Option<Self> {
+    pub(super) fn parse(record: &'a Json, rules: Rules) -> Option<Self> {
         let name = record["verdict"].as_str()?;
         let mut verdicts = [VerdictKind::NotLinearizable, VerdictKind::Undecided].into_iter();
         let failures = match &record["troubles"] {
@@ -99,7 +111,9 @@ impl<'a> RunResult<'a> {
                 .collect(),
             names => names.as_str().unwrap_or_default().split_whitespace().collect(),
         };
-        Some(Self {
+        let run = Self {
+            severity: Severity::Pass,
+            is_unanswered: record["warnings"][0] == UNANSWERED,
             seed: record["seed"].as_u64().or_else(|| record["seed"].as_str()?.parse().ok())?,
             fingerprint: record["fingerprint"].as_str()?.parse().ok()?,
             cause: record["cause"].as_str(),
@@ -107,22 +121,37 @@ impl<'a> RunResult<'a> {
             verdict: verdicts.find(|verdict| verdict.name() == name).unwrap_or(VerdictKind::Linearizable),
             anomaly: record["anomaly"].as_str().and_then(AnomalyKind::from_name),
             failures,
-        })
+        };
+        let severity =
+            Severity::deserialize(&record["result"]).unwrap_or_else(|_| run.implied_severity(rules));
+        Some(Self { severity, ..run })
     }
 
-    pub(super) fn status(&self, rules: Rules) -> Status {
-        // As in the totals, only a panic counts beside a violation.
+    /// Derives the result of a run that a CSV file or an earlier release has recorded without one.
+    fn implied_severity(&self, rules: Rules) -> Severity {
         let has_failure = self
             .failures
             .iter()
             .any(|&key| self.verdict != VerdictKind::NotLinearizable || key == PANIC_INVARIANT);
-        let least = match self.cause {
-            _ if has_failure => Status::Failed,
-            Some(cause) => status_of_cause(cause),
-            None if self.is_empty => Status::Inconclusive,
-            None => Status::Passed,
+        let least = match self.cause.map(status_of_cause) {
+            _ if has_failure => Severity::Failure,
+            Some(Status::Failed) => Severity::Failure,
+            Some(_) => Severity::Undecided,
+            None if self.is_empty => Severity::Empty,
+            None => Severity::Pass,
         };
-        least.max(rules.status_of_verdict(self.verdict, self.anomaly))
+        least.max(rules.expectation.unwrap_or_default().severity(self.verdict, self.anomaly))
+    }
+
+    pub(super) fn status(&self, rules: Rules) -> Status {
+        let is_permitted_anomaly =
+            self.cause.is_none() && rules.status_of_verdict(self.verdict, self.anomaly) == Status::Expected;
+        match self.severity {
+            Severity::Pass | Severity::Violation if is_permitted_anomaly => Status::Expected,
+            Severity::Pass if !self.is_unanswered => Status::Passed,
+            Severity::Pass | Severity::Empty | Severity::Undecided => Status::Inconclusive,
+            Severity::Failure | Severity::Violation => Status::Failed,
+        }
     }
 
     /// Returns the causes of the findings that count this run.
@@ -144,6 +173,7 @@ impl<'a> RunResult<'a> {
             VerdictKind::Linearizable => {}
         }
         labels.extend(self.failures.iter().map(|key| failure_label(key)));
+        labels.extend(self.is_unanswered.then(|| UNANSWERED_CLIENT.to_owned()));
         labels.dedup();
         labels
     }

@@ -11,7 +11,7 @@ use anachron_report::number::thousands;
 use super::result::{Rules, RunResult};
 use crate::sweeps::file::{Format, StoredSweep};
 use crate::sweeps::header::Header;
-use crate::sweeps::tally::parse_expectation;
+use crate::sweeps::selection::pick;
 use crate::sweeps::{Error, Row, RunRecord};
 
 /// The number of buckets in all rows together. A cell adds about 50 bytes to the report.
@@ -55,13 +55,6 @@ struct Bucket {
     first: Run,
 }
 
-impl Rules {
-    pub(super) fn new(header: &Header) -> Self {
-        let expectation = header.expect.as_deref().and_then(|text| parse_expectation(text).ok());
-        Self { expectation, permits_anomalies: header.chaos.is_some() }
-    }
-}
-
 /// Adds a bucket whose seeds follow those already at `index`.
 fn insert(buckets: &mut BTreeMap<u64, Bucket>, index: u64, later: Bucket) {
     match buckets.get_mut(&index) {
@@ -97,18 +90,17 @@ impl SeedMap {
                 map.unrecorded_end = progress.next_seed;
             }
             let visited = file.visit_runs(&mut |record| {
-                let Some(run) = RunResult::parse(record) else { return };
-                // A CSV file has no `point`, but it lists all rows in order.
-                let row = header.cases.iter().zip(&map.rows).position(|(case, row)| {
-                    record["variant"] == case.variant
-                        && record["point"].as_object().is_none_or(|point| *point == case.parameters)
-                        && row.last_seed < Some(run.seed)
-                });
+                let Some(run) = RunResult::parse(record, map.rules) else { return Ok(()) };
+                // A CSV file lists all rows in order.
+                let mut rows = header.cases.iter().zip(&map.rows);
+                let row =
+                    rows.position(|(case, row)| case.may_have(record) && row.last_seed < Some(run.seed));
                 if let Some(row) = row
                     && header.seeds().contains(&run.seed)
                 {
                     map.add_run(row, &run);
                 }
+                Ok(())
             });
             visited.map_err(Error::reading(&file.path))?;
         }
@@ -117,8 +109,18 @@ impl SeedMap {
 
     /// Adds the runs of the next seed, one for each row.
     pub(in crate::sweeps) fn add(&mut self, records: &[RunRecord<'_>]) {
-        for (row, record) in records.iter().enumerate() {
-            self.add_run(row, &RunResult::new(*record));
+        for record in records {
+            self.add_run(record.row, &RunResult::new(*record));
+        }
+    }
+
+    /// Removes the rows whose indices are not `kept`, and renumbers the others.
+    pub(in crate::sweeps) fn keep_rows(&mut self, kept: &[usize]) {
+        self.rows = pick(&self.rows, kept);
+        for (subject, RowMap { buckets, examples, .. }) in self.rows.iter_mut().enumerate() {
+            let runs =
+                buckets.values_mut().map(|bucket| &mut bucket.first).chain(examples.values_mut().flatten());
+            runs.for_each(|run| run.subject = subject);
         }
     }
 

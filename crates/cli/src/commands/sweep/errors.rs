@@ -69,6 +69,14 @@ fn hint(error: &Error) -> Option<String> {
         Error::ResumeMismatch { mismatch: Mismatch::Definitions(_), .. } => {
             "finish the sweep with that release, or start over with `--out` and `--replace`"
         }
+        Error::ResumeMismatch { mismatch: Mismatch::Command { is_campaign }, path } => &format!(
+            "continue it with `anachron {} --resume {}`",
+            if *is_campaign { "campaign" } else { "sweep" },
+            quote_path(path, Style::default())
+        ),
+        Error::ResumeMismatch { mismatch: Mismatch::Run(_), .. } => {
+            "finish it with the build and the programs that started it, or start over with `--out` and `--replace`"
+        }
         Error::ResumeMismatch { .. } => {
             "use the original scenario, programs and options, or start over with `--out` and `--replace`"
         }
@@ -78,12 +86,15 @@ fn hint(error: &Error) -> Option<String> {
             MergeProblem::Mismatch(Mismatch::Definitions(_)) => {
                 "rerun the older files with this release, using `--out` and `--replace`"
             }
+            MergeProblem::Mismatch(Mismatch::Run(_)) | MergeProblem::Build(_) => {
+                "run its seeds again with this build, using `--out` and `--replace`"
+            }
             MergeProblem::Mismatch(_) => &format!(
                 "all files must use the same scenario, programs and options as `{}`",
                 display_path(first)
             ),
             MergeProblem::Shards(_) => "run all shards with the same `--seeds` and shard count",
-            MergeProblem::Unfinished => "finish it with `anachron sweep <SCENARIO> --resume <FILE>`",
+            MergeProblem::Unfinished => "finish it with `--resume`",
             MergeProblem::StoppedEarly => "rerun it without `--until-violation` or `--fail-fast`",
             _ => return None,
         },

@@ -3,8 +3,8 @@
 use std::io;
 
 use anachron::check::AnomalyKind;
-use anachron::runs::{CoverageWarning, warnings_text};
-use anachron::sweeps::{Results, Row, Summary, metrics};
+use anachron::studies::Severity;
+use anachron::sweeps::{Criterion, Results, Row, Summary, Warning, metrics};
 use anachron_report::Style;
 use anachron_report::number::{count, thousands, wilson};
 use anachron_report::text::{self, paragraph, table};
@@ -113,7 +113,19 @@ pub(super) fn verdict<'a>(results: &'a Results, style: Style) -> String {
             sum(|row| if row.has_few_empty_runs() { 0 } else { row.summary().nothing_observed }),
         ),
     ];
+    let is_campaign = results.criterion() == Criterion::Guarantees && total > 0;
     let line = match problems.into_iter().find(|(_, _, times)| *times > 0) {
+        _ if is_campaign => match results.rows().map(Row::severity).fold(Severity::Pass, Ord::max) {
+            Severity::Pass => format!("{pass} No guarantee violated in {runs}\n"),
+            Severity::Empty => "? No operation succeeded in some row, so it was not tested\n".to_owned(),
+            Severity::Undecided => format!("? Undecided in some of {runs}\n"),
+            Severity::Failure | Severity::Violation => {
+                let broken = sum(|row| {
+                    row.broken_guarantees().unwrap_or(row.summary().violations + row.summary().unsound)
+                });
+                format!("{fail} Guarantees violated in {} of {runs}\n", thousands(broken))
+            }
+        },
         Some((mark, problem, times)) => format!("{mark} {problem} in {} of {runs}\n", thousands(times)),
         None if total == 0 => "? No runs completed\n".to_owned(),
         None if has_expectation => format!("{pass} Expected verdict in {} of {runs}\n", thousands(total)),
@@ -142,7 +154,7 @@ fn chaos_table(results: &Results, style: Style) -> Table {
             (broken > 0, "broke its own guarantee"),
             (summary.undecided > 0, "undecided"),
             (summary.violations > 0, "not linearizable, as expected"),
-            (summary.seeds == 0 || failed(row) > 0, "too little tested"),
+            (summary.seeds == 0 || row.severity() != Severity::Pass, "too little tested"),
         ];
         let result =
             results.into_iter().find_map(|(applies, text)| applies.then_some(text)).unwrap_or("passed");
@@ -200,10 +212,17 @@ pub(super) fn summary_table(results: &Results, style: Style) -> Table {
 
 /// Returns a line for each passing row that says what it has exercised.
 pub(crate) fn exercised(results: &Results, style: Style) -> String {
-    let has_passed = |row: &Row<'_>| row.summary().violations + failed(*row) == 0;
+    let is_campaign = results.criterion() == Criterion::Guarantees;
+    let has_passed = |row: &Row<'_>| {
+        if is_campaign {
+            row.severity() == Severity::Pass
+        } else {
+            row.summary().violations + failed(*row) == 0
+        }
+    };
     let line = |row: Row<'_>| {
         let coverage = row.coverage();
-        if row.broken_guarantees().is_some() {
+        if is_campaign || row.broken_guarantees().is_some() {
             let operations = coverage.operations().map(|(_, _, succeeded)| succeeded).sum();
             let mut parts = vec![count(operations, "successful operation")];
             parts.extend(row.states().map(|(state, runs)| format!("{state} in {}", count(runs, "run"))));
@@ -220,20 +239,29 @@ pub(crate) fn exercised(results: &Results, style: Style) -> String {
 
 /// Prints each distinct warning once, with the rows that have it.
 pub(crate) fn print_warnings(results: &Results, output: &mut Output) -> io::Result<()> {
-    let mut groups: Vec<(CoverageWarning, Vec<String>)> = Vec::new();
+    output.flush()?;
+    note_warnings(results, Row::warnings);
+    Ok(())
+}
+
+/// Like [`print_warnings`], for the warnings that `of_row` returns. Returns whether there were any.
+pub(crate) fn note_warnings<'a>(results: &'a Results, of_row: fn(Row<'a>) -> Vec<Warning>) -> bool {
+    let mut groups: Vec<(Warning, Vec<String>)> = Vec::new();
     for row in results.rows() {
-        for warning in row.coverage().warnings() {
+        for warning in of_row(row) {
             match groups.iter_mut().find(|(known, _)| *known == warning) {
                 Some((_, labels)) => labels.push(row.label()),
                 None => groups.push((warning, vec![row.label()])),
             }
         }
     }
-    output.flush()?;
-    for (warning, labels) in groups {
-        warnings_text(&labels.join(", "), &[warning]).lines().for_each(note);
+    for (Warning { text, hint }, labels) in &groups {
+        note(&format!("warning: {}: {text}", labels.join(", ")));
+        if !hint.is_empty() {
+            note(&format!("hint: {hint}"));
+        }
     }
-    Ok(())
+    !groups.is_empty()
 }
 
 /// Names the variants whose replay command shows no failure, but only a run that diverged or was stuck.

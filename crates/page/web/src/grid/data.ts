@@ -12,6 +12,7 @@ export interface Subject {
   scenario: number | null;
   arguments: string;
   chaos: string[] | null;
+  generator: string | null;
   replay: { start: string; options: string; end: string; checks_run: boolean } | null;
   hint: string;
 }

@@ -21,7 +21,7 @@ export async function simulate(
   if (subject.chaos !== null) {
     const drawn = await wasm.request<{ id: string; scenario: string }>(
       TAG,
-      { do: "draw", ...request, named: subject.chaos },
+      { do: "draw", ...request, named: subject.chaos, generator: subject.generator },
       true,
       TIMEOUT_MS,
     );

@@ -1,0 +1,122 @@
+//! What a sweep requires of its runs, and the result of a row under that criterion.
+
+use anachron_checker::VerdictKind;
+use anachron_checker::explain::AnomalyKind;
+use anachron_experiment::assess::{Expectation, Policy, Severity};
+use serde::{Deserialize, Serialize};
+
+use super::Error;
+use super::header::Header;
+use super::modes::ANSWERED;
+use super::tally::{BROKEN_GUARANTEE, EMPTY_RUN, Tally};
+
+/// What a sweep requires of each run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[doc(hidden)]
+pub enum Criterion {
+    /// The expected verdict on linearizability, as in `sweep`.
+    #[default]
+    Verdict,
+    /// The guarantees of its own configuration, as in `campaign`.
+    Guarantees,
+}
+
+/// The severities of a row's runs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Severities {
+    /// The most severe result, apart from the empty runs.
+    worst: Severity,
+    /// The number of runs that had nothing to check, of which the policy may tolerate some.
+    empty: u64,
+}
+
+/// Parses the verdict that counts as a pass.
+pub(super) fn parse_expectation(text: &str) -> Result<Expectation, Error> {
+    let verdicts = [VerdictKind::Linearizable, VerdictKind::NotLinearizable, VerdictKind::Undecided];
+    let anomaly = text.strip_prefix("not-linearizable:").and_then(AnomalyKind::from_name);
+    let verdict = verdicts.into_iter().find(|verdict| verdict.name() == text);
+    let verdict = verdict.or(anomaly.map(|_| VerdictKind::NotLinearizable));
+    Ok(Expectation {
+        verdict: verdict.ok_or_else(|| Error::Syntax(format!("unknown verdict `{text}`")))?,
+        anomaly,
+    })
+}
+
+impl Header {
+    /// Returns the criterion, which an earlier release's file may only imply.
+    pub(super) fn criterion(&self) -> Criterion {
+        let is_campaign = self.modes().is_some() || self.stop_at == Some(super::StopAt::BrokenGuarantee);
+        self.criterion.unwrap_or(if is_campaign { Criterion::Guarantees } else { Criterion::Verdict })
+    }
+
+    pub(super) fn policy(&self) -> Policy {
+        let policy = match self.criterion() {
+            Criterion::Guarantees => Policy::CAMPAIGN,
+            Criterion::Verdict if self.chaos.is_some() => Policy::CHAOS_SWEEP,
+            // These are the searches of `test` and `cluster`.
+            Criterion::Verdict if self.host.is_some() && self.behavior_hash.is_none() => Policy::RUN,
+            Criterion::Verdict => Policy::SWEEP,
+        };
+        policy.expecting(self.expect.as_deref().and_then(|text| parse_expectation(text).ok()))
+    }
+}
+
+impl Severities {
+    pub(super) fn of_run(severity: Severity) -> Self {
+        match severity {
+            Severity::Empty => Self { worst: Severity::Pass, empty: 1 },
+            worst => Self { worst, empty: 0 },
+        }
+    }
+
+    pub(super) fn plus(self, other: Self) -> Self {
+        Self { worst: self.worst.max(other.worst), empty: self.empty.saturating_add(other.empty) }
+    }
+
+    /// Derives the severities from totals that do not have them, as in the file of an earlier release.
+    fn implied_by(tally: &Tally, header: &Header) -> Self {
+        let summary = &tally.summary;
+        let is_campaign = header.criterion() == Criterion::Guarantees;
+        let permits_anomalies = is_campaign && header.chaos.is_some();
+        let (violations, undecided) = if header.expect.is_some() {
+            (tally.unexpected, tally.unconfirmed)
+        } else {
+            (summary.violations, summary.undecided)
+        };
+        // Only the releases that tolerate empty runs record the first of them.
+        let tolerates_empty = is_campaign || tally.first_seeds.contains_key(EMPTY_RUN);
+        let counts = [
+            (Severity::Violation, if permits_anomalies { 0 } else { violations }),
+            (Severity::Failure, summary.unsound),
+            (Severity::Failure, tally.count(BROKEN_GUARANTEE)),
+            (Severity::Undecided, undecided),
+            (Severity::Empty, if tolerates_empty { 0 } else { summary.nothing_observed }),
+        ];
+        let occurred = counts.into_iter().filter(|&(_, runs)| runs > 0);
+        let is_untested_mode = header.modes().is_some() && tally.count(ANSWERED) == 0;
+        Self {
+            worst: occurred.map(|(severity, _)| severity).fold(Severity::Pass, Ord::max),
+            empty: if is_untested_mode { summary.seeds } else { summary.nothing_observed },
+        }
+    }
+}
+
+impl Tally {
+    pub(super) fn severities(&self, header: &Header) -> Severities {
+        self.severities.unwrap_or_else(|| Severities::implied_by(self, header))
+    }
+
+    /// Returns whether more runs had nothing to check than the policy tolerates.
+    pub(super) fn has_too_many_empty_runs(&self, header: &Header, is_strict: bool) -> bool {
+        let Severities { worst, empty } = self.severities(header);
+        worst == Severity::Empty
+            || !header.policy().tolerates_empty_runs(empty, self.summary.seeds, is_strict)
+    }
+
+    /// Returns the result of the row.
+    pub(super) fn severity(&self, header: &Header) -> Severity {
+        let is_empty = self.has_too_many_empty_runs(header, false) || self.coverage.has_reached_no_fault();
+        self.severities(header).worst.max(if is_empty { Severity::Empty } else { Severity::Pass })
+    }
+}

@@ -1,0 +1,309 @@
+//! Plans a sweep: validates its options, prepares its rows and opens its file.
+
+use std::path::{Path, PathBuf};
+
+use anachron_experiment::Experiment;
+use anachron_experiment::assess::Severity;
+use anachron_experiment::metrics::statistic_names;
+
+use super::build_id::build_id;
+use super::chaos::ChaosRow;
+use super::criterion::parse_expectation;
+use super::file::{StoredSweep, SweepFile};
+use super::fixed::FixedRow;
+use super::header::{Case, Header};
+use super::metrics::{self, CustomMetric};
+use super::modes::{CAMPAIGN, ModeRow, ModeSettings};
+use super::replay::Replay;
+use super::rows::Cases;
+use super::saved::{Loaded, Programs};
+use super::tally::BROKEN_GUARANTEE;
+use super::{
+    Criterion, Error, FileHashes, HOST_SIMULATION, Limits, Mismatch, Options, Results, StopAt, Storage,
+    Sweep, identity,
+};
+use crate::output::{Outputs, display_path};
+use crate::scenarios::{PROGRAM_STRATEGY, Source, ensure_memory, strategy_warning};
+use crate::studies::{Evaluator, StrategyMode};
+
+impl Sweep {
+    /// Plans a sweep, and loads any results that its file already holds.
+    ///
+    /// # Errors
+    /// Fails if an option is invalid, or if the file is unusable or belongs to another sweep.
+    pub fn new(source: &Source, options: &Options) -> Result<Self, Error> {
+        let resumed = read_resumed(options)?;
+        let mut header = Header::new(source, options, resumed.as_ref().map(|stored| &stored.header))?;
+        let rows = prepare_rows(source, &header)?;
+
+        let mut warnings = Vec::new();
+        for FixedRow { source, variant, .. } in &rows {
+            if let Some(warning) = strategy_warning(variant).filter(|warning| !warnings.contains(warning)) {
+                warnings.push(warning);
+            }
+            let faults = source.scenario.random_faults();
+            header.crashes_all |=
+                faults.max_down.is_none() && faults.recurring().any(|fault| fault.kind.name() == "crash-all");
+        }
+        header.delay_hash = identity::delay_hash(source, &header.cases)?;
+        header.replay = Replay::new(source, &rows);
+        header.criterion = Some(options.criterion);
+        header.build =
+            Some(build_id(options.commit, rows.iter().any(|row| is_linked_in(&row.variant.strategy.name))));
+
+        let mut sweep = Self::from_rows(header, rows, options.limits)?;
+        let metrics = &sweep.results.header.metrics;
+        warnings.extend(
+            sweep.fixed_rows().find_map(|row| row.experiment.measurement_warning(metrics)).map(str::to_owned),
+        );
+        sweep.warnings = warnings;
+        sweep.with_storage(options, resumed, None)
+    }
+
+    /// Plans a campaign, with a row for each mode.
+    pub(crate) fn of_modes(
+        evaluator: &Evaluator<'_>,
+        modes: &[StrategyMode],
+        settings: ModeSettings<'_>,
+        options: &Options,
+    ) -> Result<Self, Error> {
+        let resumed = read_resumed(options)?;
+        let has_program = !evaluator.program_command.is_empty();
+        let digest = settings.digest(evaluator.program_command);
+        let header = Header {
+            host: has_program.then_some(HOST_SIMULATION),
+            scripts: has_program.then(|| FileHashes::of_program(evaluator.program_files)),
+            cases: modes.iter().map(|(_, mode)| Case::new(mode.name)).collect(),
+            criterion: Some(Criterion::Guarantees),
+            build: Some(build_id(options.commit, modes.iter().any(|(entry, _)| is_linked_in(entry.name)))),
+            ..Header::with_one_row(CAMPAIGN, &digest, options, resumed.as_ref().map(|stored| &stored.header))?
+        };
+        let inputs: Vec<&Path> = evaluator.program_files.iter().map(PathBuf::as_path).collect();
+        let mut sweep = Self::from_header(header, Outputs::new(&inputs), options.limits)?;
+        sweep.rows = mode_rows(modes, settings)?;
+        sweep.with_storage(options, resumed, None)
+    }
+
+    /// Plans a search by `test` or `cluster`, whose input `name` and `digest` identify. Its file must not overwrite
+    /// any of `inputs`.
+    #[cfg(any(feature = "programs", feature = "clusters"))]
+    pub(crate) fn with_rows(
+        (name, digest): (&str, &str),
+        rows: &[&str],
+        inputs: &[&Path],
+        programs: Option<&Programs>,
+        options: &Options,
+    ) -> Result<Self, Error> {
+        let resumed = read_resumed(options)?;
+        let header = Header {
+            host: programs.map(|_| HOST_SIMULATION),
+            scripts: programs.and_then(|programs| programs.scripts.clone()),
+            cases: rows.iter().copied().map(Case::new).collect(),
+            ..Header::with_one_row(name, digest, options, resumed.as_ref().map(|stored| &stored.header))?
+        };
+        Self::from_header(header, Outputs::new(inputs), options.limits)?
+            .with_storage(options, resumed, programs)
+    }
+
+    /// Prepares to run the seeds of a saved sweep again. `source` is its scenario, unless it is a sweep of modes.
+    pub(super) fn of_saved(
+        header: &Header,
+        source: Option<&Source>,
+        evaluator: &Evaluator<'_>,
+    ) -> Option<Self> {
+        let Some(settings) = header.modes() else {
+            return Self::from_rows(header.clone(), prepare_rows(source?, header).ok()?, evaluator.limits)
+                .ok();
+        };
+        let names: Vec<&str> = header.cases.iter().map(|case| case.variant.as_str()).collect();
+        let modes = evaluator.modes_named(&names).ok().filter(|modes| modes.len() == names.len())?;
+        let sweep = Self::from_header(header.clone(), Outputs::new(&[]), evaluator.limits).ok()?;
+        Some(Self { rows: mode_rows(&modes, settings).ok()?, ..sweep })
+    }
+
+    /// Plans a sweep that has no file. `rows` has one element per case of the header.
+    pub(super) fn from_rows(
+        mut header: Header,
+        mut rows: Vec<FixedRow>,
+        limits: Limits,
+    ) -> Result<Self, Error> {
+        let outputs = Outputs::new(&rows[0].source.input_files());
+        if header.chaos.is_some() && !(header.metrics.is_empty() && header.custom_metrics.is_empty()) {
+            let message = "metrics need the same environment for every seed\n\
+                           hint: remove `--chaos`, or remove the metrics to plot the rate of violations";
+            return Err(Error::Syntax(message.to_owned()));
+        }
+        if header.statistics.is_empty() {
+            let experiments: Vec<&Experiment> = rows.iter().map(|row| &row.experiment).collect();
+            header.metrics = metrics::select_for_rows(&experiments, &header.metrics)?;
+            header.statistics = metrics::union(&experiments, |row| statistic_names(row, &header.metrics));
+        }
+        header.metric_version = header.current_metric_version();
+        for FixedRow { experiment, .. } in &mut rows {
+            ensure_memory(experiment, limits.threads.get())?;
+            experiment.prepare_only_for(&header.statistics);
+        }
+
+        let to_cases = |row| match header.chaos {
+            Some(_) => Ok(Cases::Chaos(Box::new(ChaosRow::new(row)?))),
+            None => Ok(Cases::Fixed(Box::new(row))),
+        };
+        let rows = rows.into_iter().map(to_cases).collect::<Result<_, Error>>()?;
+        Ok(Self { rows, ..Self::from_header(header, outputs, limits)? })
+    }
+
+    fn from_header(header: Header, outputs: Outputs, limits: Limits) -> Result<Self, Error> {
+        header.expect.as_deref().map(parse_expectation).transpose()?;
+        Ok(Self {
+            criterion: header.criterion(),
+            results: Results::new(header, None)?,
+            rows: Vec::new(),
+            runner: None,
+            lookahead: None,
+            limits,
+            time: None,
+            outputs,
+            file: None,
+            stored: None,
+            loaded: None,
+            warnings: Vec::new(),
+        })
+    }
+
+    /// Opens the sweep's file, and loads the results that it holds.
+    fn with_storage(
+        mut self,
+        options: &Options,
+        resumed: Option<StoredSweep>,
+        programs: Option<&Programs>,
+    ) -> Result<Self, Error> {
+        self.time = options.time;
+        self.stored = match &options.storage {
+            Storage::Create(path) => read_finished(path, &self.results.header).map_err(Error::occupied)?,
+            _ => resumed.map(|stored| self.validate_resumed(stored)).transpose()?,
+        };
+        self.file =
+            options.storage.path().map(|path| SweepFile::open(path, &mut self.outputs)).transpose()?;
+        let Some(stored) = &self.stored else { return Ok(self) };
+
+        let Results { header, progress, .. } = &mut self.results;
+        if let Some(saved) = &stored.progress {
+            progress.clone_from(saved);
+        }
+        for (row, tally) in self.rows.iter().zip(&mut progress.tallies) {
+            match row {
+                Cases::Fixed(row) => row.experiment.update_coverage(&mut tally.coverage),
+                Cases::Chaos(row) => row.own.experiment.update_coverage(&mut tally.coverage),
+                Cases::Mode(_) => {}
+            }
+        }
+        self.loaded = match programs {
+            Some(programs) => Loaded::of_programs(stored, programs)?,
+            None => Loaded::of_strategies(stored, header.build.as_deref()),
+        };
+        self.warnings.extend(self.loaded.as_ref().and_then(|loaded| loaded.note.clone()));
+
+        // A file must not come to claim an origin or a criterion that its earlier runs did not have.
+        let saved = &stored.header;
+        (header.host, header.scripts) = (saved.host, saved.scripts.clone());
+        header.build = header.build.take().filter(|build| saved.build.as_ref() == Some(build));
+        header.criterion = saved.criterion;
+        header.is_unpaired = saved.is_unpaired;
+        if let Some((replay, saved)) = header.replay.as_mut().zip(saved.replay.as_ref()) {
+            replay.keep_origin(saved);
+        }
+        Ok(self)
+    }
+
+    fn validate_resumed(&mut self, mut stored: StoredSweep) -> Result<StoredSweep, Error> {
+        let adds_seeds = adds_seeds(&self.results.header, &stored);
+        if adds_seeds && let Some(progress) = &mut stored.progress {
+            progress.is_complete = false;
+        }
+        // No run is added to a complete sweep, so it keeps its definitions.
+        if stored.progress.as_ref().is_some_and(|progress| progress.is_complete) {
+            self.results.header.metric_version = stored.header.metric_version;
+        }
+        let (header, path) = (&self.results.header, stored.path.clone());
+        let seeds = stored.header.seeds();
+        let seed_mismatch = (seeds != header.seeds() && !adds_seeds).then_some(Mismatch::Seeds(seeds));
+        if let Some(mismatch) = seed_mismatch.or_else(|| header.mismatch(&stored.header)) {
+            return Err(Error::ResumeMismatch { path, mismatch });
+        }
+        if let Some(reason) = stored.corruption.clone() {
+            let Some(progress) = &stored.progress else {
+                return Err(Error::ResumeCorrupted { path, reason });
+            };
+            let (path, seed) = (display_path(&path), progress.next_seed);
+            self.warnings.push(format!("warning: {path}: {reason}; resuming from seed {seed}"));
+        }
+        // The columns of the file cannot change.
+        self.results.header.statistics.clone_from(&stored.header.statistics);
+        Ok(stored)
+    }
+}
+
+/// Prepares the scenario of each case of a header.
+fn prepare_rows(source: &Source, header: &Header) -> Result<Vec<FixedRow>, Error> {
+    let custom = header.custom_metrics.iter().map(|text| CustomMetric::parse(text).map_err(Error::Syntax));
+    let custom = custom.collect::<Result<Vec<_>, _>>()?;
+    let rows = header.cases.iter().map(|case| {
+        let source = case.source(source, &header.injected_bugs)?;
+        let variant = source.variant(Some(&case.variant))?.clone();
+        let mut experiment = source.experiment(&variant)?;
+        experiment.own.clone_from(&custom);
+        Ok(FixedRow::new(source, variant, experiment))
+    });
+    rows.collect()
+}
+
+fn mode_rows(modes: &[StrategyMode], settings: ModeSettings<'_>) -> Result<Vec<Cases>, Error> {
+    modes.iter().map(|&mode| Ok(Cases::Mode(Box::new(ModeRow::new(mode, settings)?)))).collect()
+}
+
+/// Returns whether a strategy is the user's own, and part of this executable.
+fn is_linked_in(strategy: &str) -> bool {
+    strategy != PROGRAM_STRATEGY && anachron_experiment::strategy::find(strategy).is_none()
+}
+
+/// Returns whether a sweep can continue a stored one beyond its last seed.
+fn adds_seeds(new: &Header, stored: &StoredSweep) -> bool {
+    let old = &stored.header;
+    let complete = stored.progress.iter().filter(|progress| progress.is_complete);
+    let has_stopped = complete.flat_map(|progress| &progress.tallies).any(|tally| match old.stop_at {
+        Some(StopAt::Violation) => tally.summary.violations > 0,
+        Some(StopAt::Failure) => tally.summary.nothing_observed > 0 || tally.severity(old) != Severity::Pass,
+        Some(StopAt::BrokenGuarantee) => tally.count(BROKEN_GUARANTEE) > 0,
+        None => false,
+    });
+    old.shard.is_none()
+        && new.shard.is_none()
+        && old.first_seed == new.first_seed
+        && old.end_seed < new.end_seed
+        && !has_stopped
+}
+
+fn read_resumed(options: &Options) -> Result<Option<StoredSweep>, Error> {
+    match &options.storage {
+        Storage::Resume(path) => StoredSweep::read(path),
+        _ => Ok(None),
+    }
+}
+
+/// Reads the file at `path` if it holds this sweep in full, and fails if it holds anything else. Returns `None`
+/// unless `path` is a non-empty regular file.
+fn read_finished(path: &Path, header: &Header) -> Result<Option<StoredSweep>, Error> {
+    let Some(stored) = StoredSweep::read_existing_output(path)? else { return Ok(None) };
+    let (old, path) = (&stored.header, path.to_owned());
+    let same_seeds = (old.seeds(), old.shard) == (header.seeds(), header.shard);
+    if let Some(mismatch) = header.mismatch(old).or((!same_seeds).then(|| Mismatch::Seeds(old.seeds()))) {
+        return Err(Error::DifferentSweep { path, mismatch });
+    }
+    match (&stored.progress, &stored.corruption) {
+        (Some(progress), _) if progress.is_complete => Ok(Some(stored)),
+        (None, Some(reason)) => {
+            Err(Error::Invalid { path, reason: format!("{reason}\nhint: restore the file from a backup") })
+        }
+        _ => Err(Error::Unfinished(path)),
+    }
+}

@@ -1,0 +1,104 @@
+//! The source of each row's runs: one scenario, or a generator that draws one for each seed.
+
+use std::sync::atomic::AtomicBool;
+
+use anachron_experiment::assess::Policy;
+use anachron_experiment::campaign::{Case, Runner};
+use anachron_experiment::shrink::{Settings, ShrinkError, Shrunk, Size};
+use anachron_experiment::strategy::StrategyEntry;
+
+use super::chaos::ChaosRow;
+use super::fixed::FixedRow;
+use super::modes::ModeRow;
+use super::{Entry, Limits};
+use crate::scenarios::PROGRAM_STRATEGY;
+use crate::studies::is_custom;
+
+/// The maximum number of runs for shrinking one failure.
+const MAX_SHRINK_RUNS: u64 = 10_000;
+
+/// How the seeds of a row become runs.
+pub(super) enum Cases {
+    /// Every seed runs the same variant.
+    Fixed(Box<FixedRow>),
+    /// Each seed draws whatever the user has not named.
+    Chaos(Box<ChaosRow>),
+    /// Each seed draws a whole scenario for a mode.
+    Mode(Box<ModeRow>),
+}
+
+/// What all the runs of a sweep have in common.
+#[derive(Clone, Copy)]
+pub(super) struct RunSettings<'a> {
+    pub policy: Policy,
+    /// The limits of one thread.
+    pub limits: Limits,
+    pub interrupted: &'a AtomicBool,
+    /// The first seed of a search that tests whether custom strategies are deterministic.
+    pub determinism_from: Option<u64>,
+}
+
+impl RunSettings<'_> {
+    /// Returns the value of [`Judge::determinism_index`](anachron_experiment::assess::Judge::determinism_index).
+    pub(super) fn determinism_index(&self, strategy: &StrategyEntry, seed: u64) -> Option<u64> {
+        let first = self.determinism_from?;
+        is_custom(strategy).then(|| seed.saturating_sub(first))
+    }
+}
+
+/// A shrunk failure, and a name for its file.
+#[doc(hidden)]
+pub struct SmallCase {
+    /// The name of the file.
+    pub file_name: String,
+    /// The result of shrinking.
+    pub shrunk: Shrunk,
+}
+
+impl Cases {
+    /// Runs and checks a seed. Returns `None` if the sweep must end, as after an interrupt.
+    pub(super) fn run(&self, seed: u64, settings: RunSettings<'_>) -> Option<Entry> {
+        match self {
+            Self::Fixed(row) => row.run(seed, settings),
+            Self::Chaos(row) => row.run(seed, settings),
+            Self::Mode(row) => row.run(seed, settings),
+        }
+    }
+
+    /// Shrinks the run of a seed, calling `progress` with the best size so far.
+    pub(super) fn shrink(
+        &self,
+        seed: u64,
+        limits: Limits,
+        interrupted: &AtomicBool,
+        progress: &(dyn Fn(Size) + Sync),
+    ) -> Result<SmallCase, ShrinkError> {
+        let most_runs = |strategy: &str| MAX_SHRINK_RUNS / if strategy == PROGRAM_STRATEGY { 10 } else { 1 };
+        let shrink_drawn = |runner: &Runner<'_>| {
+            let case = runner.case(seed);
+            let settings = Settings {
+                threads: limits.threads,
+                limits,
+                most_runs: most_runs(&case.variant().strategy.name),
+            };
+            let shrunk = runner.shrink(&case, settings, interrupted, &|_, size| progress(size))?;
+            Ok(SmallCase { file_name: file_name(&case, seed), shrunk })
+        };
+        match self {
+            Self::Fixed(row) => {
+                row.shrink(seed, most_runs(&row.variant.strategy.name), limits, interrupted, progress)
+            }
+            Self::Chaos(row) => shrink_drawn(&row.runner),
+            Self::Mode(row) => shrink_drawn(&row.runner),
+        }
+    }
+}
+
+/// Returns a name that has the case's ID, its seed and its injected bugs.
+fn file_name(case: &Case<'_>, seed: u64) -> String {
+    let seed = format!("-{seed}");
+    let id = &case.scenario.id;
+    let bugs = case.variant().strategy.weakenings.iter();
+    let stem = format!("{}{seed}", id.strip_suffix(&seed).unwrap_or(id));
+    bugs.fold(stem, |stem, bug| format!("{stem}-{bug}")) + ".json"
+}

@@ -1,0 +1,196 @@
+//! Runs one seed of a strategy and applies every check, for all commands alike.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use anachron_checker::VerdictKind;
+use anachron_checker::explain::{AnomalyKind, Explanation};
+use anachron_checker::levels::State;
+use anachron_scenario::{Scenario, Variant};
+use anachron_sim::Ending;
+use anachron_trace::{Trace, TraceLimits};
+use anachron_watch::metrics::TraceDetails;
+
+use super::{Assessment, Checked, Finding, Requirements};
+use crate::check::Limits;
+use crate::run_failure::{RunFailure, Unanswered};
+use crate::shrink::Prepare;
+use crate::{Coverage, Experiment, RunResult, determinism};
+
+/// What to observe during a simulation. This affects neither the run nor its findings.
+#[derive(Clone, Copy)]
+pub enum Recording {
+    /// Which faults, commands and operations acted, and what metrics need.
+    Account,
+    /// That, and a trace.
+    Trace(TraceLimits),
+    /// Only the states that a campaign looks for, which is the cheapest. An interrupt does not stop this simulation.
+    States,
+    /// Both the account and the states.
+    AccountAndStates,
+}
+
+/// A variant and the scenario that has its alternatives.
+#[derive(Clone, Copy)]
+pub struct Variants<'a> {
+    /// The scenario.
+    pub scenario: &'a Scenario,
+    /// The variant that runs.
+    pub own: &'a Variant,
+    /// Prepares the other variants.
+    pub prepare: Prepare<'a>,
+}
+
+/// A function that explains a run's violation, if it has one.
+pub type Explain<'a> = &'a dyn Fn(&Experiment, &RunResult) -> Option<Explanation>;
+
+/// The settings for running and checking a seed.
+#[derive(Clone, Copy)]
+pub struct Judge<'a> {
+    /// The further checks of a campaign's scenario.
+    pub requirements: Option<Requirements>,
+    /// The limits for checking the history.
+    pub limits: Limits,
+    /// Stops the work when set.
+    pub interrupted: &'a AtomicBool,
+    /// What to observe.
+    pub recording: Recording,
+    /// If present, the clients that get a response in another variant must get one in this run too.
+    pub variants: Option<Variants<'a>>,
+    /// If absent, a violation is only classified.
+    pub explain: Option<Explain<'a>>,
+    /// The seed's index in a search that tests determinism. Every failing run and a sample of the others run twice.
+    pub determinism_index: Option<u64>,
+}
+
+/// A run with its findings.
+pub struct Judged {
+    /// The run. Its failures exclude those that a retry excused.
+    pub result: RunResult,
+    /// The findings of every check.
+    pub assessment: Assessment,
+    /// The requirements that were checked.
+    pub requirements: Option<Requirements>,
+    /// The kind of anomaly, if the history is not linearizable.
+    pub anomaly: Option<AnomalyKind>,
+    /// The result of [`Judge::explain`].
+    pub explanation: Option<Explanation>,
+    /// Whether the history satisfies the mode's weaker guarantee, if it has one that can be checked.
+    pub level: Option<State>,
+    /// The clients that should have received a response and did not.
+    pub unanswered: Unanswered,
+    /// What the [`Recording`] asked for.
+    pub observed: Observed,
+}
+
+/// The observations of a run. Those that were not asked for are empty.
+#[derive(Default)]
+pub struct Observed {
+    /// The faults, commands and operations that acted.
+    pub account: Coverage,
+    /// The states that the run reached.
+    pub states: Coverage,
+    /// The trace.
+    pub trace: Trace,
+    /// The data for metrics that a result does not hold.
+    pub details: Option<TraceDetails>,
+    /// The number of scheduled faults, with [`Recording::States`].
+    pub faults: usize,
+}
+
+impl<'a> Judge<'a> {
+    /// Returns the settings for an account of the run, with the checks that the experiment itself requires.
+    pub fn new(experiment: &Experiment, limits: Limits, interrupted: &'a AtomicBool) -> Self {
+        Self {
+            requirements: experiment.requirements,
+            limits,
+            interrupted,
+            recording: Recording::Account,
+            variants: None,
+            explain: None,
+            determinism_index: None,
+        }
+    }
+
+    /// Like [`run`](Self::run), but returns `None` if an interrupt may have affected the findings.
+    pub fn run_to_end(&self, experiment: &Experiment, seed: u64) -> Option<Judged> {
+        let judged = self.run(experiment, seed);
+        (!self.interrupted.load(Ordering::Relaxed)).then_some(judged)
+    }
+
+    /// Simulates a seed and checks the run.
+    pub fn run(&self, experiment: &Experiment, seed: u64) -> Judged {
+        let (result, observed) = self.simulate(experiment, seed);
+
+        // A truncated run is not worth explaining, and would look like a liveness failure.
+        let is_whole = result.run.ending != Ending::Interrupted;
+        let requirements = if is_whole { self.requirements } else { None };
+        let (explanation, anomaly) = match self.explain {
+            _ if !is_whole => (None, None),
+            Some(explain) => {
+                let explanation = explain(experiment, &result);
+                let anomaly = explanation.as_ref().map(|explanation| explanation.kind);
+                (explanation, anomaly)
+            }
+            None => (None, experiment.classify(&result)),
+        };
+        let (Checked { mut result, level, .. }, mut assessment) =
+            experiment.assess_classified(result, anomaly, requirements, self.limits, self.interrupted);
+
+        let unanswered = if is_whole { self.find_unanswered(&result) } else { Unanswered::default() };
+        if !unanswered.is_told {
+            assessment.extend([Finding::from(&RunFailure::Unanswered(unanswered.clone()))]);
+        }
+        if let Some(finding) = self.find_nondeterminism(experiment, &result, &assessment) {
+            result.troubles.push(RunFailure::Other(finding.clone().into()));
+            assessment.extend([finding]);
+        }
+        Judged { result, assessment, requirements, anomaly, explanation, level, unanswered, observed }
+    }
+
+    fn simulate(&self, experiment: &Experiment, seed: u64) -> (RunResult, Observed) {
+        let Self { limits, interrupted, .. } = *self;
+        match self.recording {
+            Recording::Account => experiment.run_observed(seed, limits, false, interrupted),
+            Recording::AccountAndStates => experiment.run_observed(seed, limits, true, interrupted),
+            Recording::Trace(trace_limits) => {
+                let (result, trace, account) =
+                    experiment.run_accounted_with_trace(seed, limits, trace_limits, interrupted);
+                (result, Observed { account, trace, ..Observed::default() })
+            }
+            Recording::States => {
+                let environment = experiment.environment(seed);
+                let (result, states) = experiment.run_with_coverage(&environment, limits, interrupted);
+                (result, Observed { states, faults: environment.faults.len(), ..Observed::default() })
+            }
+        }
+    }
+
+    /// A variant may avoid an anomaly only by being unavailable. A campaign's faults may leave any client without a response.
+    fn find_unanswered(&self, result: &RunResult) -> Unanswered {
+        let history = &result.run.history;
+        let applies = self.requirements.is_none()
+            && result.verdict_kind() == VerdictKind::Linearizable
+            && !history.is_vacuous();
+        match self.variants {
+            Some(Variants { scenario, own, prepare }) if applies => {
+                Unanswered::find_with(prepare, scenario, own, history)
+            }
+            _ => Unanswered::default(),
+        }
+    }
+
+    fn find_nondeterminism(
+        &self,
+        experiment: &Experiment,
+        result: &RunResult,
+        assessment: &Assessment,
+    ) -> Option<Finding> {
+        let index = self.determinism_index?;
+        if assessment.severity() <= super::Severity::Empty && !determinism::is_sampled(index) {
+            return None;
+        }
+        let difference =
+            determinism::check(experiment, result.seed, result.run.fingerprint, self.interrupted)?;
+        Some(Finding::nondeterminism(difference.to_string()))
+    }
+}
