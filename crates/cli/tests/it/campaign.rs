@@ -60,7 +60,7 @@ fn a_clean_campaign_reports_its_coverage_and_warns_about_gaps() {
         anachron(&format!("campaign raft-log --seeds {seed}"))
             .run()
             .stdout
-            .contains("warning: no run of raft-log reached: ")
+            .contains("warning: raft-log: no run reached: ")
     };
     assert!((0..5).any(warns));
 }
@@ -84,4 +84,53 @@ fn the_command_in_a_report_of_mutants_keeps_the_seed_limit() {
     let command = report.split('`').find(|text| text.starts_with("anachron mutants")).unwrap();
     dir.anachron(&format!("{} {bug}", command.strip_prefix("anachron ").unwrap())).run().assert_code(0);
     assert_eq!(dir.read("FILE"), report);
+}
+
+#[test]
+fn every_form_of_a_search_saves_cases_and_writes_reports() {
+    let scenario = r#"{"strategy": "abd", "clients": [{"name": "c", "count": 3, "node": "round-robin", "workload": {"operations": 10}}]}"#;
+    for search in ["campaign abd --generator swarm", "campaign s.json --chaos", "sweep s.json"] {
+        let dir = TestDir::new();
+        dir.write("s.json", scenario);
+        let outputs = "--seed-count 2 --cases cases --report r.html --junit r.xml --plot r.svg";
+        dir.anachron(&format!("{search} {outputs}")).run().assert_code(0);
+        assert!(!dir.read("r.xml").contains("<failure") && dir.read("r.html").contains("<h1>✓"), "{search}");
+        assert!(!dir.path().join("cases").exists(), "{search}");
+
+        dir.anachron(&format!("{search} {outputs} --inject-bug abd-writer-skips-query")).run().assert_code(1);
+        assert!(dir.read("r.xml").contains("<failure") && dir.read("r.html").contains("<h1>✗"), "{search}");
+        assert!(dir.read("r.svg").contains("<svg"), "{search}");
+        let cases: Vec<_> =
+            std::fs::read_dir(dir.path().join("cases")).unwrap().map(|file| file.unwrap().path()).collect();
+        assert!(!cases.is_empty(), "{search}");
+        for case in cases {
+            assert!([1, 6].contains(&dir.anachron("run").arg(case.to_str().unwrap()).run().code), "{search}");
+        }
+    }
+}
+
+#[test]
+fn a_merge_agrees_with_its_campaign() {
+    for (target, code) in [
+        ("single-leader --chaos", 0),
+        ("lamport-one --chaos --nodes 3", 0),
+        ("abd --chaos --nodes 3 --inject-bug abd-writer-skips-query", 1),
+        ("abd", 0),
+        ("abd --inject-bug abd-writer-skips-query", 1),
+        ("raft-log", 5),
+    ] {
+        let dir = TestDir::new();
+        let seeds = if code == 5 { 2 } else { 10 };
+        let campaign =
+            |options: &str| dir.anachron(&format!("campaign {target} --seed-count {seeds} {options}")).run();
+        campaign("--strict --out all.jsonl").assert_code(code);
+        for shard in [1, 2] {
+            campaign(&format!("--shard {shard}/2 --out {shard}.jsonl")).assert_code(0);
+        }
+        dir.anachron("merge 1.jsonl 2.jsonl --out merged.jsonl --strict --junit m.xml")
+            .run()
+            .assert_code(code);
+        assert_eq!(dir.read("merged.jsonl"), dir.read("all.jsonl"), "{target}");
+        assert_eq!(dir.read("m.xml").contains("<failure"), code == 1, "{target}");
+    }
 }

@@ -174,6 +174,8 @@ fn a_few_empty_runs_do_not_fail_a_sweep() {
     let output =
         anachron("sweep --strategy raft --nodes 2 --operations 10 --seed-count 200").run().assert_code(0);
     output.assert_stdout_has("had no successful operations to check, starting with seed");
+    let strict = anachron("sweep --strategy raft --nodes 2 --operations 10 --seed-count 200 --strict").run();
+    strict.assert_code(5).assert_stderr_has("of 200 runs had no successful operation");
 }
 
 /// Asserts that a Raft scenario passes a check, and fails it with the flags in `defect`.

@@ -163,16 +163,15 @@ fn a_merged_report_embeds_only_the_scenario_that_was_swept() {
     let dir = TestDir::new();
     write_failing_scenario(&dir, 1);
     dir.anachron("sweep scenario.json --seed-count 2 --set initial=3 --vary cluster.network.latency=1ms,2ms --out s.jsonl").run();
-    let embeds_scenario = |options: &str| {
+    let uses_file = |options: &str| {
         let merged = dir
             .anachron(&format!("merge s.jsonl --out all.jsonl --report r.html {options}"))
             .run()
             .assert_code(0);
-        let has_engine = dir.read("r.html").contains("<script id=\"engine\"");
-        assert_ne!(merged.stderr.contains("missing or has changed"), has_engine, "{}", merged.stderr);
-        has_engine
+        assert!(dir.read("r.html").contains("<script id=\"engine\""), "{}", merged.stderr);
+        !merged.stderr.contains("the sweep's own copy")
     };
-    assert!(embeds_scenario(""));
+    assert!(uses_file(""));
     for command in ["merge s.jsonl --out all.jsonl", "sweep scenario.json", "catalogue scenario.json"] {
         dir.anachron(&format!("{command} --report scenario.json")).run().assert_code(2);
         dir.anachron(&format!("{command} --report figure.svg"))
@@ -182,14 +181,14 @@ fn a_merged_report_embeds_only_the_scenario_that_was_swept() {
     }
     let original = dir.read("scenario.json");
     dir.write("moved.json", &original).write("scenario.json", original.replace("\"leader\"", "\"any\""));
-    assert!(!embeds_scenario(""));
+    assert!(!uses_file(""));
     for option in ["--report", "--junit"] {
         dir.anachron(&format!("merge s.jsonl --out all.jsonl {option} scenario.json"))
             .run()
             .assert_code(2)
             .assert_stderr_has("must not overwrite");
     }
-    assert!(embeds_scenario("--scenario moved.json"));
+    assert!(uses_file("--scenario moved.json"));
 }
 
 #[test]

@@ -116,16 +116,21 @@ fn rewording_keeps_the_sweep_files_of_a_modified_built_in_scenario_valid() {
     dir.anachron(&format!("{} --shard 2/2 --out new.jsonl", sweep("7ms"))).run().assert_code(0);
     dir.anachron("merge old.jsonl new.jsonl --out merged.jsonl").run().assert_code(0);
     dir.anachron(&format!("{} --out whole.jsonl", sweep("7ms"))).run().assert_code(1);
-    // The old shard does not record what its two runs exercised.
+    // The old shard records neither its build, nor samples, nor what its two runs exercised.
     let records = |file: &str, covered_runs: u64| -> Vec<serde_json::Value> {
         let parse = |line: &str| {
             let mut record: serde_json::Value = serde_json::from_str(line).expect("a record is JSON");
-            if record["kind"] == "sweep" {
+            if record["kind"] == "header" {
+                record.as_object_mut().expect("an object").remove("build");
+            } else if record["kind"] == "seed" {
+                record.as_object_mut().expect("an object").remove("result");
+            } else if record["kind"] == "sweep" {
                 assert_eq!(record["coverage"].take()["runs"], covered_runs);
             } else if record["kind"] == "end" {
                 record["checksum"].take();
                 for sums in record["sums"].as_array_mut().expect("the sums of each variant") {
                     assert_eq!(sums["coverage"].take()["runs"], covered_runs);
+                    sums.as_object_mut().expect("an object").remove("samples");
                 }
             }
             record
@@ -211,7 +216,7 @@ fn finished_sweep_is_not_overwritten() {
             .anachron(&sweep)
             .run()
             .assert_code(1)
-            .assert_stderr_has("already contains this sweep, so nothing was run");
+            .assert_stderr_has("already contains this sweep, so no seed was added");
         assert_eq!(again.stdout, first.stdout);
         assert_unchanged();
         let assert_rejected = |args: &str| dir.anachron(args).run().assert_code(2);

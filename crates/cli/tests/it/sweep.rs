@@ -1,6 +1,7 @@
 //! `anachron sweep`: one scenario with many seeds.
 
 mod numbers;
+mod saved;
 
 use crate::harness::{TestDir, anachron, assert_golden};
 

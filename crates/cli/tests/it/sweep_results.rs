@@ -341,7 +341,13 @@ fn resumed_sweep_matches_uninterrupted_sweep() {
         let child = spawn_piped(
             dir.anachron(&format!("sweep rough.json --resume {partial} --threads 1")).into_command(),
         );
-        std::thread::sleep(Duration::from_millis(300));
+        // The file grows once its seeds have been confirmed.
+        let length = || fs::metadata(dir.path().join(&partial)).expect("the file").len();
+        let (start, before) = (Instant::now(), length());
+        while length() <= before {
+            assert!(start.elapsed() < Duration::from_mins(1), "{partial} does not grow");
+            std::thread::sleep(Duration::from_millis(20));
+        }
         interrupt(&child);
         assert_eq!(wait_for_exit(child).0, Some(130));
         let last = dir.read(state_file).lines().last().map(str::to_owned).expect("an end record");

@@ -1,5 +1,7 @@
 //! `campaign`, `sweep`, `run` and `shrink` agree on a seed, and the searches share their options.
 
+mod agreement;
+
 use serde_json::Value as Json;
 
 use crate::harness::{TestDir, TestOutput, anachron};
