@@ -112,17 +112,10 @@ fn out_of_memory_is_undecided() {
     dir.write("hard.jsonl", hard_history());
     let output = dir.anachron("check hard.jsonl --memory 50MB --budget 1h").run().assert_code(3);
     output.assert_stdout_has("stopped by the memory limit");
-    for (limit, arguments) in [(400_000, ""), (200_000, "--memory 8GB")] {
-        let script = format!(
-            "ulimit -v {limit} && exec {} check hard.jsonl --levels --budget 1h {arguments}",
-            env!("CARGO_BIN_EXE_anachron")
-        );
-        let output = Command::new("sh")
-            .args(["-c", &script])
-            .current_dir(dir.path())
-            .env_clear()
-            .output()
-            .expect("sh runs");
+    for (megabytes, arguments) in [(330, ""), (130, "--memory 8GB")] {
+        let arguments = format!("check hard.jsonl --levels --budget 1h {arguments}");
+        let output =
+            crate::memory_limits::with_ulimit(megabytes, &dir, &arguments).output().expect("sh runs");
         let stdout = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.code(), Some(3), "{stdout}{}", String::from_utf8_lossy(&output.stderr));
         assert!(stdout.contains("stopped by the memory limit"), "{stdout}");

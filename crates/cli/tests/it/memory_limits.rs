@@ -1,8 +1,11 @@
 //! Memory limits, tested against the peak resident set size that the kernel reports.
+//!
+//! The size of the binary depends on its profile, so no limit or measurement includes it.
 
 use std::fmt::Write as _;
 use std::fs;
 use std::process::{Child, Command, Stdio};
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use anachron_checker::Model;
@@ -14,8 +17,19 @@ use crate::signals::{send_signal, shell_exit_code};
 
 const MEGABYTE: usize = 1 << 20;
 
-/// An allowance for fixed memory use: code, threads and a small history.
-const BASE_MEMORY: usize = 24 * MEGABYTE;
+/// An allowance for fixed memory use: relocations, threads and a small history.
+const BASE_MEMORY: usize = 16 * MEGABYTE;
+
+/// The address space that the binary needs in order to start, in MiB.
+static LOAD_SIZE: LazyLock<usize> = LazyLock::new(|| {
+    let dir = TestDir::new();
+    let fails = |&megabytes: &usize| {
+        let output = with_total_ulimit(megabytes, &dir, "--version").output().expect("the shell starts");
+        !output.status.success()
+    };
+    let limits: Vec<usize> = (1..1024).collect();
+    limits[limits.partition_point(fails)]
+});
 
 /// Returns a history that takes gigabytes to search: many clients, few distinct values and some unknown
 /// outcomes.
@@ -38,11 +52,15 @@ fn open(dir: &TestDir, name: &str) -> fs::File {
     fs::File::open(dir.path().join(name)).expect("the file exists")
 }
 
-/// Builds a command whose address space is limited to `kilobytes` KiB by `ulimit -v`.
-fn with_ulimit(kilobytes: usize, dir: &TestDir, args: &str) -> Command {
-    let program = env!("CARGO_BIN_EXE_anachron");
+/// Builds a command that `ulimit -v` allows `megabytes` MiB of address space beyond what it needs in order to start.
+pub(crate) fn with_ulimit(megabytes: usize, dir: &TestDir, args: &str) -> Command {
+    with_total_ulimit(*LOAD_SIZE + megabytes, dir, args)
+}
+
+fn with_total_ulimit(megabytes: usize, dir: &TestDir, args: &str) -> Command {
+    let script = format!("ulimit -c 0 && ulimit -v {} && exec \"$0\" {args}", megabytes * 1024);
     let mut command = Command::new("sh");
-    command.args(["-c", &format!("ulimit -v {kilobytes} && exec {program} {args}")]);
+    command.args(["-c", &script]).arg(dir.anachron("").into_command().get_program());
     command.current_dir(dir.path()).env_clear();
     command
 }
@@ -68,10 +86,14 @@ fn measure(mut command: Command) -> Measurement {
     Measurement { code: output.status.code(), peak, printed }
 }
 
+/// Returns the peak resident memory so far, without the pages of the binary and its libraries.
 fn peak_memory(child: &Child) -> Option<usize> {
     let status = fs::read_to_string(format!("/proc/{}/status", child.id())).ok()?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
-    line.split_whitespace().next()?.parse::<usize>().ok()?.checked_mul(1024)
+    let kilobytes = |field: &str| {
+        let line = status.lines().find_map(|line| line.strip_prefix(field))?;
+        line.split_whitespace().next()?.parse::<usize>().ok()
+    };
+    Some(kilobytes("VmHWM:")?.saturating_sub(kilobytes("RssFile:")?) * 1024)
 }
 
 #[test]
@@ -98,7 +120,7 @@ fn search_respects_ulimit() {
         dir.write("wide.jsonl", highly_concurrent_history(model));
         for input in ["wide.jsonl", "-"] {
             let args = format!("check {input} --model {model} --budget 8s");
-            let mut command = with_ulimit(700_000, &dir, &args);
+            let mut command = with_ulimit(620, &dir, &args);
             command.stdin(open(&dir, "wide.jsonl"));
             let Measurement { code, printed, .. } = measure(command);
             assert!(matches!(code, Some(0 | 3)), "{args}: {code:?} {printed}");
@@ -116,7 +138,7 @@ fn one_long_list_respects_ulimit() {
         format!("f,call,return,arg\nwrite,0,1,\"{list}\"\n"),
     ] {
         dir.write("long", text);
-        let Measurement { code, printed, .. } = measure(with_ulimit(600_000, &dir, "check long"));
+        let Measurement { code, printed, .. } = measure(with_ulimit(520, &dir, "check long"));
         assert_eq!(code, Some(70), "{printed}");
     }
 }
@@ -135,7 +157,7 @@ fn simulation_commands_respect_memory_limit() {
         let args = format!("{args} --budget 1s");
         let limited = measure(dir.anachron(&format!("{args} --memory 60MB")).into_command());
         assert!(limited.peak <= 60 * MEGABYTE + BASE_MEMORY, "{args}: {} MB", limited.peak / MEGABYTE);
-        for Measurement { code, printed, .. } in [limited, measure(with_ulimit(600_000, &dir, &args))] {
+        for Measurement { code, printed, .. } in [limited, measure(with_ulimit(520, &dir, &args))] {
             assert_eq!(code, Some(3), "{args}: {printed}");
         }
     }
@@ -146,7 +168,7 @@ fn simulation_commands_respect_memory_limit() {
 fn sweep_resumes_under_ulimit() {
     let dir = TestDir::new();
     dir.write("queue.json", include_str!("../data/queue.json"));
-    let limited = |args: &str| with_ulimit(600_000, &dir, &format!("{args} --budget 1s"));
+    let limited = |args: &str| with_ulimit(520, &dir, &format!("{args} --budget 1s"));
     let mut sweep = limited("sweep queue.json --seeds 0..4 --threads 1 --out all.jsonl");
     let mut child = sweep.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the process starts");
     while !dir.path().join("all.jsonl").exists() {
@@ -212,14 +234,14 @@ fn multithreaded_commands_run_under_small_ulimit() {
     for args in
         ["catalogue lamport-1-5-1", "campaign raft-lease --seeds 0..2", "matrix raft-lease --seeds 1", shrink]
     {
-        let Measurement { code, printed, .. } = measure(with_ulimit(250_000, &dir, args));
+        let Measurement { code, printed, .. } = measure(with_ulimit(180, &dir, args));
         assert_eq!(code, Some(0), "{args}: {printed}");
     }
     // A command that cannot fit within the limit fails before it starts work.
     let scenario = include_str!("../data/queue.json").replace("\"operations\": ", "\"operations\": 1000");
     dir.write("long.json", scenario);
     for args in [shrink, "site public", "run long.json", "sweep long.json --seeds 0..2"] {
-        let Measurement { code, printed, .. } = measure(with_ulimit(90_000, &dir, args));
+        let Measurement { code, printed, .. } = measure(with_ulimit(30, &dir, args));
         assert!(code == Some(70) && printed.contains("not enough memory"), "{args}: {code:?} {printed}");
     }
 }
@@ -321,7 +343,7 @@ fn file_too_large_for_memory_is_rejected() {
     let dir = TestDir::new();
     dir.write("long.jsonl", register_history(300_000));
     let args = "check long.jsonl --model register --initial 0 --verify";
-    let Measurement { code, printed, .. } = measure(with_ulimit(110_000, &dir, args));
+    let Measurement { code, printed, .. } = measure(with_ulimit(50, &dir, args));
     assert_eq!(code, Some(70), "{printed}");
     assert!(printed.contains("not enough memory to read long.jsonl"), "{printed}");
 }
@@ -356,7 +378,7 @@ fn growing_state_respects_memory_limit() {
     let dir = TestDir::new();
     let wide = format!(r#""key":N,"f":"write","arg":"N{}""#, "y".repeat(3_000));
     dir.write("small.jsonl", register_history(10));
-    let base = measure(dir.anachron("check small.jsonl").into_command()).peak.max(BASE_MEMORY / 2);
+    let base = measure(dir.anachron("check small.jsonl").into_command()).peak.max(BASE_MEMORY / 4);
     for (fields, lines) in [
         (r#""key":"kN","f":"write","arg":1"#, 70_000),
         (r#""key":N,"f":"cas","arg":[null,2],"ret":true"#, 50_000),
@@ -421,7 +443,7 @@ fn raw_histories_respect_memory_limits() {
         ("- --model-file model.py", "plain.jsonl"),
     ] {
         let args = format!("check {input} --threads 1");
-        let mut commands = vec![with_ulimit(100_000, &dir, &args)];
+        let mut commands = vec![with_ulimit(40, &dir, &args)];
         // `--memory` does not limit how much of standard input is read for `--verify`.
         commands.extend(
             (input != "- --verify").then(|| dir.anachron(&format!("{args} --memory 32MiB")).into_command()),
