@@ -11,7 +11,6 @@ permissions:
   contents: read
 
 env:
-  CARGO_INCREMENTAL: 0
   CARGO_TERM_COLOR: always
 
 jobs:
@@ -22,7 +21,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # Only the workspaces that changed since the last release are linted.
+          # The scenarios of every release are run.
           fetch-depth: 0
       - uses: dtolnay/rust-toolchain@1.95.0
         with:
@@ -42,9 +41,9 @@ jobs:
           ANACHRON_REQUIRE_ROOTS: 1
 
   compatibility:
-    name: API compatibility and Windows warnings
+    name: API compatibility, separate workspaces and Windows warnings
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
         with:
@@ -52,11 +51,12 @@ jobs:
           fetch-depth: 0
       - uses: dtolnay/rust-toolchain@1.95.0
         with:
+          components: clippy, rustfmt
           targets: x86_64-pc-windows-msvc
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-semver-checks@0.51.0
-      - run: cargo xtask test "semver of the last release" "portability to Windows"
+      - run: cargo xtask test "semver of the last release" "changed workspaces" "portability to Windows"
         env:
           ANACHRON_STRICT_SKIPS: 1
 

@@ -22,14 +22,9 @@ const RELEASE_TESTS: &str = include_str!("../release-tests.txt");
 /// `crates/checker/src/testing.rs` and `crates/page/web/test/sample.mjs`).
 pub(crate) const ALL_CASES_VAR: &str = "ANACHRON_ALL_CASES";
 
-/// The environment variable that selects the Cargo profile of the quick tier. By default, the tier shares the build of the
-/// README's first command, which has no debug assertions or overflow checks.
-const QUICK_PROFILE_VAR: &str = "ANACHRON_TEST_PROFILE";
-
-/// Runs the tests that are on neither list.
+/// Runs the tests that are on neither list. They share the build of the README's first command.
 pub(crate) fn run_quick(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    let profile = env::var(QUICK_PROFILE_VAR).unwrap_or_else(|_| "quick".to_owned());
-    run_tests(workspace_tests(root, &profile).args(skip(SLOW_TESTS)).args(skip(RELEASE_TESTS)), counts)
+    run_tests(workspace_tests(root, "quick").args(skip(SLOW_TESTS)).args(skip(RELEASE_TESTS)), counts)
 }
 
 /// Runs the quick tests of the crates that must behave the same on every platform.

@@ -11,10 +11,10 @@ use crate::step::{Counts, run_command};
 use crate::{cargo, create_empty_dir, target_dir, tools};
 
 /// The commit of the last release.
-pub(crate) const LAST_RELEASE: &str = "dceb7f4b";
+pub(crate) const LAST_RELEASE: &str = "09d7463a";
 
 /// The other commits whose API must keep working.
-pub(crate) const EARLIER_RELEASES: &[&str] = &["8f4f13f", "a9be2f9b", "8c6ad1e6", "250aee7e"];
+pub(crate) const EARLIER_RELEASES: &[&str] = &["8f4f13f", "a9be2f9b", "8c6ad1e6", "250aee7e", "dceb7f4b"];
 
 /// The version of `cargo-semver-checks` that CI installs. It must support the toolchain's rustdoc format.
 const SEMVER_CHECKS_VERSION: &str = "0.51.0";
@@ -85,20 +85,30 @@ fn export_release(root: &Path, commit: &str, work_dir: &Path) -> Result<Option<P
     if release.join("api").exists() {
         return Ok(Some(release));
     }
-    create_empty_dir(&release)?;
-    let archive = work_dir.join("release.tar");
-    let mut git = Command::new("git");
-    git.current_dir(root).args(["archive", commit, "--output"]).arg(&archive).stderr(Stdio::null());
-    if run_command(&mut git).is_err() {
+    if !extract(root, commit, &release)? {
         return Ok(None);
     }
-    // The releases share their dependencies' builds. With `-m` the files are new, so Cargo does not reuse another release's
-    // own crates.
-    run_command(Command::new("tar").arg("-xmf").arg(&archive).arg("-C").arg(&release))?;
     let json = rustdoc_json(&release, &work_dir.join("releases"), "--cap-lints=allow")?;
     fs::rename(&json, release.join("api"))
         .map_err(|error| format!("cannot move `{}`: {error}", json.display()))?;
     Ok(Some(release))
+}
+
+/// Replaces `directory` with the files of a Git commit or tree. Returns `false` if the checkout does not contain it.
+pub(crate) fn extract(root: &Path, tree: &str, directory: &Path) -> Result<bool, String> {
+    create_empty_dir(directory)?;
+    let archive = directory.with_extension("tar");
+    let mut git = Command::new("git");
+    git.current_dir(root).args(["archive", tree, "--output"]).arg(&archive).stderr(Stdio::null());
+    if run_command(&mut git).is_err() {
+        return Ok(false);
+    }
+
+    // The releases share their dependencies' builds. With `-m` the files are new, so Cargo does not reuse another release's
+    // own crates.
+    run_command(Command::new("tar").arg("-xmf").arg(&archive).arg("-C").arg(directory))?;
+    let _ = fs::remove_file(&archive);
+    Ok(true)
 }
 
 /// Generates rustdoc JSON for a workspace's libraries, and returns its directory.

@@ -1,7 +1,7 @@
 //! `cargo xtask test`: the project's checks, in three tiers.
 //!
-//! The quick tier needs only Rust and Python. CI runs it and then the slow tier, which shares its build; together they
-//! must stay under 50 minutes on two cores from a cold start. The release tier has the checks that need further builds, and
+//! The quick tier needs only Rust and Python. CI runs it and then the slow tier, which has its own build; together they
+//! must stay under 65 minutes on two cores from a cold start. The release tier has the checks that need further builds, and
 //! runs all cases of the tests that otherwise run a sample. To add a check, add a [`Step`] to one of the lists below.
 
 use std::path::Path;
@@ -11,7 +11,7 @@ use crate::step::{Counts, OnFailure, Phase, Step, run_all, run_command};
 use crate::tools::{Tool, succeeds};
 use crate::{
     cargo, cargo_tests, compatibility, dependencies, determinism_rules, dist, emulation, fingerprints,
-    installation, page, portability, python, semver, tools,
+    installation, page, portability, python, released_scenarios, semver, tools,
 };
 
 /// The first step of every tier.
@@ -87,11 +87,6 @@ const SLOW_IDLE_STEPS: &[Step] = &[
         hint: "the programs in xtask/released-programs must work unchanged, with the library's default features",
         run: compatibility::run_released_programs,
     },
-    Step {
-        name: "changed workspaces",
-        hint: SEPARATE_WORKSPACES_HINT,
-        run: compatibility::lint_changed_workspaces,
-    },
 ];
 
 /// The second phase of the slow tier. Only idle steps run alongside it, because some tests have time limits.
@@ -109,7 +104,14 @@ const BROWSER_STEPS: &[Step] = &[Step {
 }];
 
 /// Steps that use little CPU time. They run alongside [`BROWSER_STEPS`].
-const PYTHON_STEPS: &[Step] = &[Step { name: "Python package", hint: PYTHON_HINT, run: python::run }];
+const PYTHON_STEPS: &[Step] = &[
+    Step { name: "Python package", hint: PYTHON_HINT, run: python::run },
+    Step {
+        name: "released scenarios",
+        hint: "the files in target/released-scenarios must pass, unless xtask/outdated-scenarios.txt lists them",
+        run: released_scenarios::check,
+    },
+];
 
 /// The first phase of the release tier. Later steps test the binary from the archive.
 const ARCHIVE_STEPS: &[Step] = &[
@@ -187,12 +189,19 @@ const RELEASE_IDLE_STEPS: &[Step] = &[
     },
 ];
 
-/// Steps that belong to no tier and run only by name. The CI workflow runs them on each platform.
-const EXTRA_STEPS: &[Step] = &[Step {
-    name: "portable crates",
-    hint: "rerun one test with `cargo test -p <CRATE> <NAME>`",
-    run: cargo_tests::run_portable,
-}];
+/// Steps that belong to no tier and run only by name, in jobs of their own in the CI workflow.
+const EXTRA_STEPS: &[Step] = &[
+    Step {
+        name: "portable crates",
+        hint: "rerun one test with `cargo test -p <CRATE> <NAME>`",
+        run: cargo_tests::run_portable,
+    },
+    Step {
+        name: "changed workspaces",
+        hint: SEPARATE_WORKSPACES_HINT,
+        run: compatibility::lint_changed_workspaces,
+    },
+];
 
 /// Runs the quick tier, the slow tier (`--slow`), the release tier (`--release`), or the steps whose names contain one
 /// of `arguments`. Only the quick tier stops at the first step that fails.
