@@ -37,7 +37,21 @@ fn directory_name(path: &Path) -> Option<&str> {
 ///
 /// # Errors
 /// Fails if an entry cannot be read, or if the directory is missing or has no scenario.
-pub fn scenario_files(path: &Path, mut warn: impl FnMut(&str)) -> Result<Vec<PathBuf>, Error> {
+pub fn scenario_files(path: &Path, warn: impl FnMut(&str)) -> Result<Vec<PathBuf>, Error> {
+    scenario_files_with(path, false, warn)
+}
+
+/// Like [`scenario_files`]. If `is_strict`, a file that wraps a scenario in an array or an object is included too, so that loading
+/// it fails.
+///
+/// # Errors
+/// See [`scenario_files`].
+#[doc(hidden)]
+pub fn scenario_files_with(
+    path: &Path,
+    is_strict: bool,
+    mut warn: impl FnMut(&str),
+) -> Result<Vec<PathBuf>, Error> {
     if !path.is_dir() {
         if directory_name(path).is_some() {
             return Err(Error::NoDirectory { path: path.to_owned() });
@@ -47,10 +61,17 @@ pub fn scenario_files(path: &Path, mut warn: impl FnMut(&str)) -> Result<Vec<Pat
     }
     let mut files = Vec::new();
     collect_json_files(path, &mut BTreeSet::new(), &mut files)?;
-    let (skipped, scenarios): (Vec<_>, Vec<_>) = files.into_iter().partition(|file| is_other_json(file));
-    for file in skipped {
-        let file = text::sanitize(&file.display().to_string(), Style::default());
-        warn(&format!("warning: skipped `{file}`, which is not a scenario"));
+    let mut scenarios = Vec::new();
+    for file in files {
+        let name = text::sanitize(&file.display().to_string(), Style::default());
+        match other_json(&file).map(|value| contains_scenario(&value)) {
+            Some(false) => warn(&format!("warning: skipped `{name}`, which is not a scenario")),
+            Some(true) if !is_strict => {
+                warn(&format!("warning: skipped `{name}`, which is not a scenario, but contains one"));
+                warn("hint: give each scenario a file of its own, with its fields at the top level");
+            }
+            _ => scenarios.push(file),
+        }
     }
     if scenarios.is_empty() { Err(Error::NoScenarios { path: path.to_owned() }) } else { Ok(scenarios) }
 }
@@ -82,10 +103,21 @@ fn collect_json_files(
     Ok(())
 }
 
-/// Returns whether a file starts with a well-formed JSON value that is not meant as a scenario.
-fn is_other_json(file: &Path) -> bool {
-    let Ok(text) = crate::text_file::read(file) else { return false };
-    let text = strip_comments(&text);
-    let first = Deserializer::from_str(&text).into_iter::<Json>().next();
-    matches!(first, Some(Ok(value)) if SCENARIO_FIELDS.iter().all(|field| value.get(field).is_none()))
+/// Returns the well-formed JSON value with which a file starts, unless that is meant as a scenario.
+fn other_json(file: &Path) -> Option<Json> {
+    let text = crate::text_file::read(file).ok()?;
+    let value = Deserializer::from_str(&strip_comments(&text)).into_iter::<Json>().next()?.ok()?;
+    SCENARIO_FIELDS.iter().all(|field| value.get(field).is_none()).then_some(value)
+}
+
+/// Returns whether a value has a scenario at any depth. A schema has the same names, but its `clients` is not an array.
+fn contains_scenario(value: &Json) -> bool {
+    match value {
+        Json::Array(items) => items.iter().any(contains_scenario),
+        Json::Object(fields) => {
+            let has_strategy = fields.contains_key("strategy") || fields.contains_key("variants");
+            has_strategy && value["clients"].is_array() || fields.values().any(contains_scenario)
+        }
+        _ => false,
+    }
 }

@@ -1,6 +1,7 @@
 //! Checks that scenarios produce their expected results.
 
 mod claims;
+mod idle_faults;
 mod render;
 mod report;
 
@@ -10,7 +11,7 @@ use anachron_experiment::catalogue::{Case, Mismatch, Plan, Verification, verify}
 use anachron_scenario::{Variant, documented_name};
 
 use super::{Error, Evaluator, Event, Status};
-use crate::runs::{Fingerprint, warnings_text};
+use crate::runs::{CoverageWarning, Fingerprint, warnings_text};
 use crate::scenarios::{self, CATALOGUE, INJECTED_BUGS, Source, is_path, scenario_files, strategy_warning};
 use claims::ClaimResult;
 use render::{HardCodedResult, Header, ScenarioResult, describe_warning, warning_field};
@@ -77,6 +78,8 @@ struct VariantResult<'s> {
     label: &'s str,
     variant: &'s Variant,
     verification: Verification,
+    /// The reasons to doubt that the runs have tested the scenario, given what its other variants have exercised.
+    doubts: Vec<CoverageWarning>,
     /// Whether a random scenario has passed with the only seed that ran. That is a test, so `--strict` accepts it.
     is_one_sample: bool,
     is_strict: bool,
@@ -224,32 +227,17 @@ impl Evaluator<'_> {
             if !verification.is_met() || !verification.warnings.is_empty() {
                 self.emit(Event::Failed);
             }
-            if !selection.is_strict {
-                let text = warnings_text(
-                    &format!("{}/{}", selection.label(source), variant.name),
-                    &verification.coverage.warnings(),
-                );
-                text.lines().for_each(|line| self.emit(Event::Warning(line)));
-            }
-            let is_one_sample = verification.is_met() && cases[index].samples_one_seed();
-            if is_one_sample {
-                let label = selection.label(source);
-                self.emit(Event::Warning(&format!(
-                    "warning: {label}/{}: only seed {} of this random scenario ran",
-                    variant.name, variant.seed
-                )));
-                self.emit(Event::Warning(SEEDS_HINT));
-            }
             results.push(VariantResult {
                 source,
                 label: selection.label(source),
                 variant,
+                is_one_sample: verification.is_met() && cases[index].samples_one_seed(),
                 verification,
-                is_one_sample,
+                doubts: Vec::new(),
                 is_strict: selection.is_strict,
             });
-            self.emit(Event::Result(&results[index]));
             if selected.get(index + 1).is_none_or(|&(next, _)| !std::ptr::eq(next, source)) {
+                self.finish_variants(&mut results[scenario_start..]);
                 self.emit(Event::Result(&ScenarioResult(&results[scenario_start..])));
                 scenario_start = index + 1;
             }
@@ -257,6 +245,8 @@ impl Evaluator<'_> {
         self.task("checking scenarios", Some((plan.max_runs(&cases), "seed")), || {
             verify(&cases, plan, self.interrupted, &|| self.emit(Event::Advanced), on_verified);
         });
+        // An interrupt may leave a scenario unfinished.
+        self.finish_variants(&mut results[scenario_start..]);
         let is_complete =
             results.len() == cases.len() && results.iter().all(|result| !result.verification.interrupted);
         Ok(CatalogueResults {
@@ -267,6 +257,25 @@ impl Evaluator<'_> {
             invalid: &selection.invalid,
             is_complete,
         })
+    }
+
+    /// Determines the doubts about one scenario's variants, and reports each variant.
+    fn finish_variants(&self, results: &mut [VariantResult<'_>]) {
+        let exercised = idle_faults::exercised(results.iter().map(|result| &result.verification.coverage));
+        for result in results {
+            result.doubts = idle_faults::doubts(&result.verification.coverage, &exercised);
+            let name = format!("{}/{}", result.label, result.variant.name);
+            if !result.is_strict {
+                warnings_text(&name, &result.doubts).lines().for_each(|line| self.emit(Event::Warning(line)));
+            }
+            if result.is_one_sample {
+                let seed = result.variant.seed;
+                let warning = format!("warning: {name}: only seed {seed} of this random scenario ran");
+                self.emit(Event::Warning(&warning));
+                self.emit(Event::Warning(SEEDS_HINT));
+            }
+            self.emit(Event::Result(result));
+        }
     }
 
     /// Reports the results that a scenario's captions hard-code, and returns those that are errors.
@@ -378,8 +387,8 @@ impl VariantResult<'_> {
             replay: self.replay(mismatch),
             run: Some((mismatch.seed, mismatch.fingerprint)),
         });
-        let doubts = if self.is_strict { self.verification.coverage.warnings() } else { Vec::new() };
-        let doubts = doubts.into_iter().map(|warning| Problem {
+        let doubts = if self.is_strict { &self.doubts[..] } else { &[] };
+        let doubts = doubts.iter().map(|warning| Problem {
             field: "verdict",
             text: format!("{warning}; if this is intended, give `{}` a reason in `allow_idle`", warning.name),
             replay: self.source.run_command(self.variant, self.variant.seed),

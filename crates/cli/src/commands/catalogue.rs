@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anachron::programs::{self, Program};
-use anachron::scenarios::{Error, Source, catalogue_ids, did_you_mean, is_path, quote, scenario_files};
+use anachron::scenarios::{Error, Source, catalogue_ids, did_you_mean, is_path, quote, scenario_files_with};
 use anachron::studies::{CatalogueResults, Selection, Status, UnmetExpectation};
 use anachron_report::Style;
 
@@ -149,7 +149,7 @@ fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Inputs, CliError>
         inputs.open(filter.as_ref(), style);
     }
     for path in paths {
-        match scenario_files(path.as_ref(), note) {
+        match scenario_files_with(path.as_ref(), args.strict, note) {
             Ok(files) => files.iter().for_each(|file| inputs.open(file, style)),
             Err(error) => inputs.reject(path.as_ref(), error, style),
         }

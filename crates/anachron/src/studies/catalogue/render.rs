@@ -251,14 +251,8 @@ impl CatalogueResults<'_> {
                 .variants
                 .iter()
                 .find(|result| result.source.file == case.file && result.variant.name == case.name)?;
-            let coverage = &result.verification.coverage;
-            let summary = format!("Exercised: {}.", coverage.summary());
-            Some(
-                coverage
-                    .warnings()
-                    .iter()
-                    .fold(summary, |text, warning| format!("{text} Warning: {warning}.")),
-            )
+            let summary = format!("Exercised: {}.", result.verification.coverage.summary());
+            Some(result.doubts.iter().fold(summary, |text, warning| format!("{text} Warning: {warning}.")))
         };
         junit::document_with_output(
             "anachron catalogue",
@@ -329,11 +323,8 @@ impl Render for CatalogueResults<'_> {
                 (self.invalid.len(), "could not be loaded"),
             ],
         );
-        let warnings: usize = self
-            .variants
-            .iter()
-            .map(|result| result.verification.coverage.warnings().len() + usize::from(result.is_one_sample))
-            .sum();
+        let warnings: usize =
+            self.variants.iter().map(|result| result.doubts.len() + usize::from(result.is_one_sample)).sum();
         let verdict = match self.status() {
             Status::Pass if warnings > 0 => format!("all passed, with {}", count(warnings as u64, "warning")),
             Status::Pass => "all passed".to_owned(),

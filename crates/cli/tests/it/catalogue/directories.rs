@@ -117,3 +117,39 @@ fn artefact_includes_a_directory() {
     assert!(dir.read("paper/output-1.txt").contains("2 scenarios, 2 variants: 1 passed, 1 failed"));
     dir.anachron("reproduce paper").run().assert_code(0);
 }
+
+#[test]
+fn strict_rejects_a_wrapped_scenario() {
+    let dir = project();
+    let inner = scenario("linearizable");
+    dir.write("raft/nested/a.json", &inner);
+    dir.anachron("catalogue raft --strict").run().assert_code(0);
+    for wrapped in [format!("[{inner}]"), format!(r#"{{"scenarios": [{inner}]}}"#)] {
+        dir.write("raft/list.json", wrapped);
+        dir.anachron("catalogue raft").run().assert_code(0).assert_stderr_has("but contains one");
+        dir.anachron("catalogue raft --strict").run().assert_code(2).assert_stderr_has("list.json");
+    }
+}
+
+#[test]
+fn strict_accepts_a_fault_that_acts_in_any_variant() {
+    let dir = TestDir::new();
+    let write = |first: &str| {
+        let clients = r#"[{"name": "A", "node": "n1", "operations": [{"at": "20ms", "f": "write", "arg": 1}, {"at": "90ms", "f": "read"}]}]"#;
+        let faults = r#"[{"at": "5ms", "clock-step": {"nodes": "n1", "by": "200ms"}}]"#;
+        let variants =
+            format!(r#"[{{"name": "a", "strategy": "{first}"}}, {{"name": "b", "strategy": "abd"}}]"#);
+        dir.write(
+            "s.json",
+            format!(r#"{{"engine": 4, "clients": {clients}, "faults": {faults}, "variants": {variants}}}"#),
+        );
+    };
+
+    write("multi-leader-wall-clock");
+    dir.anachron("catalogue s.json --strict").run().assert_code(0);
+    assert!(!dir.anachron("catalogue s.json").run().assert_code(0).stderr.contains("warning"));
+    dir.anachron("run s.json --variant b --strict").run().assert_code(5);
+
+    write("abd");
+    dir.anachron("catalogue s.json --strict").run().assert_code(5).assert_stdout_has("had no effect");
+}
