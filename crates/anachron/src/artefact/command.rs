@@ -9,6 +9,7 @@ use super::policy::{Approved, ParsedCommand, approve};
 use super::sandbox::{Sandbox, delay_files};
 use super::{Error, checksum};
 use crate::scenarios::scenario_files;
+pub(crate) use crate::scenarios::split_words;
 
 /// The exit codes that are results. Any other code is an error.
 const RESULT_CODES: [i32; 6] = [0, 1, 3, 4, 5, 6];
@@ -173,40 +174,9 @@ fn expand_directory(root: &Path, name: &str) -> Vec<String> {
         .collect()
 }
 
-/// Splits a line into words, much as a shell does. Quotes group words, and a backslash outside single quotes escapes the
-/// next character. Nothing is expanded.
-pub(crate) fn split_words(line: &str) -> Result<Vec<String>, String> {
-    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None::<char>);
-    let mut chars = line.chars();
-    while let Some(c) = chars.next() {
-        match (c, quote) {
-            (c, Some(open)) if c == open => quote = None,
-            ('\'' | '"', None) => {
-                quote = Some(c);
-                word.get_or_insert_default();
-            }
-            ('\\', None | Some('"')) => {
-                word.get_or_insert_default().push(chars.next().ok_or("trailing backslash")?);
-            }
-            (c, None) if c.is_whitespace() => words.extend(word.take()),
-            _ => word.get_or_insert_default().push(c),
-        }
-    }
-    words.extend(word);
-    if quote.is_some() { Err("unclosed quote".to_owned()) } else { Ok(words) }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn splitting_respects_quotes_and_backslashes() {
-        let line = r#"anachron sweep 'my file.json' --define "slow = took > 50ms" a\ b ''"#;
-        let expected = ["anachron", "sweep", "my file.json", "--define", "slow = took > 50ms", "a b", ""];
-        assert_eq!(split_words(line), Ok(expected.map(str::to_owned).to_vec()));
-        assert!(split_words("anachron 'x").is_err() && split_words("x\\").is_err());
-    }
 
     #[test]
     fn overrides_cannot_read_files() {
