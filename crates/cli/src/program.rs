@@ -54,6 +54,13 @@ pub(crate) struct Loaded {
 
 impl Request<'_> {
     pub(crate) fn load(self, style: Style) -> Result<Loaded, CliError> {
+        let (flags, changes) = (self.flags.clone(), self.changes);
+        let loaded = self.open(style)?;
+        loaded.source.overridden_flags(&flags, changes).iter().for_each(|warning| note(warning));
+        Ok(loaded)
+    }
+
+    fn open(self, style: Style) -> Result<Loaded, CliError> {
         let Self { scenario, mut flags, chaos, .. } = self;
         let open = |flags: &Flags, table| source::open_or_build(scenario, flags, chaos, table, style);
         let Some(program) = self.program.to_program()? else {

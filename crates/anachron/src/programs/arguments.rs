@@ -13,7 +13,22 @@ use std::ffi::OsString;
 use anachron_experiment::strategy::OptionError;
 use serde_json::{Map, Value as Json};
 
-use crate::scenarios::Number;
+use super::Program;
+use crate::scenarios::{Change, Number};
+
+impl Program {
+    /// Returns `typed` as a JSON string, if `path` names one of a program's `arguments` and a scenario would otherwise alter the text,
+    /// as it turns `1.10` into `1.1`.
+    #[doc(hidden)]
+    pub fn protected_value(arguments: &[OsString], path: &str, typed: &str) -> Option<String> {
+        let name = path.split_once("strategy.options.").map_or(path, |(_, name)| name);
+        named(arguments).find(|argument| argument.name == name && argument.value.is_some())?;
+
+        let value = Change::new(path, typed).value;
+        let is_kept = value.is_string() || value.to_string() == typed && !has_whole_float(&value);
+        (!is_kept).then(|| Json::from(typed).to_string())
+    }
+}
 
 /// An argument that an option can change.
 pub(super) struct Named<'a> {
@@ -76,6 +91,15 @@ pub(super) fn apply(
         changed[position] = Some(format!("{}{new}", &argument[..argument.len() - old.len()]).into());
     }
     Ok(changed.into_iter().flatten().collect())
+}
+
+/// Returns whether a value contains a number such as `2.0`, which a scenario reads as an integer.
+fn has_whole_float(value: &Json) -> bool {
+    match value {
+        Json::Array(items) => items.iter().any(has_whole_float),
+        Json::Object(fields) => fields.values().any(has_whole_float),
+        _ => value.is_f64() && value.as_f64().is_some_and(|number| number.fract() == 0.0),
+    }
 }
 
 fn is_number(text: &str) -> bool {

@@ -6,10 +6,13 @@ use anachron_scenario::{Change, Scenario, ScenarioError, Variant, canonical_json
 use serde_json::{Value as Json, json};
 
 use super::flags::{drift_ppm, without_percent};
-use super::{Error, Flags, Number, Source, delays};
+use super::{Error, Flags, Number, PROGRAM_STRATEGY, Source, delays};
 
 /// The maximum number of paths in an error message.
 const MAX_LISTED_PATHS: usize = 24;
+
+/// The description of an option that stands for an argument of a node program.
+pub(crate) const PROGRAM_ARGUMENT: &str = "An argument of the program";
 
 /// The fields whose values are data or references, even if they look like numbers.
 const DATA_FIELDS: [&str; 5] = ["arg", "key", "keys", "name", "label"];
@@ -67,6 +70,7 @@ impl Source {
             return Ok(inlined);
         }
         Ok(match value.as_str() {
+            Some(_) if self.is_program_argument(path) => change.clone(),
             Some(text) if path.ends_with("_ppm") && (text.ends_with('%') || text.ends_with("ppm")) => {
                 let (sign, rate) = text.strip_prefix('-').map_or((1, text), |rate| (-1, rate));
                 Change { path: path.clone(), value: (sign * i64::from(drift_ppm(rate)?)).into() }
@@ -79,6 +83,14 @@ impl Source {
             }
             _ => change.clone(),
         })
+    }
+
+    /// Returns whether a path names an argument of the node program, which gets its value as it was typed.
+    fn is_program_argument(&self, path: &str) -> bool {
+        let Some((_, name)) = path.split_once("strategy.options.") else { return false };
+        let program = self.strategies.iter().find(|entry| entry.name == PROGRAM_STRATEGY);
+        let mut options = program.iter().flat_map(|entry| entry.options);
+        options.any(|option| option.name == name && option.meaning == PROGRAM_ARGUMENT)
     }
 
     /// Returns a change with the contents of the delay files that it names, or `None` if it names none.

@@ -148,8 +148,14 @@ pub(crate) struct VariedParameter {
     pub changes: Vec<Change>,
 }
 
-/// Parses `PATH=V1,V2,…`, or the name of a list of settings. A comma inside brackets, braces or quotes does
-/// not separate values.
+impl VariedParameter {
+    /// Returns the overrides or, for an entire list of presets, one whose value is `null`.
+    pub(crate) fn settings(&self) -> Vec<Change> {
+        if self.changes.is_empty() { vec![Change::new(&self.path, "null")] } else { self.changes.clone() }
+    }
+}
+
+/// Parses `PATH=V1,V2,…`, or the name of a list of settings.
 pub(super) fn parse_vary(text: &str) -> Result<VariedParameter, String> {
     let Some((path, values)) = text.split_once('=') else {
         if text.is_empty() || text.contains(['.', '[', ',']) {
@@ -159,6 +165,19 @@ pub(super) fn parse_vary(text: &str) -> Result<VariedParameter, String> {
         }
         return Ok(VariedParameter { path: text.to_owned(), changes: Vec::new() });
     };
+    let parts = split_values(values);
+    if let Some(empty) = parts.iter().position(|part| part.trim().is_empty()) {
+        return Err(format!("value {} of `{path}` is empty", empty + 1));
+    }
+    let changes: Vec<Change> = parts.iter().map(|value| Change::new(path, value.trim())).collect();
+    match (1..changes.len()).find(|&index| changes[..index].contains(&changes[index])) {
+        Some(duplicate) => Err(format!("duplicate value `{}`", changes[duplicate])),
+        None => Ok(VariedParameter { path: path.to_owned(), changes }),
+    }
+}
+
+/// Splits the values of `--vary` at the commas that are outside brackets, braces and quotes.
+pub(super) fn split_values(values: &str) -> Vec<String> {
     let (mut depth, mut is_quoted, mut is_escaped) = (0_usize, false, false);
     let mut parts = vec![String::new()];
     for c in values.chars() {
@@ -175,14 +194,7 @@ pub(super) fn parse_vary(text: &str) -> Result<VariedParameter, String> {
         is_escaped = c == '\\' && !is_escaped;
         parts.last_mut().expect("`parts` is never empty").push(c);
     }
-    if let Some(empty) = parts.iter().position(|part| part.trim().is_empty()) {
-        return Err(format!("value {} of `{path}` is empty", empty + 1));
-    }
-    let changes: Vec<Change> = parts.iter().map(|value| Change::new(path, value.trim())).collect();
-    match (1..changes.len()).find(|&index| changes[..index].contains(&changes[index])) {
-        Some(duplicate) => Err(format!("duplicate value `{}`", changes[duplicate])),
-        None => Ok(VariedParameter { path: path.to_owned(), changes }),
-    }
+    parts
 }
 
 /// Parses the value of `--label`: a name and its label, separated by `=`.

@@ -82,6 +82,37 @@ fn sweep_varies_an_argument_beside_a_built_in_variant() {
 }
 
 #[test]
+fn arguments_are_passed_as_typed() {
+    let dir = directory();
+    let log = dir.path().join("log");
+    let logger =
+        format!("import sys\nprint(sys.argv[-1], file=open({log:?}, 'a'), flush=True)\ndel sys.argv[-2:]\n");
+    dir.write("raft.py", logger + &dir.read("raft.py"));
+    let typed = ["1.1", "1.10", "2.0", "1e3", "5%", "-0", "123456789012345678901", "7"];
+    let command = format!(
+        "sweep workload.json --variant program --seed 1 --vary version={} --out all.csv",
+        typed.join(",")
+    );
+    let output = raft(&dir, &command, "--version 1").assert_code(0);
+    for value in typed {
+        assert!(dir.read("log").lines().any(|line| line == value), "{value}: {}", dir.read("log"));
+        assert!(output.stdout.contains(value), "{value}: {}", output.stdout);
+        // In CSV, a percentage is a fraction.
+        assert!(
+            dir.read("all.csv").contains(&format!("program,{},", value.replace("5%", "0.05"))),
+            "{value}"
+        );
+    }
+
+    let output =
+        raft(&dir, "run workload.json --set strategy.options.version=3.50", "--version 1").assert_code(0);
+    dir.write("log", "");
+    let command = output.find_line("Replay: anachron ").replace('\'', "");
+    dir.anachron(&command["Replay: anachron ".len()..]).run().assert_code(0);
+    assert_eq!(dir.read("log").lines().last(), Some("3.50"));
+}
+
+#[test]
 fn saved_results_identify_the_program() {
     let dir = directory();
     let shard =
