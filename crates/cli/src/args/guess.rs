@@ -1,24 +1,25 @@
 //! Suggests a valid command line in place of one that a user has guessed.
 //!
 //! The line is split into options and positional words, and each is translated to what `run`, `sweep`, `shrink` or `new` would accept.
-//! The result is suggested only if it parses and its scenario is valid.
+//! The result is suggested only if it passes a [trial](trial::succeeds).
 
 mod readings;
+mod trial;
 
 use std::path::Path;
 
-use anachron::scenarios::{Flags, Source, built_in, quote};
+use anachron::scenarios::{Flags, built_in, quote};
 use anachron_report::Style;
-use clap::{Arg, CommandFactory as _, Parser as _};
+use clap::{Arg, CommandFactory as _};
 
-use super::{Cli, Command};
+use super::Cli;
 use readings::{Reading, readings};
 
 /// Returns a hint with the command that `arguments`, which follow the program name, probably mean.
 pub(crate) fn suggest(arguments: &[String]) -> Option<String> {
     let (first, rest) = arguments.split_first()?;
-    // The error of a valid experiment has another cause, such as an output file.
-    if validate(arguments).is_some() {
+    // If the command passes the trial, then so would a suggestion that has the same error.
+    if trial::succeeds(arguments) {
         return None;
     }
     let mut cli = Cli::command();
@@ -187,7 +188,9 @@ fn split(cli: &clap::Command, arguments: &[String], needs_name: bool) -> (Vec<St
 /// Extends a valid command line with the first valid reading of each guess. Also returns a remark on each guess that it does not
 /// express in full. Returns `None` if a known option has no valid reading, because the error about that option is more useful.
 fn assemble(mut words: Vec<String>, guesses: &[Guess]) -> Option<(Vec<String>, Vec<String>)> {
-    validate(&words)?;
+    if !trial::succeeds(&words) {
+        return None;
+    }
     let mut remarks = Vec::new();
     let mut remaining: Vec<&Guess> = guesses.iter().collect();
     // A second schedule would replace the first.
@@ -195,7 +198,7 @@ fn assemble(mut words: Vec<String>, guesses: &[Guess]) -> Option<(Vec<String>, V
     // An option may need a later one, as a quorum needs enough nodes.
     for _ in 0..2 {
         remaining.retain(|guess| {
-            let is_valid = |reading: &&Reading| !(has_schedule(&words) && has_schedule(&reading.words)) && validate(&[&words[..], &reading.words].concat()).is_some();
+            let is_valid = |reading: &&Reading| !(has_schedule(&words) && has_schedule(&reading.words)) && trial::succeeds(&[&words[..], &reading.words].concat());
             let Some(reading) = guess.readings.iter().find(is_valid) else { return true };
             words.extend_from_slice(&reading.words);
             if reading.is_approximate {
@@ -212,30 +215,4 @@ fn assemble(mut words: Vec<String>, guesses: &[Guess]) -> Option<(Vec<String>, V
     remarks
         .extend(remaining.iter().map(|guess| format!("it omits `{}`, which was not understood", guess.text)));
     Some((words, remarks))
-}
-
-/// Returns `Some` if a command line parses, and describes a scenario whose variants can all run.
-fn validate(words: &[String]) -> Option<()> {
-    let cli =
-        Cli::try_parse_from([crate::program_name()].into_iter().chain(words.iter().map(String::as_str)))
-            .ok()?;
-    let (scenario, flags, overrides) = match cli.command? {
-        Command::Run(args) if args.arguments.is_empty() => (args.scenario, args.flags, args.overrides),
-        Command::Shrink(args) if args.arguments.is_empty() => (args.scenario, args.flags, args.overrides),
-        Command::Sweep(mut args) => {
-            args.overrides.set.extend(args.vary.iter().filter_map(|varied| varied.changes.first()).cloned());
-            (args.scenario, args.flags, args.overrides)
-        }
-        Command::New(args) => return crate::commands::new::scenario_text(&args, "scenario").ok().map(drop),
-        _ => return None,
-    };
-    let flags = flags.to_flags();
-    let source = match scenario {
-        // A pipe cannot be read twice.
-        Some(name) if !is_scenario(name.to_str()?) => return None,
-        Some(name) => Source::load_with(name, crate::strategies()).ok()?.with_flags(&flags, &overrides.set),
-        None => flags.to_source(crate::strategies()).ok()?.with_changes(&overrides.set, &[]),
-    };
-    let source = source.ok()?.with_changes(&[], &overrides.bugs).ok()?;
-    source.scenario.variants.iter().all(|variant| source.experiment(variant).is_ok()).then_some(())
 }

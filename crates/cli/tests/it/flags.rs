@@ -104,3 +104,84 @@ fn guessed_commands_print_the_command_that_works() {
         assert!(!anachron(hopeless).run().assert_code(2).stderr.contains("hint: try"), "{hopeless}");
     }
 }
+
+#[test]
+fn no_command_is_suggested_that_fails_too() {
+    let dir = TestDir::new();
+    dir.write("taken.json", "{}").write("other.jsonl", "{}");
+    for command in [
+        "sweep --strategy raft --vary loss=0,0.1 --metric nonsense",
+        "sweep --strategy raft --vary loss=0,0.1 --out missing/all.jsonl",
+        "sweep --strategy raft --vary loss=0,0.1 --vary loss=0.2",
+        "sweep raft --out other.jsonl",
+        "sweep raft --plot a.gif",
+        "sweep raft --variant nonsense",
+        "run raft --metric nonsense",
+        "run raft --report missing/a.html",
+        "run --bin ./missing",
+        "shrink raft --out missing/a.json",
+        "init taken",
+    ] {
+        let output = dir.anachron(command).run().assert_code(2);
+        assert!(!output.stderr.contains("hint: try `anachron"), "{command}\n{}", output.stderr);
+    }
+
+    dir.anachron("sweep raft --metric latency --out all.jsonl --plot a.svg --report a.html")
+        .run()
+        .assert_stderr_has("hint: try `anachron sweep --strategy raft --metric latency --out all.jsonl");
+    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 2, "a trial writes nothing");
+}
+
+const TWO_CLIENTS: &str = r#"{"strategy": "abd", "settings": {"network": {"slow": {"cluster.network.latency": "9ms"}}},
+    "clients": [{"name": "A", "workload": {"operations": 2}}, {"name": "B", "workload": {"operations": 2}}]}"#;
+
+#[test]
+fn a_field_cannot_be_varied_under_two_names() {
+    let dir = TestDir::new();
+    dir.write("s.json", TWO_CLIENTS);
+    let sweep =
+        |first, second| dir.anachron(&format!("sweep s.json --seed 1 --vary {first} --vary {second}")).run();
+    for (first, second) in [
+        ("latency=1ms,8ms", "cluster.network.latency=2ms,3ms"),
+        ("cluster.network.latency=2ms", "latency=1ms"),
+        ("latency=1ms,8ms", "network"),
+        ("network", "latency=1ms,8ms"),
+        ("latency=1ms,8ms", "cluster.network={}"),
+        ("clients.A.timeout=1s,2s", "clients[0].timeout=3s"),
+        ("clients.A.timeout=1s,2s", "clients.*.timeout=3s"),
+        ("seed=1,2", "variants.default.seed=3"),
+    ] {
+        let output = sweep(first, second).assert_code(2).assert_stderr_has("vary the same field");
+        assert!(!output.stderr.contains("hint: try"), "{}", output.stderr);
+    }
+    for (first, second) in [
+        ("clients.*.timeout=1s,2s", "clients.A.timeout=3s"),
+        ("clients.A.timeout=1s,2s", "clients.B.timeout=3s"),
+        ("network", "nodes=3,5"),
+    ] {
+        sweep(first, second).assert_code(0);
+    }
+}
+
+#[test]
+fn an_overridden_flag_gets_a_warning() {
+    let dir = TestDir::new();
+    dir.write("s.json", TWO_CLIENTS);
+    for command in [
+        "run s.json --nodes 5 --set cluster.nodes=7",
+        "run --strategy abd --operations 2 --set cluster.nodes=7 --nodes 5",
+        "run s.json --strategy raft --set strategy=abd",
+        "shrink s.json --nodes 5 --set cluster.nodes=7",
+        "sweep s.json --seed 1 --nodes 5 --vary nodes=5,7",
+        "sweep s.json --seed 1 --latency 1ms --vary network",
+        "compare s.json abd --seed 1 --nodes 5 --set cluster.nodes=7",
+        "campaign abd --chaos --seed 1 --nodes 5 --set cluster.nodes=3",
+        "new mine --nodes 5 --set cluster.nodes=7",
+    ] {
+        dir.anachron(command).run().assert_stderr_has("` is overridden by");
+    }
+    for changes in ["--set cluster.nodes=5", "--set cluster.network.latency=1ms"] {
+        let output = dir.anachron(&format!("run s.json --nodes 5 {changes}")).run().assert_code(0);
+        assert!(!output.stderr.contains("overridden"), "{}", output.stderr);
+    }
+}
