@@ -203,10 +203,12 @@ class Oracle:
         return found
 
     def states(self):
-        """Yields each event, with the nodes that then reach a majority, and whether one is a running leader."""
-        leads, paused, cuts = {}, {}, {}
+        """Yields each event, with the nodes that then reach a majority, and whether a leader reaches a running one."""
+        leads, paused, crashed, cuts, down = {}, {}, {}, {}, []
         majority = self.nodes
         for event in self.events:
+            if event["what"] in ("crashed", "booted"):
+                crashed[event["node"]] = event["what"] == "crashed"
             if event["what"] in ("role", "crashed"):
                 leads[event["node"]] = event.get("leads")
             elif event["what"] in ("paused", "resumed"):
@@ -219,7 +221,13 @@ class Oracle:
                     for a in self.nodes
                     if sum({a, b} not in down for b in self.servers) > len(self.servers) / 2
                 ]
-            yield event, majority, any(leads.get(node) and not paused.get(node) for node in majority)
+            running = [node for node in self.nodes if not paused.get(node) and not crashed.get(node)]
+            followers = [
+                sum(b in running and {a, b} not in down for b in self.servers)
+                for a in running
+                if leads.get(a)
+            ]
+            yield event, majority, any(count > len(self.servers) / 2 for count in followers)
 
     def of_leaders(self):
         has_leader, sides = {}, {}

@@ -121,6 +121,17 @@ TRUTHS = {
         }
         | {"election.max": 400, "leaderless.max": 1000, "unfinished-elections": 0.5},
     ),
+    # The leader keeps its role while both followers are down for a second.
+    "lone leader": (
+        cluster(
+            "raft",
+            [script("A", "n1", writes=[330])],
+            [fault(500, 1000, crash=["n2", "n3"])],
+            initial_leader="n1",
+            check_quorum=False,
+        ),
+        {"leaderless.max": 1000},
+    ),
     # Each of two followers answers ten heartbeats per second.
     "heartbeats": (
         cluster("raft", [script("A", "n1", writes=[330])], initial_leader="n1", heartbeat_interval="100ms"),

@@ -86,6 +86,7 @@ pub struct MetricsCollector {
     end: VirtualTime,
     is_leader: Vec<bool>,
     is_paused: Vec<bool>,
+    is_crashed: Vec<bool>,
     options: CollectorOptions,
     reachability: Reachability,
     traffic: Traffic,
@@ -117,6 +118,7 @@ impl MetricsCollector {
             end,
             is_leader: vec![false; nodes],
             is_paused: vec![false; nodes],
+            is_crashed: vec![false; nodes],
             options,
             reachability,
             traffic: Traffic::default(),
@@ -138,7 +140,11 @@ impl MetricsCollector {
             EventKind::Role { node, leads, .. } if self.is_leader[node.index()] != *leads => {
                 self.is_leader[node.index()] = *leads;
             }
-            EventKind::Crashed { node, .. } => self.is_leader[node.index()] = false,
+            EventKind::Crashed { node, .. } => {
+                self.is_leader[node.index()] = false;
+                self.is_crashed[node.index()] = true;
+            }
+            EventKind::Booted { node, .. } => self.is_crashed[node.index()] = false,
             EventKind::Paused { node } => self.is_paused[node.index()] = true,
             EventKind::Resumed { node } => self.is_paused[node.index()] = false,
             EventKind::FaultBegins { fault, cuts, .. } => self.on_fault(event.time, *fault, Some(cuts)),
@@ -167,8 +173,11 @@ impl MetricsCollector {
 
     /// Starts or ends a reign after a change in leadership or reachability. A state that lasts no time does not count.
     fn update_availability(&mut self, now: VirtualTime) {
+        let is_stopped = |node: usize| self.is_paused[node] || self.is_crashed[node];
         let has_leader = (0..self.is_leader.len()).any(|node| {
-            self.is_leader[node] && !self.is_paused[node] && self.reachability.has_majority(node)
+            self.is_leader[node]
+                && !is_stopped(node)
+                && self.reachability.has_running_majority(node, is_stopped)
         });
         match (has_leader, self.reigns.last_mut()) {
             (true, Some((_, end))) if end.is_none_or(|end| end == now) => *end = None,
@@ -291,6 +300,7 @@ mod tests {
             event(50, role(0, true)), // The first election does not count.
             event(100, EventKind::Crashed { node: NodeId(0), lost_records: 0 }),
             event(130, role(1, true)),
+            event(150, EventKind::Booted { node: NodeId(0), boot: 2 }),
             event(200, partition),
             event(240, role(2, true)),
             event(300, EventKind::FaultEnds { fault: 0 }),
@@ -305,6 +315,23 @@ mod tests {
         let metrics = collector.finish();
         assert_eq!(metrics.elections, [30, 40, 5].map(VirtualDuration::millis));
         assert_eq!(metrics.leaderless, VirtualDuration::millis(175));
+    }
+
+    #[test]
+    fn stopped_followers_are_not_part_of_a_majority() {
+        let crash = |node| EventKind::Crashed { node: NodeId(node), lost_records: 0 };
+        let mut collector = MetricsCollector::new(3, VirtualTime(1000 * MS));
+        for event in [
+            event(50, role(0, true)),
+            event(100, crash(1)),
+            event(200, crash(2)),
+            event(500, EventKind::Booted { node: NodeId(2), boot: 2 }),
+            event(600, EventKind::Paused { node: NodeId(2) }),
+            event(640, EventKind::Resumed { node: NodeId(2) }),
+        ] {
+            collector.on_event(&event);
+        }
+        assert_eq!(collector.finish().elections, [300, 40].map(VirtualDuration::millis));
     }
 
     #[test]

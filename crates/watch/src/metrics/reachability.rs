@@ -46,6 +46,15 @@ impl Reachability {
         self.unreachable.get(node).is_none_or(|unreachable| 2 * unreachable < self.servers)
     }
 
+    /// Like [`has_majority`](Self::has_majority), but does not count the servers that are crashed or paused.
+    pub(super) fn has_running_majority(&self, node: usize, is_stopped: impl Fn(usize) -> bool) -> bool {
+        let is_cut = |peer: usize| {
+            self.cuts.get(node.min(peer) * self.nodes + node.max(peer)).is_some_and(|&reasons| reasons > 0)
+        };
+        let reachable = (0..self.servers).filter(|&peer| !is_stopped(peer) && !is_cut(peer)).count();
+        2 * reachable > self.servers
+    }
+
     pub(super) fn is_partitioned(&self) -> bool {
         self.minority > 0
     }
