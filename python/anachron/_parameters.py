@@ -16,7 +16,7 @@ from decimal import Decimal
 from fractions import Fraction
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypedDict
 
 from ._errors import InputError
 
@@ -37,6 +37,50 @@ NANOSECONDS = {
     "h": 3600 * 10**9,
 }
 DURATION = re.compile(rf"([+-]?\d+(?:\.\d+)?)({'|'.join(NANOSECONDS)})")
+
+
+class Flags(TypedDict, total=False):
+    """The flags that describe an experiment. `anachron run --help` explains each."""
+
+    strategy: str | Sequence[str]
+    nodes: int
+    clients: int
+    operations: int
+    keys: int
+    model: str
+    duration: str | timedelta
+    latency: str | timedelta | Mapping[str, object]
+    jitter: str | timedelta
+    loss: float | str | Fraction
+    clock_skew: str | timedelta
+    clock_drift: float | str
+    faults: str | Sequence[str]
+
+
+def experiment_arguments(
+    scenario: str | os.PathLike[str] | Mapping[str, object] | None,
+    flags: Flags,
+    program: Program | None,
+    directory: str | os.PathLike[str] | None = None,
+) -> list[str]:
+    """Returns the argument that selects the scenario, if there is one, followed by the flags."""
+    arguments = [] if scenario is None else [scenario_argument(scenario, directory)]
+    for name, value in flags.items():
+        if name not in Flags.__annotations__:
+            raise TypeError(f"got an unexpected keyword argument {name!r}")
+        if value is None:
+            continue
+        plain = json.loads(encode(value))
+        if name == "faults" and plain == []:
+            plain = "none"
+        parts = plain if isinstance(plain, list) else [plain]
+        text = ",".join(part if isinstance(part, str) else encode(part) for part in parts)
+        arguments.append(f"--{name.replace('_', '-')}={text}")
+    if scenario is None and program is None and flags.get("strategy") is None:
+        raise InputError(
+            'expected a scenario, a strategy or a program\nhint: for example, pass `strategy="raft"`'
+        )
+    return arguments
 
 
 def encode(value: object) -> str:
@@ -126,7 +170,7 @@ def convert_column(frame: pd.DataFrame, path: str, values: Sequence[object]) -> 
     cells = frame[path].tolist()
     if all(type(value) is int for value in values):
         frame[path] = frame[path].infer_objects()
-    elif all(_number(value) is not None for value in values):
+    elif _are_distinct_numbers(values):
         frame[path] = pd.Series([_number(cell) for cell in cells], dtype="float64")
     elif all(_milliseconds(value) is not None for value in values):
         categories = sorted(dict.fromkeys(map(str, values)), key=lambda text: _milliseconds(text) or 0)
@@ -135,6 +179,12 @@ def convert_column(frame: pd.DataFrame, path: str, values: Sequence[object]) -> 
             # pandas warns about adding even one column to a frame with many metrics.
             warnings.simplefilter("ignore", pd.errors.PerformanceWarning)
             frame[f"{path}_ms"] = pd.Series([_milliseconds(cell) for cell in cells], dtype="float64")
+
+
+def _are_distinct_numbers(values: Sequence[object]) -> bool:
+    """Returns whether the values can become numbers without merging rows, as the versions `1.1` and `1.10` would."""
+    numbers = {str(value): _number(value) for value in values}
+    return None not in numbers.values() and len({*numbers.values()}) == len(numbers)
 
 
 def _number(value: object) -> float | None:

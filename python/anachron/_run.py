@@ -16,13 +16,14 @@ from ._display import Renderable
 
 if TYPE_CHECKING:
     import pandas as pd
+    from typing_extensions import Unpack
 
 OPERATION_COLUMNS = ["client", "key", "f", "arg", "ret", "call", "return", "outcome"]
 
 
 @keyword_aliases("scenario", "inject_bug")
 def run(
-    scenario: str | os.PathLike[str] | Mapping[str, object],
+    scenario: str | os.PathLike[str] | Mapping[str, object] | None = None,
     *,
     seed: int | None = None,
     variant: str | None = None,
@@ -31,8 +32,12 @@ def run(
     chaos: bool = False,
     program: _parameters.Program | None = None,
     options: Sequence[str] = (),
+    **flags: Unpack[_parameters.Flags],
 ) -> Run:
     """Runs a scenario, given as a name from the catalogue, a file, or a dict with a file's fields.
+
+    `flags` are those of the command line, such as `strategy="raft"`, `nodes=5` or `loss=0.05`. They modify the
+    scenario, or build one if there is none.
 
     `set` overrides scenario fields, for example `{"cluster.network.latency": "5ms"}`. `inject_bug` names one
     or more bugs to inject into the strategy. `options` are extra arguments for `anachron run`.
@@ -41,7 +46,7 @@ def run(
 
     `program` is a node program to run as the strategy, such as `"./node"` or `["python3", "raft.py"]`.
     """
-    arguments = ["run", _parameters.scenario_argument(scenario)]
+    arguments = ["run", *_parameters.experiment_arguments(scenario, flags, program)]
     if seed is not None:
         arguments += ["--seed", str(seed)]
     if variant is not None:

@@ -60,6 +60,11 @@ def _hold(inputs: Inputs, _sweep_id: str) -> Inputs:
     return inputs
 
 
+def _is_cancelled(future: Any) -> bool:
+    """Returns whether someone has cancelled a finished task. Unlike a failure, that is a request to stop."""
+    return hasattr(future, "cancelled") and bool(future.cancelled())
+
+
 @dataclass(frozen=True)
 class ShardedSweep:
     """A sweep that is split into shards."""
@@ -104,7 +109,7 @@ class ShardedSweep:
         )
 
     def _run(self, shards: list[int], executor: Executor, bar: Progress) -> None:
-        inputs = _share(Inputs.pack(self._scenario_file, self.arguments[2:]), executor)
+        inputs = _share(Inputs.pack(self._scenario_file, self.arguments[1:]), executor)
         stop_file = Path(_parameters.temporary_directory(), f"stop-{uuid4().hex}")
         build = _worker.Build.local()
         running: dict[str, tuple[int, Any]] = {}
@@ -130,6 +135,8 @@ class ShardedSweep:
                     shard, future = running.pop(finished.get(timeout=_executable.POLL_INTERVAL))
                 except Empty:
                     continue
+                if _is_cancelled(future):
+                    raise AnachronError(f"shard {shard} of {self.shards} was cancelled")
                 try:
                     results = future.result()
                 except InputError:

@@ -22,6 +22,7 @@ from ._temporary import Directory
 
 if TYPE_CHECKING:
     import pandas as pd
+    from typing_extensions import Unpack
 
 COUNT_COLUMNS = ["seeds", "violations", "undecided", "first_violation"]
 FAILURE_COLUMNS = ["failed", "no_pass_without_violation", "nothing_observed", "diverged", "stuck", "warnings"]
@@ -31,7 +32,7 @@ RUN_COLUMNS = ["seed", "verdict", "anomaly", "core", "converged", "progressed", 
 
 @keyword_aliases("scenario", "metric", "inject_bug", "directory")
 def sweep(
-    scenario: str | os.PathLike[str] | Mapping[str, object],
+    scenario: str | os.PathLike[str] | Mapping[str, object] | None = None,
     *,
     seeds: int | range = 1000,
     variant: str | Sequence[str] = (),
@@ -49,11 +50,12 @@ def sweep(
     memory: str = "1GiB",
     progress: bool = True,
     options: Sequence[str] = (),
+    **flags: Unpack[_parameters.Flags],
 ) -> Sweep:
     """Runs a scenario with many seeds, for every variant or only those in `variant`.
 
-    `scenario`, `set`, `chaos` and `program` are as for `run`. A program runs beside the scenario's variants, and
-    workers need its files at the same paths.
+    `scenario`, `flags`, `set`, `chaos` and `program` are as for `run`. A program runs beside the scenario's variants,
+    and workers need its files at the same paths.
 
     `seeds` is a range, or a count starting from seed 0. `vary` maps fields to the values to try, for example
     `{"cluster.network.latency": ["1ms", "5ms"]}`, and every combination is run. The scenario's `settings`
@@ -76,9 +78,9 @@ def sweep(
             f"seeds: expected a positive count or a non-empty range of non-negative seeds with step 1, found {seeds}"
         )
     # Workers may have a different working directory.
-    if not isinstance(scenario, Mapping) and Path(scenario).is_file():
+    if isinstance(scenario, (str, os.PathLike)) and Path(scenario).is_file():
         scenario = Path(scenario).resolve()
-    arguments = ["sweep", _parameters.scenario_argument(scenario, directory)]
+    arguments = ["sweep", *_parameters.experiment_arguments(scenario, flags, program, directory)]
     arguments += ["--seeds", f"{seed_range.start}..{seed_range.stop}", *_parameters.set_arguments(set)]
     for path, values in (vary or {}).items():
         suffix = "" if values is None else f"={','.join(map(_parameters.encode, values))}"

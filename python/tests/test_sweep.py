@@ -5,7 +5,9 @@ import os
 import subprocess
 import sys
 from concurrent.futures import Future, ThreadPoolExecutor
+from datetime import timedelta
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -147,3 +149,48 @@ def test_chaos_separates_anomalies_from_broken_guarantees() -> None:
     run = an.run(scenario, seed=int(row["first_violation"]), chaos=True)
     assert run.verdict == "not-linearizable"
     assert "--chaos=1" in run.replay
+
+
+def test_flags_replace_the_scenario(tmp_path: Path) -> None:
+    sweep = an.sweep(strategy=["lamport", "raft"], chaos=True, seeds=4)
+    assert sweep.summary["variant"].tolist() == ["lamport", "raft"]
+    assert sweep.summary["violations"].astype(bool).tolist() == [True, False]
+
+    flags: dict[str, Any] = {
+        "strategy": "abd",
+        "nodes": 5,
+        "loss": 0.05,
+        "latency": timedelta(milliseconds=3),
+    }
+    assert (
+        "--strategy abd --nodes 5 --latency 3ms --loss 0.05 --faults none"
+        in an.run(faults=[], **flags).replay
+    )
+    with ThreadPoolExecutor(2) as executor:
+        sharded = an.sweep(seeds=4, executor=executor, shards=2, directory=tmp_path, **flags)
+    single = an.sweep(seeds=4, **flags)
+    assert sharded.file.read_bytes() == single.file.read_bytes()
+
+    with pytest.raises(an.InputError, match="expected a scenario, a strategy or a program"):
+        an.sweep(nodes=5)
+    with pytest.raises(TypeError, match="unexpected keyword argument 'node'"):
+        an.sweep(SCENARIO, **{**flags, "node": 5})
+
+
+def test_cancelled_shard_ends_the_sweep() -> None:
+    distributed = pytest.importorskip("distributed")
+    submitted = []
+
+    class Cancelling:
+        def submit(self, function, /, *arguments):
+            submitted.append(client.submit(function, *arguments))
+            client.cancel(submitted[-1])
+            return submitted[-1]
+
+    # Without workers, no shard can finish before it is cancelled.
+    with (
+        distributed.Client(n_workers=0, processes=False, dashboard_address=None) as client,
+        pytest.raises(an.AnachronError, match="shard 1 of 1 was cancelled"),
+    ):
+        an.sweep(SCENARIO, seeds=2, executor=Cancelling(), shards=1)
+    assert len(submitted) == 1
