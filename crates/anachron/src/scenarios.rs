@@ -17,6 +17,7 @@
 //! The built-in scenarios are compiled into the library, so they need no files at run time.
 
 mod chaos;
+mod conflicts;
 mod delays;
 mod directory;
 pub(crate) mod embedded;
@@ -35,18 +36,20 @@ pub use anachron_experiment::campaign::CHAOS_VERSION;
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
 pub(crate) use chaos::undrawable;
 pub use delays::delay_files;
-#[doc(hidden)]
-pub use directory::is_path;
 pub use directory::scenario_files;
+#[doc(hidden)]
+pub use directory::{is_path, scenario_files_with};
 pub use error::{Error, Suggestion};
 pub use flags::Flags;
 pub(crate) use flags::possible_modes;
 pub use names::{closest, did_you_mean, name_after_file, related};
 #[doc(hidden)]
 pub use number::Number;
+#[cfg(feature = "programs")]
+pub(crate) use overrides::PROGRAM_ARGUMENT;
 pub(crate) use program::{PROGRAM_STRATEGY, ProgramInfo};
-pub(crate) use shell::split_quoted;
 pub use shell::{quote, quote_path};
+pub(crate) use shell::{split_quoted, split_words};
 pub use source::{Source, ensure_memory, strategy_warning};
 
 /// The JSON Schema of scenario files.

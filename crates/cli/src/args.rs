@@ -35,6 +35,7 @@ mod shrink;
 mod site;
 mod sweep;
 mod test;
+mod typed_values;
 mod values;
 
 pub(crate) use campaign::{CampaignArgs, MatrixArgs};
@@ -55,7 +56,7 @@ pub(crate) use shrink::{ArtefactArgs, MutantsArgs, ReproduceArgs, ShrinkArgs};
 pub(crate) use site::SiteArgs;
 pub(crate) use sweep::{CompareArgs, MergeArgs, SweepArgs};
 pub(crate) use test::{Concurrency, TestArgs};
-pub(crate) use values::{Expected, Initial, parse_expected};
+pub(crate) use values::{Expected, Initial, VariedParameter, parse_expected};
 use values::{parse_size, parse_threads, parse_time};
 
 /// Deterministic simulator and linearizability checker for distributed systems
@@ -79,6 +80,7 @@ Examples:
 /// Parses a command line, including the program name.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
     let arguments = program::name_arguments(arguments.into_iter().collect());
+    let arguments = typed_values::protect(arguments);
     let matches = command().try_get_matches_from(arguments).map_err(test::explain_maelstrom_command)?;
     let mut cli = Cli::from_arg_matches(&matches)?;
     cli.command.iter_mut().for_each(program::collect_arguments);

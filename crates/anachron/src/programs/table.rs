@@ -123,7 +123,7 @@ impl Program {
                 name: argument.name.to_owned().leak(),
                 values: if argument.value.is_some() { "any value" } else { "true or false" },
                 default: argument.value.unwrap_or("true").to_owned().leak(),
-                meaning: "An argument of the program",
+                meaning: crate::scenarios::PROGRAM_ARGUMENT,
             });
             OPTIONS.into_iter().chain(named).collect::<Vec<_>>().leak()
         })

@@ -25,7 +25,7 @@ struct Revision {
 }
 
 /// The revisions, oldest first. A file without a version precedes them all.
-const REVISIONS: [Revision; 2] = [
+const REVISIONS: [Revision; 3] = [
     Revision {
         version: 2,
         built_in: "bytes completed.majority completed.minority election leaderless messages outage stale-by-2 stale-by-3 \
@@ -37,6 +37,7 @@ const REVISIONS: [Revision; 2] = [
         built_in: "available completed completed.majority completed.minority idle-messages latency outage queued unfinished-outages",
         affects_custom: |_| true,
     },
+    Revision { version: 4, built_in: "election leaderless unfinished-elections", affects_custom: |_| false },
 ];
 
 /// Everything that determines the results of a sweep. Two shards of one sweep differ only in their seeds.
@@ -387,6 +388,14 @@ fn cases(source: &Source, options: &Options) -> Result<Vec<Case>, Error> {
         if !cases.contains(&case) {
             cases.push(case);
         }
+    }
+    let varied: Vec<_> = options.parameters.iter().map(|varied| (&*varied.path, &*varied.values)).collect();
+    if varied
+        .iter()
+        .enumerate()
+        .all(|(index, (path, _))| varied[..index].iter().all(|other| other.0 != *path))
+    {
+        source.ensure_independent(&varied, &cases.iter().map(|case| &*case.variant).collect::<Vec<_>>())?;
     }
     for parameter in &options.parameters {
         if cases[0].parameters.contains_key(&parameter.path) {

@@ -236,6 +236,8 @@ pub(super) fn statistic_values(names: &[String], statistics: &[Statistic]) -> Ve
 pub(super) fn case_cells<'a>(header: &'a Header, case: &'a Case) -> impl Iterator<Item = String> + 'a {
     let parameters =
         case.parameters.iter().map(|(path, value)| match parameter_number(header, path, value) {
+            // A program's argument `1.10` is not `1.1`.
+            Some(_) if header.program.is_some() && unquoted(value).parse::<f64>().is_ok() => unquoted(value),
             Some(number) if value.is_string() => number.value.to_string(),
             _ => unquoted(value),
         });

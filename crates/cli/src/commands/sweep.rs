@@ -110,8 +110,8 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
 }
 
 fn load(args: &SweepArgs, style: Style) -> Result<Source, CliError> {
-    let varied = args.vary.iter().flat_map(|varied| &varied.changes);
-    let changes: Vec<Change> = args.overrides.set.iter().chain(varied).cloned().collect();
+    let varied = args.vary.iter().flat_map(crate::args::VariedParameter::settings);
+    let changes: Vec<Change> = args.overrides.set.iter().cloned().chain(varied).collect();
     let request = Request {
         scenario: args.scenario.as_deref(),
         flags: args.flags.to_flags(),
@@ -147,8 +147,13 @@ fn chaos_advice(source: &Source, args: &SweepArgs, style: Style) -> Option<Strin
 }
 
 /// Fails if two values of a field are the same number, such as `0.01` and `1/100`. Data files could not tell their rows apart.
-fn ensure_distinct_values(args: &SweepArgs) -> Result<(), CliError> {
-    let number = |change: &Change| Number::parse(change.value.to_string().trim_matches('"'));
+pub(crate) fn ensure_distinct_values(args: &SweepArgs) -> Result<(), CliError> {
+    let number = |change: &Change| {
+        // A program may distinguish `1.1` from `1.10`.
+        let is_text = change.value.as_str().is_some_and(|text| text.parse::<f64>().is_ok());
+        Number::parse(change.value.to_string().trim_matches('"'))
+            .filter(|_| !is_text || args.program.bin.is_none())
+    };
     for changes in args.vary.iter().map(|varied| &varied.changes) {
         for (index, change) in changes.iter().enumerate().filter(|(_, change)| number(change).is_some()) {
             if let Some(earlier) = changes[..index].iter().find(|earlier| number(earlier) == number(change)) {

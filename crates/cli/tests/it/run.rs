@@ -461,14 +461,7 @@ fn hour_of_heartbeats_runs_under_ulimit() {
             "workload": {"operations": 50, "mix": {"read": 1, "write": 1}, "think_time": "60s"}}],
         "variants": [{"name": "raft", "title": "t", "strategy": {"name": "raft"}, "expect": {"verdict": "linearizable"}}]}"#;
     dir.write("hour.json", scenario);
-    let script = "ulimit -v 400000 && exec \"$0\" run hour.json";
-    let program = dir.anachron("").into_command().get_program().to_owned();
-    let output = std::process::Command::new("sh")
-        .args(["-c", script])
-        .arg(program)
-        .current_dir(dir.path())
-        .output()
-        .expect("a shell");
+    let output = crate::memory_limits::with_ulimit(330, &dir, "run hour.json").output().expect("a shell");
     let stdout = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{stdout}{}", String::from_utf8_lossy(&output.stderr));
     assert!(stdout.contains("The trace was truncated"), "{stdout}");

@@ -149,7 +149,7 @@ const TABLE: &[MetricDoc] = &[
     ))),
     distribution(run_metric(
         "leaderless",
-        "time per run without a running leader that has two-way links with a majority, counted after the first leader takes over",
+        "time per run without a running leader that has two-way links with a running majority, counted after the first leader takes over",
         |set| if set.run.result.seen.has_led { times(&[set.run.result.seen.leaderless]) } else { None },
     )),
     with_message_sizes(run_metric(
