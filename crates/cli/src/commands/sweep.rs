@@ -105,10 +105,10 @@ impl Subject<'_> {
             };
             return Err(CliError::usage("there is no scenario to run").with_hint(hint));
         }
-        ensure_distinct_values(vary)?;
+        ensure_distinct_values(vary, program)?;
 
         let changes: Vec<Change> =
-            set.iter().chain(vary.iter().flat_map(|varied| &varied.changes)).cloned().collect();
+            set.iter().cloned().chain(vary.iter().flat_map(VariedParameter::settings)).collect();
         let request =
             Request { scenario, flags: self.flags.clone(), chaos, program, placement, changes: &changes };
         let Loaded { source, flags, .. } = request.load(style)?;
@@ -160,8 +160,16 @@ fn chaos_advice(source: &Source, args: &SweepArgs, style: Style) -> Option<Strin
 }
 
 /// Fails if two values of a field are the same number, such as `0.01` and `1/100`. Data files could not tell their rows apart.
-fn ensure_distinct_values(vary: &[VariedParameter]) -> Result<(), CliError> {
-    let number = |change: &Change| Number::parse(change.value.to_string().trim_matches('"'));
+pub(crate) fn ensure_distinct_values(
+    vary: &[VariedParameter],
+    program: &ProgramArgs,
+) -> Result<(), CliError> {
+    let number = |change: &Change| {
+        // A program may distinguish `1.1` from `1.10`.
+        let is_text = change.value.as_str().is_some_and(|text| text.parse::<f64>().is_ok());
+        Number::parse(change.value.to_string().trim_matches('"'))
+            .filter(|_| !is_text || program.bin.is_none())
+    };
     for changes in vary.iter().map(|varied| &varied.changes) {
         for (index, change) in changes.iter().enumerate().filter(|(_, change)| number(change).is_some()) {
             if let Some(earlier) = changes[..index].iter().find(|earlier| number(earlier) == number(change)) {

@@ -86,8 +86,7 @@ fn rare_cases() -> Vec<Case> {
         let faults = json!([{"at": at, "crash": "n1"}]);
         json!({"duration": "1s", "clients": clients, "faults": faults, "strategy": "single-leader", "recovery": {"heal": false}})
     };
-    let hard =
-        Source::load("campaign-raft-log").unwrap().with_changes(&[Change::new("id", "hard")], &[]).unwrap();
+    let hard = Scenario::parse(include_str!("../../data/queue.json")).unwrap();
     let mut cases = Vec::from(
         [unanswered, empty, no_failover("0ms"), no_failover("300ms")].map(|json| Case::parse(&json)),
     );
