@@ -19,7 +19,7 @@ use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_history::History;
 use anachron_sim::{PANIC_INVARIANT, Panic};
-use anachron_vocabulary::{OperationId, VirtualTime};
+use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use serde::{Deserialize, Serialize};
 
 use crate::run_failure::RunFailure;
@@ -143,13 +143,24 @@ pub struct Finding {
     pub at: VirtualTime,
     /// The operations that demonstrate it, each as a client index and an index into that client's operations.
     pub operations: Vec<(usize, usize)>,
+    /// The nodes that are at fault, if the check names any.
+    pub nodes: Vec<NodeId>,
 }
 
 impl Finding {
     /// Creates a finding without evidence.
     pub fn new(kind: Kind, rule: &'static str, text: impl Into<String>) -> Self {
         let (detail, text) = (String::new(), text.into());
-        Self { kind, rule, detail, anomaly: None, text, at: VirtualTime::ZERO, operations: Vec::new() }
+        Self {
+            kind,
+            rule,
+            detail,
+            anomaly: None,
+            text,
+            at: VirtualTime::ZERO,
+            operations: Vec::new(),
+            nodes: Vec::new(),
+        }
     }
 
     /// Creates the finding for a history without successful operations.

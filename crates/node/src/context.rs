@@ -1,8 +1,12 @@
 //! The context through which a replica reads its clocks and emits effects.
 
+use std::panic::Location;
+
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
-use crate::{Answer, ClockReads, Position, Random, Refusal, Replica, RequestId, StepClocks, StepFact};
+use crate::{
+    Answer, Call, CallLog, ClockReads, Position, Random, Refusal, Replica, RequestId, StepClocks, StepFact,
+};
 
 /// An action requested by a replica. The driver applies effects in order after the handler returns.
 pub enum Effect<R: Replica> {
@@ -98,6 +102,10 @@ pub struct Context<'a, R: Replica> {
     /// The facts of this step, if an observer wants them.
     facts: Option<&'a mut Vec<StepFact>>,
     ignored_command: Option<IgnoredCommand>,
+    /// The calls of this step, if the run is being explained.
+    calls: Option<&'a CallLog>,
+    /// The number of the simulation step, for the condition of a debugger's breakpoint.
+    step: u64,
 }
 
 /// The values from which a driver builds the [`Context`] for one step.
@@ -135,6 +143,8 @@ impl<'a, R: Replica> Context<'a, R> {
             coverage: None,
             facts: None,
             ignored_command: None,
+            calls: None,
+            step: 0,
         }
     }
 
@@ -155,6 +165,28 @@ impl<'a, R: Replica> Context<'a, R> {
     #[must_use]
     pub fn with_clock_reads(self, reads: Option<&'a ClockReads>) -> Self {
         Self { clocks: StepClocks { reads, ..self.clocks }, ..self }
+    }
+
+    /// Sets the number of the simulation step, and the buffer that collects its calls.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_step(self, (step, calls): (u64, Option<&'a CallLog>)) -> Self {
+        Self { calls, step, ..self }
+    }
+
+    /// Returns the argument of [`in_step`](Self::in_step), for the context of a wrapped replica.
+    #[doc(hidden)]
+    pub fn traced_step(&self) -> (u64, Option<&'a CallLog>) {
+        (self.step, self.calls)
+    }
+
+    /// Runs `forward`, whose calls only pass on those of a wrapped replica, and so are not cited.
+    #[doc(hidden)]
+    pub fn forwarding<T>(&mut self, forward: impl FnOnce(&mut Self) -> T) -> T {
+        let calls = self.calls.take();
+        let result = forward(self);
+        self.calls = calls;
+        result
     }
 
     /// Returns the clocks without counting that as a read, for the context of a wrapped replica.
@@ -205,52 +237,71 @@ impl<'a, R: Replica> Context<'a, R> {
 
     /// Constructs an effect in place in the buffer. `push` would build it on the stack and then copy it.
     #[inline]
+    #[track_caller]
     fn emit(&mut self, effect: impl FnOnce() -> Effect<R>) {
         self.effects.extend(std::iter::once_with(effect));
+        if let Some(calls) = self.calls {
+            Self::log_call(calls, self.effects, Location::caller());
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn log_call(calls: &CallLog, effects: &[Effect<R>], location: &'static Location<'static>) {
+        calls.borrow_mut().extend(effects.last().map(|effect| Call::new(effect, location)));
     }
 
     /// Sends `message` to `to`.
+    #[track_caller]
     pub fn send(&mut self, to: NodeId, message: R::Message) {
         self.emit(|| Effect::Send { to, message });
     }
 
     /// Sends `message` to every other node.
+    #[track_caller]
     pub fn multicast(&mut self, message: R::Message) {
         self.emit(|| Effect::Multicast { message });
     }
 
     /// Responds to a request.
+    #[track_caller]
     pub fn reply(&mut self, to: RequestId, answer: Answer) {
         self.emit(|| Effect::Reply { to, answer });
     }
 
     /// Rejects a request, which guarantees that it has no effect.
+    #[track_caller]
     pub fn refuse(&mut self, to: RequestId, reason: Refusal) {
         self.reply(to, Answer::Refused(reason));
     }
 
     /// Sends `message` once the journal is durable up to `position`.
+    #[track_caller]
     pub fn send_after_sync(&mut self, position: Position, to: NodeId, message: R::Message) {
         self.emit(|| Effect::SendAfterSync { position, to, message });
     }
 
     /// Responds to a request once the journal is durable up to `position`.
+    #[track_caller]
     pub fn reply_after_sync(&mut self, position: Position, to: RequestId, answer: Answer) {
         self.emit(|| Effect::ReplyAfterSync { position, to, answer });
     }
 
     /// Sets a timer to fire once `after` has elapsed on the local clock, replacing any previous deadline.
+    #[track_caller]
     pub fn set_timer(&mut self, timer: R::Timer, after: VirtualDuration) {
         self.emit(|| Effect::SetTimer { timer, after });
     }
 
     /// Cancels a timer.
+    #[track_caller]
     pub fn cancel_timer(&mut self, timer: R::Timer) {
         self.emit(|| Effect::CancelTimer { timer });
     }
 
     /// Appends a record to the journal and returns the position after it. The record is not durable until it
     /// is synced.
+    #[track_caller]
     pub fn append(&mut self, record: R::Record) -> Position {
         self.appended.0 += 1;
         self.emit(|| Effect::Append(record));
@@ -263,6 +314,7 @@ impl<'a, R: Replica> Context<'a, R> {
     }
 
     /// Starts a sync of all records appended so far.
+    #[track_caller]
     pub fn sync(&mut self) {
         self.emit(|| Effect::Sync);
     }
@@ -274,6 +326,7 @@ impl<'a, R: Replica> Context<'a, R> {
     }
 
     /// Sends a note to the observer. `text` is called only if an observer wants notes.
+    #[track_caller]
     pub fn note(&mut self, text: impl FnOnce() -> String) {
         if self.observed {
             self.emit(|| Effect::Note(text()));
@@ -320,6 +373,7 @@ impl<'a, R: Replica> Context<'a, R> {
     /// ```ignore
     /// cx.report_violation("Election Safety", format!("{from} is also the leader of term {term}"));
     /// ```
+    #[track_caller]
     pub fn report_violation(&mut self, invariant: &'static str, text: impl Into<String>) {
         self.emit(|| Effect::Broken { invariant, text: text.into() });
     }

@@ -26,6 +26,7 @@
 //! and runs in the same way as the built-in ones.
 
 mod audit;
+mod call;
 mod clocks;
 mod compat;
 mod context;
@@ -45,6 +46,8 @@ pub mod transaction;
 
 pub use anachron_vocabulary::OperatorCommand;
 pub use audit::{AuditedBallot, AuditedLog, Claim, LogOutline, Voters};
+#[doc(hidden)]
+pub use call::{Call, CallLog};
 #[doc(hidden)]
 pub use clocks::{ClockReads, StepClocks};
 pub use context::{Context, ContextParts, Effect, IgnoredCommand};

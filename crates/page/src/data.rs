@@ -223,7 +223,8 @@ impl<'a> ViewData<'a> {
             content.headline = vec![Span::plain(&property.headline)];
             content.proof.clone_from(&property.sentences);
         }
-        content.causes.extend(failure.iter().flat_map(|failure| failure.cause.iter().cloned()));
+        content.proof.extend(failure.iter().flat_map(|failure| failure.summary.iter().cloned()));
+        content.causes.extend(failure.iter().flat_map(FailureTrace::cited_cause));
         anachron_sorted::by_key(&mut content.causes, |line| line.at);
         let signals = match coverage.captions.as_ref().filter(|_| !content.moments.all.is_empty()) {
             Some(captions) => captions.apply(input, &mut content.moments),

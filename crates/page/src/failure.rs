@@ -15,7 +15,7 @@ impl From<&Failure> for PropertyVerdict {
             is_right: Some(false),
             headline: failure.headline(),
             sentences: vec![lines.join("\n")],
-            operations: failure.request().into_iter().collect(),
+            operations: failure.operations().to_vec(),
         }
     }
 }
@@ -43,6 +43,7 @@ pub(crate) fn add_failure(
         "at": timebase.virtual_offset(trace.at),
         "text": format!("{}. {sentence}", failure.headline()),
         "nodes": trace.nodes.iter().map(|node| node.0).collect::<Vec<_>>(),
+        "heading": trace.states_heading,
         "final": failure.time().is_none().then_some(&trace.states),
     });
 }

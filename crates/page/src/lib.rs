@@ -33,6 +33,8 @@ mod figure;
 pub mod grid;
 mod hosts;
 mod html;
+#[cfg(feature = "simulation")]
+mod investigation;
 mod label;
 mod linearization;
 #[cfg(feature = "simulation")]

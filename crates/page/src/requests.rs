@@ -249,6 +249,7 @@ fn run_view(params: &RunParams) -> Result<Json, String> {
     if !params.assess && coverage.failure.take_if(|failure| failure.time().is_none()).is_some() {
         view.ruling = None;
     }
+    coverage.failure = coverage.failure.map(|failure| run.with_evidence(failure, experiment));
     Ok(json!({ "engine": ENGINE, "view": data::view(&view, &coverage, None) }))
 }
 

@@ -13,14 +13,14 @@ use anachron_checker::explain::Explanation;
 use anachron_checker::{CheckOptions, VerdictKind};
 use anachron_experiment::campaign::incomplete_after_healing;
 use anachron_experiment::run_failure::{RunFailure, Unanswered};
-use anachron_experiment::watch::invariant_title;
+use anachron_experiment::watch::{InvariantViolation, invariant_title};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_history::Record;
 use anachron_report::text::sanitize;
 use anachron_report::{BugReplay, Cause, Failure, NodeName, ReportInput, Style};
 use anachron_scenario::{ClockSettings, Cluster, ExpectedVerdict, Scenario, Variant};
 use anachron_trace::Event;
-use anachron_vocabulary::{Outcome, VirtualDuration};
+use anachron_vocabulary::{Outcome, VirtualDuration, VirtualTime};
 
 use crate::captions::read_captions;
 use crate::requests::{MAX_CLIENTS, MAX_NODES, MAX_STEPS};
@@ -87,12 +87,16 @@ impl<'a> ScenarioRun<'a> {
         Unanswered::find(self.scenario, self.variant, history)
     }
 
+    /// Returns a panic, or else the first invariant violation.
+    pub(crate) fn leading_violation(&self) -> Option<&'a InvariantViolation> {
+        self.trial.panic().or_else(|| self.trial.invariant_violations().min_by_key(|violation| violation.at))
+    }
+
     /// Returns the failure to explain besides the verdict on the history: a panic or the first invariant violation, whether
     /// expected or not, or else the first unexpected liveness or convergence failure.
     pub fn failure(&self) -> Option<Failure> {
         let (result, run) = (self.trial, &self.trial.run);
-        let first = || result.invariant_violations().min_by_key(|violation| violation.at);
-        if let Some(violation) = result.panic().or_else(first) {
+        if let Some(violation) = self.leading_violation() {
             return Some(Failure::invariant(
                 invariant_title(violation.invariant),
                 violation.at,
@@ -130,10 +134,19 @@ impl<'a> ScenarioRun<'a> {
                     Failure::liveness(None, text)
                 }
                 RunFailure::Other(finding) if finding.kind == anachron_experiment::assess::Kind::Liveness => {
-                    Failure::invariant(finding.rule, finding.at, text)
+                    let is_shown = |(_, record): &(_, &Record)| record.call.0.unsigned_abs() == finding.at.0;
+                    match unsuccessful().find(is_shown).filter(|_| finding.nodes.is_empty()) {
+                        Some((request, _)) => Failure::liveness(Some(request), text),
+                        None if finding.nodes.is_empty() => Failure::missed_deadline(
+                            Vec::new(),
+                            VirtualTime::ZERO + self.scenario.duration,
+                            text,
+                        ),
+                        None => Failure::missed_deadline(finding.nodes.clone(), finding.at, text),
+                    }
                 }
                 RunFailure::Diverged => Failure::divergence(text),
-                RunFailure::Vanished(_) => Failure::lost_write(text),
+                RunFailure::Vanished(values) => Failure::lost_values(values.clone(), text),
                 _ => return None,
             })
         })?;

@@ -153,11 +153,17 @@ pub(crate) struct Names<'a, N> {
     history: &'a History,
     /// Returns a node's name, if it has one.
     node: N,
+    /// Whether the key after the history's keys is that of a simulation's final probes.
+    has_probe_key: bool,
 }
 
 impl<'a, N: Fn(NodeId) -> Option<&'a str>> Names<'a, N> {
     pub(crate) fn new(history: &'a History, node: N) -> Self {
-        Self { history, node }
+        Self { history, node, has_probe_key: false }
+    }
+
+    pub(crate) fn with_probe_key(self) -> Self {
+        Self { has_probe_key: true, ..self }
     }
 }
 
@@ -176,6 +182,9 @@ impl<'a, N: Fn(NodeId) -> Option<&'a str>> Naming for Names<'a, N> {
     }
 
     fn key(&self, key: Key) -> Cow<'_, str> {
+        if self.has_probe_key && key.index() == self.history.keys.len() {
+            return "probe".into();
+        }
         let is_known = key.index() < self.history.keys.len();
         if is_known { self.history.key_name(key).into() } else { key.0.to_string().into() }
     }

@@ -236,6 +236,7 @@ impl<'a> TraceIndex<'a> {
     pub(crate) fn names(&self) -> impl Naming + use<'a> {
         let names = self.names;
         Names::new(self.history, move |node: NodeId| names.get(node.index()).map(|node| &*node.name))
+            .with_probe_key()
     }
 
     pub(crate) fn status(&self, node: NodeId, at: VirtualTime) -> Status {

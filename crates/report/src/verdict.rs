@@ -17,6 +17,7 @@ use anachron_vocabulary::{Key, OperationId, Outcome, VirtualTime};
 use crate::cause::CauseLine;
 use crate::content::capitalize_word;
 use crate::describe::{format_relative_time, format_virtual_time, interval, phrase, round_time};
+use crate::failure::sources::Citation;
 use crate::listing::Listing;
 use crate::number::{count, thousands};
 pub use crate::renamed::verdict::*;
@@ -182,9 +183,11 @@ fn join_lines(lines: &[String]) -> String {
     lines.iter().flat_map(|line| [line.as_str(), "\n"]).collect()
 }
 
+pub(crate) const CAUSE_HEADING: &str = "Cause (from the trace):";
+
 /// Formats the events that led to a violation.
 pub fn format_cause(cause: &[CauseLine], style: Style) -> String {
-    format_events("Cause (from the trace):", cause, style)
+    format_events(CAUSE_HEADING, cause, style)
 }
 
 /// Formats the notable events of a run without a violation.
@@ -192,13 +195,31 @@ pub fn key_events(events: &[CauseLine], style: Style) -> String {
     format_events("Key events (from the trace):", events, style)
 }
 
-pub(crate) fn format_events(title: &str, events: &[CauseLine], style: Style) -> String {
+fn format_events(title: &str, events: &[CauseLine], style: Style) -> String {
     let lines: Vec<(VirtualTime, &str)> = events.iter().map(|line| (line.at, &*line.text)).collect();
     join_lines(&heading(title, style)) + &format_timed_lines(&lines, style)
 }
 
+/// Like [`format_events`], with the calls that belong to each event below it.
+pub(crate) fn format_cited_events(
+    title: &str,
+    lines: &[(VirtualTime, impl AsRef<str>)],
+    calls: &[Vec<Citation>],
+    style: Style,
+) -> String {
+    join_lines(&heading(title, style)) + &format_cited_lines(lines, calls, style)
+}
+
 /// Formats sentences with their times in a column on the left.
 pub(crate) fn format_timed_lines(lines: &[(VirtualTime, impl AsRef<str>)], style: Style) -> String {
+    format_cited_lines(lines, &[], style)
+}
+
+fn format_cited_lines(
+    lines: &[(VirtualTime, impl AsRef<str>)],
+    calls: &[Vec<Citation>],
+    style: Style,
+) -> String {
     let mut out = Vec::new();
     // Whole milliseconds get a decimal too, so that the column lines up.
     let time = |at: VirtualTime| match format_virtual_time(VirtualTime(round_time(at.0)), style) {
@@ -207,7 +228,7 @@ pub(crate) fn format_timed_lines(lines: &[(VirtualTime, impl AsRef<str>)], style
     };
     let times: Vec<String> = lines.iter().map(|(at, _)| time(*at)).collect();
     let widest = times.iter().map(|time| width(time)).max().unwrap_or(0);
-    for ((_, message), time) in lines.iter().zip(&times) {
+    for (number, ((_, message), time)) in lines.iter().zip(&times).enumerate() {
         let text = wrap(message.as_ref(), style.columns().saturating_sub(widest + 4).max(20));
         for (index, line) in text.iter().enumerate() {
             let left = if index == 0 {
@@ -217,6 +238,8 @@ pub(crate) fn format_timed_lines(lines: &[(VirtualTime, impl AsRef<str>)], style
             };
             out.push(format!("  {}  {line}", style.paint(Ink::Dim, &left)));
         }
+        let calls = calls.get(number).into_iter().flatten();
+        out.extend(calls.map(|call| call.render(widest + 6, style).trim_end().to_owned()));
     }
     join_lines(&out)
 }

@@ -407,6 +407,7 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
         let cx = &mut Context::new(parts)
             .with_coverage(&mut self.coverage)
             .with_facts(facts)
+            .in_step((simulation.step, simulation.calls.as_ref()))
             .with_clock_reads(clock_reads.as_ref());
         let state = &mut self.nodes[index];
         match (*input, &mut state.replica) {
@@ -434,6 +435,7 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
                 action.set(replica.on_disk_error(error, cx));
                 if action.get() == DiskErrorAction::Stop {
                     self.effects.clear();
+                    simulation.calls.iter().for_each(|calls| calls.borrow_mut().clear());
                 } else {
                     (state.status, state.durability) = Default::default();
                 }
@@ -458,6 +460,9 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
                 .for_each(|(point, is_reached)| simulation.observer.sometimes(point, is_reached));
         }
         if !self.effects.is_empty() {
+            if simulation.calls.is_some() {
+                simulation.trace_calls(node);
+            }
             self.apply_effects(node, local, simulation);
         }
         if let Some(reads) = &clock_reads {

@@ -15,6 +15,7 @@ mod activity;
 mod compat;
 mod event;
 mod fingerprint;
+mod investigation;
 mod observer;
 mod recorder;
 mod renamed;
@@ -27,6 +28,8 @@ pub use anachron_vocabulary::Endpoint;
 pub use compat::EventView;
 pub use event::{Event, EventKind, Loss, MessageId};
 pub use fingerprint::{Fingerprint, FingerprintError, FingerprintHasher};
+#[doc(hidden)]
+pub use investigation::{Clue, Investigation, TracedCall};
 pub use observer::{Audit, NoopObserver, Observer, TraceLevel};
 pub use recorder::{BoundedRecorder, MAX_EVENTS, Recorder, Trace, TraceLimits};
 pub use renamed::root::*;

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use anachron_node::{AuditedLog, Claim, LogOutline};
+use anachron_node::{AuditedLog, Call, Claim, LogOutline};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 use crate::{Activity, Event, MessageId};
@@ -95,6 +95,24 @@ pub trait Observer {
     #[doc(hidden)]
     fn on_activity(&mut self, activity: Activity) {
         let _ = activity;
+    }
+
+    /// Returns whether the observer wants [`on_call`](Self::on_call). Called once, at the start of the run.
+    #[doc(hidden)]
+    fn wants_calls(&self) -> bool {
+        false
+    }
+
+    /// Handles a call that a node has made in the current step. Called at [`TraceLevel::Everything`].
+    #[doc(hidden)]
+    fn on_call(&mut self, node: NodeId, call: Call) {
+        let _ = (node, call);
+    }
+
+    /// Called when the replicas' values are compared, after the faults have healed.
+    #[doc(hidden)]
+    fn on_convergence_check(&mut self, time: VirtualTime) {
+        let _ = time;
     }
 
     /// Inspects a node's log, if it has one, after a step and just before a crash. Called at

@@ -15,11 +15,12 @@
 //! # Adding an invariant
 //! Add an [`Invariant`] to the table in the module for its family. List the kinds of observation that it
 //! applies to, and write a function that checks an observation against the state so far. Any state that it
-//! needs belongs in the `state` module.
+//! needs belongs in the `state` module, and `investigator::clues` names the state that a violation conflicts with.
 
 mod ballots;
 mod elections;
 mod invariant;
+mod investigator;
 mod leases;
 mod logs;
 pub mod metrics;
@@ -29,10 +30,12 @@ mod state;
 mod state_machine;
 
 use anachron_node::Claim;
-use anachron_trace::{Audit, Event, EventKind, Observer, TraceLevel};
+use anachron_trace::{Audit, Clue, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 pub use invariant::{INVARIANTS, Invariant, InvariantViolation, invariant_title};
+#[doc(hidden)]
+pub use investigator::Investigator;
 pub use run_observer::RunObserver;
 
 pub use renamed::root::*;
@@ -50,6 +53,8 @@ pub struct InvariantMonitor {
     pub broken: Vec<String>,
     /// A description of the first decrease of a running node's commit index, if any.
     pub went_back: Vec<String>,
+    /// What conflicts in the first violation of each invariant.
+    clues: Vec<(&'static str, Vec<Clue>)>,
     /// Reusable buffer for a leader's match indices.
     match_buffer: Vec<u64>,
 }
@@ -69,11 +74,19 @@ impl InvariantMonitor {
     }
 
     #[cold]
-    fn record_violation(&mut self, invariant: &'static str, at: VirtualTime, text: String) {
+    fn record_violation(
+        &mut self,
+        invariant: &'static str,
+        at: VirtualTime,
+        text: String,
+        observation: Option<&Observation<'_>>,
+    ) {
         if let Some(existing) = self.violations.iter_mut().find(|existing| existing.invariant == invariant) {
             existing.times += 1;
             return;
         }
+        let clues = observation.map(|observation| investigator::clues(&self.cluster, observation));
+        self.clues.push((invariant, clues.unwrap_or_default()));
         let violation = InvariantViolation { invariant, at, text, times: 1 };
         let messages = if invariant == COMMIT_MONOTONICITY { &mut self.went_back } else { &mut self.broken };
         messages.push(violation.to_string());
@@ -86,7 +99,7 @@ impl InvariantMonitor {
     fn check(&mut self, time: VirtualTime, observation: Observation<'_>) {
         for invariant in invariant::applicable_to(&self.cluster, &observation) {
             if let Some(text) = (invariant.check)(&self.cluster, &observation) {
-                self.record_violation(invariant.name, time, text);
+                self.record_violation(invariant.name, time, text, Some(&observation));
             }
         }
         self.cluster.record(observation);
@@ -114,7 +127,7 @@ impl InvariantMonitor {
             }
             EventKind::Broken { node, invariant, text } => {
                 let text = format!("{} {text}", self.cluster.name(*node));
-                self.record_violation(invariant, time, text);
+                self.record_violation(invariant, time, text, None);
             }
             _ => {}
         }

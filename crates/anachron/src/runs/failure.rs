@@ -1,10 +1,12 @@
 //! Chooses the failure that leads the output of a run, and records the events that explain it.
 
+use std::sync::Arc;
+
 use anachron_experiment::assess::Kind;
 use anachron_experiment::strategy::Mode;
 use anachron_report::Failure;
 use anachron_sim::Ending;
-use anachron_trace::{BoundedRecorder, Trace, TraceLimits};
+use anachron_trace::{BoundedRecorder, Investigation, Trace, TraceLimits};
 use anachron_vocabulary::VirtualTime;
 
 use super::{Report, Runner};
@@ -16,12 +18,11 @@ const FAILURE_TRACE_EVENTS: usize = 200_000;
 impl Report<'_> {
     /// Repeats the run if its trace lacks the events or the message contents that explain a failure.
     pub(super) fn trace_failure(&mut self) {
-        let invariant = || self.scenario_run().failure().filter(|failure| failure.time().is_some());
-        let Some(failure) = self.leading_failure().or_else(invariant) else { return };
+        let Some(failure) = self.explained_failure() else { return };
         let Runner { experiment, seed, .. } = &self.runner;
         let limits = self.runner.trace_limits();
         let mut environment = experiment.environment(*seed);
-        let request = failure.request().map(|id| self.run.history().record(id).call.0);
+        let request = failure.operations().iter().max().map(|&id| self.run.history().record(id).call.0);
         let at = failure.time().or(request.map(|call| VirtualTime(call.unsigned_abs())));
         let covers = |(from, until)| at.is_some_and(|at| from <= at && at < until);
         let is_covered = self.traced_interval.is_none_or(covers);
@@ -69,11 +70,48 @@ impl Report<'_> {
             .filter(|mode| !mode.is_linearizable())
     }
 
-    /// Returns the failure that leads the output. A history that violates the required consistency model takes precedence.
+    /// Returns the failure that leads the output. A history that should be linearizable and is not takes precedence.
     pub(super) fn leading_failure(&self) -> Option<Failure> {
-        let is_allowed = self.weaker_mode().is_some() && self.assessment.find(Kind::Consistency).is_none();
-        self.scenario_run()
-            .failure()
-            .filter(|_| is_allowed || self.run.verdict() != VerdictKind::NotLinearizable)
+        let (run, weaker_mode) = (self.scenario_run(), self.weaker_mode());
+        if weaker_mode.is_some() && self.assessment.find(Kind::Consistency).is_some() {
+            let find = || run.broken_guarantee(&weaker_mode?, &self.assessment);
+            if let Some(failure) = self.broken_guarantee.get_or_init(find) {
+                return Some(failure.clone());
+            }
+        } else if weaker_mode.is_some() {
+            return run.failure();
+        }
+        run.failure().filter(|_| self.run.verdict() != VerdictKind::NotLinearizable)
+    }
+
+    /// Returns the leading failure, or else an invariant violation that accompanies a counterexample.
+    pub(super) fn explained_failure(&self) -> Option<Failure> {
+        self.leading_failure()
+            .or_else(|| self.scenario_run().failure().filter(|failure| failure.time().is_some()))
+    }
+
+    /// Repeats the run, once, for its evidence and the replicas' calls. A node program is too slow to repeat.
+    pub(super) fn investigation(&self) -> &Arc<Investigation> {
+        self.investigation.get_or_init(|| {
+            if self.source().program.is_none() {
+                return self.scenario_run().investigate(
+                    self.experiment(),
+                    self.traced_interval,
+                    self.interrupt,
+                );
+            }
+            let traced_until = self.traced_interval.map(|(_, until)| until);
+            Arc::new(Investigation { traced_until, ..Investigation::default() })
+        })
+    }
+
+    /// Returns whether an explanation cites the replicas' source code.
+    pub(super) fn cites_sources(&self, is_verbose: bool) -> bool {
+        self.source().program.is_none() && (is_verbose || self.scenario_run().has_custom_strategy())
+    }
+
+    /// Adds the evidence to a failure of this run.
+    pub(super) fn with_evidence(&self, failure: Failure, is_verbose: bool) -> Failure {
+        failure.with_investigation(Arc::clone(self.investigation()), self.cites_sources(is_verbose))
     }
 }

@@ -120,7 +120,7 @@ impl Html<'_> {
                 _ => String::new(),
             };
             coverage.traced = report.traced_interval();
-            coverage.failure = report.leading_failure().or(coverage.failure);
+            coverage.failure = report.explained_failure().map(|failure| report.with_evidence(failure, false));
             if self.others.is_empty() {
                 let others = scenario.variants.iter().filter(|variant| variant.name != report.variant().name);
                 let pending = others.map(|variant| {

@@ -2,7 +2,7 @@
 
 use anachron_experiment::assess::Finding;
 use anachron_experiment::run_failure::RunFailure;
-use anachron_report::{Style, jsonl};
+use anachron_report::{FailureTrace, Style, jsonl};
 use anachron_vocabulary::{Outcome, VirtualTime};
 use serde_json::{Value as Json, json};
 
@@ -19,6 +19,10 @@ impl Report<'_> {
         let mut trailing: Vec<String> =
             steps.map(|(n, step)| jsonl::walkthrough_step(n, step, &content.moments.orders)).collect();
         trailing.extend(Evidence { input, content }.json_lines_with(cause.as_ref()));
+        if let Some(failure) = self.explained_failure() {
+            let trace = FailureTrace::new(&input, &self.with_evidence(failure, false), Style::default());
+            trailing.push(trace.json_line(&input));
+        }
         history.iter().map(|(id, _)| jsonl::operation(history, id)).chain(trailing)
     }
 

@@ -1,17 +1,17 @@
 //! A finished run and the checks that follow it.
 
 use std::io::{self, Write};
-use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 
 use anachron_experiment::assess::{Assessment, Expectation, Judged, Policy, Severity};
 use anachron_experiment::run_failure::Unanswered;
 use anachron_experiment::{Coverage, Experiment};
 use anachron_history::write_json_lines;
 use anachron_page::{ScenarioRun, node_names};
-use anachron_report::{Cause, NodeName, ReportInput, jsonl};
+use anachron_report::{Cause, Failure, NodeName, ReportInput, jsonl};
 use anachron_scenario::{Claims, ExpectedVerdict, Variant};
-use anachron_trace::NoopObserver;
+use anachron_trace::{Investigation, NoopObserver};
 use anachron_vocabulary::VirtualTime;
 
 use super::nearby::Neighbourhood;
@@ -83,6 +83,8 @@ pub struct Report<'a> {
     deadline: Deadline<'a>,
     isolation: OnceLock<Option<Isolation>>,
     pub(super) neighbourhood: OnceLock<Neighbourhood>,
+    pub(super) broken_guarantee: OnceLock<Option<Failure>>,
+    pub(super) investigation: OnceLock<Arc<Investigation>>,
 }
 
 impl<'a> Report<'a> {
@@ -107,6 +109,8 @@ impl<'a> Report<'a> {
             traced_interval: trace.part,
             isolation: OnceLock::new(),
             neighbourhood: OnceLock::new(),
+            broken_guarantee: OnceLock::new(),
+            investigation: OnceLock::new(),
             runner,
             interrupt,
             unanswered,

@@ -57,12 +57,26 @@ impl Report<'_> {
         self.text_with_cause(self.tested_cause(wording.style), layout, wording)
     }
 
-    pub(super) fn text_with_cause(&self, cause: Option<Cause>, layout: Layout, wording: Wording) -> String {
+    pub(super) fn text_with_cause(
+        &self,
+        mut cause: Option<Cause>,
+        layout: Layout,
+        wording: Wording,
+    ) -> String {
         let style = wording.style;
         let content = &self.report_input().content_with(cause.as_ref(), style);
         let nearby = if layout.nearby { self.nearby_text(style) } else { String::new() };
         if let Some(failure) = self.leading_failure() {
-            return self.failure_text(&failure, content, &nearby, layout, style);
+            return self.failure_text(
+                &self.with_evidence(failure, layout.verbose),
+                content,
+                &nearby,
+                layout,
+                style,
+            );
+        }
+        if let Some(cause) = cause.as_mut().filter(|_| self.cites_sources(layout.verbose)) {
+            cause.cite_sources(&self.report_input(), self.investigation(), style);
         }
         let (mut verdict, evidence) = self.verdict_and_evidence(content, layout.verbose, wording);
         if nearby.is_empty() {
@@ -92,7 +106,8 @@ impl Report<'_> {
             let cause = cause
                 .map_or_else(|| self.key_events(content, layout.verbose, style), |cause| cause.text(style));
             sections.extend([self.timeline(layout, style), evidence, cause]);
-            let invariant = self.scenario_run().failure().filter(|failure| failure.time().is_some());
+            let invariant =
+                self.explained_failure().map(|failure| self.with_evidence(failure, layout.verbose));
             let trace = invariant.map(|failure| FailureTrace::new(&self.report_input(), &failure, style));
             sections.extend(trace.map(|trace| trace.cause_text(style)));
         }
@@ -285,7 +300,8 @@ impl Report<'_> {
         let mut text: String = failures.iter().map(|failure| paragraph("! ", failure, style)).collect();
         if let Some(mode) = self.weaker_mode().filter(|_| !self.run.is_linearizable()) {
             text += &if let Some(finding) = self.assessment.find(Kind::Consistency) {
-                if failures.contains(&finding.text.as_str()) {
+                let is_leading = leading.is_some_and(|failure| !failure.operations().is_empty());
+                if is_leading || failures.contains(&finding.text.as_str()) {
                     String::new()
                 } else {
                     paragraph("! ", &finding.text, style)

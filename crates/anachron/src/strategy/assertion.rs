@@ -133,8 +133,9 @@ impl Campaign {
         };
         // The browser build of the simulator does not contain this replica, so the report cannot rerun the scenario.
         let (mut view, mut coverage) = (run.view(&nodes, replay.to_owned()), run.coverage(""));
+        let failure = run.failure().map(|failure| run.with_evidence(failure, experiment));
+        coverage.failure = failure.clone().filter(|_| is_consistent || coverage.failure.is_some());
         if is_consistent {
-            coverage.failure = run.failure();
             view.ruling = coverage.failure.as_ref().map(Into::into);
         }
         let page = Page { title: scenario.title.clone(), views: vec![view], open: 0, source: None };
@@ -145,7 +146,7 @@ impl Campaign {
         ];
         let input = run.report_input(&nodes);
         let style = Style::default();
-        let failure = run.failure().map(|failure| (FailureTrace::new(&input, &failure, style), failure));
+        let failure = failure.map(|failure| (FailureTrace::new(&input, &failure, style), failure));
         if let Some((trace, failure)) = failure.as_ref().filter(|_| explanation.is_none()) {
             let others = result.failures().iter().map(ToString::to_string);
             let others = others.filter(|line| !failure.is_quoted_in(line)).collect::<Vec<_>>().join("\n");

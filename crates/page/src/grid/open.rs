@@ -2,7 +2,7 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_experiment::assess::{Kind, Requirements};
+use anachron_experiment::assess::{Assessment, Kind, Requirements};
 use anachron_experiment::campaign::{self, Generator, Runner};
 use anachron_experiment::check::Limits;
 use anachron_experiment::{RunResult, strategy};
@@ -32,10 +32,9 @@ pub(crate) fn draw(run: &PreparedRun, named: Vec<String>, generator: Option<&str
 }
 
 /// The result of checking a drawn scenario, or a campaign's, against its own guarantees.
-#[derive(Clone, Copy)]
 pub(crate) struct Checks {
-    /// Whether the history meets the guarantee, even if it is not linearizable.
-    is_history_allowed: bool,
+    mode: strategy::Mode,
+    assessment: Assessment,
 }
 
 /// Applies the scenario's own checks to a run, if it has any.
@@ -43,17 +42,20 @@ pub(crate) fn assess(run: &PreparedRun, result: RunResult, limits: Limits) -> (R
     let requirements =
         Requirements::of_scenario(strategy::built_in_strategies(), &run.scenario, &run.variant);
     let (checked, assessment) = run.experiment.assess(result, requirements, limits, &AtomicBool::new(false));
-    let is_history_allowed = assessment.find(Kind::Consistency).is_none();
-    (checked.result, requirements.map(|_| Checks { is_history_allowed }))
+    (checked.result, requirements.map(|requirements| Checks { mode: requirements.mode, assessment }))
 }
 
 impl Checks {
     /// Centres a view on the broken guarantee, rather than on an anomaly or an outage that the strategy permits.
     pub(crate) fn apply(self, run: &ScenarioRun<'_>, view: &mut View<'_>, coverage: &mut Coverage) {
         view.unanswered.clear();
-        if self.is_history_allowed
-            && let Some(failure) = run.failure()
-        {
+        let is_history_allowed = self.assessment.find(Kind::Consistency).is_none();
+        let failure = if is_history_allowed {
+            run.failure()
+        } else {
+            run.broken_guarantee(&self.mode, &self.assessment)
+        };
+        if let Some(failure) = failure {
             view.ruling = Some(PropertyVerdict::from(&failure));
             view.telling.explanation = None;
             coverage.failure = Some(failure);

@@ -260,6 +260,8 @@ export interface Failure {
   nodes: number[];
   /** Each node's name and state at the end of the run, or `null` for an invariant violation. */
   final: [string, string][] | null;
+  /** Names the instant of `final`. */
+  heading: string;
 }
 
 /** What the hosts of a cluster did. */

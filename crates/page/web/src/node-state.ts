@@ -137,7 +137,7 @@ function renderGroup(name: string, group: [string, Field][], latest: number): HT
   ];
 }
 
-/** Renders each node's state at the end of a run that has a liveness or convergence failure. */
+/** Renders each node's state when a liveness or convergence failure is evident. */
 export function renderFinalState({ failure }: View): HTMLElement | undefined {
   if (!failure?.final?.length) return undefined;
   const rows = failure.final.map(([name, state]) =>
@@ -146,8 +146,8 @@ export function renderFinalState({ failure }: View): HTMLElement | undefined {
   const table = htmlEl("table", {}, htmlEl("tbody", {}, ...rows));
   return htmlEl(
     "section",
-    { class: "final", "aria-label": "Final state" },
-    htmlEl("h2", {}, "Final state"),
+    { class: "final", "aria-label": failure.heading },
+    htmlEl("h2", {}, failure.heading),
     table,
   );
 }

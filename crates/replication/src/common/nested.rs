@@ -20,6 +20,7 @@ pub fn nested<I: Replica, O: Replica, T>(
     let mut appended = cx.appended();
     let (node, observed) = (cx.me(), cx.observed());
     let clocks = cx.step_clocks();
+    let traced_step = cx.traced_step();
     let (random, facts) = cx.shared_parts();
     let mut inner = Context::new(ContextParts {
         node,
@@ -32,6 +33,7 @@ pub fn nested<I: Replica, O: Replica, T>(
         effects: &mut effects,
     })
     .with_facts(facts)
+    .in_step(traced_step)
     .with_clock_reads(clocks.reads);
     let result = step(&mut inner);
     if let Some(reason) = inner.ignored_command() {
@@ -49,7 +51,7 @@ where
     let nodes = u16::try_from(cx.nodes()).expect("nodes are numbered with 16 bits");
     let (result, effects) = nested(cx, nodes, handler);
     for effect in effects {
-        match effect {
+        cx.forwarding(|cx| match effect {
             Effect::Send { to, message } => cx.send(to, message),
             Effect::Multicast { message } => cx.multicast(message),
             Effect::Reply { to, answer } => cx.reply(to, answer),
@@ -61,7 +63,7 @@ where
             Effect::Sync => cx.sync(),
             Effect::Note(text) => cx.note(|| text),
             Effect::Broken { invariant, text } => cx.report_violation(invariant, text),
-        }
+        });
     }
     result
 }

@@ -98,7 +98,7 @@ impl<L: Replica> LockSystem<L> {
         let layout = self.layout;
         if let Role::LockNode(node) = &mut self.role {
             let ((), effects) = nested(cx, layout.lock_nodes, |inner| step(node, inner));
-            apply_effects(layout, effects, cx);
+            cx.forwarding(|cx| apply_effects(layout, effects, cx));
         }
     }
 }
@@ -169,7 +169,7 @@ impl<L: Replica> Replica for LockSystem<L> {
                 let disk = Disk { records: &records, torn_tail: disk.torn_tail };
                 let (node, effects) =
                     nested(cx, layout.lock_nodes, |inner| L::boot(lock_service, disk, inner));
-                apply_effects(layout, effects, cx);
+                cx.forwarding(|cx| apply_effects(layout, effects, cx));
                 Role::LockNode(Box::new(node))
             }
             NodeRole::Resource => Role::Resource(Resource::boot(settings, &disk, cx)),

@@ -103,7 +103,7 @@ impl<L: ConsensusLog> Transactions<L> {
     fn step_log(&mut self, cx: &mut Context<'_, Self>, step: impl FnOnce(&mut L, &mut Context<'_, L>)) {
         let nodes = u16::try_from(cx.nodes()).expect("nodes are numbered with 16 bits");
         let ((), effects) = nested(cx, nodes, |inner| step(&mut self.log, inner));
-        apply_effects(effects, cx);
+        cx.forwarding(|cx| apply_effects(effects, cx));
         self.apply_committed(cx);
     }
 
@@ -202,7 +202,7 @@ impl<L: ConsensusLog> Replica for Transactions<L> {
     fn boot(config: &Self::Config, disk: Disk<'_, L::Record>, cx: &mut Context<'_, Self>) -> Self {
         let nodes = u16::try_from(cx.nodes()).expect("nodes are numbered with 16 bits");
         let (log, effects) = nested(cx, nodes, |inner| L::boot(&config.log, disk, inner));
-        apply_effects(effects, cx);
+        cx.forwarding(|cx| apply_effects(effects, cx));
         Self {
             validation: config.validation,
             snapshots: config.snapshots,

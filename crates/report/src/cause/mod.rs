@@ -23,11 +23,15 @@ mod violation;
 
 use anachron_checker::{HistoryVerdict, VerdictKind};
 use anachron_history::History;
+use anachron_trace::Investigation;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use anachron_world::Environment;
 
+use crate::failure::sources::{Citation, citations};
+use crate::phrases::Phrases;
 use crate::text::paragraph;
 use crate::timeline::TimelineInput;
+use crate::trace_index::TraceIndex;
 use crate::{ReportInput, Style, Window, verdict};
 use chain::Chain;
 pub use decisions::decisions;
@@ -80,6 +84,8 @@ pub struct Cause {
     /// Sentences that report what happened when the run was repeated without some faults, settings or injected bugs.
     pub replays: Vec<String>,
     mechanism: Mechanism,
+    /// The calls that the nodes made at the time of each line, if the source code is cited.
+    calls: Vec<Vec<Citation>>,
 }
 
 impl Cause {
@@ -136,7 +142,23 @@ impl Cause {
         chain.cite(&cited);
         let mut lines = chain.finish(MAX_CAUSE_LINES);
         chain.introduce_operations(&mut lines);
-        Self { lines, faults, replays, mechanism }
+        Self { lines, faults, replays, mechanism, calls: Vec::new() }
+    }
+
+    /// Cites the calls that the nodes made at the time of each line.
+    #[doc(hidden)]
+    pub fn cite_sources(&mut self, input: &ReportInput<'_>, investigation: &Investigation, style: Style) {
+        let trace = TraceIndex::new(input.history, &[], input.nodes, Vec::new(), VirtualTime::ZERO);
+        let phrases = Phrases::new(&trace, style);
+        self.calls = vec![Vec::new(); self.lines.len()];
+        for steps in investigation.calls.chunk_by(|a, b| (a.step, a.node) == (b.step, b.node)) {
+            let Some(line) = self.lines.iter().rposition(|line| line.at == steps[0].at) else { continue };
+            for mut citation in citations(steps.iter().map(|traced| &traced.call), &phrases) {
+                citation.text =
+                    format!("{}, step {}: {}", phrases.node(steps[0].node), steps[0].step, citation.text);
+                self.calls[line].push(citation);
+            }
+        }
     }
 
     /// Renders the cause for a terminal. Empty if it has no lines.
@@ -145,7 +167,9 @@ impl Cause {
             return String::new();
         }
         let replays = self.replays.iter().map(|sentence| paragraph("  ", sentence, style));
-        verdict::format_cause(&self.lines, style) + &replays.collect::<String>()
+        let lines: Vec<_> = self.lines.iter().map(|line| (line.at, &line.text)).collect();
+        verdict::format_cited_events(verdict::CAUSE_HEADING, &lines, &self.calls, style)
+            + &replays.collect::<String>()
     }
 }
 

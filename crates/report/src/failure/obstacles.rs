@@ -3,21 +3,31 @@
 use std::collections::BTreeMap;
 
 use anachron_node::{Datum, Property};
-use anachron_trace::Endpoint;
+use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{Key, Operation, Outcome, VirtualTime};
 
 use crate::phrases::{Phrases, list};
 use crate::trace_index::{Delivery, Message, grants_vote, virtual_time};
 
+/// The maximum number of locks that are listed.
+const MAX_LOCKS: usize = 2;
+
+/// Describes what blocks a request that was called at `since`, each with the time at which it begins.
+pub(super) fn find(phrases: &Phrases<'_>, since: VirtualTime) -> Vec<(VirtualTime, String)> {
+    held_locks(phrases, since).into_iter().take(MAX_LOCKS).chain(missing_majority(phrases, since)).collect()
+}
+
 /// Describes the first election after `since`, if the cluster had no leader then and the candidate reached too few nodes.
-pub(super) fn missing_majority(phrases: &Phrases<'_>, since: VirtualTime) -> Option<(VirtualTime, String)> {
+fn missing_majority(phrases: &Phrases<'_>, since: VirtualTime) -> Option<(VirtualTime, String)> {
     let (trace, all) = (phrases.trace, &phrases.trace.messages.all);
     let asks = |message: &Message<'_>| {
         message.sent >= since && message.summary.kind.contains("Vote") && grants_vote(message).is_none()
     };
     let first = all.iter().position(asks)?;
     let requests: Vec<_> = trace.messages.broadcast(first).map(|index| &all[index]).collect();
-    let lost = requests.iter().filter(|request| matches!(request.delivery, Delivery::Lost { .. }));
+    let lost = requests.iter().filter(|request| {
+        matches!(request.delivery, Delivery::Lost { reason: Loss::Cut | Loss::ReceiverDown, .. })
+    });
     let unreachable: Vec<_> = lost.filter_map(|request| request.receiving_peer()).collect();
     let (voters, at) = (requests.len() + 1, all[first].sent);
     let is_leaderless = trace.nodes().all(|node| !trace.status(node, at).is_active_leader());
@@ -31,7 +41,7 @@ pub(super) fn missing_majority(phrases: &Phrases<'_>, since: VirtualTime) -> Opt
 }
 
 /// Describes each lock of the history that is held from before `since` to the end of the trace, and who wanted it meanwhile.
-pub(super) fn held_locks(phrases: &Phrases<'_>, since: VirtualTime) -> Vec<(VirtualTime, String)> {
+fn held_locks(phrases: &Phrases<'_>, since: VirtualTime) -> Vec<(VirtualTime, String)> {
     let (trace, history) = (phrases.trace, phrases.history);
     let client =
         |datum: Option<&Datum>| if let Datum::Holder(holder) = datum? { Some(holder.client) } else { None };
@@ -61,10 +71,7 @@ pub(super) fn held_locks(phrases: &Phrases<'_>, since: VirtualTime) -> Vec<(Virt
             names if names.is_empty() => names,
             names => format!(", so {names} cannot acquire it"),
         };
-        (
-            at,
-            format!("{holder} holds {} from now to the end of the run{waiting}", phrases.object(key, "lock")),
-        )
+        (at, format!("{holder} holds {} from now on{waiting}", phrases.object(key, "lock")))
     };
     holders.into_iter().map(describe).collect()
 }

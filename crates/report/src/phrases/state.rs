@@ -1,5 +1,7 @@
 //! Phrases for what a node stores: values with their clocks, log entries, and its entire state.
 
+use std::collections::BTreeSet;
+
 use anachron_node::{Clock, Command, Datum, Naming as _, Property, Version};
 use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
 
@@ -10,7 +12,7 @@ use crate::number::count;
 pub(super) const MAX_LISTED: usize = 4;
 
 impl Phrases<'_> {
-    pub(super) fn property(&self, property: Property) -> String {
+    pub(crate) fn property(&self, property: Property) -> String {
         self.text(&property.label(&self.trace.names()))
     }
 
@@ -61,13 +63,8 @@ impl Phrases<'_> {
         })
     }
 
-    /// Describes a node's last state. `contents` replaces the values in the trace, and `keys` are listed first.
-    pub(crate) fn final_state(
-        &self,
-        node: NodeId,
-        contents: Option<&Vec<(Key, Value)>>,
-        keys: &[Key],
-    ) -> String {
+    /// Describes a node's state at the end of the trace. The properties in `focus` come first, even if the node lacks them.
+    pub(crate) fn final_state(&self, node: NodeId, focus: &[Property]) -> String {
         let status = self.trace.status(node, VirtualTime::MAX);
         let mut parts = vec![match status.role {
             _ if status.down => "crashed".to_owned(),
@@ -79,37 +76,25 @@ impl Phrases<'_> {
         parts.extend((status.commit_index > 0).then(|| format!("commit index {}", status.commit_index)));
         let mut parts = vec![parts.join(", ")];
         let fact = |(property, datum)| format!("{} = {}", self.property(property), self.datum(datum));
-        // Probes and the records of a lock service are not the user's data.
-        let is_lock_node = self.trace.facts(node).any(|(property, _)| matches!(property, Property::Grant(_)));
-        let is_known = |key: Key| key.index() < self.history.keys.len() || keys.contains(&key);
-        let is_shown = |&(property, datum): &(Property, &Datum)| match (property, datum) {
-            _ if contents.is_none() => true,
-            (Property::Grant(_), _) => false,
-            (Property::Holder(key) | Property::Fence(key), _) => is_known(key),
-            (_, Datum::Entry(entry)) => {
-                !matches!(&entry.command, Command::Request(request) if is_lock_node || !is_known(request.key))
-            }
-            _ => true,
+        let focus: BTreeSet<Property> = focus.iter().copied().collect();
+        for &property in focus.iter().filter(|property| !matches!(property, Property::Matched(_))) {
+            let datum = self.trace.fact(node, property, usize::MAX);
+            parts.push(
+                datum.map_or_else(
+                    || format!("no {}", self.property(property)),
+                    |datum| fact((property, datum)),
+                ),
+            );
+        }
+        // The records of a lock service are not the user's data.
+        let is_shown = |&(property, _): &(Property, &Datum)| match property {
+            Property::Matched(_) => true,
+            Property::Grant(_) => false,
+            _ => !focus.contains(&property),
         };
         let facts = || self.trace.facts(node).filter(is_shown);
-        let mut values: Vec<(Key, Option<Datum>)> = match contents {
-            Some(contents) => {
-                contents.iter().map(|(key, value)| (*key, Some(Datum::Value(value.clone())))).collect()
-            }
-            None => facts()
-                .filter_map(|(property, datum)| match property {
-                    Property::Value(key) => Some((key, Some(datum.clone()))),
-                    _ => None,
-                })
-                .collect(),
-        };
-        let missing = keys.iter().filter(|&&key| values.iter().all(|(other, _)| *other != key));
-        values.extend(missing.map(|&key| (key, None)).collect::<Vec<_>>());
-        anachron_sorted::by_key(&mut values, |(key, _)| (!keys.contains(key), *key));
-        parts.extend(values.iter().take(MAX_LISTED).map(|(key, datum)| match datum {
-            Some(datum) => format!("{} = {}", self.property(Property::Value(*key)), self.datum(datum)),
-            None => format!("no {}", self.property(Property::Value(*key))),
-        }));
+        let values: Vec<_> = facts().filter(|(property, _)| matches!(property, Property::Value(_))).collect();
+        parts.extend(values.iter().copied().take(MAX_LISTED).map(fact));
         if values.len() > MAX_LISTED {
             parts.push(count((values.len() - MAX_LISTED) as u64, "more key"));
         }
@@ -117,8 +102,7 @@ impl Phrases<'_> {
         let others =
             facts().filter(|&(property, _)| !is_indexed(property) && !matches!(property, Property::Value(_)));
         parts.extend(others.take(3 * MAX_LISTED).map(fact));
-        let last: Vec<_> =
-            facts().rev().filter(|&(property, _)| is_indexed(property)).take(MAX_LISTED - 1).collect();
+        let last: Vec<_> = facts().rev().filter(|&(property, _)| is_indexed(property)).take(2).collect();
         parts.extend(last.into_iter().rev().map(fact));
         parts.join("; ")
     }

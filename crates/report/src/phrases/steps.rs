@@ -28,8 +28,17 @@ impl Phrases<'_> {
         if effects.is_empty() {
             effects = self.outputs(step, outputs());
         }
+        self.input_and_effects(step, input, &effects)
+    }
+
+    /// Like [`step`](Self::step), without the messages and notes.
+    pub(crate) fn step_without_outputs(&self, step: &Step<'_>) -> String {
+        self.input_and_effects(step, step.input, &self.state_effects(step))
+    }
+
+    fn input_and_effects(&self, step: &Step<'_>, input: Option<&EventKind>, effects: &[String]) -> String {
         let (actor, effects) =
-            (step.actor.map(|actor| self.endpoint(actor)).unwrap_or_default(), list(&effects));
+            (step.actor.map(|actor| self.endpoint(actor)).unwrap_or_default(), list(effects));
         // A client's request says what it has called, and its result says which node responded.
         let is_implied = |input: &&EventKind| match input {
             EventKind::Call { .. } => !effects.is_empty(),

@@ -17,6 +17,14 @@ impl<'a> TraceIndex<'a> {
         self.messages.get(step.delivered()?)
     }
 
+    /// Returns the message that a step handled, or whose loss it is.
+    pub(crate) fn arriving_in(&self, step: &Step<'_>) -> Option<&Message<'a>> {
+        let (EventKind::Delivered { message } | EventKind::Lost { message, .. }) = step.input? else {
+            return None;
+        };
+        self.messages.get(*message)
+    }
+
     /// Returns the index of the message that caused a node's step, looking back across disk syncs.
     pub(crate) fn cause(&self, node: NodeId, number: u64) -> Option<usize> {
         // A crash can interrupt a step.

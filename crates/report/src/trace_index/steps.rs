@@ -200,6 +200,28 @@ impl<'a> TraceIndex<'a> {
         own[first..first + length].iter().map(|&index| (index, &self.steps[index]))
     }
 
+    /// Returns the index of a node's last matching step before the step at index `before`.
+    pub(crate) fn last_step(
+        &self,
+        node: NodeId,
+        before: usize,
+        is_match: impl Fn(&Step<'a>) -> bool,
+    ) -> Option<usize> {
+        self.steps_of(node, ..before).rfind(|(_, step)| is_match(step)).map(|(index, _)| index)
+    }
+
+    /// Returns the index of the first step in which any node committed a log index.
+    pub(crate) fn first_commit(&self, index: u64) -> Option<usize> {
+        self.steps.iter().position(|step| step.after.commit_index >= index)
+    }
+
+    /// Returns the index of the first step after which a node had applied this number of updates.
+    pub(crate) fn applying(&self, node: NodeId, updates: u64) -> Option<usize> {
+        let is_match =
+            |event: &EventKind| matches!(event, EventKind::Applied { changes, .. } if *changes == updates);
+        self.steps_of(node, ..).find(|(_, step)| step.has(is_match)).map(|(index, _)| index)
+    }
+
     /// Returns a node's status after the step at index `last`.
     pub(crate) fn status_after(&self, node: NodeId, last: usize) -> Status {
         self.steps_of(node, ..=last).next_back().map(|(_, step)| step.after).unwrap_or_default()

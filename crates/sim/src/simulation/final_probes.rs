@@ -47,6 +47,7 @@ impl<'w> Simulation<'w> {
         let settled_at = self.now + settings.settle;
         self.run_until(replicas, settled_at, None);
         self.now = settled_at;
+        self.observer.on_convergence_check(settled_at);
         let outsiders = self.non_members(replicas);
         let contents: Vec<Vec<_>> = (0..self.env.nodes)
             .map(|node| {

@@ -116,7 +116,7 @@ pub(crate) struct Simulation<'w> {
     reports_sizes: bool,
     streams: Streams,
     pub(crate) now: VirtualTime,
-    step: u64,
+    pub(crate) step: u64,
     /// The node whose replica was called last, to which a panic is attributed.
     active_node: NodeId,
     /// The number of operations in the main run, or `None` until it ends. The history is truncated to this
@@ -159,6 +159,8 @@ pub(crate) struct Simulation<'w> {
     trace_state: TraceState,
     /// The facts that the current step has stated.
     pub(crate) step_facts: Vec<anachron_node::StepFact>,
+    /// The calls of the current step, if the observer wants them.
+    pub(crate) calls: Option<anachron_node::CallLog>,
 }
 
 /// Returns the fault schedule with its random times resolved.
@@ -235,6 +237,7 @@ impl<'w> Simulation<'w> {
         let trace_level =
             if trace_start == VirtualTime::ZERO { observer.attention() } else { TraceLevel::Nothing };
         let trace_state = TraceState::new(env, trace_level, observer.reads());
+        let calls = observer.wants_calls().then(Default::default);
         let mut simulation = Self {
             env,
             settings,
@@ -280,6 +283,7 @@ impl<'w> Simulation<'w> {
             activity: ActivityLog::new(env),
             trace_state,
             step_facts: Vec::new(),
+            calls,
         };
         let mut keys = KeyTable::new(&env.keys);
         for (index, plan) in env.clients.iter().enumerate() {

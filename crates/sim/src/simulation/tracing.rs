@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use anachron_node::CallLog;
 use anachron_node::{
     Answer, Applied, AuditedLog, Names, Naming, Property, Request, RequestId, State, Summary,
 };
@@ -280,6 +281,16 @@ impl Simulation<'_> {
         if self.trace_level >= TraceLevel::Nodes {
             let text = self.trace_state.names.readable(text);
             self.observe_at(TraceLevel::Nodes, || EventKind::Note { node, text });
+        }
+    }
+
+    /// Reports the calls that a node has made in this step.
+    #[cold]
+    pub(crate) fn trace_calls(&mut self, node: NodeId) {
+        let calls = self.calls.as_ref().map(CallLog::take).unwrap_or_default();
+        for mut call in calls.into_iter().filter(|_| self.trace_level == TraceLevel::Everything) {
+            call.subject = self.trace_state.names.readable(&call.subject);
+            self.observer.on_call(node, call);
         }
     }
 

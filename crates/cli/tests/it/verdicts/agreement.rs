@@ -6,6 +6,7 @@ use anachron::Scenario;
 use anachron::scenarios::{Flags, Source};
 use anachron::strategy::built_in_strategies;
 use anachron_experiment::strategy::modes_in;
+use anachron_scenario::ExpectedVerdict;
 use serde_json::{Value as Json, json};
 
 use super::record;
@@ -209,8 +210,12 @@ impl<'a> Commands<'a> {
         let result = record(&output, "expectation");
         let variant = &self.case.scenario.variants[0];
         let missed = result["missed"].as_array().unwrap();
-        if self.code == 1 {
-            assert!(missed.iter().any(|mismatch| mismatch["field"] == "verdict"), "{label}: {result}");
+        let misses_verdict = missed.iter().any(|mismatch| mismatch["field"] == "verdict");
+        let expects_anomaly = variant.expect.verdict == ExpectedVerdict::NotLinearizable;
+        if expects_anomaly {
+            assert_eq!(misses_verdict, self.run["verdict"] != "not-linearizable", "{label}: {missed:?}");
+        } else if self.code == 1 {
+            assert!(misses_verdict, "{label}: {missed:?}");
         }
         let is_invariant = |failure: &&Json| failure["invariant"].is_string();
         let troubles = self.run["troubles"].as_array().unwrap();
@@ -223,7 +228,7 @@ impl<'a> Commands<'a> {
         let permits_invariants = !variant.strategy.weakenings.is_empty() && self.case.campaign.is_none();
         let only_invariants = troubles.iter().all(|failure| is_invariant(&failure));
         let passes = self.code == 0 || self.code == 6 && permits_invariants && only_invariants;
-        assert_eq!(output.code == 0, passes, "{label}: {result}");
+        assert!(expects_anomaly || (output.code == 0) == passes, "{label}: {missed:?}");
     }
 
     fn compare_shrink(&self) {

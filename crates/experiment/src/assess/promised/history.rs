@@ -6,7 +6,7 @@ use anachron_checker::VerdictKind;
 use anachron_history::{History, Record};
 use anachron_sim::{Environment, Fault, FaultView, Run};
 use anachron_sorted::SortedMap;
-use anachron_vocabulary::{Key, NodeId, Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, Value};
 
 use super::{Promised, home};
 use crate::Experiment;
@@ -62,14 +62,19 @@ impl Promised {
         let is_kept = |&(index, record): &(usize, &Record)| {
             !record.operation.is_read() || index >= workload && has_settled
         };
-        let records = history.records.iter().enumerate().filter(is_kept).map(|(_, record)| record.clone());
+        let kept: Vec<_> = history.records.iter().enumerate().filter(is_kept).collect();
+        let records = kept.iter().map(|&(_, record)| record.clone());
         let updates = History { records: records.collect(), ..history.clone() };
-        match check_history(&updates, &experiment.options, limits, interrupted).ok()?.kind() {
+        let verdict = check_history(&updates, &experiment.options, limits, interrupted).ok()?;
+        match verdict.kind() {
             VerdictKind::Linearizable => None,
             VerdictKind::Undecided => Some(Finding::undecided(UPDATE_ORDER)),
             VerdictKind::NotLinearizable => {
                 let text = "the updates and the final reads are not linearizable, although only other reads may be stale";
-                Some(Finding::new(Kind::Consistency, UPDATE_ORDER, text))
+                let violation = verdict.first_violation(&updates);
+                let shown = violation.iter().flat_map(|(_, counterexample)| &counterexample.operations);
+                let shown = shown.map(|operation| OperationId::from_index(kept[operation.id.index()].0));
+                Some(Finding::new(Kind::Consistency, UPDATE_ORDER, text).shown_by(history, shown))
             }
         }
     }
@@ -134,7 +139,7 @@ impl Register<'_> {
                 rule,
                 format!("{rule} violated: {client} read {key}={result}, {problem}"),
             );
-            Some(finding.shown_by(self.history, [anachron_vocabulary::OperationId::from_index(index)]))
+            Some(finding.shown_by(self.history, [OperationId::from_index(index)]))
         })
     }
 

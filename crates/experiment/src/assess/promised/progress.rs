@@ -127,8 +127,9 @@ impl Progress<'_> {
                 && elected + TENURE <= since
                 && deposed < self.end()
                 && !self.is_disturbed(NodeId::from_index(index), since);
-            must_stay.then(|| {
-                finding(
+            must_stay.then(|| Finding {
+                nodes: vec![NodeId::from_index(index)],
+                ..finding(
                     "stable-leader",
                     deposed,
                     format!(
@@ -172,14 +173,15 @@ impl Progress<'_> {
             node.applied.iter().any(|&(_, count)| count > 0)
                 && !times.chain([start]).any(|time| is_current(node, time))
         })?;
-        Some(finding(
+        let lag = finding(
             "catch-up",
             end,
             format!(
                 "{} never catches up: from {start} to {end}, it is always more than {MAX_LAG} behind",
                 self.names[index]
             ),
-        ))
+        );
+        Some(Finding { nodes: vec![NodeId::from_index(index)], ..lag })
     }
 
     fn unfinished_change(&self) -> Option<Finding> {

@@ -1,0 +1,77 @@
+//! Gathers the evidence for the failure of a run.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use anachron_checker::{Budget, Guarantee};
+use anachron_experiment::Experiment;
+use anachron_experiment::assess::{Assessment, Finding, Kind};
+use anachron_experiment::strategy::{self, Mode};
+use anachron_experiment::watch::Investigator;
+use anachron_history::History;
+use anachron_report::Failure;
+use anachron_trace::Investigation;
+use anachron_vocabulary::{OperationId, VirtualTime};
+
+use crate::ScenarioRun;
+
+impl ScenarioRun<'_> {
+    /// Repeats the run to find what conflicts in its failure, and the replicas' calls in the `traced` interval.
+    #[doc(hidden)]
+    pub fn investigate(
+        &self,
+        experiment: &Experiment,
+        traced: Option<(VirtualTime, VirtualTime)>,
+        interrupted: &AtomicBool,
+    ) -> Arc<Investigation> {
+        let mut investigator =
+            Investigator::new(self.leading_violation().map(|violation| violation.invariant), traced);
+        experiment.strategy.run_until(
+            &experiment.environment(self.trial.seed),
+            &mut investigator,
+            interrupted,
+        );
+        Arc::new(investigator.finish())
+    }
+
+    /// Returns a failure of this run, which is traced in full, with its evidence.
+    #[doc(hidden)]
+    pub fn with_evidence(&self, failure: Failure, experiment: &Experiment) -> Failure {
+        let investigation = self.investigate(experiment, None, &AtomicBool::new(false));
+        failure.with_investigation(investigation, self.has_custom_strategy())
+    }
+
+    /// Returns whether the strategy is not built in, so that the reader has its source code at hand.
+    #[doc(hidden)]
+    pub fn has_custom_strategy(&self) -> bool {
+        strategy::find(&self.variant.strategy.name).is_none()
+    }
+
+    /// Returns the violation of the guarantee of a mode that does not promise linearizability, with its own counterexample.
+    #[doc(hidden)]
+    pub fn broken_guarantee(&self, mode: &Mode, assessment: &Assessment) -> Option<Failure> {
+        let finding = assessment.find(Kind::Consistency).filter(|_| !mode.is_linearizable())?;
+        let history = &self.trial.run.history;
+        // A promise of the configuration, unlike the level of its mode, is among the run's failures.
+        if self.trial.failures().iter().any(|failure| failure.name() == finding.rule) {
+            let operations = operations_of(finding, history);
+            return (!operations.is_empty())
+                .then(|| Failure::guarantee(finding.rule, operations, &finding.text));
+        }
+        let guarantee = Guarantee::from(mode.checker_level(history.keys.len())?);
+        let result = guarantee
+            .check(history, self.options, Some(self.trial.verdict()), &mut Budget::default())
+            .ok()?;
+        let text = format!("{}:\n{}", finding.text, result.evidence.join("\n"));
+        Some(Failure::guarantee(mode.promise.label(), result.operations, &text))
+    }
+}
+
+/// Returns the operations that show a finding.
+fn operations_of(finding: &Finding, history: &History) -> Vec<OperationId> {
+    let find = |&(client, position): &(usize, usize)| {
+        let mut own = history.iter().filter(|(_, record)| record.client.index() == client);
+        own.nth(position).map(|(id, _)| id)
+    };
+    finding.operations.iter().filter_map(find).collect()
+}

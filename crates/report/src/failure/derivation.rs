@@ -1,0 +1,282 @@
+//! Derives the events that explain a failure from its evidence, and puts them into words.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anachron_node::Property;
+use anachron_trace::{Clue, Endpoint, EventKind, Investigation};
+use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
+
+use super::difference::LogAt;
+use super::slice::Slice;
+use super::sources::{Citation, citations};
+use super::{Failure, Kind, obstacles};
+use crate::phrases::Phrases;
+use crate::trace_index::{Delivery, FaultSpan, Step, TraceIndex};
+use crate::walkthrough::DrawnMessage;
+
+/// The maximum number of events in an explanation.
+const MAX_EVENTS: usize = 15;
+/// The number of those that are kept for faults.
+const MAX_FAULTS: usize = 3;
+
+/// One event of an explanation.
+#[derive(Clone, Debug)]
+pub(super) struct Line {
+    pub(super) at: VirtualTime,
+    /// The simulation step, unless the line describes a fault or a lasting state.
+    pub(super) step: Option<u64>,
+    pub(super) text: String,
+    /// The text without the messages and notes, which `calls` has too.
+    pub(super) text_before_calls: String,
+    pub(super) calls: Vec<Citation>,
+    pub(super) node: Option<NodeId>,
+    pub(super) message: Option<DrawnMessage>,
+}
+
+impl Line {
+    fn of_circumstance(at: VirtualTime, text: String) -> Self {
+        let text_before_calls = text.clone();
+        Self { at, step: None, text, text_before_calls, calls: Vec::new(), node: None, message: None }
+    }
+}
+
+/// An explanation in progress. Steps are identified by their indices in the trace.
+pub(super) struct Derivation<'a> {
+    pub(super) trace: &'a TraceIndex<'a>,
+    pub(super) phrases: &'a Phrases<'a>,
+    pub(super) investigation: &'a Investigation,
+    /// The instant at which the failure is evident. The trace ends there.
+    pub(super) end: VirtualTime,
+    pub(super) slice: Slice<'a>,
+    pub(super) chosen: BTreeSet<usize>,
+    /// What to add in brackets to the description of a step.
+    pub(super) remarks: BTreeMap<usize, String>,
+    /// Sentences that state the evidence.
+    pub(super) summary: Vec<String>,
+    /// The nodes that the failure concerns, most important first. If it is empty, those of the chosen steps are used.
+    pub(super) nodes: Vec<NodeId>,
+    /// The properties that the evidence is about.
+    pub(super) focus: Vec<Property>,
+}
+
+/// A finished explanation.
+pub(super) struct Derived {
+    pub(super) lines: Vec<Line>,
+    pub(super) summary: Vec<String>,
+    pub(super) nodes: Vec<NodeId>,
+    pub(super) focus: Vec<Property>,
+}
+
+/// Explains a failure that is evident at `end`. `request` is the one that shows a liveness failure.
+pub(super) fn derive<'a>(
+    phrases: &'a Phrases<'a>,
+    failure: &'a Failure,
+    request: Option<OperationId>,
+    end: VirtualTime,
+) -> Derived {
+    let (trace, investigation) = (phrases.trace, &*failure.investigation);
+    let mut derivation = Derivation {
+        trace,
+        phrases,
+        investigation,
+        end,
+        slice: Slice::new(trace, investigation),
+        chosen: BTreeSet::new(),
+        remarks: BTreeMap::new(),
+        summary: Vec::new(),
+        nodes: Vec::new(),
+        focus: Vec::new(),
+    };
+    let mut obstacles = Vec::new();
+    match &failure.kind {
+        Kind::Invariant(at) => derivation.explain_violation(*at),
+        Kind::Guarantee(operations) => derivation.explain_results(operations),
+        Kind::Liveness { nodes, .. } => {
+            let call = trace
+                .events
+                .iter()
+                .find(|event| matches!(event.what, EventKind::Call { id, .. } if Some(id) == request));
+            obstacles = call.map(|call| obstacles::find(phrases, call.time)).unwrap_or_default();
+            derivation.explain_stall(nodes.clone(), request);
+        }
+        Kind::Divergence => derivation.explain_divergence(&failure.contents),
+        Kind::LostWrite(values) => {
+            derivation.explain_lost_values(values);
+            derivation.explain_divergence(&failure.contents);
+        }
+    }
+    derivation.finish(obstacles)
+}
+
+impl<'a> Derivation<'a> {
+    /// Starts from the clues of an invariant violation or, without any, from the steps that changed something at its instant.
+    fn explain_violation(&mut self, at: VirtualTime) {
+        let (trace, steps) = (self.trace, &self.trace.steps);
+        let mut clues = self.investigation.clues.clone();
+        if clues.is_empty() {
+            let now =
+                || steps.iter().rev().take_while(|step| step.at == at).filter(|step| step.node().is_some());
+            let is_broken = |step: &&Step<'_>| step.has(|event| matches!(event, EventKind::Broken { .. }));
+            let step = now().filter(is_broken).last().or_else(|| now().find(|step| step.has_effect()));
+            let step = step.or_else(|| now().next());
+            clues.extend(step.and_then(|step| Some(Clue::Step(step.node()?, step.number))));
+            clues.extend(step.into_iter().flat_map(|step| self.rivals(step)));
+        }
+        let mut applied = Vec::new();
+        for &clue in &clues {
+            self.slice.add_clue(clue);
+            match clue {
+                Clue::State(_, property) => self.focus.push(property),
+                Clue::Applied(node, updates) => {
+                    applied.extend(trace.applying(node, updates).map(|step| LogAt { node, step }));
+                }
+                _ => {}
+            }
+        }
+        if let [first, second] = applied[..] {
+            // A node that has restarted can contradict itself.
+            let last = trace.last_step(second.node, steps.len(), |step| step.at == at && step.has_effect());
+            self.explain_conflict([first, LogAt { step: last.unwrap_or(second.step), ..second }]);
+        }
+        // A replica that detects a violation itself names no evidence, so follow what its step has replaced.
+        if let [Clue::Step(node, number)] = clues[..]
+            && let Some(index) = trace.last_step(node, steps.len(), |step| step.number == number)
+        {
+            for &(property, ..) in steps[index].changes.iter().filter(|change| change.1.is_some()).take(2) {
+                self.slice.add_writer(node, property, index + 1, 0);
+            }
+        }
+    }
+
+    /// Returns the other nodes' steps that have the same outcome as a step: leading in its term, or applying as many updates.
+    fn rivals(&self, step: &Step<'_>) -> Vec<Clue> {
+        let mut clues = Vec::new();
+        for event in step.events {
+            match event.what {
+                EventKind::Role { term, leads: true, .. } if step.changes_role() => {
+                    clues.extend(self.trace.nodes().map(|node| Clue::Leadership(node, term)));
+                }
+                EventKind::Applied { node, changes, digest } => {
+                    let rival = self.trace.events.iter().find_map(|other| match other.what {
+                        EventKind::Applied { node, changes: theirs, digest: their_digest } => {
+                            (theirs == changes && their_digest != digest).then_some(node)
+                        }
+                        _ => None,
+                    });
+                    let sides = rival.into_iter().flat_map(|rival| [rival, node]);
+                    clues.extend(sides.map(|node| Clue::Applied(node, changes)));
+                }
+                _ => {}
+            }
+        }
+        clues
+    }
+
+    /// Starts from the steps that sent the results of a counterexample's operations, and from the values that they were based on.
+    fn explain_results(&mut self, operations: &[OperationId]) {
+        let (trace, history) = (self.trace, self.phrases.history);
+        for &id in operations {
+            let record = history.record(id);
+            let mut replies = trace.messages.replies(record.client, id);
+            let Some((node, reply)) =
+                replies.find(|(_, reply)| reply.is_result() && reply.arrived().is_some())
+            else {
+                continue;
+            };
+            let Some(step) = self.slice.sender_of(reply) else { continue };
+            self.slice.add_step([step], 0);
+            self.slice.add_state(node, Property::Value(record.key), step + 1);
+            self.focus.push(Property::Value(record.key));
+        }
+    }
+
+    fn finish(mut self, obstacles: Vec<(VirtualTime, String)>) -> Derived {
+        let slice = std::mem::replace(&mut self.slice, Slice::new(self.trace, self.investigation));
+        let numbered_faults = self.trace.faults.iter().filter(|fault| fault.number.is_some()).count();
+        let reserved = obstacles.len() + numbered_faults.min(MAX_FAULTS - 1);
+        slice.fill(&mut self.chosen, MAX_EVENTS - reserved);
+
+        let mut lines: Vec<Line> = self.chosen.iter().map(|&index| self.describe(index)).collect();
+        lines.extend(obstacles.into_iter().map(|(at, text)| Line::of_circumstance(at, text)));
+        let faults =
+            self.relevant_faults().into_iter().take(MAX_EVENTS.saturating_sub(lines.len()).min(MAX_FAULTS));
+        lines.extend(faults.map(|fault| Line::of_circumstance(fault.at, self.phrases.fault_line(fault))));
+        anachron_sorted::by_key(&mut lines, |line| (line.at, line.step));
+        if self.nodes.is_empty() {
+            let involved: BTreeSet<NodeId> = lines.iter().filter_map(|line| line.node).collect();
+            self.nodes =
+                if involved.is_empty() { self.trace.nodes().collect() } else { Vec::from_iter(involved) };
+        }
+        Derived { lines, summary: self.summary, nodes: self.nodes, focus: self.focus }
+    }
+
+    fn describe(&self, index: usize) -> Line {
+        let (step, phrases) = (&self.trace.steps[index], self.phrases);
+        let calls = step.node().into_iter().flat_map(|node| self.investigation.calls_in(node, step.number));
+        let calls = if step.after.down { Vec::new() } else { citations(calls, phrases) };
+        let mut remarks = Vec::new();
+        let previous = step.node().and_then(|node| self.trace.last_step(node, index, |_| true));
+        if step.after.down && previous.is_some_and(|previous| self.was_interrupted(previous, step)) {
+            remarks.push("during its last step, whose later calls have no effect".to_owned());
+        }
+        let is_ignored = step.node().is_some() && step.delivered().is_some() && step.is_idle();
+        if is_ignored && calls.is_empty() && !self.investigation.calls.is_empty() {
+            remarks.push("no reaction".to_owned());
+        }
+        remarks.extend(self.remarks.get(&index).cloned());
+        let remarks = if remarks.is_empty() { String::new() } else { format!(" [{}]", remarks.join("; ")) };
+
+        let text = match step.input {
+            Some(call @ EventKind::Call { .. }) => phrases.event(step, call),
+            input => phrases.step(step, input),
+        };
+        // What a sync releases was sent in earlier steps.
+        let has_all_outputs = !calls.is_empty() && !matches!(step.input, Some(EventKind::Synced { .. }));
+        let text_before_calls =
+            if has_all_outputs { phrases.step_without_outputs(step) } else { text.clone() };
+        let message = self.trace.arriving_in(step);
+        Line {
+            at: step.at,
+            step: Some(step.number),
+            text: text + &remarks,
+            text_before_calls: text_before_calls + &remarks,
+            calls,
+            node: step.node(),
+            message: message.map(|message| DrawnMessage {
+                message: message.id,
+                text: phrases.shorten(&message.summary.kind),
+            }),
+        }
+    }
+
+    fn was_interrupted(&self, previous: usize, crash: &Step<'_>) -> bool {
+        let previous = &self.trace.steps[previous];
+        previous.number == crash.number && previous.has(|event| matches!(event, EventKind::Appended { .. }))
+    }
+
+    /// Returns the faults that acted between the first chosen step and the last. Those that cut a chosen message come first.
+    fn relevant_faults(&self) -> Vec<&'a FaultSpan<'a>> {
+        let steps = || self.chosen.iter().map(|&index| &self.trace.steps[index]);
+        let (Some(first), Some(last)) = (steps().next(), steps().next_back()) else { return Vec::new() };
+        let is_active =
+            |fault: &FaultSpan<'_>, from, to| fault.at <= to && fault.until.is_none_or(|until| until >= from);
+        let is_listed = |fault: &FaultSpan<'_>| {
+            steps().any(|step| {
+                step.at == fault.at && step.node().is_some_and(|node| fault.crashed.contains(&node))
+            })
+        };
+        let cuts_message = |fault: &FaultSpan<'_>| {
+            steps().filter_map(|step| self.trace.arriving_in(step)).any(|message| {
+                matches!((message.delivery, message.from, message.to), (Delivery::Lost { at, .. }, Endpoint::Node(from), Endpoint::Node(to))
+                    if is_active(fault, at, at) && (fault.down_links.contains(&(from, to)) || fault.crashed.contains(&to)))
+            })
+        };
+        let faults = self.trace.faults.iter().rev().filter(|fault| fault.number.is_some());
+        let mut faults: Vec<_> =
+            faults.filter(|fault| is_active(fault, first.at, last.at) && !is_listed(fault)).collect();
+        let covered_steps =
+            |fault: &FaultSpan<'_>| steps().filter(|step| is_active(fault, step.at, step.at)).count();
+        anachron_sorted::by_key(&mut faults, |fault| (!cuts_message(fault), covered_steps(fault) == 0));
+        faults
+    }
+}
