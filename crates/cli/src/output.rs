@@ -127,8 +127,22 @@ fn locale_is_unicode() -> bool {
 /// Whether notes are limited to ASCII. This is global because threads without an [`Output`] also print notes.
 static ASCII_NOTES: AtomicBool = AtomicBool::new(false);
 
+/// Whether [`note`] discards its messages.
+static IS_MUTED: AtomicBool = AtomicBool::new(false);
+
+/// Calls `work`, and discards its notes.
+pub(crate) fn without_notes<T>(work: impl FnOnce() -> T) -> T {
+    let was_muted = IS_MUTED.swap(true, Ordering::Relaxed);
+    let result = work();
+    IS_MUTED.store(was_muted, Ordering::Relaxed);
+    result
+}
+
 /// Prints a message to stderr, and keeps it for the command's report.
 pub(crate) fn note(message: &str) {
+    if IS_MUTED.load(Ordering::Relaxed) {
+        return;
+    }
     crate::caveats::record(message);
     status(message);
 }

@@ -25,7 +25,8 @@ impl Program {
         named(arguments).find(|argument| argument.name == name && argument.value.is_some())?;
 
         let value = Change::new(path, typed).value;
-        let is_kept = value.is_string() || value.to_string() == typed && !has_whole_float(&value);
+        let printed = value.to_string();
+        let is_kept = value.is_string() || printed == typed && !has_whole_float(&value);
         (!is_kept).then(|| Json::from(typed).to_string())
     }
 }

@@ -35,13 +35,13 @@ impl Source {
                 fields.iter().any(|fields| self.erases(&[path], fields, None))
             };
             let overriding: Vec<&Change> = changes.iter().filter(|change| erases(change)).collect();
-            let Some(last) = overriding.last() else { continue };
+            let Some(winner) = overriding.last() else { continue };
             if overriding.iter().all(|change| change.value == own.value) {
                 continue;
             }
 
             let typed = quote(value.as_ref(), Style::default());
-            let text = format!("`--{flag} {typed}` is overridden by the setting of `{}`", last.path);
+            let text = format!("`--{flag} {typed}` is overridden by the setting of `{}`", winner.path);
             warnings.push(if self.is_from_flags() && SCALING_FLAGS.contains(&flag) {
                 format!("note: {text}, and only adjusts the timeouts and the workload")
             } else {

@@ -129,6 +129,8 @@ fn no_command_is_suggested_that_fails_too() {
     dir.anachron("sweep raft --metric latency --out all.jsonl --plot a.svg --report a.html")
         .run()
         .assert_stderr_has("hint: try `anachron sweep --strategy raft --metric latency --out all.jsonl");
+    let output = dir.anachron("sweep lamport-1-5-1 --seeds 7 --metric nonsense").run();
+    assert_eq!(output.stderr.matches("warning").count(), 1, "a trial prints nothing: {}", output.stderr);
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 2, "a trial writes nothing");
 }
 

@@ -13,15 +13,18 @@ use crate::args::{Command, FlagArgs, NewArgs, RunArgs, ShrinkArgs, SweepArgs};
 /// Returns whether the words after the program name are a command that would start. One with a node program does not count,
 /// because it cannot be tried without starting that.
 pub(super) fn succeeds(words: &[String]) -> bool {
+    crate::output::without_notes(|| try_command(words).is_some())
+}
+
+fn try_command(words: &[String]) -> Option<()> {
     let line = [crate::program_name()].into_iter().chain(words.iter().map(String::as_str));
-    let result = match crate::args::parse(line.map(Into::into)).ok().and_then(|cli| cli.command) {
-        Some(Command::Run(args)) if is_built_in(&args.program) => try_run(&args),
-        Some(Command::Shrink(args)) if is_built_in(&args.program) => try_shrink(&args),
-        Some(Command::Sweep(args)) if is_built_in(&args.program) => try_sweep(&args),
-        Some(Command::New(args)) => try_new(&args),
+    match crate::args::parse(line.map(Into::into)).ok()?.command? {
+        Command::Run(args) if is_built_in(&args.program) => try_run(&args),
+        Command::Shrink(args) if is_built_in(&args.program) => try_shrink(&args),
+        Command::Sweep(args) if is_built_in(&args.program) => try_sweep(&args),
+        Command::New(args) => try_new(&args),
         _ => None,
-    };
-    result.is_some()
+    }
 }
 
 fn is_built_in(program: &crate::args::ProgramArgs) -> bool {
