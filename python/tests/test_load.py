@@ -121,20 +121,20 @@ def test_plots_of_time_of_two_metrics_and_of_categories():
     scenario = server(100, "400ms")
     options = {"seeds": 2, "vary": {"clients.c.workload.rate": [50, 100, 200]}}
     healthy = an.sweep(scenario, metric="every-100ms:throughput", **options).plot().svg
-    assert "time (s)" in healthy
+    assert "Time (s)" in healthy
     assert "<g opacity" not in healthy
     scenario["faults"].append({"at": "100ms", "until": "300ms", "pause": "n1"})
     assert an.sweep(scenario, metric="every-100ms:throughput", **options).plot().svg.count("<g opacity") == 1
     versus = (
         an.sweep(scenario, metric=["throughput", "completed"], **options).plot(["--versus", "throughput"]).svg
     )
-    # The legend has one line and one marker.
-    assert (versus.count('class="line s0"'), versus.count('class="mark s0"')) == (2, 4)
-    assert 'text-anchor="middle">throughput<' in versus
+    # A single variant without a name needs no legend.
+    assert (versus.count('class="line s0"'), versus.count('class="mark s0"')) == (1, 3)
+    assert 'text-anchor="middle">Throughput (ops/s)<' in versus
     categories = (
         an.sweep(scenario, seeds=2, metric="throughput", vary={"clients.c.node": ["n1", "sticky"]}).plot().svg
     )
-    assert (categories.count('class="line s0"'), categories.count('class="mark s0"')) == (1, 3)
+    assert (categories.count('class="line s0"'), categories.count('class="mark s0"')) == (0, 2)
 
 
 def shifted(shift):

@@ -79,7 +79,7 @@ def test_python_adds_seeds_with_and_without_an_executor():
         grown = an.sweep("stale.json", seeds=seeds, metric="all", executor=runner, directory="grown")
     whole = an.sweep("stale.json", seeds=4, metric="all")
     assert (executor.tasks, grown.file.read_bytes()) == (3, whole.file.read_bytes())
-    assert "latency" not in grown.plot(metric="throughput").svg
+    assert "latency" not in grown.plot(metric="throughput").svg.lower()
 
 
 def test_old_definitions_are_marked_and_never_mixed(root):

@@ -3,7 +3,7 @@
 //! | Number of varied fields | Chart |
 //! |-|-|
 //! | none | a dot per variant, or the distribution of a metric that has many values per run |
-//! | one | a curve per variant |
+//! | one | a curve per variant, or a distribution per row if the field is not numeric |
 //! | two | a heatmap per variant |
 //! | more | a dot per row |
 //!
@@ -11,6 +11,7 @@
 
 mod data;
 mod image;
+mod names;
 mod series;
 
 use std::io::Write as _;
@@ -19,12 +20,12 @@ use std::path::Path;
 use anachron_experiment::metrics::{distribution_name, split_window};
 use anachron_experiment::strategy;
 use anachron_report::number::{count, significant_digits, wilson};
-use anachron_report::plot::{Axes, Axis, Chart, Curve, Dot, Panel, Plot, Steps, svg_with_positions};
+use anachron_report::plot::{Axes, Axis, Chart, Curve, Dot, Panel, Plot, Size, Steps, svg_with_size};
 use anachron_report::{Style, text};
 use serde_json::Value as Json;
 
 use super::header::{Case, Header, last_segment};
-use super::metrics::{Estimate, Statistic, Unit, describe_max_wait, display_unit};
+use super::metrics::{Estimate, Statistic, Unit, display_unit};
 use super::records::{parameter_number, unquoted};
 use super::{Error, Results, Row};
 use crate::output::{OutputFile, Outputs};
@@ -43,7 +44,14 @@ pub struct PlotStyle {
     pub axes: Vec<(String, Axis)>,
     /// The statistic on the horizontal axis, against which the others are plotted.
     pub versus: Option<String>,
+    /// Whether a metric with many values per run is drawn as one distribution per row, whatever is varied.
+    pub distributions: bool,
+    /// The printed size. The default suits a screen.
+    pub size: Option<Size>,
 }
+
+/// The name of the variant of a scenario that has only a strategy.
+const UNNAMED_VARIANT: &str = "default";
 
 /// The length of the longest variant title that fits in a legend.
 const MAX_TITLE_LENGTH: usize = 40;
@@ -116,7 +124,12 @@ impl PlotStyle {
                 "it must be one of two or more selected metrics that are not time series, by its full name",
             )
         });
-        axes.chain(labels).chain(versus).map(warning).chain(off_axis).collect()
+        let lacks_distribution =
+            self.distributions && totals.iter().all(|name| distribution_name(name).is_none());
+        let no_distribution = lacks_distribution.then(|| {
+            "warning: no distribution is drawn, because no selected metric has many values per run".to_owned()
+        });
+        axes.chain(labels).chain(versus).map(warning).chain(off_axis).chain(no_distribution).collect()
     }
 
     /// Labels the variants with their titles, if those are short and distinct. Explicit labels take precedence.
@@ -135,30 +148,40 @@ impl PlotStyle {
         style
     }
 
+    fn find_label(&self, name: &str) -> Option<&str> {
+        self.labels.iter().find(|(key, _)| key == name).map(|(_, label)| &**label)
+    }
+
     fn label(&self, name: &str) -> String {
-        let find =
-            |name: &str| self.labels.iter().find(|(key, _)| key == name).map(|(_, label)| label.clone());
-        let group_label = || {
-            let (group, metric) = name.split_once(':')?;
-            find(group).or_else(|| find(metric))?;
-            Some(format!("{}: {}", self.label(group), self.label(metric)))
-        };
-        find(name).or_else(group_label).unwrap_or_else(|| name.to_owned())
+        self.find_label(name).unwrap_or(name).to_owned()
+    }
+
+    fn metric_label(&self, name: &str) -> String {
+        match (self.find_label(name), name.split_once(':')) {
+            (Some(label), _) => label.to_owned(),
+            (None, Some((group, metric))) => format!("{}: {}", self.label(group), self.metric_label(metric)),
+            (None, None) => names::metric(name),
+        }
     }
 
     fn label_with_unit(&self, name: &str, unit: Unit) -> String {
-        match display_unit(unit).1.trim() {
-            "" => self.label(name),
-            suffix => format!("{} ({suffix})", self.label(name)),
+        let metric = name.rsplit(':').next().unwrap_or(name);
+        let is_labelled = self.find_label(name).or(self.find_label(metric)).is_some();
+        let suffix = match display_unit(unit).1.trim() {
+            // A label usually says what it counts.
+            "" if !is_labelled => names::count_unit(metric),
+            suffix => suffix,
+        };
+        if suffix.is_empty() {
+            self.metric_label(name)
+        } else {
+            format!("{} ({suffix})", self.metric_label(name))
         }
     }
 
     fn parameter_label(&self, path: &str) -> String {
-        self.labels
-            .iter()
-            .find(|(key, _)| names_parameter(key, path))
-            .map_or(path, |(_, label)| label)
-            .to_owned()
+        let label = self.labels.iter().find(|(key, _)| names_parameter(key, path));
+        label.map_or_else(|| names::field(path), |(_, label)| label.clone())
     }
 
     /// Returns the first axis whose name `applies` accepts.
@@ -214,7 +237,14 @@ impl PlotFiles {
 }
 
 pub(super) fn svg(results: &Results, style: &PlotStyle) -> String {
-    let rows = results.rows().map(|row| (row, plotted_statistics(row))).collect();
+    let statistics = |row: Row<'_>| {
+        let mut statistics = plotted_statistics(row);
+        for statistic in statistics.iter_mut().filter(|it| row.tally().metrics.is_constant_share(&it.name)) {
+            statistic.estimate = statistic.estimate.without_interval();
+        }
+        statistics
+    };
+    let rows = results.rows().map(|row| (row, statistics(row))).collect();
     Plotter { results, rows, style: &style.with_titles(results) }.svg()
 }
 
@@ -252,6 +282,11 @@ struct Plotter<'a> {
 impl Plotter<'_> {
     fn svg(&self) -> String {
         let mut names = plotted_names(self.results);
+        let selected = &self.results.header.metrics;
+        anachron_sorted::by_key(&mut names, |name| {
+            let is_same_group = |key: &str| key.matches(':').count() == name.matches(':').count();
+            selected.iter().position(|key| is_same_group(key) && names_metric(key, name))
+        });
         let (series, positions): (Vec<_>, Vec<_>) = self.take_series(&mut names).into_iter().unzip();
         let (panels, axes): (Vec<Panel>, Vec<Axes>) = series.into_iter().chain(self.panels(&names)).unzip();
         let has_shades = positions.iter().any(|positions| !positions.shades.is_empty());
@@ -267,10 +302,13 @@ impl Plotter<'_> {
         let seeds = self.results.rows().map(|row| row.summary().seeds).min().unwrap_or(0);
         let subtitle = format!("{} per variant.{remark}{shading}", count(seeds, "seed"));
         let title = self.style.title.as_deref().unwrap_or(self.results.scenario()).to_owned();
-        let threshold = self.results.shared_max_wait().map(describe_max_wait);
+        let threshold = self
+            .results
+            .shared_max_wait()
+            .map(|wait| format!("A wait of {wait} or more counts as unavailable."));
         let notes =
             if title.is_empty() { Vec::new() } else { [subtitle].into_iter().chain(threshold).collect() };
-        svg_with_positions(&Plot { title, notes, panels }, &axes, &positions)
+        svg_with_size(&Plot { title, notes, panels }, &axes, &positions, self.style.size)
     }
 
     fn panels(&self, names: &[String]) -> Vec<(Panel, Axes)> {
@@ -278,7 +316,14 @@ impl Plotter<'_> {
         let x_axis = parameters
             .first()
             .map_or_else(Axis::default, |path| self.style.axis(|key| names_parameter(key, path)));
+        let header = &self.results.header;
+        let has_numeric_axis = match parameters[..] {
+            [] => false,
+            [path] => parameter_number(header, path, &header.cases[0].parameters[path]).is_some(),
+            _ => true,
+        };
         let mut panels = Vec::new();
+        let mut drawn_distributions = Vec::new();
         for name in names {
             let Some(unit) = self.find(name, |_| true).map(|statistic| statistic.unit) else { continue };
             let title = self.style.label_with_unit(name, unit);
@@ -296,16 +341,27 @@ impl Plotter<'_> {
                     .chain(&[".mean", ".max"])
                     .all(|suffix| names.contains(&format!("{metric}{suffix}")))
             });
-            match (&parameters[..], fully_selected_metric) {
-                ([], Some(metric)) if *name == format!("{metric}.mean") => {
+            let distribution = if self.style.distributions {
+                distribution_name(name)
+            } else {
+                fully_selected_metric.filter(|_| !has_numeric_axis)
+            };
+            if let Some(metric) = distribution {
+                if !drawn_distributions.contains(&metric) {
+                    drawn_distributions.push(metric);
                     add(self.distribution(metric, unit), metric);
                 }
-                ([], Some(_)) => {}
+                continue;
+            }
+            match (&parameters[..], fully_selected_metric) {
                 ([_] | [_, _], Some(_)) if !PERCENTILES.iter().any(|suffix| name.ends_with(suffix)) => {}
                 ([x], _) => add(Panel { title, chart: self.curves(name, x) }, name),
                 ([x, y], _) => {
                     for variant in self.results.variants() {
-                        let title = format!("{}: {title}", self.style.label(variant));
+                        let title = match self.series_name(&Case::new(variant)) {
+                            name if name.is_empty() => title.clone(),
+                            name => format!("{name}: {title}"),
+                        };
                         add(Panel { title, chart: self.heatmap(name, variant, x, y) }, name);
                     }
                 }
@@ -313,6 +369,28 @@ impl Plotter<'_> {
             }
         }
         panels
+    }
+
+    /// Returns the name of a row or a curve. It omits the variant if there is only one, unless that is all that there is to say.
+    fn series_name(&self, case: &Case) -> String {
+        if let Some(label) = self.style.find_label(&case.label()).filter(|_| !case.parameters.is_empty()) {
+            return label.to_owned();
+        }
+        let mut variant = self.style.label(&case.variant);
+        let is_only_variant = self.results.header.cases.iter().all(|other| other.variant == case.variant);
+        if is_only_variant && (variant == UNNAMED_VARIANT || !case.parameters.is_empty()) {
+            variant.clear();
+        }
+
+        let settings = case.parameters.iter().map(|(path, value)| {
+            let label = self.style.labels.iter().find(|(key, _)| names_parameter(key, path));
+            let name = label.map_or_else(|| names::words(case.short_path(path)), |(_, label)| label.clone());
+            format!("{name} {}", unquoted(value))
+        });
+        let extra = case.extra_nodes.map(|extra| format!("+{}", count(extra.into(), "node")));
+        let parts: Vec<String> =
+            [variant].into_iter().chain(extra).chain(settings).filter(|part| !part.is_empty()).collect();
+        text::sanitize(&parts.join(", "), Style::default())
     }
 
     /// Returns a statistic from the first selected row that has it.
@@ -341,7 +419,7 @@ impl Plotter<'_> {
         let dots = self.rows.iter().enumerate().filter_map(|(index, (row, statistics))| {
             let (value, interval) =
                 display_estimate(statistics.iter().find(|statistic| statistic.name == name)?);
-            Some(Dot { look: index, name: self.style.label(&row.label()), value, interval })
+            Some(Dot { look: index, name: self.series_name(row.case()), value, interval })
         });
         Chart::Dots(dots.collect())
     }
@@ -355,10 +433,10 @@ impl Plotter<'_> {
                 .cdf(metric)?
                 .into_iter()
                 .map(|(value, fraction)| (value * factor, fraction));
-            Some(Steps { name: self.style.label(&row.label()), points: points.collect() })
+            Some(Steps { name: self.series_name(row.case()), points: points.collect() })
         });
         Panel {
-            title: format!("{}: cumulative distribution (%)", self.style.label(metric)),
+            title: "Cumulative share (%)".to_owned(),
             chart: Chart::Distribution {
                 over: self.style.label_with_unit(metric, unit),
                 curves: curves.collect(),
@@ -373,7 +451,7 @@ impl Plotter<'_> {
                 self.find(name, |row| row.variant() == variant && row.parameters()[path] == *value)
             };
             Curve {
-                name: self.style.label(variant),
+                name: self.series_name(&Case::new(variant)),
                 points: values.iter().map(|value| statistic_at(value).map(display_estimate)).collect(),
             }
         });

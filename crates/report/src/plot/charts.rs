@@ -1,20 +1,25 @@
-//! Draws each type of chart below its panel's title.
+//! Draws each type of chart, with its panel's title as the name of its values.
 
-use super::drawing::{Drawing, SERIES_STYLES, fit_label};
+use super::drawing::{CHARACTER_WIDTH, Drawing, SERIES_STYLES, characters_in, fit_label};
+use super::legend::Legend;
 use super::scale::Scale;
-use super::{Axes, Axis, Chart, Curve, Dot, GAP, HEIGHT, Measured, Panel, Positions, Steps, WIDTH};
+use super::{Axes, Axis, Chart, Curve, Dot, GAP, Measured, Panel, Positions, Steps, to_f64};
 use crate::number::significant_digits;
+use crate::text::wrap;
 
 /// The offset of a chart from the top of its panel.
-const TOP: f64 = 26.0;
-/// The space for the tick labels of the vertical axis.
-const LEFT: f64 = 46.0;
-/// The space for row labels in a dot chart.
-const LABEL_WIDTH: f64 = 150.0;
+const TOP: f64 = 14.0;
+/// The space for a title above a chart.
+const TITLE_HEIGHT: f64 = 16.0;
+/// The space for the name and the tick labels of the vertical axis.
+const LEFT: f64 = 58.0;
+/// The same space for the horizontal axis.
+const BOTTOM: f64 = 42.0;
+/// The share of a dot chart's width that its row labels may take.
+const LABEL_SHARE: f64 = 0.5;
 /// The space for row labels in a full-width chart.
 const WIDE_LABEL_WIDTH: f64 = 250.0;
 const ROW_HEIGHT: f64 = 24.0;
-const LEGEND_ROW_HEIGHT: f64 = 16.0;
 /// The length of the dotted line that marks an interval with no upper bound.
 const UNBOUNDED_LENGTH: f64 = 20.0;
 /// The distance between the points of one category.
@@ -23,51 +28,92 @@ const DODGE: f64 = 10.0;
 const MAX_MARKERS: usize = 25;
 
 impl Panel {
-    /// Returns the panel's height in pixels.
-    pub(super) fn height(&self) -> f64 {
+    /// Returns the panel's height in pixels, given that of a chart with a vertical axis.
+    pub(super) fn height(&self, chart_height: f64) -> f64 {
+        let rows_height = |rows: usize, height: f64| TOP + height * to_f64(rows) + BOTTOM;
         match &self.chart {
-            Chart::Dots(dots) => TOP + ROW_HEIGHT * to_f64(dots.len()) + 24.0,
-            Chart::Rows { names, .. } => TOP + ROW_HEIGHT * to_f64(names.len()) + 24.0,
-            Chart::Heat { rows, .. } => TOP + (ROW_HEIGHT + 4.0) * to_f64(rows.len()) + 44.0,
-            Chart::Curves { curves, .. } => HEIGHT + LEGEND_ROW_HEIGHT * to_f64(curves.len()),
-            Chart::Distribution { curves, .. } => HEIGHT + LEGEND_ROW_HEIGHT * to_f64(curves.len()),
+            Chart::Dots(dots) => rows_height(dots.len(), ROW_HEIGHT),
+            Chart::Rows { names, .. } => TITLE_HEIGHT + rows_height(names.len(), ROW_HEIGHT),
+            Chart::Heat { rows, .. } => TITLE_HEIGHT + rows_height(rows.len(), ROW_HEIGHT + 4.0) + 8.0,
+            Chart::Curves { .. } | Chart::Distribution { .. } => chart_height,
         }
     }
 
-    pub(super) fn draw(&self, drawing: &mut Drawing, axes: Axes, positions: Option<&Positions>) {
+    pub(super) fn draw(
+        &self,
+        drawing: &mut Drawing,
+        legend: &Legend<'_>,
+        axes: Axes,
+        positions: Option<&Positions>,
+    ) {
+        let has_heading = matches!(self.chart, Chart::Rows { .. } | Chart::Heat { .. });
+        if has_heading {
+            drawing.label([0.0, TITLE_HEIGHT - 2.0], "ink head", "start", &self.title);
+            drawing.begin_group([0.0, TITLE_HEIGHT]);
+        }
         match &self.chart {
-            Chart::Dots(points) => draw_dots(drawing, points, axes.values),
+            Chart::Dots(points) => draw_dots(drawing, &self.title, points, axes.values),
             Chart::Rows { names, columns } => draw_rows(drawing, names, columns),
-            Chart::Curves { over: axis_label, ticks, curves } => {
-                draw_curves(drawing, axis_label, ticks, curves, axes, positions);
+            Chart::Curves { over, ticks, curves } => {
+                draw_curves(drawing, legend, ticks, curves, axes, positions);
+                draw_axis_names(drawing, over, &self.title);
             }
-            Chart::Distribution { over: axis_label, curves } => {
-                draw_distribution(drawing, axis_label, curves, axes.values);
+            Chart::Distribution { over, curves } => {
+                draw_distribution(drawing, legend, curves, axes.values);
+                draw_axis_names(drawing, over, &self.title);
             }
             Chart::Heat { over: axis_labels, columns, rows } => {
                 draw_heatmap(drawing, axis_labels, columns, rows, axes.values);
             }
         }
+        if has_heading {
+            drawing.end("g");
+        }
     }
 }
 
-#[allow(clippy::cast_precision_loss)] // the counts are small
-fn to_f64(number: usize) -> f64 {
-    number as f64
+/// Draws the horizontal axis, and the names of both axes. The vertical one may take two lines.
+fn draw_axis_names(drawing: &mut Drawing, horizontal: &str, vertical: &str) {
+    let (width, bottom) = (drawing.width, drawing.height - BOTTOM);
+    drawing.line("axis", [LEFT, bottom], [width, bottom]);
+    draw_horizontal_name(drawing, horizontal, LEFT, bottom);
+
+    let length = bottom + TOP;
+    let mut lines = wrap(vertical, characters_in(length));
+    if lines.len() > 2 {
+        let rest = lines.split_off(1).join(" ");
+        lines.push(fit_label(&rest, length).into_owned());
+    }
+    for (index, line) in lines.iter().enumerate() {
+        let x = 19.0 + 12.0 * to_f64(index) - 6.0 * to_f64(lines.len());
+        drawing.vertical_label([x, bottom.midpoint(TOP)], line);
+    }
 }
 
-fn draw_dots(drawing: &mut Drawing, dots: &[Dot], axis: Axis) {
+/// Draws the name of a horizontal axis that starts at `left`. A long name may use the whole panel.
+fn draw_horizontal_name(drawing: &mut Drawing, name: &str, left: f64, bottom: f64) {
+    let width = drawing.width;
+    let left = if name.chars().count() > characters_in(width - left) { 0.0 } else { left };
+    drawing.label([width.midpoint(left), bottom + 32.0], "ink", "middle", &fit_label(name, width));
+}
+
+fn draw_dots(drawing: &mut Drawing, name: &str, dots: &[Dot], axis: Axis) {
     let values: Vec<Measured> = dots.iter().map(|dot| Some((dot.value, dot.interval))).collect();
     let styles: Vec<usize> = dots.iter().map(|dot| dot.look).collect();
+    let longest = dots.iter().map(|dot| dot.name.chars().count()).max().unwrap_or(0);
+    let label_width = (CHARACTER_WIDTH * to_f64(longest + 1)).min(LABEL_SHARE * drawing.width);
     for (index, dot) in dots.iter().enumerate() {
         drawing.label(
-            [LABEL_WIDTH - 10.0, row_centre(index) + 4.0],
+            [label_width, row_centre(index) + 4.0],
             "ink",
             "end",
-            &fit_label(&dot.name, LABEL_WIDTH - 10.0),
+            &fit_label(&dot.name, label_width),
         );
     }
-    draw_column(drawing, &values, &styles, (LABEL_WIDTH, WIDTH - 8.0), axis);
+
+    let left = label_width + 10.0;
+    draw_column(drawing, &values, &styles, (left, drawing.width - 8.0), axis);
+    draw_horizontal_name(drawing, name, left, TOP + ROW_HEIGHT * to_f64(dots.len()));
 }
 
 /// Returns the y coordinate of the centre of a row.
@@ -76,7 +122,7 @@ fn row_centre(index: usize) -> f64 {
 }
 
 fn draw_rows(drawing: &mut Drawing, names: &[(String, usize)], columns: &[(String, Vec<Measured>)]) {
-    let (left, right) = (WIDE_LABEL_WIDTH, 3.0 * WIDTH + 2.0 * GAP);
+    let (left, right) = (WIDE_LABEL_WIDTH, 3.0 * drawing.width + 2.0 * GAP);
     let width = (right - left) / to_f64(columns.len().max(1));
     let styles: Vec<usize> = names.iter().map(|(_, style)| *style).collect();
     for (index, (name, _)) in names.iter().enumerate() {
@@ -139,34 +185,20 @@ fn axis_values(values: &[Measured]) -> impl Iterator<Item = f64> {
 fn draw_grid(drawing: &mut Drawing, scale: &Scale) {
     for tick in scale.ticks() {
         let y = scale.position(tick);
-        drawing.line("rule", [LEFT, y], [WIDTH, y]);
+        drawing.line("rule", [LEFT, y], [drawing.width, y]);
         drawing.label([LEFT - 6.0, y + 4.0], "soft small", "end", &significant_digits(tick));
-    }
-}
-
-/// Draws the legend below a chart.
-fn draw_legend<'n>(drawing: &mut Drawing, names: impl Iterator<Item = &'n str>) {
-    for (index, name) in names.enumerate() {
-        let y = HEIGHT + 6.0 + LEGEND_ROW_HEIGHT * to_f64(index);
-        drawing.path(
-            &format!("line s{}", index % SERIES_STYLES),
-            &[[LEFT, y - 4.0], [LEFT + 26.0, y - 4.0]],
-            "",
-        );
-        drawing.marker(index, [LEFT + 13.0, y - 4.0]);
-        drawing.label([LEFT + 34.0, y], "ink", "start", &fit_label(name, WIDTH - LEFT - 34.0));
     }
 }
 
 fn draw_curves(
     drawing: &mut Drawing,
-    axis_label: &str,
+    legend: &Legend<'_>,
     ticks: &[(String, Option<f64>)],
     curves: &[Curve],
     axes: Axes,
     positions: Option<&Positions>,
 ) {
-    let bottom = HEIGHT - 46.0;
+    let bottom = drawing.height - BOTTOM;
     let values: Vec<Measured> = curves.iter().flat_map(|curve| curve.points.iter().copied()).collect();
     let scale =
         Scale::linear(axis_values(&values), (bottom, TOP)).with_settings(axes.values, axis_values(&values));
@@ -179,12 +211,12 @@ fn draw_curves(
         None if is_joined => {
             // A logarithmic axis has no zero. Reserve a decade for it, so that it is not drawn on top of the smallest value.
             let below_each = numbers.iter().map(|number| number / 10.0);
-            Scale::spanning(numbers.iter().copied(), (LEFT + 14.0, WIDTH - 18.0))
+            Scale::spanning(numbers.iter().copied(), (LEFT + 14.0, drawing.width - 18.0))
                 .with_settings(axes.across, below_each)
         }
-        None => Scale::spanning([-0.5, to_f64(ticks.len()) - 0.5].into_iter(), (LEFT, WIDTH)),
+        None => Scale::spanning([-0.5, to_f64(ticks.len()) - 0.5].into_iter(), (LEFT, drawing.width)),
     };
-    let label_width = (WIDTH - LEFT) / to_f64(ticks.len().max(1));
+    let label_width = (drawing.width - LEFT) / to_f64(ticks.len().max(1));
     let mut next_free_x = f64::NEG_INFINITY;
     // The parameter values may be in descending order.
     let mut labels: Vec<(f64, &str)> =
@@ -200,13 +232,6 @@ fn draw_curves(
             next_free_x = x + half_width + 2.0;
         }
     }
-    drawing.line("axis", [LEFT, bottom], [WIDTH, bottom]);
-    drawing.label(
-        [WIDTH.midpoint(LEFT), bottom + 32.0],
-        "soft",
-        "middle",
-        &fit_label(axis_label, WIDTH - LEFT),
-    );
     let at_ticks: Vec<Measured> = numbers.iter().map(|number| Some((*number, None))).collect();
     let dodge = if is_joined { 0.0 } else { DODGE.min(label_width / to_f64(curves.len() + 1)) };
     for (index, curve) in curves.iter().enumerate() {
@@ -218,26 +243,26 @@ fn draw_curves(
             Some(Point { x: x_scale.position(x) + offset, x_interval, value, interval })
         };
         let points: Vec<Option<Point>> = across.iter().zip(&curve.points).map(place).collect();
+        let style = legend.style(&curve.name);
         // A missing value leaves a gap.
         for segment in points.split(Option::is_none) {
             let segment: Vec<&Point> = segment.iter().flatten().collect();
             if is_joined {
-                draw_line(drawing, index, &segment, &scale);
+                draw_line(drawing, style, &segment, &scale);
             }
             if positions.is_none() || points.len() <= MAX_MARKERS || segment.len() == 1 {
                 for point in segment {
-                    draw_point(drawing, index, point, &scale);
+                    draw_point(drawing, style, point, &scale);
                 }
             }
         }
     }
-    draw_legend(drawing, curves.iter().map(|curve| curve.name.as_str()));
 }
 
 /// Draws the ticks and the shaded ranges of a horizontal axis that covers these positions, and returns its scale.
 fn draw_free_axis(drawing: &mut Drawing, positions: &Positions, axis: Axis, bottom: f64) -> Scale {
     let values = || positions.curves.iter().flatten().flatten().map(|(value, _)| *value);
-    let scale = Scale::linear(values(), (LEFT, WIDTH - 8.0)).with_settings(axis, values());
+    let scale = Scale::linear(values(), (LEFT, drawing.width - 8.0)).with_settings(axis, values());
     for shades in
         positions.shades.chunk_by(|a, b| a.0.1.total_cmp(&b.0.0).is_eq() && a.1.total_cmp(&b.1).is_eq())
     {
@@ -298,21 +323,15 @@ fn draw_point(drawing: &mut Drawing, style: usize, point: &Point, scale: &Scale)
     drawing.marker(style, [x, y]);
 }
 
-fn draw_distribution(drawing: &mut Drawing, axis_label: &str, curves: &[Steps], axis: Axis) {
-    let bottom = HEIGHT - 46.0;
+fn draw_distribution(drawing: &mut Drawing, legend: &Legend<'_>, curves: &[Steps], axis: Axis) {
+    let bottom = drawing.height - BOTTOM;
     let scale = Scale::linear([100.0].into_iter(), (bottom, TOP));
     draw_grid(drawing, &scale);
     let values = || curves.iter().flat_map(|curve| curve.points.iter().map(|(value, _)| *value));
-    let x_scale = Scale::spanning(values(), (LEFT, WIDTH - 8.0)).with_settings(axis, values());
+    let x_scale = Scale::spanning(values(), (LEFT, drawing.width - 8.0)).with_settings(axis, values());
     draw_ticks(drawing, &x_scale, bottom);
-    drawing.line("axis", [LEFT, bottom], [WIDTH, bottom]);
-    drawing.label(
-        [WIDTH.midpoint(LEFT), bottom + 32.0],
-        "soft",
-        "middle",
-        &fit_label(axis_label, WIDTH - LEFT),
-    );
-    for (index, curve) in curves.iter().enumerate() {
+    for curve in curves {
+        let style = legend.style(&curve.name);
         let mut vertices = Vec::with_capacity(2 * curve.points.len());
         let mut previous = 0.0;
         for (value, fraction) in &curve.points {
@@ -320,13 +339,12 @@ fn draw_distribution(drawing: &mut Drawing, axis_label: &str, curves: &[Steps], 
             vertices.extend([[x, scale.position(previous * 100.0)], [x, scale.position(fraction * 100.0)]]);
             previous = *fraction;
         }
-        drawing.path(&format!("line s{}", index % SERIES_STYLES), &vertices, "");
+        drawing.path(&format!("line s{}", style % SERIES_STYLES), &vertices, "");
         let median = curve.points.iter().find(|(_, fraction)| *fraction >= 0.5);
         if let Some((value, fraction)) = median {
-            drawing.marker(index, [x_scale.position(*value), scale.position(fraction * 100.0)]);
+            drawing.marker(style, [x_scale.position(*value), scale.position(fraction * 100.0)]);
         }
     }
-    draw_legend(drawing, curves.iter().map(|curve| curve.name.as_str()));
 }
 
 fn draw_heatmap(
@@ -337,11 +355,11 @@ fn draw_heatmap(
     colours: Axis,
 ) {
     let left = 92.0;
-    let width = (WIDTH - left) / to_f64(columns.len().max(1));
+    let width = (drawing.width - left) / to_f64(columns.len().max(1));
     let values = || rows.iter().flat_map(|(_, cells)| cells.iter().flatten().copied());
     let (low, high) =
         colours.ends.unwrap_or_else(|| (values().fold(0.0, f64::min), values().fold(0.0, f64::max)));
-    drawing.label([0.0, TOP + 2.0], "soft", "start", &fit_label(&axis_labels[1], WIDTH));
+    drawing.label([0.0, TOP + 2.0], "ink", "start", &fit_label(&axis_labels[1], drawing.width));
     let top = TOP + 8.0;
     let height = ROW_HEIGHT + 4.0;
     for (row, (name, cells)) in rows.iter().enumerate() {
@@ -374,10 +392,5 @@ fn draw_heatmap(
         let x = left + width * (to_f64(column) + 0.5);
         drawing.label([x, bottom + 14.0], "soft small", "middle", &fit_label(name, width + 8.0));
     }
-    drawing.label(
-        [left.midpoint(WIDTH), bottom + 30.0],
-        "soft",
-        "middle",
-        &fit_label(&axis_labels[0], WIDTH - left),
-    );
+    draw_horizontal_name(drawing, &axis_labels[0], left, bottom);
 }

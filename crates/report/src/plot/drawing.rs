@@ -12,10 +12,13 @@ pub(super) type Attributes<'a> = &'a [(&'a str, &'a str)];
 /// The number of distinct series styles.
 pub(super) const SERIES_STYLES: usize = 8;
 
+/// The approximate width of a character of a label.
+pub(super) const CHARACTER_WIDTH: f64 = 6.1;
+
 /// The style sheet. Series colours are based on the colour-blind-safe palette of Okabe and Ito, darkened for
 /// light pages and lightened for dark ones.
-pub(super) const STYLE: &str = "
-.page{fill:#ffffff;stroke:#d0d7de}.ink{fill:#1f2328}.soft{fill:#59636e}.rule{stroke:#d8dee4;stroke-width:1}.axis{stroke:#818b98;stroke-width:1}
+const STYLE: &str = "
+.page{fill:#ffffff}.ink{fill:#1f2328}.soft{fill:#59636e}.rule{stroke:#d8dee4;stroke-width:1}.axis{stroke:#818b98;stroke-width:1}
 text{font-family:-apple-system,'Segoe UI','Noto Sans','DejaVu Sans',Helvetica,Arial,sans-serif;font-size:11.5px}
 .title{font-size:17px;font-weight:600}.head{font-size:13px;font-weight:600}.small{font-size:10.5px}
 .open{stroke-width:1.5;stroke-dasharray:2 2}
@@ -26,7 +29,7 @@ text{font-family:-apple-system,'Segoe UI','Noto Sans','DejaVu Sans',Helvetica,Ar
 .line.s0,.line.s1,.line.s2,.line.s3,.line.s4,.line.s5,.line.s6,.line.s7{fill:none}
 .s1.line,.s5.line{stroke-dasharray:7 3}.s2.line,.s6.line{stroke-dasharray:2 3}.s3.line,.s7.line{stroke-dasharray:9 3 2 3}
 @media screen and (prefers-color-scheme:dark){
-.page{fill:#0d1117;stroke:#3d444d}.ink{fill:#f0f6fc}.soft{fill:#9198a1}.rule{stroke:#2a313c}.axis{stroke:#656c76}
+.page{fill:#0d1117}.ink{fill:#f0f6fc}.soft{fill:#9198a1}.rule{stroke:#2a313c}.axis{stroke:#656c76}
 .heat{fill:#56b4e9}.on{fill:#0d1117}.band{opacity:.22}
 .s0{stroke:#56b4e9;fill:#56b4e9}.s1{stroke:#ff9d4d;fill:#ff9d4d}.s2{stroke:#3fd0a4;fill:#3fd0a4}.s3{stroke:#e79bc6;fill:#e79bc6}
 .s4{stroke:#f0e442;fill:#f0e442}.s5{stroke:#d1d7e0;fill:#d1d7e0}.s6{stroke:#8ecdf2;fill:#8ecdf2}.s7{stroke:#ff8a80;fill:#ff8a80}
@@ -34,28 +37,59 @@ text{font-family:-apple-system,'Segoe UI','Noto Sans','DejaVu Sans',Helvetica,Ar
 ";
 
 /// An SVG document under construction.
-pub(super) struct Drawing(Writer<Vec<u8>>);
-
-impl Default for Drawing {
-    fn default() -> Self {
-        Self(Writer::new_with_indent(Vec::new(), b' ', 1))
-    }
+pub(super) struct Drawing {
+    writer: Writer<Vec<u8>>,
+    /// The width of each panel.
+    pub(super) width: f64,
+    /// The height of each panel that has a vertical axis.
+    pub(super) height: f64,
 }
 
 const INFALLIBLE_WRITE: &str = "writing to a Vec cannot fail";
 
 impl Drawing {
+    pub(super) fn new(width: f64, height: f64) -> Self {
+        Self { writer: Writer::new_with_indent(Vec::new(), b' ', 1), width, height }
+    }
+
+    /// Opens the root element, which is `points` wide if that is given, and draws the background.
+    pub(super) fn begin_document(&mut self, title: &str, size: [f64; 2], points: Option<f64>) {
+        let [width, height] = size.map(format_coordinate);
+        let [outer_width, outer_height] = size.map(|length| match points {
+            Some(points) => format_coordinate(length * points / size[0]) + "pt",
+            None => format_coordinate(length),
+        });
+        let root: Attributes<'_> = &[
+            ("xmlns", "http://www.w3.org/2000/svg"),
+            ("width", &outer_width),
+            ("height", &outer_height),
+            ("viewBox", &format!("0 0 {width} {height}")),
+            ("role", "img"),
+            ("aria-labelledby", "title"),
+        ];
+        self.begin("svg", root);
+        self.text_element("title", &[("id", "title")], title);
+        self.text_element("style", &[], STYLE);
+        self.empty_element("rect", &[("class", "page"), ("width", &width), ("height", &height)]);
+    }
+
+    /// Opens a group whose origin is at a point.
+    pub(super) fn begin_group(&mut self, origin: [f64; 2]) {
+        let [x, y] = origin.map(format_coordinate);
+        self.begin("g", &[("transform", &format!("translate({x} {y})"))]);
+    }
+
     pub(super) fn begin(&mut self, name: &str, attributes: Attributes<'_>) {
         let start = BytesStart::new(name).with_attributes(xml::attributes(attributes));
-        self.0.write_event(Event::Start(start)).expect(INFALLIBLE_WRITE);
+        self.writer.write_event(Event::Start(start)).expect(INFALLIBLE_WRITE);
     }
 
     pub(super) fn end(&mut self, name: &str) {
-        self.0.write_event(Event::End(BytesEnd::new(name))).expect(INFALLIBLE_WRITE);
+        self.writer.write_event(Event::End(BytesEnd::new(name))).expect(INFALLIBLE_WRITE);
     }
 
     pub(super) fn empty_element(&mut self, name: &str, attributes: Attributes<'_>) {
-        self.0
+        self.writer
             .create_element(name)
             .with_attributes(xml::attributes(attributes))
             .write_empty()
@@ -63,7 +97,7 @@ impl Drawing {
     }
 
     pub(super) fn text_element(&mut self, name: &str, attributes: Attributes<'_>, content: &str) {
-        let element = self.0.create_element(name).with_attributes(xml::attributes(attributes));
+        let element = self.writer.create_element(name).with_attributes(xml::attributes(attributes));
         element.write_text_content(xml::text(content)).expect(INFALLIBLE_WRITE);
     }
 
@@ -73,11 +107,15 @@ impl Drawing {
         self.text_element("text", &[("class", class), ("x", &x), ("y", &y), ("text-anchor", anchor)], label);
     }
 
-    pub(super) fn rect(&mut self, class: &str, [x, y, width, height]: [f64; 4]) {
-        let [x, y, width, height] = [x, y, width, height].map(format_coordinate);
-        let attributes: Attributes<'_> =
-            &[("class", class), ("x", &x), ("y", &y), ("width", &width), ("height", &height), ("rx", "3")];
-        self.empty_element("rect", attributes);
+    /// Draws text that runs upwards, centred on a point.
+    pub(super) fn vertical_label(&mut self, centre: [f64; 2], label: &str) {
+        let [x, y] = centre.map(format_coordinate);
+        let transform = format!("translate({x} {y}) rotate(-90)");
+        self.text_element(
+            "text",
+            &[("class", "ink"), ("transform", &transform), ("text-anchor", "middle")],
+            label,
+        );
     }
 
     pub(super) fn line(&mut self, class: &str, from: [f64; 2], to: [f64; 2]) {
@@ -129,7 +167,7 @@ impl Drawing {
     }
 
     pub(super) fn finish(self) -> String {
-        let mut text = String::from_utf8(self.0.into_inner()).expect("the document is UTF-8");
+        let mut text = String::from_utf8(self.writer.into_inner()).expect("the document is UTF-8");
         text.push('\n');
         text
     }
@@ -141,10 +179,15 @@ fn format_coordinate(coordinate: f64) -> String {
     text.strip_suffix(".0").map_or(text.clone(), str::to_owned)
 }
 
+/// Returns the number of characters that fit approximately into a width in pixels.
+#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // a number of characters
+pub(super) fn characters_in(pixels: f64) -> usize {
+    (pixels / CHARACTER_WIDTH) as usize
+}
+
 /// Truncates a label to fit approximately into a width in pixels.
 pub(super) fn fit_label(name: &str, pixels: f64) -> Cow<'_, str> {
-    #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // a number of characters
-    let max_chars = (pixels / 6.1) as usize;
+    let max_chars = characters_in(pixels);
     if name.chars().count() <= max_chars {
         return name.into();
     }

@@ -10,13 +10,15 @@
 //! ```
 //!
 //! A plot has its own background. It follows `prefers-color-scheme` on screen and is light in print. Series
-//! differ in colour, marker and dash pattern. The output is deterministic.
+//! differ in colour, marker and dash pattern, and all panels share one legend. The output is deterministic.
 
 mod charts;
 mod drawing;
+mod legend;
 mod scale;
 
-use drawing::{Attributes, Drawing};
+use drawing::{Drawing, characters_in};
+use legend::Legend;
 pub use scale::Axis;
 
 use crate::text::wrap;
@@ -116,14 +118,34 @@ pub struct Steps {
     pub points: Vec<(f64, f64)>,
 }
 
-const MARGIN: f64 = 20.0;
-/// The width of a panel, excluding margins.
+const MARGIN: f64 = 12.0;
+/// The default size of a panel, excluding margins.
 const WIDTH: f64 = 380.0;
 const HEIGHT: f64 = 230.0;
+/// The size below which a panel has no room for its labels.
+const MIN_WIDTH: f64 = 200.0;
+const MIN_HEIGHT: f64 = 130.0;
 const GAP: f64 = 28.0;
 const LINE_HEIGHT: f64 = 15.0;
-/// The number of characters per line of a note, for each column of panels.
-const NOTE_CHARACTERS: usize = 62;
+/// The points per unit of a plot that has a size, with which its labels are 8 points high.
+const POINTS_PER_UNIT: f64 = 0.7;
+
+/// The printed size of a plot.
+#[derive(Clone, Copy, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct Size {
+    /// The width in points.
+    pub width: f64,
+    /// The height in points. The plot is higher if its contents do not fit.
+    pub height: Option<f64>,
+}
+
+impl Size {
+    /// Creates a size in points, of which an inch has 72.
+    pub fn new(width: f64, height: Option<f64>) -> Self {
+        Self { width, height }
+    }
+}
 
 /// The axis settings of a panel. [`Chart::Rows`] ignores them. [`Chart::Heat`] uses only the range of the values,
 /// as its colour scale.
@@ -158,62 +180,79 @@ pub fn svg_with_axes(plot: &Plot, axes: &[Axes]) -> String {
 /// Like [`svg_with_axes`], with the positions for the first panels.
 #[doc(hidden)]
 pub fn svg_with_positions(plot: &Plot, axes: &[Axes], positions: &[Positions]) -> String {
+    svg_with_size(plot, axes, positions, None)
+}
+
+/// Like [`svg_with_positions`], but fits the panels to a size, at which the text is legible.
+#[doc(hidden)]
+pub fn svg_with_size(plot: &Plot, axes: &[Axes], positions: &[Positions], size: Option<Size>) -> String {
+    let (per_row, panel_width) = columns(plot, size);
+    let inner_width = to_f64(per_row) * (panel_width + GAP) - GAP;
+    let width = inner_width + 2.0 * MARGIN;
+
+    // The title is half as large again as the other text.
+    let title = wrap(&plot.title, characters_in(inner_width / 1.5));
+    let title = title.iter().filter(|line| !line.is_empty()).map(|line| (line.clone(), "ink title", 22.0));
+    let notes = plot.notes.iter().flat_map(|note| wrap(note, characters_in(inner_width)));
+    let heading: Vec<_> = title.chain(notes.map(|line| (line, "soft", LINE_HEIGHT))).collect();
+    let heading_gap = if heading.is_empty() { 0.0 } else { 6.0 };
+    let top = MARGIN + heading.iter().map(|(.., height)| height).sum::<f64>() + heading_gap;
+
+    let legend = Legend::new(&plot.panels, inner_width);
+    let rows = plot.panels.chunks(per_row);
+    let fixed_height = top + legend.height() + MARGIN;
+    let asked_height = size.and_then(|size| Some(size.height? * width / size.width));
+    let chart_height = match asked_height {
+        Some(height) => (height - fixed_height) / to_f64(rows.len().max(1)),
+        None => HEIGHT * (panel_width / WIDTH).clamp(0.8, 1.2),
+    };
+    let mut drawing = Drawing::new(panel_width, chart_height.max(MIN_HEIGHT));
+    let row_height = |row: &[Panel]| row.iter().map(|panel| panel.height(drawing.height)).fold(0.0, f64::max);
+    let row_heights: Vec<f64> = rows.clone().map(row_height).collect();
+    let height = (fixed_height + row_heights.iter().sum::<f64>()).max(asked_height.unwrap_or(0.0));
+
+    drawing.begin_document(&plot.title, [width, height], size.map(|size| size.width));
+    let mut y = MARGIN;
+    for (line, class, line_height) in &heading {
+        y += line_height;
+        drawing.label([MARGIN, y - 6.0], class, "start", line);
+    }
+
+    let mut y = top;
     let mut positions = positions.iter();
+    let mut axes = axes.iter().copied();
+    for (row, row_height) in rows.zip(row_heights) {
+        for (column, panel) in row.iter().enumerate() {
+            drawing.begin_group([MARGIN + to_f64(column) * (panel_width + GAP), y]);
+            panel.draw(&mut drawing, &legend, axes.next().unwrap_or_default(), positions.next());
+            drawing.end("g");
+        }
+        y += row_height;
+    }
+    legend.draw(&mut drawing, [MARGIN, y]);
+    drawing.end("svg");
+    drawing.finish()
+}
+
+/// Returns the number of panels per row, and the width of each.
+fn columns(plot: &Plot, size: Option<Size>) -> (usize, f64) {
     let is_wide = plot.panels.iter().any(|panel| matches!(panel.chart, Chart::Rows { .. }));
-    let per_row = match plot.panels.len() {
+    let preferred = match plot.panels.len() {
         _ if is_wide => 3,
         4 => 2,
         panels => panels.clamp(1, 3),
     };
-    let notes: Vec<String> =
-        plot.notes.iter().flat_map(|note| wrap(note, NOTE_CHARACTERS * per_row)).collect();
-    #[allow(clippy::cast_precision_loss)] // the counts are small
-    let (columns, lines) = (per_row as f64, notes.len() as f64);
-    let width = 2.0 * MARGIN + columns * WIDTH + (columns - 1.0) * GAP;
-    let has_title = !plot.title.is_empty();
-    let top =
-        if has_title { MARGIN + 22.0 + LINE_HEIGHT * lines + 14.0 } else { MARGIN + LINE_HEIGHT * lines };
-    let row_heights: Vec<f64> =
-        plot.panels.chunks(per_row).map(|row| row.iter().map(Panel::height).fold(0.0, f64::max)).collect();
-    let height = top + row_heights.iter().map(|height| height + GAP).sum::<f64>();
-    let mut drawing = Drawing::default();
-    let (width_text, height_text, view) =
-        (width.to_string(), height.to_string(), format!("0 0 {width} {height}"));
-    let root: Attributes<'_> = &[
-        ("xmlns", "http://www.w3.org/2000/svg"),
-        ("width", &width_text),
-        ("height", &height_text),
-        ("viewBox", &view),
-        ("role", "img"),
-        ("aria-labelledby", "title"),
-    ];
-    drawing.begin("svg", root);
-    drawing.text_element("title", &[("id", "title")], &plot.title);
-    drawing.text_element("style", &[], drawing::STYLE);
-    drawing.rect("page", [0.5, 0.5, width - 1.0, height - 1.0]);
-    if has_title {
-        drawing.label([MARGIN, MARGIN + 14.0], "ink title", "start", &plot.title);
-    }
-    let mut y = if has_title { MARGIN + 34.0 } else { MARGIN + 10.0 };
-    for note in &notes {
-        drawing.label([MARGIN, y], "soft", "start", note);
-        y += LINE_HEIGHT;
-    }
-    let mut y = top;
-    let mut axes = axes.iter().copied();
-    for (row, height) in plot.panels.chunks(per_row).zip(row_heights) {
-        let mut x = MARGIN;
-        for panel in row {
-            drawing.begin("g", &[("transform", &format!("translate({x} {y})"))]);
-            drawing.label([0.0, 12.0], "ink head", "start", &panel.title);
-            panel.draw(&mut drawing, axes.next().unwrap_or_default(), positions.next());
-            drawing.end("g");
-            x += WIDTH + GAP;
-        }
-        y += height + GAP;
-    }
-    drawing.end("svg");
-    drawing.finish()
+    let Some(size) = size.filter(|_| !is_wide) else { return (preferred, WIDTH) };
+
+    let inner_width = size.width / POINTS_PER_UNIT - 2.0 * MARGIN;
+    let panel_width = |per_row: usize| (inner_width + GAP) / to_f64(per_row) - GAP;
+    let per_row = (1..=preferred).rfind(|&per_row| panel_width(per_row) >= MIN_WIDTH).unwrap_or(1);
+    (per_row, panel_width(per_row).max(MIN_WIDTH))
+}
+
+#[allow(clippy::cast_precision_loss)] // the counts are small
+fn to_f64(number: usize) -> f64 {
+    number as f64
 }
 
 #[cfg(test)]

@@ -62,7 +62,7 @@ impl Plotter<'_> {
             &windows[..=windows.iter().rposition(|(_, name)| self.find(name, |_| true).is_some())?];
         let unit = self.find(windows.last()?.1, |_| true)?.unit;
         let curves = self.results.rows().map(|row| Curve {
-            name: self.style.label(&row.label()),
+            name: self.series_name(row.case()),
             points: windows.iter().map(|(_, name)| self.measured(name, row.case())).collect(),
         });
         let faulty: Vec<_> =
@@ -75,7 +75,7 @@ impl Plotter<'_> {
         let times =
             windows.iter().map(|(window, _)| Some((seconds(window.start.midpoint(window.end)), None)));
         let chart = Chart::Curves {
-            over: self.style.label(TIME) + " (s)",
+            over: self.style.parameter_label(TIME) + " (s)",
             ticks: Vec::new(),
             curves: curves.collect(),
         };
@@ -114,7 +114,7 @@ impl Plotter<'_> {
                     .collect()
             };
             positions.curves.push(values(x));
-            curves.push(Curve { name: self.style.label(&curve.label()), points: values(y) });
+            curves.push(Curve { name: self.series_name(&curve), points: values(y) });
         }
         let label = |name| Some(self.style.label_with_unit(name, self.find(name, |_| true)?.unit));
         let [across, values] = [x, y].map(|name| self.style.axis(|key| names_metric(key, name)));

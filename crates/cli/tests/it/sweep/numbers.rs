@@ -98,7 +98,7 @@ fn heatmaps_share_a_scale_on_which_zero_is_palest() {
     let svg = dir.read("p.svg");
     assert_eq!(attributes(&svg, "class=\"heat\"", "fill-opacity"), [1.0, 1.0, 0.08, 0.08]);
     assert!(!svg.contains("Intervals"), "{svg}");
-    assert!(svg.contains(">clocks: violations") && svg.contains(">cluster.nodes<"), "{svg}");
+    assert!(svg.contains(">clocks: Violations") && svg.contains(">Nodes<"), "{svg}");
 }
 
 #[test]
@@ -163,4 +163,47 @@ fn merging_a_released_csv_file_converts_its_parameters() {
         dir.read("old.csv").replace(",1/100,'-5ms,", ",0.01,-5,").replace(",core\n", ",metric.core\n");
     assert_eq!(dir.read("new.csv"), expected);
     assert_eq!(expected.matches(",0.01,-5,").count(), 2);
+}
+
+#[test]
+fn a_plot_has_one_legend_a_size_and_a_distribution_per_value() {
+    let dir = TestDir::new();
+    dir.write("s.json", r#"{"strategy": "abd", "clients": [{"name": "c", "workload": {"operations": 5, "mix": {"read": 1}}}],
+        "settings": {"link": {"near": {"cluster.network.latency": "1ms"}, "far": {"cluster.network.latency": "9ms"}}}}"#);
+    let plot = |arguments: &str| {
+        dir.anachron(&format!("sweep s.json --seed-count 2 --plot p.svg {arguments}")).run().assert_code(0);
+        dir.read("p.svg")
+    };
+
+    let svg = plot("--vary link --metric latency.read.ok,time-behind --plot-size 3x4in");
+    assert_eq!(svg.matches(">Cumulative share (%)<").count(), 2, "{svg}");
+    assert_eq!(
+        (svg.matches(">link near<").count(), svg.matches("class=\"line s1\"").count()),
+        (1, 3),
+        "{svg}"
+    );
+    assert!(svg.contains("width=\"216pt\" height=\"288pt\"") && !svg.contains("default"), "{svg}");
+
+    let svg = plot("--vary latency=1ms,9ms --metric throughput,latency.read.ok.p50,available");
+    let names = ["Throughput (ops/s)", "Read latency, p50 (ms)", "Availability (%)"];
+    let positions = names.map(|name| svg.find(name).unwrap_or_else(|| panic!("{name}: {svg}")));
+    assert!(positions.is_sorted() && svg.contains(">Latency (ms)<") && !svg.contains('`'), "{svg}");
+
+    assert!(plot("--vary latency=1ms,9ms --metric latency.read.ok --distribution").contains(">latency 9ms<"));
+    for size in ["3x", "wide", "10pt", "nanin"] {
+        dir.anachron(&format!("sweep s.json --plot p.svg --plot-size {size}")).run().assert_code(2);
+    }
+}
+
+#[test]
+fn a_share_that_is_the_same_in_every_run_has_no_interval() {
+    let dir = TestDir::new();
+    dir.write("s.json", r#"{"strategy": "abd", "cluster": {"network": {"latency": {"uniform": {"low": "1ms", "high": "3ms"}}}},
+        "clients": [{"name": "c", "operations": [{"f": "write", "arg": 1}, {"f": "read"}]}]}"#);
+    for (metric, has_interval) in [("reads=f=read", false), ("slow=took>1s", true)] {
+        dir.anachron(&format!("sweep s.json --seed-count 3 --plot p.svg --define {metric}"))
+            .run()
+            .assert_code(0);
+        assert_eq!(dir.read("p.svg").contains("class=\"span"), has_interval, "{metric}");
+    }
 }
