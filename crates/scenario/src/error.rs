@@ -2,6 +2,9 @@
 
 use crate::path::Path;
 
+/// The number of errors that are reported. Each holds a copy of its line, which may be the whole file.
+pub(crate) const MAX_ERRORS: usize = 20;
+
 /// An error in a scenario file.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 #[error("{line}:{column} {path}: {message}")]
@@ -44,7 +47,7 @@ impl ScenarioError {
     }
 }
 
-/// All errors in a scenario file, in source order. Never empty.
+/// The errors in a scenario file, in source order. Never empty. If there are very many, the last has a hint that others are omitted.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))]
 pub struct ScenarioErrors(Vec<ScenarioError>);
@@ -58,6 +61,10 @@ impl ScenarioErrors {
         assert!(!errors.is_empty(), "a scenario was rejected without an error");
         anachron_sorted::by(&mut errors, Ord::cmp);
         errors.dedup();
+        if errors.len() > MAX_ERRORS {
+            errors.truncate(MAX_ERRORS);
+            errors[MAX_ERRORS - 1].message += "\nhint: further errors are not shown";
+        }
         Self(errors)
     }
 

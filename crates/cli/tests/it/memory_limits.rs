@@ -465,3 +465,26 @@ fn raw_histories_respect_memory_limits() {
         assert_eq!(code, Some(0), "{input}: {printed}");
     }
 }
+
+/// Neither the errors in a scenario nor the edits of the nearby search may take memory quadratic in its size.
+#[test]
+fn scenarios_with_many_keys_or_errors_need_little_memory() {
+    let dir = TestDir::new();
+    let operations = vec![serde_json::json!({"f": "write", "arg": 1}); 90];
+    let mut scenario =
+        serde_json::json!({"strategy": "abd", "clients": [{"name": "A", "operations": operations}]});
+    let keys: Vec<String> = (0..5_000).map(|number| format!("k{number}")).chain(["x".to_owned()]).collect();
+
+    scenario["initial"] = keys.iter().map(|key| (key, 0)).collect();
+    dir.write("errors.json", scenario.to_string());
+    let output = with_ulimit(100, &dir, "run errors.json").output().expect("the shell starts");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!((output.status.code(), stderr.matches("error: ").count()), (Some(2), 20), "{stderr}");
+    assert!(stderr.contains("further errors are not shown"), "{stderr}");
+
+    scenario["initial"] = 0.into();
+    scenario["keys"] = keys.into();
+    dir.write("keys.json", scenario.to_string());
+    let Measurement { code, printed, .. } = measure(with_ulimit(100, &dir, "run keys.json"));
+    assert!(code == Some(0) && printed.contains("Nearby"), "{printed}");
+}

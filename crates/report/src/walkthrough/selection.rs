@@ -15,6 +15,8 @@ const MIN_STEPS: usize = 6;
 const MERGE_THRESHOLD: usize = 8;
 /// The maximum number of operations in one step.
 const MAX_STEP_OPERATIONS: usize = 3;
+/// The number of candidates above which the least important are dropped at once, without adjusting the others.
+const MAX_CANDIDATES: usize = 500;
 /// The highest weight, for steps that are needed to explain the verdict.
 const ESSENTIAL: u8 = 9;
 
@@ -159,6 +161,7 @@ pub(super) fn select_steps(
         });
     }
     let capacity = MAX_STEPS - 1 - usize::from(has_violation) - usize::from(reversal.is_some());
+    drop_surplus(&mut steps);
     while steps.len() > capacity {
         let min_weight = steps[1..].iter().map(|step| step.weight).min();
         // Break ties by dropping the earliest step, which is furthest from the result.
@@ -182,6 +185,19 @@ pub(super) fn select_steps(
     }
     steps.push(DraftStep::essential(reversal.map_or(trace.until, |reversal| reversal.at), StepKind::Orders));
     steps
+}
+
+/// Keeps the start and [`MAX_CANDIDATES`] other steps, because dropping steps one at a time takes quadratic time.
+fn drop_surplus(steps: &mut Vec<DraftStep>) {
+    if steps.len() <= MAX_CANDIDATES + 1 {
+        return;
+    }
+    let mut ranks: Vec<(u8, usize)> = steps.iter().map(|step| step.weight).zip(0..).skip(1).collect();
+    anachron_sorted::by(&mut ranks, Ord::cmp);
+    let lowest_kept = ranks[ranks.len() - MAX_CANDIDATES];
+
+    let is_kept = |(index, step): &(usize, DraftStep)| *index == 0 || (step.weight, *index) >= lowest_kept;
+    *steps = steps.drain(..).enumerate().filter(is_kept).map(|(_, step)| step).collect();
 }
 
 /// Merges adjacent steps for which `should_merge` returns true, if they are of the same kind and the result
@@ -359,10 +375,9 @@ fn election_steps(trace: &TraceIndex<'_>, first_call: VirtualTime) -> Vec<DraftS
             steps.push(DraftStep::new(leader.at, weight, StepKind::Leader(index)));
         }
         previous = Some(leader.node);
-        let candidacy = trace
-            .candidates
-            .iter()
-            .rfind(|candidacy| candidacy.node == leader.node && candidacy.at <= leader.at);
+        let earlier =
+            &trace.candidates[..trace.candidates.partition_point(|candidacy| candidacy.at <= leader.at)];
+        let candidacy = earlier.iter().rfind(|candidacy| candidacy.node == leader.node);
         if let Some(candidacy) = candidacy.filter(|candidacy| is_elected && candidacy.at >= first_call) {
             // A candidate requests votes only after its own vote is durable.
             let all = &trace.messages.all;
@@ -407,18 +422,15 @@ fn fault_steps(trace: &TraceIndex<'_>) -> Vec<DraftStep> {
             steps.push(DraftStep::new(until, 3, StepKind::Heal(index)));
         }
     }
-    let mut times: Vec<VirtualTime> = trace.restarts.iter().map(|(at, _)| *at).collect();
-    times.dedup();
     // A node that restarts as leader is covered by its leader step.
-    let becomes_leader =
-        |node: NodeId, at| trace.leaders.iter().any(|leader| (leader.node, leader.at) == (node, at));
-    for at in times {
-        let nodes: Vec<NodeId> = trace
-            .restarts
-            .iter()
-            .filter(|&&(restarted_at, node)| restarted_at == at && !becomes_leader(node, at))
-            .map(|(_, node)| *node)
-            .collect();
+    let becomes_leader = |node: NodeId, at| {
+        let later = &trace.leaders[trace.leaders.partition_point(|leader| leader.at < at)..];
+        later.iter().take_while(|leader| leader.at == at).any(|leader| leader.node == node)
+    };
+    for restarts in trace.restarts.chunk_by(|(first, _), (second, _)| first == second) {
+        let (at, _) = restarts[0];
+        let nodes: Vec<NodeId> =
+            restarts.iter().map(|&(_, node)| node).filter(|&node| !becomes_leader(node, at)).collect();
         if nodes.is_empty() {
             continue;
         }

@@ -12,6 +12,9 @@ use super::edit::{Edit, MILLISECOND, SECOND, Script, items, nanos, time_text};
 /// The attempts with which a client outlasts an election at the default backoff.
 const PERSISTENT_ATTEMPTS: u32 = 200;
 
+/// The number of other keys that are tried for one operation.
+const MAX_KEYS: usize = 16;
+
 /// An entry of the file's `clients`, which may stand for a group.
 struct Client<'s> {
     name: &'s str,
@@ -163,7 +166,19 @@ impl Script {
         if self.strategy.hides_siblings {
             edits.extend(self.set_option("reads return all siblings", "siblings", "all"));
         }
-        let keys: BTreeSet<&str> = self.scenario.keys.iter().map(String::as_str).collect();
+        let mut keys: BTreeSet<&str> = self.scenario.keys.iter().map(String::as_str).collect();
+        if keys.len() > MAX_KEYS {
+            // Operations can meet only on a key that one of them uses.
+            let own = self
+                .history
+                .records
+                .iter()
+                .filter(|record| record.client.index() < self.scenario.clients.len());
+            keys = own
+                .filter_map(|record| self.scenario.keys.get(record.key.index()))
+                .map(String::as_str)
+                .collect();
+        }
         for client in self.clients() {
             let has_mismatch = client.has_outcome(&Outcome::Ok(Reply::Answer(false)));
             if has_mismatch && client.fields.get("workload").is_some() {
@@ -184,7 +199,7 @@ impl Script {
                 }
                 if keys.len() > 1 && fields["f"] != "txn" {
                     let own = fields["key"].as_str().unwrap_or(self.scenario.model.default_key());
-                    let others = keys.iter().filter(|&&key| key != own).enumerate();
+                    let others = keys.iter().filter(|&&key| key != own).take(MAX_KEYS).enumerate();
                     edits.extend(others.map(|(rank, &key)| {
                         Edit::new(format!("{title} uses the key {key}"), format!("{path}.key"), key)
                             .ranked(rank)

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
 use anachron_experiment::{Coverage, CoverageWarning, RunResult};
-use anachron_scenario::{Scenario, canonical_json};
+use anachron_scenario::{Scenario, Variant, canonical_json};
 use anachron_world::Workload;
 use serde_json::Value as Json;
 
@@ -167,7 +167,7 @@ impl<'r, 'a> Search<'r, 'a> {
         if source.program.is_some()
             || report.experiment().requirements.is_some()
             || cost(result) > MAX_STEPS_PER_RUN
-            || is_large(&source.scenario)
+            || is_large(&source.scenario, report.variant())
         {
             return None;
         }
@@ -178,6 +178,9 @@ impl<'r, 'a> Search<'r, 'a> {
         }
         file["variants"] = Json::Array(vec![variant]);
         let steps_per_script = STEPS_PER_SCRIPT.max(file.to_string().len() as u64 / BYTES_PER_STEP);
+        if steps_per_script > MAX_STEPS_PER_RUN {
+            return None;
+        }
         let scenario = Scenario { variants: vec![report.variant().clone()], ..source.scenario.clone() };
         let strategy = Rc::new(StrategyFacts::new(report)?);
         let origin = Neighbour {
@@ -370,8 +373,9 @@ fn cost(result: &RunResult) -> u64 {
     result.run.statistics.steps + STEPS_PER_OPERATION * result.run.history.records.len() as u64
 }
 
-fn is_large(scenario: &Scenario) -> bool {
+fn is_large(scenario: &Scenario, variant: &Variant) -> bool {
     let scripts = scenario.clients.iter().filter(|client| matches!(client.workload, Workload::Script(_)));
     let operations: usize = scripts.map(|client| client.workload.operations()).sum();
-    scenario.cluster.nodes.len() > MAX_NODES || operations.max(scenario.faults.len()) > MAX_SCRIPTED_EVENTS
+    let events = operations.max(scenario.faults.len()).max(scenario.operator_for(variant).len());
+    scenario.cluster.nodes.len() > MAX_NODES || events > MAX_SCRIPTED_EVENTS
 }
