@@ -42,6 +42,9 @@ pub(crate) fn lint(text: &str, scenario: &Scenario) -> Vec<ScenarioError> {
             .filter(|(_, segment)| matches!(segment, Ok(CaptionSegment::Text(_))))
         {
             for (span, message) in linter.lint_text(&caption[range.clone()]) {
+                if errors.len() == crate::error::MAX_ERRORS {
+                    return errors;
+                }
                 let offset = json::offset_in_string(text, start, range.start + span.start);
                 errors.push(ScenarioError::at(text, offset, &path, message));
             }

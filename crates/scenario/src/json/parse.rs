@@ -242,10 +242,11 @@ impl<'de> Visitor<'de> for NodeSeed<'_> {
         };
         let key_seed = Self { is_after_colon: false, ..self };
         let mut members: Vec<Member> = Vec::new();
+        let mut key_starts = std::collections::BTreeMap::new();
         while let Some(name) = object.next_key_seed(key_seed).map_err(|_| source.fail(key_error))? {
             let key = name.as_str().expect("a field name is a string").to_owned();
-            let value = if let Some(first) = members.iter().find(|member| member.key == key) {
-                let (line, column) = line_and_column(source.original, first.key_start);
+            let value = if let Some(first_start) = key_starts.insert(key.clone(), name.start) {
+                let (line, column) = line_and_column(source.original, first_start);
                 let hint = format!("it first appears at line {line}, column {column}");
                 Err(source
                     .fail(|| (name.start, format!("duplicate field `{}`\nhint: {hint}", excerpt(&key)))))

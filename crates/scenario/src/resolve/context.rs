@@ -5,6 +5,7 @@ use std::fmt::Display;
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 
 use crate::ScenarioError;
+use crate::error::MAX_ERRORS;
 use crate::json::{self, DecodeError, Kind, Member, Node, excerpt};
 use crate::path::Path;
 use crate::suggest::unknown_field;
@@ -14,14 +15,19 @@ pub(crate) struct Context<'a> {
     text: &'a str,
     tree: &'a Node,
     diagnostics: Vec<Diagnostic>,
+    /// The number of errors, including those beyond [`MAX_DIAGNOSTICS`].
+    count: usize,
 }
+
+/// The number of errors that are kept. It exceeds the number that are shown, because some may be duplicates.
+pub(crate) const MAX_DIAGNOSTICS: usize = 2 * MAX_ERRORS;
 
 /// An error, and whether the JSON schema also rejects the file for it.
 pub(crate) type Diagnostic = (ScenarioError, bool);
 
 impl<'a> Context<'a> {
     pub(crate) fn new(text: &'a str, tree: &'a Node) -> Self {
-        Self { text, tree, diagnostics: Vec::new() }
+        Self { text, tree, diagnostics: Vec::new(), count: 0 }
     }
 
     /// Returns the recorded errors.
@@ -31,12 +37,13 @@ impl<'a> Context<'a> {
 
     /// Returns the number of errors recorded so far.
     pub(crate) fn error_count(&self) -> usize {
-        self.diagnostics.len()
+        self.count
     }
 
     /// Discards all but the first `count` errors.
     pub(crate) fn truncate_errors(&mut self, count: usize) {
         self.diagnostics.truncate(count);
+        self.count = self.count.min(count);
     }
 
     /// Records a semantic error at `path`: one that the schema need not detect, such as an unknown name.
@@ -69,12 +76,18 @@ impl<'a> Context<'a> {
     /// Records an error at `path`, unless that value or one of its children failed to decode. This avoids
     /// cascading errors.
     fn report(&mut self, path: &Path, message: &dyn Display, is_schema_error: bool) {
-        if !self.tree.get(path).is_some_and(|node| node.rejected || node.has_rejected_child()) {
+        if self.count >= MAX_DIAGNOSTICS {
+            self.count += 1;
+        } else if !self.tree.get(path).is_some_and(|node| node.rejected || node.has_rejected_child()) {
             self.push(self.tree.locate(path).0, path, message.to_string(), is_schema_error);
         }
     }
 
     fn push(&mut self, offset: usize, path: &Path, message: String, is_schema_error: bool) {
+        self.count += 1;
+        if self.count > MAX_DIAGNOSTICS {
+            return;
+        }
         let (_, source_path) = self.tree.locate(path);
         self.diagnostics.push((ScenarioError::at(self.text, offset, &source_path, message), is_schema_error));
     }

@@ -284,14 +284,22 @@ fn check_overlapping_crashes(cx: &mut Context<'_>, faults: &[(Path, ScheduledFau
             |view| if let FaultView::Plain(&Fault::Crash { node, .. }) = view { Some(node) } else { None };
         fault.views().filter_map(node).collect()
     };
-    let crashes: Vec<(&Path, &ScheduledFault, Vec<NodeId>)> =
-        faults.iter().map(|(path, scheduled)| (path, scheduled, crashed_nodes(&scheduled.fault))).collect();
-    for (index, (path, later, nodes)) in crashes.iter().enumerate() {
-        for (other, (_, earlier, down)) in crashes.iter().enumerate() {
-            let is_earlier = (earlier.at, other) < (later.at, index);
-            let still_down = earlier.until.is_none_or(|until| later.at < until);
-            if is_earlier && still_down && nodes.iter().any(|node| down.contains(node)) {
-                cx.error(path, format!("cannot crash a node that has been down since {}", earlier.at));
+    let mut by_time: Vec<&(Path, ScheduledFault)> = faults.iter().collect();
+    anachron_sorted::by_key(&mut by_time, |(_, scheduled)| scheduled.at);
+
+    // For each node, the crash so far that ends last.
+    let mut longest = anachron_sorted::SortedMap::<NodeId, &ScheduledFault>::new();
+    let end = |crash: &ScheduledFault| crash.until.unwrap_or(anachron_vocabulary::VirtualTime::MAX);
+    for (path, later) in by_time {
+        let nodes = crashed_nodes(&later.fault);
+        if let Some(earlier) =
+            nodes.iter().filter_map(|node| longest.get(node)).find(|earlier| later.at < end(earlier))
+        {
+            cx.error(path, format!("cannot crash a node that has been down since {}", earlier.at));
+        }
+        for node in nodes {
+            if longest.get(&node).is_none_or(|earlier| end(earlier) < end(later)) {
+                longest.insert(node, later);
             }
         }
     }

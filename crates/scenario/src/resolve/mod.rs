@@ -54,7 +54,8 @@ pub(crate) fn parse_with_diagnostics(text: &str, name: &str) -> Result<Scenario,
     let mut tree =
         json::parse(text).map_err(|error| vec![diagnostic((error.offset, error.path, error.message))])?;
     let (file, errors) = json::decode_all::<File>(&mut tree, canonicalize);
-    let mut diagnostics: Vec<Diagnostic> = errors.into_iter().map(diagnostic).collect();
+    let mut diagnostics: Vec<Diagnostic> =
+        errors.into_iter().take(context::MAX_DIAGNOSTICS).map(diagnostic).collect();
     let Some(file) = file.filter(|_| !has_invalid_declarations(&tree)) else { return Err(diagnostics) };
     let mut cx = Context::new(text, &tree);
     let scenario = resolve_scenario(&mut cx, file, name);
