@@ -29,7 +29,7 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-deny, cargo-nextest
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - name: Install the tools and servers that tests use
         run: |
           sudo apt-get update

@@ -47,7 +47,7 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest, cargo-semver-checks@0.51.0
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - name: Install the tools that tests use
         run: |
           sudo apt-get update
@@ -76,7 +76,7 @@ jobs:
           python-version: "3.12"
       - name: Build, install and test the distribution
         run: cargo xtask test wheel fingerprints
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: distrib-${{ matrix.os }}
           path: target/distrib
@@ -91,7 +91,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           pattern: distrib-*
           merge-multiple: true
@@ -109,7 +109,7 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           pattern: distrib-*
           merge-multiple: true
