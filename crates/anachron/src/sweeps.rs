@@ -54,7 +54,7 @@ pub(crate) use anachron_experiment::intern;
 pub use anachron_experiment::sweep::Summary;
 #[doc(hidden)]
 pub use anachron_page::grid;
-pub use anachron_report::plot::Axis;
+pub use anachron_report::plot::{Axis, Size as PlotSize};
 pub use compare::Comparison;
 pub(crate) use compare::released_comparison_modes;
 pub use error::{Error, MergeProblem, Mismatch};

@@ -27,6 +27,7 @@ mod guess;
 mod overview;
 #[cfg(windows)]
 mod patterns;
+mod plot_size;
 mod program;
 mod run;
 mod search;
@@ -225,7 +226,7 @@ pub(crate) enum Command {
     /// Reports how often each of the scenario's variants fails, which anomalies occur, and the first failing seed. A sweep can
     /// also vary parameters, and collect and plot metrics; see docs/guides/measure-and-plot.md.
     #[command(after_help = sweep::SWEEP_HELP)]
-    Sweep(SweepArgs),
+    Sweep(Box<SweepArgs>),
     /// Compare latency, availability and staleness under the same faults
     ///
     /// Runs the scenario's workload and faults with each mode (a named configuration of a replication strategy), to show the

@@ -125,6 +125,12 @@ impl Ratio {
         (self.runs > 1).then(|| squares * self.bessel_correction() / to_f64(self.of) / to_f64(self.of))
     }
 
+    /// Returns whether there are several runs, all with the same ratio.
+    #[doc(hidden)]
+    pub fn is_constant(&self) -> bool {
+        self.variance().is_some_and(|variance| variance <= 0.0)
+    }
+
     /// Returns Bessel's correction, `runs / (runs - 1)`.
     pub(crate) fn bessel_correction(&self) -> f64 {
         let runs = to_f64(self.runs.into());

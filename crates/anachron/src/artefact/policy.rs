@@ -54,7 +54,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Value, "--seeds --variant --vary --set --against --inject-bug --metric --define --expect"),
             (Value, "--until-violation --fail-fast --replace --every-run --shard --label --axis --title"),
             (Value, "--seed --seed-count --keep-going"),
-            (Value, "--extra-nodes --strict --versus --chaos"),
+            (Value, "--extra-nodes --strict --versus --chaos --distribution --plot-size"),
         ],
     ),
     (
@@ -71,7 +71,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
         &[
             (Input, "FILE --scenario"),
             (Output, "--out --plot --junit"),
-            (Value, "--replace --label --axis --title --strict --versus --metric"),
+            (Value, "--replace --label --axis --title --strict --versus --metric --distribution --plot-size"),
         ],
     ),
     (

@@ -181,6 +181,16 @@ pub(crate) struct PlotArgs {
     /// It must be one of the selected metrics. Each curve follows the values of the first varied field.
     #[arg(long, value_name = "METRIC", requires = "plot", help_heading = "Plot")]
     pub versus: Option<String>,
+    /// Draw one distribution curve per row, for a metric such as election
+    ///
+    /// This is the default if no field is varied, or one whose values are not numbers.
+    #[arg(long, requires = "plot", help_heading = "Plot")]
+    pub distribution: bool,
+    /// Printed size of the plot, e.g. 240pt or 3.3x2in
+    ///
+    /// Give a width and optionally a height, in pt, in, cm or mm. The panels are arranged to fit, and the labels are 8 pt high.
+    #[arg(long, value_name = "SIZE", value_parser = super::plot_size::parse, requires = "plot", help_heading = "Plot")]
+    pub plot_size: Option<anachron::sweeps::PlotSize>,
     /// Title of the plot
     ///
     /// Pass an empty string to omit the title and subtitle, for a figure that has its own caption.
@@ -193,6 +203,8 @@ impl PlotArgs {
         let mut style = PlotStyle::default();
         (style.title, style.labels, style.axes) = (self.title.clone(), self.label.clone(), self.axis.clone());
         style.versus.clone_from(&self.versus);
+        style.distributions = self.distribution;
+        style.size = self.plot_size;
         style
     }
 }

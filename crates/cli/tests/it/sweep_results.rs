@@ -136,11 +136,11 @@ fn plot_is_written_with_csv_data() {
     let dir = fixture();
     let sweep = "sweep rough.json --seeds 0..12 --measure stale-reads,election";
     for (vary, panels) in [
-        ("", ["stale-reads (%)", "election: cumulative distribution (%)"]),
-        ("--vary cluster.nodes=3,5", ["stale-reads (%)", "election.p99 (ms)"]),
+        ("", ["Stale reads (%)", "Election time (ms)"]),
+        ("--vary cluster.nodes=3,5", ["Stale reads (%)", "Election time, p99 (ms)"]),
         (
             "--vary cluster.nodes=3,5 --vary clients.c.timeout=50ms,100ms",
-            ["weak: stale-reads (%)", "sound: election.p50 (ms)"],
+            ["weak: Stale reads (%)", "sound: Election time, p50 (ms)"],
         ),
     ] {
         dir.anachron(&format!("{sweep} {vary} --plot picture.svg")).run();

@@ -173,6 +173,12 @@ impl Sums {
         }
     }
 
+    /// Returns whether a share is the same in every run, and neither 0% nor 100%. For those, the interval bounds the rate of rare runs.
+    #[doc(hidden)]
+    pub fn is_constant_share(&self, name: &str) -> bool {
+        matches!(self.0.get(name), Some(Sum::Share(ratio)) if ratio.is_constant() && (1..ratio.of).contains(&ratio.total))
+    }
+
     /// Returns the statistics whose names equal or start with an entry of `wanted`, such as `latency`,
     /// `latency.read` or `latency.read.ok.p99`. They are sorted by metric name.
     pub fn statistics(&self, wanted: &[String]) -> Vec<Statistic> {
