@@ -1,4 +1,4 @@
-//! The messages of a node program's run, with their bodies and causes. `web/src/message-log.ts` displays them.
+//! The messages of a node program's run, with their bodies and causes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! Lists the scenarios that have the same operations as their entries in the reference catalogue.
 //!
-//! The reference catalogue is not part of this repository. Its entries include histories whose consistency
+//! The reference catalogue is in `crates/test-support/data/`. Its entries include histories whose consistency
 //! levels were determined by exhaustive search. If a scenario has the same operations as its entry, its first
 //! variant must satisfy the same levels. This list lets reports be generated without the catalogue; a test
 //! compares the two when it is available.
