@@ -71,7 +71,10 @@ const COMMANDS: [(&str, Arguments); 11] = [
         &[
             (Input, "FILE --scenario"),
             (Output, "--out --plot --junit"),
-            (Value, "--replace --label --axis --title --strict --versus --metric --variant --against --distribution --plot-size"),
+            (
+                Value,
+                "--replace --label --axis --title --strict --versus --metric --variant --against --distribution --plot-size",
+            ),
         ],
     ),
     (

@@ -168,7 +168,18 @@ impl Campaign {
         } else {
             String::new()
         };
-        vec![summary, diagram, evidence(&input, &result, style), steps, files.join("\n")]
+        let cause = run.cause(&input, experiment, false, style).map(|mut cause| {
+            cause.cite_sources(&input, &run.investigate(experiment, None, &AtomicBool::new(false)), style);
+            cause.text(style)
+        });
+        vec![
+            summary,
+            diagram,
+            evidence(&input, &result, style),
+            cause.unwrap_or_default(),
+            steps,
+            files.join("\n"),
+        ]
     }
 
     /// Returns a smaller scenario with the same kind of failure, if one can be found.
@@ -241,7 +252,7 @@ fn with_timeout<T>(timeout: Duration, f: impl FnOnce(&AtomicBool) -> T) -> T {
 /// Returns the run's counterexample and its other failures as text.
 fn evidence(input: &ReportInput<'_>, result: &RunResult, style: Style) -> String {
     let mut lines = Vec::new();
-    lines.extend(input.violation_text(&input.sentences(), &input.brief_cause(style), style));
+    lines.extend(input.violation_text(&input.sentences(), &[], style));
     lines.extend(result.failures().iter().map(ToString::to_string));
     lines.join("\n")
 }

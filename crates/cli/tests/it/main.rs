@@ -18,6 +18,7 @@ mod course;
 mod crash_safety;
 mod equal_timestamps;
 mod exercised;
+mod explanations;
 mod explore;
 mod faults;
 mod first_scenario;

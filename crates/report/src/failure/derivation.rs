@@ -221,7 +221,7 @@ impl<'a> Derivation<'a> {
         }
         let is_ignored = step.node().is_some() && step.delivered().is_some() && step.is_idle();
         if is_ignored && calls.is_empty() && !self.investigation.calls.is_empty() {
-            remarks.push("no reaction".to_owned());
+            remarks.push("no visible reaction".to_owned());
         }
         remarks.extend(self.remarks.get(&index).cloned());
         let remarks = if remarks.is_empty() { String::new() } else { format!(" [{}]", remarks.join("; ")) };

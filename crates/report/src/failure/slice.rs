@@ -225,6 +225,8 @@ impl<'a> Slice<'a> {
         let is_crash = |step: &Step<'_>| matches!(step.input, Some(EventKind::Crashed { .. }));
         let Some(crash) = trace.last_step(node, index, is_crash) else { return };
         self.add_step([crash], distance);
+        let is_new_role = |step: &Step<'_>| step.changes_role() && !step.is_boot();
+        self.add_step(trace.last_step(node, crash, is_new_role), distance + DIRECT + 1);
         for property in self.forgotten(index).take(2).collect::<Vec<_>>() {
             if property == Property::Term {
                 let has_new_term = |step: &Step<'_>| step.after.term > step.before.term;

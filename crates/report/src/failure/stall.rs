@@ -15,8 +15,8 @@ use crate::number::{count, thousands};
 use crate::trace_index::{Delivery, Message, Step};
 
 /// The maximum number of steps of the cycle, and of those among them that stem from the request.
-const MAX_CYCLE_STEPS: usize = 6;
-const MAX_REQUEST_STEPS: usize = 3;
+const MAX_CYCLE_STEPS: usize = 7;
+const MAX_REQUEST_STEPS: usize = 4;
 /// The maximum number of stuck nodes whose state is traced back, and of ceased activities.
 const MAX_TRACED: usize = 3;
 
@@ -164,19 +164,20 @@ impl<'a> Derivation<'a> {
     }
 
     /// Adds one step of each activity that goes on, from a single round, and says how often it recurs.
-    fn add_cycle(&mut self, mut cycle: Vec<Activity>, calm: VirtualTime) {
+    fn add_cycle(&mut self, cycle: Vec<Activity>, calm: VirtualTime) {
         let steps = &self.trace.steps;
         // A rejection says less than a request that is accepted and then goes nowhere.
         let is_rejection = |activity: &Activity| {
             let mut sent = steps[activity.steps[0]].sent().filter_map(|id| self.trace.messages.get(id));
             sent.any(|message| message.summary.kind == "refused")
         };
-        anachron_sorted::by_key(&mut cycle, |activity| {
-            let is_loss = steps[activity.steps[0]].actor.is_none();
-            (!activity.is_new, is_rejection(activity), is_loss, activity.steps.len() < 3, activity.steps[0])
-        });
         let (mut for_request, mut others): (Vec<_>, Vec<_>) =
             cycle.into_iter().partition(|activity| activity.is_for_request);
+        anachron_sorted::by_key(&mut for_request, |activity| (is_rejection(activity), activity.steps[0]));
+        anachron_sorted::by_key(&mut others, |activity| {
+            let is_loss = steps[activity.steps[0]].actor.is_none();
+            (!activity.is_new, is_loss, activity.steps.len() < 3, activity.steps[0])
+        });
         for_request.truncate(MAX_REQUEST_STEPS);
         others.truncate(MAX_CYCLE_STEPS - for_request.len());
 
@@ -221,14 +222,14 @@ impl<'a> Derivation<'a> {
         // A node that has changed its role since then is no longer waiting for the same thing.
         let is_in_present_role = |index: usize| {
             let step = &trace.steps[index];
-            let node = step.node().or_else(|| trace.arriving_in(step)?.sender());
-            node.is_some_and(|node| !trace.steps_of(node, index + 1..).any(|(_, step)| step.changes_role()))
+            let ends = trace.arriving_in(step).map(|message| [message.sender(), message.receiving_peer()]);
+            let mut nodes = ends.unwrap_or([step.node(), None]).into_iter().flatten();
+            nodes.all(|node| {
+                !trace.steps_of(node, index + 1..).any(|(_, step)| step.changes_role() && !step.is_boot())
+            })
         };
-        ceased.retain(|activity| is_final(activity.last()));
-        anachron_sorted::by_key(&mut ceased, |activity| {
-            let last = activity.last();
-            (!is_in_present_role(last), trace.steps[last].has_effect(), std::cmp::Reverse(last))
-        });
+        ceased.retain(|activity| is_final(activity.last()) && is_in_present_role(activity.last()));
+        anachron_sorted::by_key(&mut ceased, |activity| std::cmp::Reverse(activity.last()));
         self.slice.add_step(ceased.iter().take(MAX_TRACED).map(Activity::last), DIRECT);
     }
 
