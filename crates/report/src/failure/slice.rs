@@ -164,6 +164,18 @@ impl<'a> Slice<'a> {
         // Other properties change as a matter of course.
         let is_irregular = step.is_boot() || matches!(property, Property::Entry(_) | Property::Accepted(_));
         self.add_writer(node, property, index, distance + if is_irregular { IRREGULAR } else { INDIRECT });
+        let is_lost_update = |step: &Step<'_>| {
+            let lost = self.trace.arriving_in(step).filter(|_| step.actor.is_none());
+            lost.is_some_and(|lost| {
+                lost.receiving_peer() == Some(node)
+                    && lost.summary.carries.iter().any(|carried| carried.0 == property)
+            })
+        };
+        let previous = self.trace.last_step(node, index, |step| step.change(property).is_some()).unwrap_or(0);
+        self.add_step(
+            (previous..index).rfind(|&other| is_lost_update(&self.trace.steps[other])),
+            distance + INDIRECT,
+        );
         if let Some(message) = self.trace.delivered_in(step)
             && let Some((peer, sent)) = message.sender().zip(self.sender_of(message))
         {

@@ -168,6 +168,13 @@ fn files_of_every_release_open_merge_and_resume() {
                 .collect::<Vec<_>>()
         };
         assert!(totals("old.jsonl").iter().all(|row| row[1] == 3), "{name}");
+        files += 1;
+        // That release had engine 2, whose runs no later build repeats.
+        if name.starts_with("75e585e") {
+            search("--seeds 0..5 --resume old.jsonl").assert_code(2).assert_stderr_has("engine version 2");
+            assert_eq!(dir.read("old.jsonl"), fs::read_to_string(root.join(name)).unwrap());
+            continue;
+        }
 
         let whole = search("--seeds 0..5 --out whole.jsonl");
         search("--seeds 3..5 --out new.jsonl");
@@ -176,9 +183,8 @@ fn files_of_every_release_open_merge_and_resume() {
             .assert_code(whole.code)
             .assert_stderr_has("a sample of its seeds runs again");
         assert_eq!(totals("old.jsonl"), totals("whole.jsonl"), "{name}");
-        files += 1;
     }
-    assert!(files >= 12, "{files}");
+    assert_eq!(files, 16);
 }
 
 #[test]
