@@ -26,6 +26,11 @@ impl StepFact {
             Self::Validated { reads, writes } => ("validated", pair(i64::from(reads).into(), writes.into())),
             Self::TermName(name) => ("term name", Datum::Text(name)),
             Self::VoteRefused(reason) => ("vote refused", Datum::Text(reason)),
+            Self::CommandIgnored(reason) => ("command ignored", Datum::Text(reason)),
+            Self::ScriptSteps(starts) => (
+                "script steps",
+                Datum::Value(starts.iter().map(|at| Value::Integer(at.0.cast_signed())).collect()),
+            ),
             Self::Ballots(proposers) => ("ballots", Datum::Number(proposers)),
         };
         (name.into(), datum)
@@ -43,6 +48,14 @@ impl StepFact {
             ("lease read", Datum::Time(left)) => Self::LeaseRead(VirtualDuration(left.0)),
             ("term name", Datum::Text(name)) => Self::TermName(name.clone()),
             ("vote refused", Datum::Text(reason)) => Self::VoteRefused(reason.clone()),
+            ("command ignored", Datum::Text(reason)) => Self::CommandIgnored(reason.clone()),
+            ("script steps", Datum::Value(Value::List(starts))) => {
+                let time = |start: &Value| match start {
+                    Value::Integer(at) => Some(VirtualTime(at.cast_unsigned())),
+                    _ => None,
+                };
+                Self::ScriptSteps(starts.iter().map(time).collect::<Option<_>>()?)
+            }
             ("ballots", Datum::Number(proposers)) => Self::Ballots(*proposers),
             (_, Datum::Value(Value::List(pair))) => match (*name, &**pair) {
                 ("lock requested", [record, Value::Integer(client)]) => {
@@ -78,6 +91,8 @@ mod tests {
             StepFact::Validated { reads: false, writes: true },
             StepFact::TermName("view".to_owned()),
             StepFact::Ballots(5),
+            StepFact::ScriptSteps(vec![VirtualTime(1), VirtualTime(5)]),
+            StepFact::CommandIgnored("the node is not a voter".to_owned()),
             StepFact::VoteRefused("its log is newer".to_owned()),
         ] {
             let (changes, mut state) = (fact.clone().into_changes(), State::default());

@@ -59,6 +59,13 @@ pub trait Replica: Sized {
     /// monotonic clock has an arbitrary origin at each boot.
     fn boot(config: &Self::Config, disk: Disk<'_, Self::Record>, cx: &mut Context<'_, Self>) -> Self;
 
+    /// Returns the journal of a node that has reached `term`, and whose log has one entry without a command for each of
+    /// `entry_terms`. A script's `log` lines need this. The default, `None`, refuses such scripts.
+    fn journal_with_log(term: u64, entry_terms: &[u64]) -> Option<Vec<Self::Record>> {
+        let _ = (term, entry_terms);
+        None
+    }
+
     /// Handles a client's request.
     fn on_client(&mut self, request: Request, cx: &mut Context<'_, Self>);
 

@@ -1,6 +1,6 @@
 //! Facts about one step of a replica: what it decided, where its state and its messages do not show that.
 
-use anachron_vocabulary::{ClientId, NodeId, Value, VirtualDuration};
+use anachron_vocabulary::{ClientId, NodeId, Value, VirtualDuration, VirtualTime};
 
 /// A fact that a replica states with [`Context::fact`](crate::Context::fact), for the explanation of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -27,4 +27,10 @@ pub enum StepFact {
     Ballots(u64),
     /// The node refuses to vote for the sender of this step's message. The text says why, as in `its log is newer`.
     VoteRefused(String),
+    /// The run follows a script, whose steps start at these times. The simulator states this when the first node boots.
+    #[doc(hidden)]
+    ScriptSteps(Vec<VirtualTime>),
+    /// The node ignores a script's command. The simulator states this, and the text says why.
+    #[doc(hidden)]
+    CommandIgnored(String),
 }

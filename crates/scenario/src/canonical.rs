@@ -76,6 +76,7 @@ pub(crate) fn canonicalize_path(segments: &mut Vec<&str>) {
 /// Rewrites a parsed file in canonical form. A field given under both of its names is left for the decoder to
 /// reject.
 pub(crate) fn canonicalize(tree: &mut Node) {
+    crate::steps::expand_variant(tree);
     expand_single_variant(tree);
     visit(tree, &["variants", "*", "strategy"], &mut |strategy| {
         if matches!(strategy.kind, Kind::String(_)) {

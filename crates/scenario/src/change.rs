@@ -49,8 +49,12 @@ impl Change {
     /// # Errors
     /// Returns a message if the text is not valid JSON, or if the path or setting cannot be resolved.
     pub fn apply_to_text(&self, scenario: &str) -> Result<String, String> {
-        let mut root: Json =
-            serde_json::from_str(&strip_comments(scenario)).map_err(|error| error.to_string())?;
+        let json = if crate::steps::is_script(scenario) {
+            canonical_json(scenario)
+        } else {
+            strip_comments(scenario)
+        };
+        let mut root: Json = serde_json::from_str(&json).map_err(|error| error.to_string())?;
         self.apply(&mut root)?;
         Ok(root.to_string())
     }

@@ -44,6 +44,7 @@ pub(crate) struct Extension {
     pub(crate) known_failures: BTreeMap<String, String>,
     pub(crate) measurement: Measurement,
     pub(crate) checks: Option<crate::Checks>,
+    pub(crate) steps: Option<Vec<String>>,
     /// The fields of the clients that have any, by name. A file has them in its `clients`.
     pub(crate) clients: BTreeMap<String, ClientFields>,
     /// The random faults that [`Scenario::fault_plan`] cannot hold. A file has them in its `fault_plan` and `cluster`.
@@ -189,6 +190,7 @@ impl Scenario {
         settings.spread_clients = file.spread_clients.unwrap_or(settings.spread_clients);
         settings.service_time = file.service_time.unwrap_or(settings.service_time);
         settings.program_disk = file.program_disk.unwrap_or(settings.program_disk);
+        settings.script = self.script();
         settings.clients = clients.into_iter().map(|(name, fields)| (name, fields.to_settings())).collect();
         settings
     }

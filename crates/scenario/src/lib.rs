@@ -41,6 +41,7 @@ mod scenario;
 #[cfg(test)]
 mod schema_tests;
 mod serialize;
+mod steps;
 mod suggest;
 mod variant;
 
@@ -71,6 +72,8 @@ pub use variant::{
 };
 // Re-exports of the shared types that appear in a scenario.
 pub use anachron_vocabulary::{CaptionSegment, Endpoint, OperationFact, Placeholder};
+#[doc(hidden)]
+pub use anachron_world::script::Script;
 pub use anachron_world::{
     AfterTimeout, ClientPlan, ClockSettings, DiskSettings, FaultPlan, LATEST_ENGINE, Link, NodeChoice,
     OperationKind, OperatorAction, PlannedFault, Retry, ScheduledFault, ScriptedOperation,

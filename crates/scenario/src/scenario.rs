@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use anachron_vocabulary::{CaptionSegment, ClientId, Endpoint, Key, NodeId, Value, VirtualDuration};
 use anachron_world::{
-    ClientPlan, Environment, FaultPlan, FinalProbes, LinkOverride, OperatorAction, ScheduledFault,
-    SimulationSettings, Workload,
+    ClientPlan, Distribution, Environment, FaultPlan, FinalProbes, LinkOverride, OperatorAction,
+    ScheduledFault, SimulationSettings, Workload,
 };
 
 use crate::caption::{Participants, split_caption};
@@ -13,6 +13,9 @@ use crate::{Cluster, Model, ScenarioError, ScenarioErrors, Strategy, Variant, Wr
 
 /// The maximum number of steps in a run. It is far more than any scenario needs, and takes minutes to reach.
 const STEP_LIMIT: u64 = 200_000_000;
+
+/// The same for a script, which reaches it only if its nodes never stop sending messages.
+const SCRIPT_STEP_LIMIT: u64 = 1_000_000;
 
 /// A cluster, its clients, the faults to inject and the strategies to run.
 ///
@@ -63,7 +66,7 @@ pub struct Scenario {
     pub keys: Vec<String>,
     /// The nodes, network, clocks and disks.
     pub cluster: Cluster,
-    /// The clients, indexed by [`ClientId`]. Never empty in a parsed scenario.
+    /// The clients, indexed by [`ClientId`]. Never empty in a parsed scenario, except in a script.
     pub clients: Vec<ClientPlan>,
     /// The scheduled faults, sorted by start time.
     pub faults: Vec<ScheduledFault>,
@@ -155,7 +158,7 @@ impl Scenario {
         }
     }
 
-    /// Parses and validates a scenario file.
+    /// Parses and validates a scenario file, which is JSON or a script of steps.
     ///
     /// Omitted `story`, `notice` and `source` texts are empty. An omitted `id` is `scenario`, and an omitted `title` is the ID.
     /// A variant without `expect` is expected to be linearizable.
@@ -245,7 +248,7 @@ impl Scenario {
     pub fn environment_and_settings(&self, variant: &Variant) -> (Environment, SimulationSettings) {
         let network = &self.cluster.network;
         let to_override = |(&(from, to), link): (_, &_)| LinkOverride { from, to, link: Clone::clone(link) };
-        let environment = Environment {
+        let mut environment = Environment {
             seed: 0,
             nodes: u16::try_from(self.cluster.nodes.len()).expect("a scenario's cluster is small"),
             network: network.between_nodes.clone(),
@@ -261,7 +264,15 @@ impl Scenario {
             step_limit: STEP_LIMIT,
             afterwards: self.afterwards.heal.then(|| self.final_probes(self.afterwards.settle)),
         };
-        (environment, self.simulation_settings())
+        let settings = self.simulation_settings();
+        if settings.script.is_some() {
+            // The steps decide when a message arrives.
+            environment.network.latency = Distribution::ZERO;
+            environment.client_network.latency = Distribution::ZERO;
+            environment.disks.clear();
+            environment.step_limit = SCRIPT_STEP_LIMIT;
+        }
+        (environment, settings)
     }
 
     /// Returns the checks of a recovery phase that allows `settle` for each.

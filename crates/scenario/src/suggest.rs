@@ -48,7 +48,12 @@ pub(crate) fn suggestion_or_all<'a>(word: &str, candidates: impl Iterator<Item =
 
 /// Returns the message for a field that is not one of `known`.
 pub(crate) fn unknown_field(name: &str, known: &[&str]) -> String {
-    let similar = suggestion(name, known.iter().copied());
+    let similar = match name {
+        "log" | "logs" => {
+            "\nhint: a run starts from given logs if its `steps` have lines such as `log n1 1 1 2`".to_owned()
+        }
+        _ => suggestion(name, known.iter().copied()),
+    };
     let known = join_or(known.iter().copied()).replace(" or ", " and ");
     format!("unknown field `{}`{similar}\nhint: valid fields are {known}", excerpt(name))
 }

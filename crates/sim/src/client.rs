@@ -249,6 +249,31 @@ impl<'w> Client<'w> {
         self.held_locks.clear();
     }
 
+    /// Sends all further requests to `node`.
+    pub(crate) fn route_to(&mut self, node: NodeId) {
+        self.selector.policy = Policy::Fixed(node);
+    }
+
+    /// Returns whether the client waits to retry.
+    pub(crate) fn is_backing_off(&self) -> bool {
+        self.phase == Phase::BackingOff
+    }
+
+    /// Sends the request of any operation in progress again, with the same ID.
+    pub(crate) fn resend(&mut self, now: VirtualTime, node: NodeId) -> Action {
+        let Some(current) = &mut self.current else { return Action::Nothing };
+        current.unresolved |= self.phase == Phase::Waiting;
+        self.route_to(node);
+        self.send_attempt(now, Some(node))
+    }
+
+    /// Ends any operation in progress without a result.
+    pub(crate) fn give_up(&mut self, now: VirtualTime) -> Action {
+        let Some(current) = &self.current else { return Action::Nothing };
+        let may_take_effect = current.unresolved || self.phase == Phase::Waiting;
+        self.complete(now, if may_take_effect { Outcome::Unknown } else { Outcome::Failed })
+    }
+
     /// Returns whether a client that has started has no operations left and holds no lock.
     pub(crate) fn is_finished(&self) -> bool {
         self.current.is_none()

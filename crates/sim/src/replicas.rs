@@ -75,6 +75,8 @@ pub(crate) trait Replicas {
     /// Returns a node's journal records.
     fn records(&mut self, node: NodeId) -> &mut dyn Records;
 
+    /// Gives a node that has not booted the records of [`Replica::journal_with_log`], and returns their number.
+    fn store_log(&mut self, node: NodeId, term: u64, entry_terms: &[u64]) -> usize;
     /// Returns a node's replica for inspection, or `None` if the node is down.
     fn get(&self, node: NodeId) -> Option<&dyn InspectReplica>;
 
@@ -480,6 +482,12 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
 
     fn records(&mut self, node: NodeId) -> &mut dyn Records {
         &mut self.nodes[node.index()].records
+    }
+
+    fn store_log(&mut self, node: NodeId, term: u64, entry_terms: &[u64]) -> usize {
+        let records = &mut self.nodes[node.index()].records;
+        *records = R::journal_with_log(term, entry_terms).expect("the strategy can start from given logs");
+        records.len()
     }
 
     fn get(&self, node: NodeId) -> Option<&dyn InspectReplica> {

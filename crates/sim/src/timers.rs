@@ -77,6 +77,16 @@ impl Timers {
         }
     }
 
+    /// Records that the queued event of a timer has been removed.
+    pub(crate) fn dequeue(&mut self, slot: Slot) {
+        self.timers[slot.index()].queued = None;
+    }
+
+    /// Returns the timers that are set, each with its deadline on the node's monotonic clock.
+    pub(crate) fn deadlines(&self) -> impl Iterator<Item = (VirtualTime, Slot)> {
+        self.timers.iter().enumerate().filter_map(|(index, timer)| Some((timer.deadline?, Slot::new(index))))
+    }
+
     /// Returns whether any timer is set.
     pub(crate) fn is_any_set(&self) -> bool {
         self.timers.iter().any(|timer| timer.deadline.is_some())

@@ -27,6 +27,8 @@ mod random_faults;
 mod renamed;
 mod sampling;
 mod schedule;
+#[doc(hidden)]
+pub mod script;
 mod separation;
 mod settings;
 mod table;

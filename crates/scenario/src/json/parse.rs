@@ -23,8 +23,12 @@ pub(crate) struct SyntaxError {
 
 const WHITESPACE: [char; 4] = [' ', '\t', '\n', '\r'];
 
-/// Parses an entire file.
+/// Parses an entire file, which may also be a script.
 pub(crate) fn parse(text: &str) -> Result<Node, SyntaxError> {
+    if crate::steps::is_script(text) {
+        return Ok(crate::steps::to_tree(text));
+    }
+
     let stripped = strip_comments(text);
     let source = Source { original: text, text: &stripped, ..Source::default() };
     let mut json = serde_json::Deserializer::from_reader(&source);

@@ -69,6 +69,8 @@ pub(crate) struct File {
     pub(crate) keys: Vec<String>,
     #[serde(default)]
     pub(crate) cluster: Cluster,
+    /// Expanded to other fields before decoding: see `steps/mod.rs`.
+    pub(crate) steps: Option<Vec<String>>,
     pub(crate) clients: Option<Vec<Client>>,
     /// Decoded separately, because the fields depend on the fault type: see `resolve/fields.rs`.
     #[serde(rename = "faults", default)]

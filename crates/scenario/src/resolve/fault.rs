@@ -88,6 +88,8 @@ fn resolve_fault<'c>(
         return None;
     }
     let (kind, fault, end_field, value) = actions.pop()?;
+    // A crash ends at its `restart` or, like other faults, at `until`.
+    let end_field = end_field.filter(|field| value.field(field).is_some());
     let (end_path, until) = match end_field {
         Some(field) => {
             let path = path.field(kind);
@@ -112,10 +114,9 @@ fn resolve_fault<'c>(
     }
     if node.field("until").is_some() {
         if let Some(field) = end_field {
-            let example = format!("\"{kind}\": {{\"nodes\": …, \"{field}\": \"80ms\"}}");
-            cx.schema_error(
+            cx.error(
                 &path.field("until"),
-                format!("`until` cannot be used with `{kind}`\nhint: use `lasting`, or `{example}`"),
+                format!("the fault already ends at its `{field}`\nhint: remove `until`"),
             );
         } else if fault.is_instantaneous() {
             cx.schema_error(&path.field("until"), format!("`{kind}` is instantaneous\nhint: remove `until`"));

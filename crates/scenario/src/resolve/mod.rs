@@ -18,6 +18,7 @@ mod settings;
 mod transaction;
 mod variant;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use anachron_vocabulary::{Key, Value, VirtualDuration};
@@ -50,9 +51,16 @@ pub(crate) fn parse(text: &str, name: &str) -> Result<Scenario, ScenarioErrors> 
 pub(crate) fn parse_with_diagnostics(text: &str, name: &str) -> Result<Scenario, Vec<Diagnostic>> {
     // Some editors start a file with a byte order mark.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    // Positions count line feeds, but a script may have only carriage returns.
+    let has_only_returns = crate::steps::is_script(text) && !text.contains('\n');
+    let text = &*if has_only_returns { Cow::Owned(text.replace('\r', "\n")) } else { Cow::Borrowed(text) };
     let diagnostic = |(offset, path, message)| (ScenarioError::at(text, offset, &path, message), true);
     let mut tree =
         json::parse(text).map_err(|error| vec![diagnostic((error.offset, error.path, error.message))])?;
+    let step_errors = crate::steps::expand(&mut tree, text);
+    if !step_errors.is_empty() {
+        return Err(step_errors.into_iter().map(|error| (diagnostic(error).0, false)).collect());
+    }
     let (file, errors) = json::decode_all::<File>(&mut tree, canonicalize);
     let mut diagnostics: Vec<Diagnostic> = errors.into_iter().map(diagnostic).collect();
     let Some(file) = file.filter(|_| !has_invalid_declarations(&tree)) else { return Err(diagnostics) };
@@ -145,7 +153,7 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
     let has_clients = file.clients.is_some();
     let mut clients = file.clients.unwrap_or_default();
     load::add_default_streams(&mut clients);
-    if has_clients && clients.is_empty() {
+    if has_clients && clients.is_empty() && file.steps.is_none() {
         cx.schema_error(&root.field("clients"), "expected at least one client");
     }
     let (model, model_name) =
@@ -220,6 +228,7 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
             known_failures: file.known_failures,
             measurement: file.measurement,
             checks: file.checks,
+            steps: file.steps,
             clients: client_fields,
             random_faults: supplement,
         }

@@ -181,6 +181,9 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         .with_unless(scenario.afterwards == Recovery::default(), "afterwards", recovery(&scenario.afterwards))
         .with("variants", variants)
         .with_unless(presets.is_empty(), "settings", presets);
+    if scenario.has_steps() {
+        file.0.retain(|field, _| !crate::steps::REPLACED_FIELDS.contains(&field.as_str()));
+    }
     file.0.extend(Extension::of(scenario).top_level_fields());
     Ok(file.into())
 }

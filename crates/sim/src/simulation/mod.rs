@@ -38,6 +38,7 @@ mod initial_values;
 mod leader_faults;
 mod leases;
 mod messages;
+mod script;
 mod steps;
 mod stream_pools;
 mod throttling;
@@ -362,13 +363,18 @@ impl<'w> Simulation<'w> {
         for (index, action) in self.env.operator.iter().enumerate() {
             self.queue.push(action.at, SimEvent::Operator { index });
         }
-        for node in 0..self.env.nodes {
-            self.try_boot(replicas, NodeId(node));
+        if let Some(script) = &self.settings.script {
+            self.run_script(replicas, script);
+        } else {
+            for node in 0..self.env.nodes {
+                self.try_boot(replicas, NodeId(node));
+            }
+            self.find_workers(replicas);
+            self.start_clients();
+
+            let end = VirtualTime::ZERO + self.env.duration;
+            self.run_until(replicas, end, None);
         }
-        self.find_workers(replicas);
-        self.start_clients();
-        let end = VirtualTime::ZERO + self.env.duration;
-        self.run_until(replicas, end, None);
         self.history_length = Some(self.history_records.len());
         self.activity.is_workload_unfinished =
             self.clients.iter().any(|client| client.next_call_at.is_some());
@@ -501,6 +507,9 @@ impl<'w> Simulation<'w> {
         let ignored = Cell::new(None);
         self.step_node(replicas, action.node, &Input::Operator(&action.command, &ignored));
         self.activity.on_command(index, self.now, ignored.get());
+        if let Some(reason) = ignored.get().filter(|_| self.settings.script.is_some()) {
+            self.trace_ignored_command(action.node, reason);
+        }
     }
 
     /// Defers an event until a paused node resumes.

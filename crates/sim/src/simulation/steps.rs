@@ -34,13 +34,17 @@ impl Simulation<'_> {
             TimerAction::Requeue(fire_at) => {
                 self.queue.push_with(fire_at, || SimEvent::Timer { node, incarnation, timer: slot });
             }
-            TimerAction::Fire => {
-                self.record_step(4, u64::from(node.0), u64::from(incarnation));
-                self.statistics.timers += 1;
-                self.trace_timer(replicas, node, slot);
-                self.step_node(replicas, node, &Input::Timer(slot));
-            }
+            TimerAction::Fire => self.fire_timer(replicas, node, slot),
         }
+    }
+
+    /// Runs the handler of a timer that is no longer set.
+    #[inline]
+    pub(super) fn fire_timer(&mut self, replicas: &mut dyn Replicas, node: NodeId, slot: Slot) {
+        self.record_step(4, u64::from(node.0), u64::from(self.processes[node.index()].incarnation));
+        self.statistics.timers += 1;
+        self.trace_timer(replicas, node, slot);
+        self.step_node(replicas, node, &Input::Timer(slot));
     }
 
     pub(super) fn on_synced(

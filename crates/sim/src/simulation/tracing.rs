@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use anachron_node::{
-    Answer, Applied, AuditedLog, Names, Naming, Property, Request, RequestId, State, Summary,
+    Answer, Applied, AuditedLog, IgnoredCommand, Names, Naming, Property, Refusal, Request, RequestId, State,
+    StepFact, Summary,
 };
 use anachron_trace::{Audit, Endpoint, Event, EventKind, MessageId, Observer, TraceLevel};
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, OperationId, Reply, VirtualTime};
@@ -229,6 +230,13 @@ impl Simulation<'_> {
             String::new()
         };
         let mut summary = Summary::new(kind).about(request_id);
+        if let (Answer::Refused(reason), Some(_)) = (response, &self.settings.script) {
+            let reason = match reason {
+                Refusal::NotLeader { .. } => "it is not the leader".to_owned(),
+                other => other.to_string(),
+            };
+            summary = summary.with("reason", reason);
+        }
         if let (Answer::Ok(Reply::Value(value)), Some((_, key))) =
             (response, self.trace_state.operations.get(&request_id))
         {
@@ -273,6 +281,18 @@ impl Simulation<'_> {
             let label = self.trace_state.label(format_args!("{:?}", replicas.last_record(node)));
             self.observe(|| EventKind::Appended { node, label });
         }
+    }
+
+    /// Reports why a node has ignored a script's command.
+    pub(super) fn trace_ignored_command(&mut self, node: NodeId, reason: IgnoredCommand) {
+        let reason = match reason {
+            IgnoredCommand::Because(reason) => reason,
+            IgnoredCommand::NotLeader => "the node is not the leader",
+            _ => "this strategy has no such command",
+        };
+        self.observe_at(TraceLevel::State, || {
+            EventKind::step_fact(node, StepFact::CommandIgnored(reason.to_owned()))
+        });
     }
 
     /// Reports a note from a replica.

@@ -1,0 +1,325 @@
+//! Scripts: scenarios that are told as an order of events, one step per line.
+//!
+//! ```
+//! let script = "strategy single-leader\nA writes X=5 reaching n1\ncrash n1\npromote n2\nB reads X";
+//! let scenario = anachron_scenario::Scenario::parse(script)?;
+//! assert_eq!((scenario.clients.len(), scenario.faults.len(), scenario.operator.len()), (2, 1, 1));
+//! # Ok::<(), anachron_scenario::ScenarioErrors>(())
+//! ```
+//!
+//! A script is a scenario whose only field is `steps`. Its lines are expanded to the fields that a timed scenario would have, and
+//! those are validated like any others, with the positions of the lines. A field that is written out overrides its line.
+
+mod compile;
+mod logs;
+mod operations;
+mod setup;
+mod words;
+
+use anachron_world::OperationKind;
+use anachron_world::script::Script;
+use serde_json::{Value as Json, json};
+
+use self::compile::{Compiler, Element};
+use self::words::Words;
+use crate::extension::Extension;
+use crate::json::{self, Kind, Member, Node, Origin};
+use crate::path::Path;
+use crate::{Cluster, Scenario};
+
+/// The fields that the steps replace, in their stored names.
+pub(crate) const REPLACED_FIELDS: [&str; 6] =
+    ["clients", "faults", "fault_plan", "operator", "duration", "afterwards"];
+
+/// Returns whether a file is a script rather than JSON: it starts with a word or with `#`, and no line opens an object.
+pub(crate) fn is_script(text: &str) -> bool {
+    let lines = || text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim);
+    let first = lines().find(|line| !line.is_empty() && !line.starts_with("//")).unwrap_or_default();
+
+    let has_words = first.starts_with(|c: char| c.is_alphanumeric() || c == '#')
+        && serde_json::from_str::<Json>(first).is_err();
+    has_words && !lines().any(|line| line.starts_with('{'))
+}
+
+/// Returns the scenario that a script stands for.
+pub(crate) fn to_tree(text: &str) -> Node {
+    let mut start = 0;
+    let mut lines = Vec::new();
+    for line in text.split(['\n', '\r']) {
+        if !line.trim().is_empty() {
+            lines.push(Node::new(start, Kind::String(line.trim_start_matches('\u{feff}').to_owned())));
+        }
+        start += line.len() + 1;
+    }
+    Node::new(0, Kind::Object(vec![Member::implicit("steps", Node::new(0, Kind::Array(lines)))]))
+}
+
+/// The lines of a scenario's `steps`.
+struct Lines {
+    /// The text of each line, and the offset at which it or its opening quote starts.
+    lines: Vec<(String, usize)>,
+    is_json: bool,
+}
+
+impl Lines {
+    fn of(tree: &Node) -> Option<Self> {
+        let lines =
+            tree.field("steps")?.children().filter_map(|line| Some((line.as_str()?.to_owned(), line.start)));
+        Some(Self { lines: lines.collect(), is_json: tree.has_explicit_field("steps") })
+    }
+
+    /// Sets the fields under `roots` that the setup lines stand for. [`Compiler`] reports the errors in those lines.
+    fn set_fields(&self, tree: &mut Node, roots: &[&str]) {
+        for (line, start) in &self.lines {
+            let Ok(mut words) = Words::new(line) else { continue };
+            let Some((keyword, _)) = setup::KEYWORDS.into_iter().find(|(keyword, _)| words.accept(keyword))
+            else {
+                continue;
+            };
+            for field in setup::read(keyword, &mut words).unwrap_or_default() {
+                let path: Vec<&str> = field.path.iter().map(String::as_str).collect();
+                if roots.contains(&path[0]) {
+                    set_default(
+                        tree,
+                        &path,
+                        to_node(&field.value, start + if self.is_json { 0 } else { field.offset }),
+                    );
+                }
+            }
+        }
+    }
+
+    fn element(&self, element: &Element) -> Node {
+        to_node(&element.value, self.lines[element.line].1)
+    }
+
+    fn array(&self, elements: &[Element]) -> Node {
+        let items: Vec<Node> = elements.iter().map(|element| self.element(element)).collect();
+        Node::new(items.first().map_or(0, |item| item.start), Kind::Array(items))
+    }
+}
+
+/// Adds the `strategy` and `expect` of a script, unless the scenario has variants of its own.
+pub(crate) fn expand_variant(tree: &mut Node) {
+    let Some(lines) = Lines::of(tree).filter(|_| tree.field("variants").is_none()) else { return };
+    if tree.field("strategy").is_some() {
+        return lines.set_fields(tree, &["expect"]);
+    }
+    lines.set_fields(tree, &["strategy", "expect"]);
+
+    let gives_logs =
+        |(line, _): &(String, usize)| Words::new(line).is_ok_and(|mut words| words.accept("log"));
+    let default = if lines.lines.iter().any(gives_logs) { "raft" } else { "single-leader" };
+    set_default(tree, &["strategy", "name"], to_node(&default.into(), tree.start));
+
+    // Option values have been converted to lower case, but some are names of nodes.
+    let mut cluster = tree.clone();
+    lines.set_fields(&mut cluster, &["cluster"]);
+    if let Some(options) = field_mut(tree, "strategy").and_then(|strategy| field_mut(strategy, "options")) {
+        restore_case(options, &node_names(&cluster));
+    }
+}
+
+fn restore_case(node: &mut Node, names: &[String]) {
+    match &mut node.kind {
+        Kind::String(text) => {
+            if let Some(name) =
+                names.iter().find(|name| name.to_lowercase() == *text).filter(|_| !names.contains(text))
+            {
+                text.clone_from(name);
+            }
+        }
+        Kind::Array(items) => items.iter_mut().for_each(|item| restore_case(item, names)),
+        Kind::Object(members) => members.iter_mut().for_each(|member| restore_case(&mut member.value, names)),
+        Kind::Null | Kind::Boolean(_) | Kind::Number(_) => {}
+    }
+}
+
+/// Adds all other fields that a scenario's steps stand for. Returns the errors, each with its offset in `text` and its path.
+pub(crate) fn expand(tree: &mut Node, text: &str) -> Vec<(usize, Path, String)> {
+    let Some(lines) = Lines::of(tree) else { return Vec::new() };
+    lines.set_fields(tree, &["cluster"]);
+    let nodes = node_names(tree);
+    let compiler = Compiler::run(lines.lines.iter().map(|(line, _)| line.as_str()), &nodes);
+
+    let mut errors = conflicts(tree);
+    for (index, error) in &compiler.errors {
+        let start = lines.lines[*index].1;
+        let offset = if lines.is_json {
+            json::offset_in_string(text, start, error.offset)
+        } else {
+            start + error.offset
+        };
+        errors.push((
+            offset,
+            tree.locate(&Path::default().field("steps").index(*index)).1,
+            error.message.clone(),
+        ));
+    }
+    if errors.is_empty() && compiler.script.steps.is_empty() {
+        let message = "the script has no steps\nhint: add one, such as `A writes X=5` or `show`";
+        errors.push((tree.start, Path::default(), message.to_owned()));
+    }
+
+    let clients = compiler.clients.iter().map(|client| {
+        let operations = lines.array(&client.operations);
+        // The script decides when a client retries or gives up.
+        let fields =
+            json!({"name": client.name, "retry": {"attempts": 10_000, "after_timeout": "same-request"}});
+        let mut node = to_node(&fields, operations.start);
+        set_default(&mut node, &["operations"], operations);
+        node
+    });
+    set_default(tree, &["clients"], Node::new(tree.start, Kind::Array(clients.collect())));
+    set_default(tree, &["faults"], lines.array(&compiler.faults));
+    set_default(tree, &["operator"], lines.array(&compiler.operator));
+    if let Some(initial) = &compiler.initial {
+        set_default(tree, &["initial"], lines.element(initial));
+    }
+    for (path, value) in other_fields(&lines, &compiler) {
+        set_default(tree, path, to_node(&value, tree.start));
+    }
+    errors
+}
+
+/// Returns the fields that come from no particular line.
+fn other_fields(lines: &Lines, compiler: &Compiler<'_>) -> Vec<(&'static [&'static str], Json)> {
+    let mut fields: Vec<(&[&str], Json)> = vec![
+        (&["duration"], format!("{}ns", compiler.now().0).into()),
+        (&["afterwards", "heal"], false.into()),
+        (&["cluster", "network", "fifo"], false.into()),
+    ];
+
+    let comment = lines.lines.first().and_then(|(line, _)| line.trim().strip_prefix('#'));
+    let title =
+        comment.map(|comment| comment.trim_start_matches('#').trim()).filter(|title| !title.is_empty());
+    fields.extend(title.map(|title| (&["title"][..], title.into())));
+
+    let has = |kind| compiler.kinds.contains(&kind);
+    if has(OperationKind::Append) && !has(OperationKind::Write) && !has(OperationKind::Delete) {
+        fields.push((&["model"], "list".into()));
+    }
+    if compiler.initial.is_some() && !has(OperationKind::Transaction) {
+        fields.push((&["keys"], compiler.keys.0.clone().into()));
+    }
+    fields
+}
+
+/// Returns an error for each field that decides what the steps decide.
+fn conflicts(tree: &Node) -> Vec<(usize, Path, String)> {
+    let root = Path::default();
+    let cluster = root.field("cluster");
+    let mut paths = REPLACED_FIELDS.map(|field| root.field(field)).to_vec();
+    paths.extend([root.field("recovery"), cluster.field("regions"), cluster.field("disk")]);
+
+    if let Some(Kind::Object(members)) = tree.get(&cluster.field("network")).map(|network| &network.kind) {
+        let delays = members.iter().filter(|member| member.key != "fifo");
+        paths.extend(delays.map(|member| cluster.field("network").field(&member.key)));
+    }
+    for index in 0..tree.field("variants").map_or(0, |variants| variants.children().count()) {
+        paths.extend(
+            ["operator", "client_nodes"].map(|field| root.field("variants").index(index).field(field)),
+        );
+    }
+
+    let conflict = |path: &Path| {
+        let (offset, path) = tree.locate(path);
+        let message = format!(
+            "`{path}` cannot be combined with `steps`, which decide what happens and in which order\n\
+             hint: for delays, load and random faults, use a timed scenario; `anachron new` creates one"
+        );
+        (offset, path, message)
+    };
+    paths.iter().filter(|path| tree.get(path).is_some()).map(conflict).collect()
+}
+
+/// Returns the names of the nodes. An invalid declaration is reported when the cluster is resolved.
+fn node_names(tree: &Node) -> Vec<String> {
+    let nodes = tree.field("cluster").and_then(|cluster| cluster.field("nodes"));
+    match nodes.map(|nodes| &nodes.kind) {
+        Some(Kind::Array(names)) => names.iter().filter_map(Node::as_str).map(str::to_owned).collect(),
+        Some(Kind::Number(count)) => {
+            let count = count.as_u64().and_then(|count| u16::try_from(count).ok()).unwrap_or(u16::MAX);
+            (1..=count.max(1)).map(|number| format!("n{number}")).collect()
+        }
+        _ => Cluster::with_nodes(crate::cluster::defaults::NODES.into()).nodes,
+    }
+}
+
+fn field_mut<'t>(node: &'t mut Node, name: &str) -> Option<&'t mut Node> {
+    let Kind::Object(members) = &mut node.kind else { return None };
+    members.iter_mut().find(|member| member.key == name).map(|member| &mut member.value)
+}
+
+/// Sets the value at a path, unless there is one.
+fn set_default(node: &mut Node, path: &[&str], value: Node) {
+    let Some((&name, rest)) = path.split_first() else { return };
+    if node.field(name).is_none()
+        && let Kind::Object(members) = &mut node.kind
+    {
+        if rest.is_empty() {
+            return members.push(Member::implicit(name, value));
+        }
+        members.push(Member::implicit(name, Node::new(value.start, Kind::Object(Vec::new()))));
+    }
+    if let Some(child) = field_mut(node, name) {
+        set_default(child, rest, value);
+    }
+}
+
+/// Converts JSON to a tree whose errors all point to `start`.
+fn to_node(value: &Json, start: usize) -> Node {
+    let member = |(key, value): (&String, &Json)| Member {
+        key: key.clone(),
+        key_start: start,
+        value: to_node(value, start),
+        origin: Origin::Implicit,
+    };
+    let kind = match value {
+        Json::Null => Kind::Null,
+        Json::Bool(flag) => Kind::Boolean(*flag),
+        Json::Number(number) => Kind::Number(number.clone()),
+        Json::String(text) => Kind::String(text.clone()),
+        Json::Array(items) => Kind::Array(items.iter().map(|item| to_node(item, start)).collect()),
+        Json::Object(fields) => Kind::Object(fields.iter().map(member).collect()),
+    };
+    Node::new(start, kind)
+}
+
+impl Scenario {
+    /// Returns whether the scenario is a script of steps, as opposed to a timed one.
+    pub fn has_steps(&self) -> bool {
+        Extension::of(self).steps.is_some()
+    }
+
+    /// Returns the steps, if the scenario is a script.
+    #[doc(hidden)]
+    pub fn script(&self) -> Option<Script> {
+        let lines = Extension::of(self).steps?;
+        Some(Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes).script)
+    }
+
+    /// Checks that nothing has been added to or removed from what the steps schedule, as a generator or a shrinker would.
+    ///
+    /// # Errors
+    /// Returns a message if the steps no longer describe the scenario.
+    #[doc(hidden)]
+    pub fn validate_steps(&self) -> Result<(), String> {
+        let Some(lines) = Extension::of(self).steps else { return Ok(()) };
+        let compiler = Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes);
+
+        let operations = self.clients.iter().map(|client| client.workload.operations());
+        let is_intact = compiler.errors.is_empty()
+            && operations.eq(compiler.clients.iter().map(|client| client.operations.len()))
+            && (self.faults.len(), self.operator.len()) == (compiler.faults.len(), compiler.operator.len())
+            && self.duration.0 == compiler.now().0
+            && !self.random_faults().has_recurring()
+            && !self.afterwards.heal;
+        if is_intact {
+            return Ok(());
+        }
+        Err("the clients, faults and duration of a script come from its `steps`, and cannot be changed\n\
+             hint: edit the steps, or use a timed scenario"
+            .to_owned())
+    }
+}

@@ -1,0 +1,139 @@
+//! Reads a client's operation, such as `writes X=5`, into the form that it has in a scenario's `clients`.
+
+use anachron_world::OperationKind;
+use serde_json::{Value as Json, json};
+
+use super::words::{LineError, Word, Words};
+
+/// The words that start a clause, and so end an operation or a list of names.
+pub(super) const CLAUSES: [&str; 5] = ["at", "reaching", "without", "until", "once"];
+
+/// A verb of a client.
+pub(super) struct Verb {
+    /// The spellings. The first is the documented one.
+    pub(super) names: &'static [&'static str],
+    pub(super) kind: OperationKind,
+    pub(super) example: &'static str,
+}
+
+const fn verb(names: &'static [&'static str], kind: OperationKind, example: &'static str) -> Verb {
+    Verb { names, kind, example }
+}
+
+pub(super) const VERBS: [Verb; 16] = [
+    verb(&["writes", "write", "sets", "puts"], OperationKind::Write, "A writes X=5"),
+    verb(&["reads", "read", "gets"], OperationKind::Read, "A reads X"),
+    verb(&["changes", "change", "cas"], OperationKind::CompareAndSet, "A changes X from 1 to 2"),
+    verb(&["deletes", "delete"], OperationKind::Delete, "A deletes X"),
+    verb(&["appends", "append"], OperationKind::Append, "A appends 5 to X"),
+    verb(&["increments", "increment"], OperationKind::Increment, "A increments X by 2"),
+    verb(&["acquires", "acquire", "locks"], OperationKind::Acquire, "A acquires L"),
+    verb(&["releases", "release", "unlocks"], OperationKind::Release, "A releases L"),
+    verb(&["enqueues", "enqueue"], OperationKind::Enqueue, "A enqueues 5 to Q"),
+    verb(&["dequeues", "dequeue"], OperationKind::Dequeue, "A dequeues from Q"),
+    verb(&["adds", "add"], OperationKind::Add, "A adds milk to cart"),
+    verb(&["removes", "remove"], OperationKind::Remove, "A removes milk from cart"),
+    verb(&["checks", "check", "contains"], OperationKind::Contains, "A checks milk in cart"),
+    verb(&["claims", "claim"], OperationKind::Claim, "A claims leader=A"),
+    verb(&["resigns", "resign"], OperationKind::Resign, "A resigns leader=A"),
+    verb(&["transacts", "txn"], OperationKind::Transaction, "A transacts read X, write Y=1"),
+];
+
+/// The keys of a script. Spellings that differ only in letter case name the same key.
+#[derive(Default)]
+pub(super) struct Keys(pub(super) Vec<String>);
+
+impl Keys {
+    pub(super) fn intern(&mut self, word: Word<'_>) -> String {
+        let name = word.quoted().unwrap_or(word.text);
+        if let Some(known) = self.0.iter().find(|known| known.eq_ignore_ascii_case(name)) {
+            return known.clone();
+        }
+        self.0.push(name.to_owned());
+        name.to_owned()
+    }
+}
+
+/// Reads the arguments of an operation, and returns its `f`, `key` and `arg`.
+pub(super) fn read(kind: OperationKind, words: &mut Words<'_>, keys: &mut Keys) -> Result<Json, LineError> {
+    let (key, argument) = match kind {
+        OperationKind::Read
+        | OperationKind::Delete
+        | OperationKind::Acquire
+        | OperationKind::Release
+        | OperationKind::Lock
+        | OperationKind::Dequeue => {
+            words.accept("from");
+            (words.take_unless(&CLAUSES), None)
+        }
+        OperationKind::Increment => {
+            let key = if words.peek(0).is_some_and(|word| word.is("by")) {
+                None
+            } else {
+                words.take_unless(&CLAUSES)
+            };
+            let amount = if words.accept("by") { integer(words)? } else { 1 };
+            (key, Some(amount.into()))
+        }
+        OperationKind::CompareAndSet => {
+            let key = words.argument("a key")?;
+            words.accept("from");
+            let expected = words.argument("the expected value")?.value();
+            words.accept("to");
+            (Some(key), Some(json!([expected, words.argument("the new value")?.value()])))
+        }
+        OperationKind::Transaction => (None, Some(transaction(words, keys)?)),
+        _ => {
+            let (key, value) = key_and_value(words)?;
+            if key.is_none() && kind == OperationKind::Write && !value.value().is_number() {
+                return Err(words.expected("`=` and a value"));
+            }
+            (key, Some(value.value()))
+        }
+    };
+
+    let mut operation = json!({"f": kind.name()});
+    if let Some(key) = key {
+        operation["key"] = keys.intern(key).into();
+    }
+    if let Some(argument) = argument {
+        operation["arg"] = argument;
+    }
+    Ok(operation)
+}
+
+/// Reads `KEY=VALUE`, `VALUE to KEY` or only a value.
+fn key_and_value<'a>(words: &mut Words<'a>) -> Result<(Option<Word<'a>>, Word<'a>), LineError> {
+    let first = words.take_unless(&CLAUSES).ok_or_else(|| words.expected("a key and a value"))?;
+    if words.accept("=") {
+        return Ok((Some(first), words.take_unless(&CLAUSES).ok_or_else(|| words.expected("a value"))?));
+    }
+    if ["to", "from", "in", "into"].iter().any(|preposition| words.accept(preposition)) {
+        return Ok((Some(words.argument("a key")?), first));
+    }
+    Ok((None, first))
+}
+
+fn integer(words: &mut Words<'_>) -> Result<i64, LineError> {
+    let number =
+        words.peek(0).and_then(|word| word.text.parse().ok()).ok_or_else(|| words.expected("an integer"))?;
+    words.take();
+    Ok(number)
+}
+
+fn transaction(words: &mut Words<'_>, keys: &mut Keys) -> Result<Json, LineError> {
+    let mut steps = Vec::new();
+    loop {
+        if words.accept("read") {
+            steps.push(json!(["r", keys.intern(words.argument("a key")?)]));
+        } else if words.accept("write") {
+            let key = keys.intern(words.argument("a key")?);
+            words.require("=")?;
+            steps.push(json!(["w", key, words.argument("a value")?.value()]));
+        } else if steps.is_empty() {
+            return Err(words.expected("`read` or `write`"));
+        } else {
+            return Ok(steps.into());
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! A script: an order of events that replaces the timing of a run.
+//!
+//! Each step has its own interval of virtual time, so its faults, commands and calls are those of an ordinary
+//! [`Environment`](crate::Environment). The script adds what an environment cannot say: which messages arrive, and which timers fire.
+
+use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualDuration, VirtualTime};
+
+/// The steps of a run, and the state from which it starts.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Script {
+    /// The steps, in order.
+    pub steps: Vec<ScriptStep>,
+    /// The logs with which the nodes first boot, if the script gives any.
+    pub start: Option<GivenLogs>,
+}
+
+/// The persistent state of the nodes before the first step.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct GivenLogs {
+    /// The term that every node has reached.
+    pub term: u64,
+    /// The terms of each node's entries, indexed by node.
+    pub logs: Vec<Vec<u64>>,
+}
+
+/// One step of a [`Script`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ScriptStep {
+    /// The step as it is displayed.
+    pub text: String,
+    /// The start of the step's interval.
+    pub at: VirtualTime,
+    /// The start of the next interval.
+    pub end: VirtualTime,
+    /// What happens first.
+    pub action: StepAction,
+    /// Which of the resulting messages stay in flight.
+    pub reach: Reach,
+}
+
+impl ScriptStep {
+    /// The length of a step's interval, apart from the time that it waits. The nodes boot in the first such interval.
+    pub const LENGTH: VirtualDuration = VirtualDuration::millis(1);
+}
+
+/// The event that starts a step.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum StepAction {
+    /// A client calls its next operation.
+    Call(Attempt),
+    /// A client sends its open request again.
+    Retry(Attempt),
+    /// Faults of the environment begin or end.
+    Fault,
+    /// The environment's operator promotes the node.
+    Promote(NodeId),
+    /// The node's election or failure timer fires.
+    Timeout(NodeId),
+    /// Messages in flight arrive.
+    Deliver(Links),
+    /// Messages in flight are lost.
+    Drop(Links),
+    /// Time passes, and timers fire.
+    Wait(VirtualDuration),
+    /// Nothing happens, and the report shows the nodes' state.
+    Show,
+}
+
+/// A request of a client.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Attempt {
+    /// The client.
+    pub client: ClientId,
+    /// The receiver. Without one, the client picks a node and follows its redirects.
+    pub node: Option<NodeId>,
+    /// Whether the client's next step is a retry, so that a rejection does not end the operation.
+    pub is_retried: bool,
+}
+
+/// A set of directed links. An empty list stands for every endpoint.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Links {
+    /// The senders.
+    pub from: Vec<Endpoint>,
+    /// The receivers.
+    pub to: Vec<Endpoint>,
+}
+
+impl Links {
+    /// Returns whether the set has a link.
+    pub fn contains(&self, from: Endpoint, to: Endpoint) -> bool {
+        (self.from.is_empty() || self.from.contains(&from)) && (self.to.is_empty() || self.to.contains(&to))
+    }
+}
+
+/// The limits on the messages of a step. By default, all of them arrive.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Reach {
+    /// The only nodes that receive messages, apart from those at which the step starts.
+    pub nodes: Option<Vec<NodeId>>,
+    /// Whether a leader's messages stay in flight.
+    pub until_elected: bool,
+    /// Whether only the messages of the nodes at which the step starts arrive.
+    pub once: bool,
+    /// Whether responses to clients stay in flight.
+    pub without_reply: bool,
+}
