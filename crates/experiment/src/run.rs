@@ -248,9 +248,10 @@ impl Experiment {
         }
         let keeps_commits = entry.is_some_and(|entry| entry.modes.iter().any(|mode| mode.keeps_commits));
         let (environment, settings) = scenario.environment_and_settings(variant);
-        environment.validate().map_err(ExperimentError::World)?;
+        scenario.validate_steps().and_then(|()| environment.validate()).map_err(ExperimentError::World)?;
         // A strategy without an entry may be a recording, which cannot run again with probes.
         let needs_probes = !scenario.afterwards.heal
+            && settings.script.is_none()
             && entry.is_some()
             && !declares_silence(&variant.expect, scenario.duration);
         let mut experiment = Self {
@@ -338,6 +339,11 @@ impl Experiment {
     /// [`simulation_settings`](Self::simulation_settings) along.
     pub fn environment(&self, seed: u64) -> Environment {
         self.environment_with_origins(seed).0
+    }
+
+    /// Returns whether no operation of a run succeeded. A script without clients is about the nodes, and needs none.
+    pub(crate) fn observes_nothing(&self, run: &Run) -> bool {
+        run.history.is_vacuous() && !(self.settings.script.is_some() && self.world.clients.is_empty())
     }
 
     /// Returns the settings that accompany an [`environment`](Self::environment).
@@ -603,6 +609,10 @@ impl Experiment {
         if self.implies_convergence && convergence::never_converges(self, seed, &mut run, interrupted) {
             failures.push(RunFailure::Diverged);
         }
+        // Nothing recovers in a script unless a step says so.
+        failures.retain(|failure| {
+            self.settings.script.is_none() || !matches!(failure, RunFailure::Silent { .. })
+        });
         if has_panicked {
             // The run ended early, so it says nothing about liveness or convergence.
             failures.retain(|failure| matches!(failure, RunFailure::Broken(_)));

@@ -138,6 +138,10 @@ impl Unanswered {
         variant: &Variant,
         history: &History,
     ) -> Self {
+        // A script shows what became of each request.
+        if scenario.has_steps() && variant.expect.available.is_empty() {
+            return Self::default();
+        }
         let expect = &variant.expect;
         let intervals = &expect.available;
         let end = Timestamp(i64::try_from(scenario.duration.0).unwrap_or(i64::MAX));

@@ -127,7 +127,8 @@ impl Assessment {
         experiment: &Experiment,
     ) -> Severity {
         let verdict = result.verdict_kind();
-        let is_vacuous = result.run.history.is_vacuous() && result.invariant_violations().next().is_none();
+        let is_vacuous =
+            experiment.observes_nothing(&result.run) && result.invariant_violations().next().is_none();
         let counts = |finding: &&Finding| match finding.kind {
             _ if finding.rule == LINEARIZABILITY => false,
             Kind::Panic | Kind::Consistency => true,
@@ -289,7 +290,7 @@ impl Subject for Simulation<'_> {
             }
             (Some(_), Some(_)) => Some(Finding::undecided(GUARANTEE)),
         };
-        let empty = result.run.history.is_vacuous().then(Finding::empty);
+        let empty = self.experiment.observes_nothing(&result.run).then(Finding::empty);
         result.failures().iter().map(Finding::from).chain(consistency).chain(empty).collect()
     }
 

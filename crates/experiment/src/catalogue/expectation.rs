@@ -99,7 +99,7 @@ pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &R
     let kind_name = kind.map_or("none", AnomalyKind::name);
     // Only the variant's default seed must produce a successful operation. With other seeds, random faults
     // can prevent every operation from succeeding.
-    if result.seed == variant.seed && result.run.history.is_vacuous() {
+    if result.seed == variant.seed && experiment.observes_nothing(&result.run) {
         collector.fail(VACUOUS_FIELD, "at least one successful operation", "none");
     } else if verdict != expected_verdict {
         let actual = kind.map_or(verdict.name().to_owned(), |kind| format!("{}: {kind}", verdict.name()));

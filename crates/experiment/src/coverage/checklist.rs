@@ -173,6 +173,10 @@ impl Checklist {
         } else if scenario.simulation_settings().final_reads && scenario.afterwards.heal {
             entries.push((subject(Kind::FinalReads, "final_reads"), Evidence::FinalReads));
         }
+        if scenario.has_steps() {
+            // The output of a script says what each step did.
+            entries.retain(|(subject, _)| matches!(subject.kind, Kind::Option | Kind::Bug));
+        }
         let (subjects, evidence): (Vec<_>, _) = entries.into_iter().unzip();
         let is_about_nodes = scenario.variants.iter().any(|Variant { expect, .. }| {
             !expect.breaks.is_empty()

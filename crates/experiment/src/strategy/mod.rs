@@ -352,6 +352,12 @@ pub fn inactive_names(scenario: &Scenario, variant: &anachron_scenario::Variant)
     inactive_settings(scenario, variant).into_iter().map(|setting| setting.name).collect()
 }
 
+/// Returns whether a variant guarantees linearizability, or `None` if its strategy is not built in.
+#[doc(hidden)]
+pub fn promises_linearizability(scenario: &Scenario, variant: &anachron_scenario::Variant) -> Option<bool> {
+    Some(promises(scenario, variant)?.linearizable)
+}
+
 /// Finds a built-in strategy by name.
 pub fn find(name: &str) -> Option<&'static StrategyEntry> {
     built_in_strategies().iter().find(|entry| entry.name == name)

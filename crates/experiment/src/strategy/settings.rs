@@ -20,9 +20,18 @@ pub trait AcceptsSettings {
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
     ) -> Run;
+
+    /// Returns whether the nodes can start from given logs. See [`Replica::journal_with_log`].
+    fn accepts_logs(&self) -> bool {
+        false
+    }
 }
 
 impl<R: Replica> AcceptsSettings for Configured<R> {
+    fn accepts_logs(&self) -> bool {
+        R::journal_with_log(1, &[]).is_some()
+    }
+
     fn simulate_with_settings(
         &self,
         environment: &Environment,
@@ -35,6 +44,10 @@ impl<R: Replica> AcceptsSettings for Configured<R> {
 }
 
 impl<R: Simulated> AcceptsSettings for BuiltIn<R> {
+    fn accepts_logs(&self) -> bool {
+        R::journal_with_log(1, &[]).is_some()
+    }
+
     fn simulate_with_settings(
         &self,
         environment: &Environment,
@@ -53,6 +66,20 @@ pub(crate) fn bind(
 ) -> Result<Box<dyn Strategy>, OptionError> {
     if settings == SimulationSettings::default() {
         return Ok(strategy);
+    }
+    if let Some(script) = &settings.script {
+        let problem = match strategy.accepts_settings() {
+            None => {
+                Some("this strategy runs by itself, so it cannot follow `steps`\nhint: use a timed scenario")
+            }
+            Some(simulation) if script.start.is_some() && !simulation.accepts_logs() => Some(
+                "this strategy cannot start from given logs\nhint: use `raft`, or remove the `log` and `term` lines",
+            ),
+            Some(_) => None,
+        };
+        if let Some(message) = problem {
+            return Err(OptionError { option: "name".to_owned(), message: message.to_owned() });
+        }
     }
     if strategy.accepts_settings().is_none() {
         let message = "this strategy supports only the settings of engine 3\nhint: set `engine` to 3, and remove `simulation` \

@@ -345,6 +345,13 @@ impl Replica for Raft {
         raft
     }
 
+    fn journal_with_log(term: u64, entry_terms: &[u64]) -> Option<Vec<Record>> {
+        let entries = entry_terms
+            .iter()
+            .map(|&term| Record::Append(Entry { term: Term(term), command: Command::NoOp }));
+        Some(std::iter::once(Record::Vote { term: Term(term), voted_for: None }).chain(entries).collect())
+    }
+
     fn on_client(&mut self, request: Request, cx: &mut Context<'_, Self>) {
         if request.operation.is_read() {
             self.read(request, cx);

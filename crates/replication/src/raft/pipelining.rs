@@ -81,6 +81,10 @@ impl Replica for PipelinedRaft {
         Self(Raft { is_pipelined: true, ..delegate(cx, |cx| Raft::boot(config, disk, cx)) })
     }
 
+    fn journal_with_log(term: u64, entry_terms: &[u64]) -> Option<Vec<Record>> {
+        Raft::journal_with_log(term, entry_terms)
+    }
+
     fn on_client(&mut self, request: Request, cx: &mut Context<'_, Self>) {
         delegate(cx, |cx| self.0.on_client(request, cx));
     }
