@@ -28,9 +28,12 @@ mod failure;
 mod html;
 mod json;
 mod nearby;
+mod notes;
+mod promise;
 mod report;
 mod script;
 mod shrink;
+mod steps;
 mod text;
 
 use std::sync::atomic::AtomicBool;
@@ -194,7 +197,9 @@ impl<'a> Runner<'a> {
     }
 
     fn trace_limits(&self) -> TraceLimits {
-        let needs_all_events = self.full_trace || captions_need_trace(&self.source.scenario, self.variant);
+        let needs_all_events = self.full_trace
+            || self.source.scenario.has_steps()
+            || captions_need_trace(&self.source.scenario, self.variant);
         let events = if needs_all_events { MAX_EVENTS } else { SHORT_TRACE_EVENTS };
         TraceLimits { events, bytes: self.limits.memory / 2, in_words: self.full_trace || self.trace_labels }
     }

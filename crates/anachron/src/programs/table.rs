@@ -39,6 +39,9 @@ impl Program {
     }
 
     fn install(&self, source: &mut Source, keeps_variants: bool, style: Style) -> Result<(), Error> {
+        source
+            .refuse_steps("a node program", "its timers and its start take time that no step gives it")
+            .map_err(|error| Error::Invalid(error.to_string()))?;
         let invalid = |reason| Error::Invalid(format!("{}: {reason}", source.name));
         let workload = workload_of(&source.scenario).map_err(invalid)?;
         self.node_config(&source.scenario, workload, Topology::Grid, None).map_err(invalid)?;

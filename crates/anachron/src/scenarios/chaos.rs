@@ -91,6 +91,7 @@ impl Source {
     }
 
     pub(crate) fn chaos_runner(&self, variant: &Variant) -> Result<Runner<'static>, Error> {
+        self.refuse_steps("`--chaos`", "it draws its own clients and faults")?;
         self.experiment(variant)?;
         let entry = self
             .strategies

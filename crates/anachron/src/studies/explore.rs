@@ -45,6 +45,7 @@ impl Evaluator<'_> {
         variant: &'s Variant,
         settings: ExploreSettings,
     ) -> Result<Exploration<'s>, Error> {
+        source.refuse_steps("`explore`", "it chooses the order of events itself")?;
         source.experiment(variant)?;
         let (scenario, start) = (&source.scenario, Instant::now());
         let should_continue = &mut |Progress { states, depth, bytes }| {

@@ -37,6 +37,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
         args.variant.as_deref(),
         args.seed,
     )?;
+    source.refuse_steps("`shrink`", "it edits times and faults; delete steps by hand instead")?;
     let variant = source.variant(variant.as_deref())?;
     let seed = args.seed.unwrap_or(variant.seed);
     let runner = Runner::new(&source, variant)?.seed(seed).limits(args.budget.limits());

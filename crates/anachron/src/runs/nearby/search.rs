@@ -165,6 +165,7 @@ impl<'r, 'a> Search<'r, 'a> {
         let source = report.source();
         let result = &report.run.trial;
         if source.program.is_some()
+            || source.scenario.has_steps()
             || report.experiment().requirements.is_some()
             || cost(result) > MAX_STEPS_PER_RUN
             || is_large(&source.scenario)
