@@ -19,6 +19,7 @@
 //! | `stories/ID.html` | A scenario's description |
 //! | `frames/ID.html` | The scenario's run alone, for embedding in other pages |
 //! | `scenarios/ID.json` | The scenario file |
+//! | `script.html` | The page that runs a visitor's script of steps |
 //! | `check.html` | The page that checks a visitor's own history, or opens their scenario |
 //! | `answers.html` | The page that grades the answers encoded in its URL |
 //! | `site.js`, `site.css`, `engine.js` | Assets shared by all pages |
@@ -36,6 +37,7 @@ mod layout;
 mod markdown;
 mod names;
 mod scenario_page;
+mod script_page;
 mod thumbnail;
 mod topics;
 
@@ -215,6 +217,7 @@ impl Site {
         }
         let catalogue = Catalogue::new(self, interrupted)?;
         add("stories/index.html", Kind::Index, &catalogue.index_page());
+        add("script.html", Kind::Index, &script_page::script_page());
         add("check.html", Kind::Index, &check_page::check_page());
         add("answers.html", Kind::Plain, &exercises.answers_page());
         add("index.html", Kind::Index, &home::home_page(self, &catalogue, &exercises, interrupted)?);

@@ -2,7 +2,7 @@
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::Fact;
-use anachron_history::{History, TimeUnit, describe_unanswered};
+use anachron_history::{History, Record, TimeUnit, describe_unanswered};
 use anachron_report::contradiction::transaction_cycle;
 use anachron_report::number::{count, thousands};
 use anachron_report::walkthrough::Walkthrough;
@@ -390,7 +390,7 @@ impl<'a> ViewData<'a> {
             ),
             ("unit", unit_name(history.time_unit).into()),
             ("origin", timebase.origin.to_string().into()),
-            ("window", window(history, &operations, timebase, numbered, end).into()),
+            ("window", window(input, &operations, timebase, numbered, end).into()),
             ("end", end.into()),
             ("clients", clients),
             ("keys", operations.names(&history.keys, |record| record.key.0)),
@@ -531,18 +531,27 @@ pub(crate) fn spans_json(spans: &[Span]) -> Json {
 /// Returns the initial time window. It covers the numbered operations or, if there are none or the history is
 /// small, the first 200 operations.
 fn window(
-    history: &History,
+    input: &ReportInput<'_>,
     operations: &Operations<'_>,
     timebase: Timebase,
     numbered: &[OperationId],
     end: i64,
 ) -> [i64; 2] {
+    let history = input.history;
     let is_small = operations.len() <= 30;
-    let visible: Vec<_> = if is_small || numbered.is_empty() {
+    let mut visible: Vec<_> = if is_small || numbered.is_empty() {
         operations.records().take(200).collect()
     } else {
         numbered.iter().map(|&id| history.record(id)).collect()
     };
+    // The final reads of a simulated run come much later, and matter only in a counterexample.
+    let is_final =
+        |record: &Record| !input.events.is_empty() && history.client_name(record.client) == "final";
+    let is_needed = input.violation().is_some() && numbered.iter().any(|&id| is_final(history.record(id)));
+    if !is_needed && !visible.iter().all(|record| is_final(record)) {
+        visible.retain(|record| !is_final(record));
+    }
+
     let from = visible.iter().map(|record| timebase.offset(record.call.0)).min().unwrap_or(0);
     let to = visible
         .iter()

@@ -51,6 +51,8 @@ mod sample;
 #[cfg(feature = "simulation")]
 mod scenario_run;
 #[cfg(feature = "simulation")]
+mod script;
+#[cfg(feature = "simulation")]
 mod shrink;
 mod source;
 mod threads;

@@ -36,7 +36,7 @@ use crate::explore::explore_scenario;
 use crate::label::Label;
 use crate::shrink::shrink_run;
 use crate::source::MAX_OPERATIONS;
-use crate::{Coverage, ScenarioRun, View, grid, node_names, playground};
+use crate::{Coverage, ScenarioRun, View, grid, node_names, playground, script};
 
 /// The step limit of a run. This many steps take about half a second in a browser.
 pub(crate) const MAX_STEPS: u64 = 400_000;
@@ -69,6 +69,8 @@ enum Request {
     Fork(RunParams),
     /// Runs a scenario and returns everything that the playground shows.
     Play(RunParams),
+    /// Runs a script of steps.
+    Script(script::request::ScriptParams),
     /// Returns the scenario that `--chaos` draws for a seed.
     Draw {
         #[serde(flatten)]
@@ -136,16 +138,17 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
         Request::Run(params) => run_view(&params)?,
         Request::RunVerdict(params) => run_verdict(&params)?,
         Request::Shrink(params) => {
-            let PreparedRun { scenario, variant, seed, .. } = PreparedRun::new(&params)?;
+            let PreparedRun { scenario, variant, seed, .. } = PreparedRun::timed(&params)?;
             shrink_run(&scenario, &variant, seed, limits())?
         }
         Request::Explore(ExploreParams { run: params, states }) => {
-            let PreparedRun { scenario, variant, .. } = PreparedRun::new(&params)?;
+            let PreparedRun { scenario, variant, .. } = PreparedRun::timed(&params)?;
             explore_scenario(&scenario, &variant, states, limits())?
         }
-        Request::Fork(params) => playground::fork(&PreparedRun::new(&params)?)?,
+        Request::Fork(params) => playground::fork(&PreparedRun::timed(&params)?)?,
         Request::Play(params) => playground::play(&PreparedRun::new(&params)?, limits())?,
         Request::Draw { run, named } => grid::draw(&PreparedRun::new(&run)?, named)?,
+        Request::Script(params) => script::request::run(&params)?,
         Request::Check(params) => CheckedHistory::new(&params)?.view(params.origin.as_deref()),
         Request::CheckVerdict(params) => CheckedHistory::new(&params)?.verdict(),
         Request::Order(OrderParams { subject: Subject::Run(params), order }) => {
@@ -161,7 +164,7 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
     serde_json::to_vec(&response).map_err(|error| error.to_string())
 }
 
-fn limits() -> Limits {
+pub(crate) fn limits() -> Limits {
     Limits { time: None, memory: MEMORY_LIMIT, threads: NonZeroUsize::MIN }
 }
 
@@ -174,6 +177,16 @@ pub(crate) struct PreparedRun {
 }
 
 impl PreparedRun {
+    /// Prepares a scenario whose clients and faults the request changes.
+    fn timed(params: &RunParams) -> Result<Self, String> {
+        let prepared = Self::new(params)?;
+        if prepared.scenario.has_steps() {
+            return Err("this needs a timed scenario, because the steps of a script fix the order of events"
+                .to_owned());
+        }
+        Ok(prepared)
+    }
+
     fn new(params: &RunParams) -> Result<Self, String> {
         let scenario = Scenario::parse(&params.scenario).map_err(|errors| {
             let messages: Vec<String> =

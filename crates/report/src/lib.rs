@@ -30,6 +30,8 @@ pub mod number;
 mod phrases;
 pub mod plot;
 mod renamed;
+#[doc(hidden)]
+pub mod script;
 mod style;
 pub mod text;
 mod timeline;

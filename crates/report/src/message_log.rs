@@ -37,7 +37,11 @@ impl ReportInput<'_> {
         if trace.has_log {
             let end = *interval.end();
             text.push('\n');
-            text += &paragraph("", &format!("Logs at {} (* is not committed):", phrases.time(end)), style);
+            text += &paragraph(
+                "",
+                &format!("Logs at {} (* is not known to this node to be committed):", phrases.time(end)),
+                style,
+            );
             text.extend(trace.nodes().map(|node| log(&phrases, node, end, is_overview)));
         }
         text

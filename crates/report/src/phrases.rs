@@ -66,9 +66,14 @@ impl<'a> Phrases<'a> {
         format!("`{}`", truncate(&text, MAX_QUOTE_WIDTH, self.style))
     }
 
-    /// Formats a time, rounded as far as a timeline allows.
+    /// Formats a time, rounded as far as a timeline allows. In a script, names the step instead.
     pub(crate) fn time(&self, time: VirtualTime) -> String {
-        format_virtual_time(VirtualTime(round_time(time.0)), self.style)
+        let starts = &self.trace.script_steps;
+        match starts.partition_point(|&start| start <= time) {
+            _ if starts.is_empty() => format_virtual_time(VirtualTime(round_time(time.0)), self.style),
+            0 => "the start".to_owned(),
+            number => format!("step {number}"),
+        }
     }
 
     /// Names a term as the protocol does: `term 2`, `view 2`.

@@ -111,7 +111,18 @@ pub(crate) struct TraceIndex<'a> {
     /// Whether messages between nodes show the values or log entries that they carry.
     pub(crate) has_payloads: bool,
     pub(crate) terms: Terms,
+    /// The times at which the steps of a script start. Empty for a timed run.
+    pub(crate) script_steps: Vec<VirtualTime>,
     stamps: Vec<Stamp<'a>>,
+}
+
+fn script_steps(events: &[Event]) -> Vec<VirtualTime> {
+    let mut facts = events.iter().take_while(|event| event.time.0 == 0).filter_map(step_fact);
+    let starts = facts.find_map(|fact| match fact {
+        anachron_node::StepFact::ScriptSteps(starts) => Some(starts),
+        _ => None,
+    });
+    starts.unwrap_or_default()
 }
 
 /// Converts a timestamp of a simulated history to virtual time.
@@ -146,6 +157,7 @@ impl<'a> TraceIndex<'a> {
             has_log: false,
             has_payloads: false,
             terms: Terms::new(events),
+            script_steps: script_steps(events),
             stamps: Vec::new(),
             has_state: events.iter().any(|event| matches!(event.what, EventKind::Facts { .. })),
         };

@@ -34,6 +34,7 @@ impl Report<'_> {
             || self.stopped_after_steps().is_some()
             || self.run.history().records.len() <= SHORT_RUN_OPERATIONS
             || self.source().program.is_some()
+            || self.source().scenario.has_steps()
         {
             return String::new();
         }

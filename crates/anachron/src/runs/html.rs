@@ -49,7 +49,9 @@ impl Report<'_> {
                 .run(self.interrupt)
         });
         // The report's WebAssembly module has only the built-in strategies.
+        // Its editor changes times and faults, which a script does not have.
         let is_editable = source.program.is_none()
+            && !source.scenario.has_steps()
             && self.scenario_run().fits_in_browser()
             && variants.iter().all(|variant| strategy::find(&variant.strategy.name).is_some());
         Ok(Html { selected: self, others: others.collect::<Result<_, _>>()?, is_editable, printed: None })

@@ -60,14 +60,16 @@ impl Report<'_> {
     pub(super) fn text_with_cause(&self, cause: Option<Cause>, layout: Layout, wording: Wording) -> String {
         let style = wording.style;
         let content = &self.report_input().content_with(cause.as_ref(), style);
+        if let Some(script) = self.experiment().simulation_settings().script.as_ref() {
+            return self.script_text(script, cause.as_ref(), content, layout, wording);
+        }
+
         let nearby = if layout.nearby { self.nearby_text(style) } else { String::new() };
         if let Some(failure) = self.leading_failure() {
             return self.failure_text(&failure, content, &nearby, layout, style);
         }
         let (mut verdict, evidence) = self.verdict_and_evidence(content, layout.verbose, wording);
-        if nearby.is_empty() {
-            verdict += &self.caveat(style);
-        }
+        verdict += &self.caveat(nearby.is_empty(), style);
         let unsuccessful = if self.run.is_linearizable() {
             self.unsuccessful_text(layout.verbose, style)
         } else {
@@ -80,7 +82,8 @@ impl Report<'_> {
                 + &self.coverage_text(style)
                 + &unsuccessful
                 + &nearby
-                + &self.failures(None, style),
+                + &self.failures(None, style)
+                + &self.notes_text(style),
         ];
         if layout.verbose {
             sections.push(self.background(style));
@@ -91,12 +94,22 @@ impl Report<'_> {
         } else {
             let cause = cause
                 .map_or_else(|| self.key_events(content, layout.verbose, style), |cause| cause.text(style));
-            sections.extend([self.timeline(layout, style), evidence, cause]);
+            sections.extend([self.timeline(layout, style), evidence + &self.versions_text(style), cause]);
             let invariant = self.scenario_run().failure().filter(|failure| failure.time().is_some());
             let trace = invariant.map(|failure| FailureTrace::new(&self.report_input(), &failure, style));
             sections.extend(trace.map(|trace| trace.cause_text(style)));
         }
         join(sections)
+    }
+
+    /// Lists the timestamps or version vectors of a short scripted run.
+    fn versions_text(&self, style: Style) -> String {
+        let is_short = self.is_scripted() && self.run.history().records.len() <= MAX_OPERATIONS_CROPPED;
+        if is_short && self.traced_interval().is_none() {
+            self.report_input().versions_text(style)
+        } else {
+            String::new()
+        }
     }
 
     /// Renders a run under the headline of a failure that its history does not show.
@@ -120,7 +133,8 @@ impl Report<'_> {
             failure.verdict_text(style)
                 + &paragraph("  ", history, style)
                 + nearby
-                + &self.failures(Some(failure), style),
+                + &self.failures(Some(failure), style)
+                + &self.notes_text(style),
         ];
         sections.extend(layout.verbose.then(|| self.background(style)));
         if layout.walkthrough {
@@ -152,7 +166,7 @@ impl Report<'_> {
         let (mut verdict, evidence) =
             self.verdict_and_evidence(content, false, Wording { style, ..Wording::default() });
         if self.run.is_linearizable() {
-            verdict += &(self.caveat(style) + &self.isolation_summary(style));
+            verdict += &(self.caveat(true, style) + &self.isolation_summary(style));
         }
         join(vec![
             verdict,
@@ -183,7 +197,7 @@ impl Report<'_> {
         text
     }
 
-    fn verdict_and_evidence(
+    pub(super) fn verdict_and_evidence(
         &self,
         content: &ReportContent,
         is_verbose: bool,
@@ -211,7 +225,10 @@ impl Report<'_> {
             evidence.to_owned()
         } else if self.run.is_linearizable() {
             // The timeline's labels are numbered in the order of the linearization.
-            let labels: Vec<String> = (1..=input.marks().numbered.len()).map(|n| style.mark(n)).collect();
+            let drawn = (1..)
+                .zip(input.marks().numbered)
+                .filter(|&(_, &id)| self.is_drawn(input.history.record(id).call.0));
+            let labels: Vec<String> = drawn.map(|(number, _)| style.mark(number)).collect();
             labelled("Linearization: ", &labels.join(", "), style)
         } else {
             input.counterexample_table(style).unwrap_or_else(|| evidence.to_owned())
@@ -219,15 +236,22 @@ impl Report<'_> {
         (verdict.to_owned(), evidence)
     }
 
-    fn caveat(&self, style: Style) -> String {
+    /// Qualifies a pass. Without `is_general`, does so only if the strategy does not promise linearizability.
+    pub(super) fn caveat(&self, is_general: bool, style: Style) -> String {
         if !self.run.is_linearizable() || !self.unanswered.is_empty() || self.run.history().is_vacuous() {
             return String::new();
         }
-        paragraph("  ", "This holds for this run only; another seed or interleaving may fail.", style)
+        match self.is_own_scenario().then(|| self.broken_promise()).flatten() {
+            Some(sentence) => paragraph("  ", &sentence, style),
+            None if is_general => {
+                paragraph("  ", "This holds for this run only; another seed or interleaving may fail.", style)
+            }
+            None => String::new(),
+        }
     }
 
     /// Names the strongest isolation levels that hold and the weakest that are violated.
-    fn isolation_summary(&self, style: Style) -> String {
+    pub(super) fn isolation_summary(&self, style: Style) -> String {
         if self.experiment().options.model != Model::Transactions || self.run.history().is_vacuous() {
             return String::new();
         }
@@ -266,7 +290,7 @@ impl Report<'_> {
 
     /// Lists every failure that the verdict does not cover, whether or not the scenario expects it, except the one in
     /// the headline.
-    fn failures(&self, leading: Option<&Failure>, style: Style) -> String {
+    pub(super) fn failures(&self, leading: Option<&Failure>, style: Style) -> String {
         let result = &self.run.trial;
         let mut failures: Vec<&str> = self.report_input().run_failures().iter().map(String::as_str).collect();
         failures.retain(|line| leading.is_none_or(|failure| !failure.is_quoted_in(line)));
@@ -303,7 +327,7 @@ impl Report<'_> {
     }
 
     /// Renders the scenario's lesson, setup and outcome.
-    fn background(&self, style: Style) -> String {
+    pub(super) fn background(&self, style: Style) -> String {
         let lesson = self.source().scenario.lesson.as_deref().unwrap_or_default();
         let outcome = match self.scenario_run().outcome(style) {
             Ok(outcome) => labelled("Result:  ", &outcome, style),
@@ -312,7 +336,7 @@ impl Report<'_> {
         labelled("Lesson:  ", lesson, style) + &labelled("Setup:   ", &self.setup(style), style) + &outcome
     }
 
-    fn timeline(&self, Layout { verbose, full_timeline, .. }: Layout, style: Style) -> String {
+    pub(super) fn timeline(&self, Layout { verbose, full_timeline, .. }: Layout, style: Style) -> String {
         let input = self.report_input();
         let operations = input.history.records.len();
         if operations > MAX_OPERATIONS_DRAWN
@@ -331,8 +355,16 @@ impl Report<'_> {
         let window = cropped.unwrap_or(if full_timeline { Window::Whole } else { Window::Auto });
         let timeline_input = input.timeline_input(window, style);
         let drawn = if verbose { detailed_timeline(&timeline_input) } else { timeline(&timeline_input) };
-        let note = "The run ends with a final read of each key, which `--full` draws.";
-        drawn + &cropped.map_or(String::new(), |_| paragraph("", note, style))
+        match drawn.split_once("\nShowing ").filter(|_| cropped.is_some()) {
+            // The timeline's only note would be about the final reads that it omits.
+            Some((rows, notes)) if notes.trim_end().ends_with(").") => format!("{rows}\n"),
+            _ => drawn,
+        }
+    }
+
+    /// Returns whether the default timeline includes a time, and does not omit it with the final reads.
+    fn is_drawn(&self, time: i64) -> bool {
+        !matches!(self.before_final_reads(), Some(Window::Between(_, end)) if time > end)
     }
 
     /// Returns the part of a short run that has the scenario's own operations, unless a final read is wrong. The final reads come
@@ -364,7 +396,9 @@ impl Report<'_> {
     }
 
     fn key_events(&self, content: &ReportContent, is_verbose: bool, style: Style) -> String {
-        let events = if is_verbose { content.causes.clone() } else { self.report_input().brief_cause(style) };
+        let mut events =
+            if is_verbose { content.causes.clone() } else { self.report_input().brief_cause(style) };
+        events.retain(|event| is_verbose || self.is_drawn(event.at.0.cast_signed()));
         if events.is_empty() { String::new() } else { verdict::key_events(&events, style) }
     }
 
@@ -390,7 +424,7 @@ impl Report<'_> {
 }
 
 /// Joins the non-empty sections with blank lines.
-fn join(mut sections: Vec<String>) -> String {
+pub(super) fn join(mut sections: Vec<String>) -> String {
     sections.retain(|section| !section.is_empty());
     sections.join("\n")
 }

@@ -10,11 +10,12 @@ use serde_json::{Deserializer, Value as Json};
 
 use super::{Error, built_in};
 
-const EXTENSIONS: [&str; 3] = ["json", "jsonc", "json5"];
+const EXTENSIONS: [&str; 4] = ["json", "jsonc", "json5", "steps"];
 
-/// A JSON file is taken for a scenario if it has one of these fields. Every valid scenario has at least two, so a
+/// A JSON file is taken for a scenario if it has one of these fields. Every valid timed scenario has at least two, so a
 /// misspelled field does not hide the file.
-const SCENARIO_FIELDS: [&str; 6] = ["clients", "strategy", "variants", "cluster", "faults", "fault_plan"];
+const SCENARIO_FIELDS: [&str; 7] =
+    ["steps", "clients", "strategy", "variants", "cluster", "faults", "fault_plan"];
 
 /// Returns whether an argument of a catalogue is a path rather than a filter: it exists, or it is spelled as a directory.
 /// A missing directory must not pass as a filter, but `ID/` does select the variants of a built-in scenario.
@@ -32,7 +33,7 @@ fn directory_name(path: &Path) -> Option<&str> {
 /// Returns the scenario files in a directory and its subdirectories, sorted by path. Any other path is returned as the
 /// only file, in a form that [`Source::load`](super::Source::load) does not take for a built-in scenario.
 ///
-/// Only `.json`, `.jsonc` and `.json5` files are considered, and names that start with a dot are ignored. A JSON file with other
+/// Only `.json`, `.jsonc`, `.json5` and `.steps` files are considered, and names that start with a dot are ignored. A JSON file with other
 /// content, such as a schema, is skipped and reported to `warn`. A malformed file is included, so that loading it fails.
 ///
 /// # Errors

@@ -27,6 +27,10 @@ impl Source {
             subject.hint.push_str("This report's simulator has only the built-in strategies.");
             return subject;
         }
+        if self.scenario.has_steps() {
+            subject.hint.push_str("The command prints what each step of this script does.");
+            return subject;
+        }
         let text = self.embedded_text(&self.scenario);
         if !grid.scenarios.contains(&text) {
             grid.scenarios.push(text.clone());

@@ -60,7 +60,7 @@ pub enum Error {
     #[error("directory `{}` not found\nhint: to filter the built-in scenarios, omit the final slash", escape(path.display()))]
     NoDirectory { path: PathBuf },
     /// A directory has no scenario files.
-    #[error("no scenario files in `{}`\nhint: a scenario file's name ends in `.json`\nhint: an existing path is never a filter; to select a built-in scenario, give its full name", escape(path.display()))]
+    #[error("no scenario files in `{}`\nhint: a scenario file's name ends in `.json` or `.steps`\nhint: an existing path is never a filter; to select a built-in scenario, give its full name", escape(path.display()))]
     NoScenarios { path: PathBuf },
     /// The strategies or faults of some [`Flags`](super::Flags) are unknown, or cannot be combined.
     #[error("{}", escape_keeping_hints(.0))]

@@ -12,7 +12,7 @@ use anachron_experiment::strategy::{self, StrategyEntry, built_in_strategies, op
 use anachron_experiment::{ENGINE, Experiment, ExperimentError, campaign, matrix};
 use anachron_report::Style;
 use anachron_scenario::{
-    CaptionSegment, Change, Scenario, ScenarioError, ScenarioErrors, Variant, canonical_json,
+    CaptionSegment, Change, Scenario, ScenarioError, ScenarioErrors, Strategy, Variant, canonical_json,
 };
 use anachron_trace::{Fingerprint, FingerprintHasher};
 
@@ -50,6 +50,8 @@ pub struct Source {
     /// The node program that the strategy `program` refers to.
     pub(crate) program: Option<ProgramInfo>,
     pub(super) named: super::chaos::Named,
+    /// The strategy of the first variant before any change, with which other runs of a script are compared.
+    pub(crate) first_strategy: Strategy,
     injected_bugs: Vec<String>,
 }
 
@@ -104,11 +106,11 @@ impl Source {
     /// Replaces the names of modes and aliases in the variants, but not in the text, with the strategies that they stand for.
     fn resolve_strategy_names(&mut self) {
         let Scenario { variants, cluster, .. } = &mut self.scenario;
-        for variant in variants {
-            if let Some(resolved) =
-                strategy::names::resolve(self.strategies, &variant.strategy, &cluster.nodes)
-            {
-                variant.strategy = resolved;
+        for written in
+            variants.iter_mut().map(|variant| &mut variant.strategy).chain([&mut self.first_strategy])
+        {
+            if let Some(resolved) = strategy::names::resolve(self.strategies, written, &cluster.nodes) {
+                *written = resolved;
             }
         }
     }
@@ -129,6 +131,7 @@ impl Source {
             file: scenario.id.clone(),
             name: scenario.id.clone(),
             original: original_if_modified(&scenario, &text),
+            first_strategy: scenario.variants[0].strategy.clone(),
             scenario,
             text,
             strategies: built_in_strategies(),
@@ -151,6 +154,8 @@ impl Source {
             let column = before.chars().rev().take_while(|&c| c != '\n').count() + 1;
             Error::Encoding { name: name.clone(), line, column }
         })?;
+        // Positions count line feeds, but some editors end lines with only a carriage return.
+        let text = &if text.contains('\n') { text.to_owned() } else { text.replace('\r', "\n") };
         let text = delays::inline(text, path)?;
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         let scenario = Scenario::parse_named(&text, &stem).map_err(|errors| invalid(&name, &errors))?;
@@ -254,6 +259,22 @@ impl Source {
         }
         ensure_memory(&experiment, 1)?;
         Ok(experiment)
+    }
+
+    /// Checks that the scenario is not a script, for a command that cannot use one. `reason` continues "because".
+    ///
+    /// # Errors
+    /// Fails if the scenario has steps.
+    #[doc(hidden)]
+    pub fn refuse_steps(&self, command: &str, reason: &str) -> Result<(), Error> {
+        if !self.scenario.has_steps() {
+            return Ok(());
+        }
+        let Self { name, executable, .. } = self;
+        Err(Error::Flag(format!(
+            "{command} cannot use a script of steps, because {reason}\n\
+             hint: run the script with `{executable} run {name}`, or create a timed scenario with `{executable} new`"
+        )))
     }
 
     /// Returns whether the scenario states its duration.
@@ -385,7 +406,10 @@ pub fn ensure_memory(experiment: &Experiment, runs: usize) -> Result<(), Error> 
 }
 
 fn suggest(path: &Path, name: &str, strategies: &[StrategyEntry]) -> Option<Suggestion> {
-    let file = Some(path.with_extension("json")).filter(|file| file.is_file());
+    let file = ["json", "steps"]
+        .map(|extension| path.with_extension(extension))
+        .into_iter()
+        .find(|file| file.is_file());
     file.map(Suggestion::File)
         .or_else(|| AnomalyKind::from_name(name).map(|kind| Suggestion::Anomaly(kind.name())))
         .or_else(|| {

@@ -74,7 +74,7 @@ pub(super) fn home_page(
          as links, which you can grade on the <a href=\"answers.html\">answers page</a>. The <a href=\"teaching.html\">teaching guide</a> has a lecture plan \
          and a lab, and explains how to add your own scenarios.</p></section>\n\
          <section><h2 id=\"home\">Run it locally</h2>\n<p>Every scenario also runs from the command line, where you can write your own, \
-         or test your own implementation. You can <a href=\"check.html\">check a recorded history</a> without installing anything. To get started, see the <a href=\"course/index.html\">course introduction</a>.</p></section></div>\n",
+         or test your own implementation. You can <a href=\"script.html\">run a script</a> or <a href=\"check.html\">check a recorded history</a> without installing anything. To get started, see the <a href=\"course/index.html\">course introduction</a>.</p></section></div>\n",
         playground_section(site, exercises),
         catalogue.featured(),
         site.scenarios().count(),

@@ -22,9 +22,10 @@ pub(super) enum Kind {
     Plain,
 }
 
-const NAVIGATION: [(&str, &str); 4] = [
+const NAVIGATION: [(&str, &str); 5] = [
     ("course/index.html", "Course"),
     ("stories/index.html", "Scenarios"),
+    ("script.html", "Script"),
     ("check.html", "Check"),
     ("course/glossary.html", "Glossary"),
 ];

@@ -44,6 +44,7 @@ mod memory_limits;
 mod models;
 #[cfg(target_os = "linux")]
 mod nearby;
+mod notes;
 #[cfg(target_os = "linux")]
 mod output_files;
 #[cfg(target_os = "linux")]
@@ -61,6 +62,7 @@ mod shrink;
 #[cfg(target_os = "linux")]
 mod signals;
 mod small_failures;
+mod steps;
 #[cfg(target_os = "linux")]
 mod strategy_options;
 mod streaming;

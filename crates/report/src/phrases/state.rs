@@ -120,6 +120,13 @@ impl Phrases<'_> {
         let last: Vec<_> =
             facts().rev().filter(|&(property, _)| is_indexed(property)).take(MAX_LISTED - 1).collect();
         parts.extend(last.into_iter().rev().map(fact));
+
+        let hidden = self
+            .trace
+            .facts(node)
+            .filter(|fact| matches!(fact.0, Property::Entry(_)) && !is_shown(fact))
+            .count();
+        parts.extend((hidden > 0 && !is_lock_node).then(|| format!("{hidden} more from liveness probes")));
         parts.join("; ")
     }
 }

@@ -98,7 +98,12 @@ pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> R
             let first = &file["variants"][0];
             let size = names::mode_size(choice.mode, first["strategy"]["options"].get("lock_nodes"), nodes);
             variant["name"] = choice.name.as_str().into();
-            variant["strategy"] = choice.strategy_in_scenario(size, nodes);
+            // A name means the same in the flag as in a script's `strategy` line.
+            variant["strategy"] = if source.scenario.has_steps() {
+                name.as_str().into()
+            } else {
+                choice.strategy_in_scenario(size, nodes)
+            };
             for field in ["client_nodes", "operator", "seed"] {
                 if let Some(value) = first.get(field) {
                     variant[field] = value.clone();
@@ -129,7 +134,7 @@ impl Source {
     /// Returns a note for each name in `--strategy` that replaces the scenario's own options for the same strategy.
     #[doc(hidden)]
     pub fn replaced_options(&self, typed: &[String]) -> Vec<String> {
-        let selected = expand(self.strategies, typed);
+        let selected = if self.scenario.has_steps() { Vec::new() } else { expand(self.strategies, typed) };
         let notes = selected.iter().filter(|name| self.scenario.variant(name).is_none()).filter_map(|name| {
             let choice = choose(self.strategies, std::slice::from_ref(name)).ok()?.pop()?;
             let entry = choice.entry;

@@ -24,6 +24,9 @@ pub(super) fn header(
 ) -> String {
     let title = if scenario.title.is_empty() { &scenario.id } else { &scenario.title };
     let (name, strategy) = (&variant.name, &variant.strategy.name);
+    if scenario.has_steps() {
+        return script_header(title, variant, style);
+    }
     let mut parts = vec![
         if name == strategy { name.clone() } else { format!("{name} ({strategy})") },
         count(scenario.cluster.nodes.len() as u64, "node"),
@@ -43,6 +46,18 @@ pub(super) fn header(
         }
     }
     paragraph("", title, style) + &lines.join(",\n") + "\n\n"
+}
+
+/// Returns the title of a script, and its strategy as a `strategy` line would give it.
+fn script_header(title: &str, variant: &Variant, style: Style) -> String {
+    let strategy = &variant.strategy;
+    let options = strategy
+        .options
+        .iter()
+        .map(|(name, value)| format!(" {name}={}", value.to_string().replace('"', "")));
+    let bugs = strategy.weakenings.iter().map(|bug| format!(", injected bug {bug}"));
+    let description = strategy.name.clone() + &options.chain(bugs).collect::<String>();
+    paragraph("", title, style) + &paragraph("Strategy: ", &description, style) + "\n"
 }
 
 /// Returns a `(resource, limit, note)` tuple for each limit that a run reached.
@@ -97,6 +112,8 @@ pub(super) fn next_steps(report: &Report<'_>, args: &RunArgs, style: Style) -> S
         // `--set` changes the user's scenario, which has other paths than the drawn one.
         let options = serde_json::Value::Object(report.variant().strategy.options.clone());
         paragraph("Options: ", &options.to_string(), style)
+    } else if report.source().scenario.has_steps() && report.source().scenario.variants.len() == 1 {
+        script_suggestion(report, args, style)
     } else if args.verbose {
         parameters(report, style) + &format_other_variants(report, args.seed, style)
     } else if args.scenario.is_none() && report.status() == Status::Pass {
@@ -106,6 +123,21 @@ pub(super) fn next_steps(report: &Report<'_>, args: &RunArgs, style: Style) -> S
     };
     let example = if args.expect.is_none() { report.small_example(style) } else { String::new() };
     advice + &example + &lines.join("\n") + "\n"
+}
+
+/// Suggests Raft after a script's violation, if that has been seen to prevent it.
+fn script_suggestion(report: &Report<'_>, args: &RunArgs, style: Style) -> String {
+    let is_unchanged = args.flags.to_flags().strategies.is_empty()
+        && args.overrides.set.is_empty()
+        && args.overrides.bugs.is_empty();
+    let raft = Variant::new("raft", anachron::Strategy::named("raft"));
+    let is_fixed =
+        || report.run_variant(&raft, raft.seed).is_some_and(|other| other.status() == Status::Pass);
+
+    if is_unchanged && args.expect_run.is_none() && report.status() == Status::Violation && is_fixed() {
+        return paragraph("", "Try `--strategy raft` for a fix, or `-v` for details.", style);
+    }
+    String::new()
 }
 
 /// Suggests the variants to try next, as many as fit on one line.

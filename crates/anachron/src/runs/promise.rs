@@ -1,0 +1,66 @@
+//! Qualifies the pass of a strategy that does not promise linearizability.
+
+use anachron_experiment::strategy::promises_linearizability;
+use anachron_scenario::{ExpectedVerdict, Strategy};
+
+use super::Report;
+use crate::scenarios::{built_in, catalogue_ids};
+
+impl Report<'_> {
+    /// Returns a sentence if the strategy may violate linearizability in other runs, with a built-in scenario in which it does.
+    pub(super) fn broken_promise(&self) -> Option<String> {
+        let (source, strategy) = (self.source(), &self.variant().strategy);
+        if promises_linearizability(&source.scenario, self.variant())? {
+            return None;
+        }
+
+        let example =
+            nearest_violation(strategy).map(|run| format!(": see `{} run {run}`", source.executable));
+        Some(format!(
+            "With these options, {} does not promise it{}.",
+            strategy.name,
+            example.unwrap_or_default()
+        ))
+    }
+}
+
+/// Returns the arguments that run the built-in violation whose options differ least from those of `strategy`.
+fn nearest_violation(strategy: &Strategy) -> Option<String> {
+    let quoted_name = format!("\"{}\"", strategy.name);
+    let candidates =
+        catalogue_ids().into_iter().filter_map(built_in).filter(|file| file.text.contains(&quoted_name));
+
+    let mut nearest: Option<(usize, String)> = None;
+    for scenario in candidates.filter_map(|file| file.scenario().ok()) {
+        for (index, variant) in scenario.variants.iter().enumerate() {
+            let other = &variant.strategy;
+            if other.name != strategy.name
+                || !other.weakenings.is_empty()
+                || variant.expect.verdict != ExpectedVerdict::NotLinearizable
+            {
+                continue;
+            }
+
+            let names = other.options.keys().chain(strategy.options.keys());
+            let distance = names.filter(|&name| choice(other, name) != choice(strategy, name)).count();
+            if nearest.as_ref().is_none_or(|(least, _)| distance < *least) {
+                let option = if index == 0 { String::new() } else { format!(" --variant {}", variant.name) };
+                nearest = Some((distance, format!("{}{option}", scenario.id)));
+            }
+        }
+    }
+    nearest.map(|(_, arguments)| arguments)
+}
+
+/// Returns the value of an option or its default, unless it is a duration, which does not select another algorithm.
+fn choice(strategy: &Strategy, name: &str) -> Option<String> {
+    let option = anachron_experiment::strategy::find(&strategy.name)?
+        .options
+        .iter()
+        .find(|option| option.name == name)?;
+    let value = strategy
+        .options
+        .get(name)
+        .map_or_else(|| option.default.to_owned(), |value| value.to_string().replace('"', ""));
+    (!option.values.contains("duration")).then_some(value)
+}

@@ -1,0 +1,78 @@
+//! Renders the run of a script of steps.
+
+use anachron_report::script::events_text;
+use anachron_report::{Cause, Failure, FailureTrace, ReportContent, Style, walkthrough};
+use anachron_scenario::{Script, Variant};
+
+use super::text::join;
+use super::{Layout, Report, Runner};
+use crate::check::analysis::Wording;
+
+impl Report<'_> {
+    /// Renders the verdict, what each step did, the cause of a violation, and the difference that another strategy makes.
+    pub(super) fn script_text(
+        &self,
+        script: &Script,
+        cause: Option<&Cause>,
+        content: &ReportContent,
+        layout: Layout,
+        wording: Wording,
+    ) -> String {
+        let (input, style) = (self.report_input(), wording.style);
+        let failure = self.leading_failure();
+        let (verdict, evidence) = match &failure {
+            Some(failure) => (failure_verdict(failure, script, style), String::new()),
+            None if input.history.records.is_empty() => {
+                (format!("{} NO INVARIANT VIOLATED\n", style.verdict(true)), String::new())
+            }
+            None => {
+                let (verdict, evidence) = self.verdict_and_evidence(content, layout.verbose, wording);
+                (verdict + &self.caveat(false, style) + &self.isolation_summary(style), evidence)
+            }
+        };
+
+        let mut sections = vec![
+            verdict + &self.failures(failure.as_ref(), style),
+            self.scenario_run().steps_and_cause(script, cause, style),
+            self.comparison_text(script, style).unwrap_or_default(),
+        ];
+        if layout.walkthrough {
+            sections.push(walkthrough::text(content, style));
+        }
+        if layout.full_timeline {
+            sections.push(self.timeline(layout, style));
+        }
+        if layout.verbose {
+            let trace = failure.map(|failure| FailureTrace::new(&input, &failure, style));
+            sections.extend(trace.map(|trace| events_text("Cause:", &trace.cause, script, style)));
+            sections.extend([self.background(style), evidence, input.final_states_text(style)]);
+        }
+        join(sections)
+    }
+
+    /// Compares the run with that under the script's own strategy, unless this is that run.
+    fn comparison_text(&self, script: &Script, style: Style) -> Option<String> {
+        let source = self.source();
+        if self.variant().strategy == source.first_strategy {
+            return None;
+        }
+
+        let variant = Variant { strategy: source.first_strategy.clone(), ..self.variant().clone() };
+        let runner =
+            Runner::with_experiment(source, &variant, source.prepare(&source.scenario, &variant).ok()?);
+        let original =
+            runner.seed(self.run.trial.seed).limits(self.runner.limits).run(self.interrupt).ok()?;
+        Some(self.scenario_run().comparison_text(&original.scenario_run(), script, style))
+    }
+}
+
+/// Renders the verdict of a failure, with its step in place of the time that starts its sentence.
+fn failure_verdict(failure: &Failure, script: &Script, style: Style) -> String {
+    let text = failure.verdict_text(style);
+    let in_steps = failure.time().and_then(|time| {
+        let (headline, sentence) = text.split_once("\n  At ")?;
+        let number = script.steps.partition_point(|step| step.at <= time);
+        Some(format!("{headline}\n  In step {number}, {}", sentence.split_once(", ")?.1))
+    });
+    in_steps.unwrap_or(text)
+}

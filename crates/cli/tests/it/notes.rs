@@ -1,0 +1,81 @@
+//! What the output of a short timed scenario explains, and what it leaves out.
+
+use serde_json::{Value as Json, json};
+
+use crate::harness::TestDir;
+
+/// Returns the output of a run on one line.
+fn run(scenario: &Json, options: &str) -> String {
+    let dir = TestDir::new();
+    let output =
+        dir.write("s.json", scenario.to_string()).anachron(format!("run s.json {options}").trim_end()).run();
+    output.stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Asserts that a run has a note, and that following its advice removes the note and has an effect.
+#[track_caller]
+fn assert_advice_works(scenario: &Json, note: &str, effect: &str) {
+    let output = run(scenario, "");
+    let (_, rest) = output.split_once(note).unwrap_or_else(|| panic!("no `{note}` in: {output}"));
+    let followed = run(scenario, rest.split('`').find(|part| part.starts_with("--set")).expect("advice"));
+    assert!(!followed.contains(note) && followed.contains(effect), "{followed}");
+}
+
+#[test]
+fn manual_failover_is_named() {
+    let scenario = json!({
+        "engine": 4, "strategy": "single-leader",
+        "clients": [
+            {"name": "A", "operations": [{"at": "10ms", "f": "write", "arg": 5}, {"at": "50ms", "f": "write", "arg": 10}]},
+            {"name": "B", "operations": [{"at": "1s", "f": "read"}]},
+        ],
+        "faults": [{"at": "51ms", "crash": "leader"}],
+    });
+    assert_advice_works(
+        &scenario,
+        "n1 crashed, before A's write reached it. No follower took over",
+        "read 5",
+    );
+}
+
+#[test]
+fn leader_that_steps_down_is_explained() {
+    let scenario = json!({
+        "engine": 4, "strategy": {"name": "raft", "options": {"initial_leader": "n1", "reads": "leader-memory"}},
+        "clients": [
+            {"name": "A", "operations": [{"at": "50ms", "f": "write", "arg": 1}]},
+            {"name": "B", "node": "n1", "operations": [{"at": "1200ms", "f": "read"}]},
+        ],
+        "faults": [{"at": "100ms", "partition": [["n1", "B"], ["n2", "n3", "A"]]}],
+    });
+    assert_advice_works(&scenario, "n1 rejected a request because it was no longer the leader", "read 1");
+    assert!(run(&scenario, "").contains("raft does not promise it: see `anachron run deposed-leader-reads`"));
+    assert!(!run(&scenario, "--set strategy.options.reads=read-index").contains("does not promise"));
+}
+
+#[test]
+fn lagging_replica_is_named() {
+    let scenario = json!({
+        "engine": 4, "strategy": {"name": "leaderless", "options": {"r": 2, "w": 2, "read_repair": "background"}},
+        "clients": [{"name": "A", "operations": [{"at": "20ms", "f": "write", "arg": 1}, {"at": "100ms", "f": "read"}]}],
+        "faults": [{"at": "10ms", "until": "60ms", "crash": "n3"}],
+    });
+    assert_advice_works(
+        &scenario,
+        "n3 lacks x=1. A read repairs only the replicas in its quorum",
+        "LINEARIZABLE",
+    );
+}
+
+#[test]
+fn coordinator_and_versions_are_shown_without_final_reads() {
+    let scenario = json!({
+        "engine": 4, "cluster": {"nodes": ["A", "B"]}, "strategy": "version-vectors",
+        "clients": [{"name": "c", "node": "A", "operations": [{"at": "10ms", "f": "write", "arg": 7}]}],
+        "faults": [{"at": "0ms", "cut": {"from": "c", "to": "B"}}],
+    });
+    let output = run(&scenario, "");
+    assert!(output.contains("A client talks to one node, its coordinator"), "{output}");
+    assert!(output.contains("Linearization: op1 Versions: write 7 has vector [1, 0]"), "{output}");
+    assert!(!output.contains("Showing") && !output.contains("op2"), "{output}");
+}

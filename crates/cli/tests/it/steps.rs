@@ -1,0 +1,173 @@
+//! Scripts of steps: the examples of the lecture and of the Raft paper, and the commands that take a script.
+
+mod notation;
+mod random;
+
+use std::fs;
+use std::path::Path;
+
+use crate::harness::{TestDir, TestOutput, anachron};
+
+const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios/steps");
+
+const FAILOVER: &str = "strategy single-leader\nA writes X=5\nA writes X=10 reaching n1\ncrash n1\npromote n2\nB reads X at n2\n";
+
+fn shipped(name: &str) -> String {
+    fs::read_to_string(Path::new(SCRIPTS).join(name).with_extension("steps")).expect("a shipped script")
+}
+
+fn run(script: impl AsRef<[u8]>, options: &str) -> TestOutput {
+    let dir = TestDir::new();
+    dir.write("test.steps", script).anachron(format!("run test.steps {options}").trim_end()).run()
+}
+
+/// Asserts that the output has a phrase, wherever its lines are wrapped.
+#[track_caller]
+fn assert_has(output: &TestOutput, phrase: &str) {
+    let words: Vec<&str> = output.stdout.split_whitespace().collect();
+    assert!(words.join(" ").contains(phrase), "no `{phrase}` in:\n{}", output.stdout);
+}
+
+fn fingerprint(output: &TestOutput) -> String {
+    output.find_line("Replay: ").rsplit(' ').next().expect("a fingerprint").to_owned()
+}
+
+#[test]
+fn catalogue_verifies_the_shipped_scripts() {
+    anachron("catalogue --strict")
+        .arg(SCRIPTS)
+        .run()
+        .assert_code(0)
+        .assert_stdout_has("12 scenarios, 12 variants: all passed");
+
+    let dir = TestDir::new();
+    dir.write("wrong.steps", format!("{FAILOVER}expect linearizable"))
+        .anachron("catalogue wrong.steps")
+        .run()
+        .assert_code(1);
+}
+
+#[test]
+fn lecture_scripts_give_the_lectures_results() {
+    for (name, code, phrases) in [
+        ("2-lock", 1, &["Alice and Bob both acquired L"][..]),
+        ("3-leadership", 1, &["n3 returns \"Node A\""]),
+        ("4-log", 0, &["n3 follower, term 1, commit 2 1:X=1 1:X=2"]),
+        ("4-concurrent-writes", 1, &["A returns 1", "B returns 2", "A stores X=2", "A returns 2"]),
+        ("5-version-vectors", 0, &["A replica X=4 [3, 1] B replica X=4 [3, 1]", "does not promise"]),
+        ("5-lamport-clocks", 0, &["timestamp 1@A", "timestamp 2@A", "timestamp 3@B"]),
+        (
+            "6-one-five-one",
+            1,
+            &[
+                "timestamp 1@A",
+                "timestamp 2@B",
+                "A returns 1 4 reader reads X at B B returns 5 5 reader reads X at A A returns 1",
+            ],
+        ),
+        ("7-failover", 1, &["read X=5 after the write of X=10", "step 4 an operator promoted n2"]),
+        (
+            "8-total-order",
+            0,
+            &[
+                "n1 sequencer, commit 3 X=2 X=1",
+                "n2 follower, commit 3 X=2 X=1",
+                "n3 follower, commit 3 X=2 X=1",
+            ],
+        ),
+    ] {
+        let script = shipped(&format!("lecture-{name}"));
+        assert!(script.lines().count() <= 10, "{name}");
+
+        let output = run(script, "--width 80").assert_code(code);
+        for phrase in phrases {
+            assert_has(&output, phrase);
+        }
+        assert!(!output.stdout.contains(" ms"), "{}", output.stdout);
+        assert!(code != 0 || output.stdout.lines().count() <= 20, "{}", output.stdout);
+    }
+}
+
+#[test]
+fn another_strategy_names_the_step_and_the_rule() {
+    let output = run(FAILOVER, "--strategy raft --width 80").assert_code(0);
+    assert_has(
+        &output,
+        "Step 2 stays open, because n1 lacks a majority (1 of 3 nodes); under single-leader, it is acknowledged.",
+    );
+    assert_has(&output, "once a majority has stored it");
+    assert!(
+        !output.stdout.contains("does not promise") && output.stdout.lines().count() <= 20,
+        "{}",
+        output.stdout
+    );
+
+    assert_has(&run(FAILOVER, "--strategy total-order").assert_code(0), "promote n2 cannot happen");
+}
+
+/// The caption of Figure 7 gives the logs. A node votes for a log whose last term is higher, or equal with at least as many entries.
+#[test]
+fn figure_7_elects_a_c_or_d() {
+    for (candidate, voters, is_elected) in [
+        ("a", "a, b, e and f", true),
+        ("b", "b and f", false),
+        ("c", "c, a, b, e and f", true),
+        ("d", "d, a, b, c, e and f", true),
+        ("e", "e, b and f", false),
+        ("f", "", false),
+    ] {
+        let script = shipped("raft-figure-7").replace("timeout a", &format!("timeout {candidate}"));
+        let output = run(script, "").assert_code(0);
+
+        assert_eq!(output.stdout.contains(&format!("{candidate} becomes leader in term 8")), is_elected);
+        assert_eq!(
+            output.stdout.contains(&format!("{voters} vote for {candidate}")),
+            !voters.is_empty(),
+            "{}",
+            output.stdout
+        );
+        assert_eq!(output.stdout.contains("because its log is newer"), candidate != "d");
+    }
+}
+
+#[test]
+fn figure_8_fails_only_if_an_old_term_is_committed() {
+    assert_has(&run(shipped("raft-figure-8"), "").assert_code(0), "S2 and S3 discard X=2");
+
+    let output = run(shipped("raft-figure-8"), "--inject-bug raft-commit-old-term").assert_code(6);
+    assert_has(&output, "Leader Completeness In step 18, S5 is leader");
+    assert_has(&output, "S1 commits up to index 2");
+}
+
+#[test]
+fn script_gives_an_ordinary_run() {
+    let dir = TestDir::new();
+    dir.write("s.steps", FAILOVER);
+    let output = dir
+        .anachron("run s.steps --history h.jsonl --trace t.jsonl --report r.html --self-check --verify")
+        .run()
+        .assert_code(1);
+
+    assert!(dir.read("t.jsonl").lines().count() > 20 && dir.read("r.html").contains("<script"));
+    dir.anachron("check h.jsonl").run().assert_code(1).assert_stdout_has("stale read");
+    let replay = output.find_line("Replay: ").split_once("anachron ").expect("a command").1;
+    dir.anachron(replay).run().assert_code(1);
+    dir.anachron("sweep s.steps --strategy raft,multi-paxos --seed-count 3").run().assert_code(0);
+}
+
+#[test]
+fn commands_that_cannot_use_steps_say_why() {
+    let dir = TestDir::new();
+    dir.write("s.steps", FAILOVER);
+    for (command, reason) in [
+        ("explore s.steps", "chooses the order of events itself"),
+        ("shrink s.steps", "edits times and faults"),
+        ("run s.steps --chaos", "draws its own clients and faults"),
+        ("sweep s.steps --chaos", "draws its own clients and faults"),
+        ("run s.steps --loss 0.1", "cannot be combined with `steps`"),
+        ("run s.steps --faults crash", "cannot be combined with `steps`"),
+        ("run s.steps --duration 1s", "cannot be combined with `steps`"),
+    ] {
+        dir.anachron(command).run().assert_code(2).assert_stderr_has(reason);
+    }
+}

@@ -1,0 +1,178 @@
+//! The meaning of each word of a script, its spellings, and its errors.
+
+use super::{FAILOVER, assert_has, fingerprint, run};
+use crate::harness::TestDir;
+
+#[test]
+fn spelling_does_not_change_the_run() {
+    let utf16: Vec<u8> = format!("\u{feff}{FAILOVER}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let spellings = [
+        FAILOVER.replace('\n', "\r\n").into_bytes(),
+        FAILOVER.replace('\n', "\r").into_bytes(),
+        FAILOVER.replace('\n', "  # a comment\n\n").into_bytes(),
+        FAILOVER.replace(' ', " \t ").replace('=', " = ").into_bytes(),
+        FAILOVER.replace(' ', "\u{a0}").into_bytes(),
+        FAILOVER.replace("reaching n1", "reaching n1, n1").into_bytes(),
+        FAILOVER.replace("reads X", "reads x").into_bytes(),
+        FAILOVER.replace('\n', " // a comment\n1. ").into_bytes(),
+        format!("// A comment\n{FAILOVER}").into_bytes(),
+        FAILOVER.to_uppercase().into_bytes(),
+        FAILOVER.to_lowercase().into_bytes(),
+        FAILOVER.trim_end().as_bytes().to_vec(),
+        format!("\u{feff}{FAILOVER}").into_bytes(),
+        serde_json::json!({"steps": FAILOVER.lines().collect::<Vec<_>>()}).to_string().into_bytes(),
+        utf16,
+    ];
+
+    for options in ["", "--strategy raft"] {
+        let expected = fingerprint(&run(FAILOVER, options));
+        for spelling in &spellings {
+            assert_eq!(
+                fingerprint(&run(spelling, options)),
+                expected,
+                "{}",
+                String::from_utf8_lossy(spelling)
+            );
+        }
+    }
+}
+
+#[test]
+fn bad_line_has_a_position_and_a_suggestion() {
+    for (line, position, hint) in [
+        ("A wrties X=5", "3:3", "did you mean `writes`?"),
+        ("crahs n1", "3:1", "did you mean `crash`?"),
+        ("n1 crashes", "3:4", "did you mean `crash n1`?"),
+        ("n2 times out", "3:4", "did you mean `timeout n2`?"),
+        ("everything explodes", "3:1", "the other steps are crash"),
+        ("A writes X", "3:11", "for example, `A writes X=5`"),
+        ("A reads X at n7", "3:14", "`nodes 5`"),
+        ("A reads X reachign n1", "3:11", "did you mean `reaching`?"),
+        ("A writes é=\"5", "3:12", "the quote is not closed"),
+        ("restart n2", "3:9", "add `crash n2`"),
+        ("deliver n1", "3:11", "for example, `deliver n1 to n2`"),
+        ("wait 2", "3:6", "hint:"),
+        ("wait 10h", "3:6", "in total"),
+        ("Z retries", "3:1", "no earlier operation"),
+        ("log n1 1", "3:1", "before the first step"),
+        ("strategy rafft", "3:10", "did you mean `raft`?"),
+        ("strategy raft raeds=lease", "3:15", "did you mean `reads`?"),
+        ("expect stale-raed", "3:8", "did you mean `stale-read`?"),
+    ] {
+        for ending in ["\n", "\r\n", "\r"] {
+            let script = ["# A title", "A writes X=1", line].join(ending);
+            run(script, "")
+                .assert_code(2)
+                .assert_stderr_has(&format!("test.steps:{position}"))
+                .assert_stderr_has(hint);
+        }
+    }
+}
+
+#[test]
+fn impossible_logs_are_refused() {
+    run("log n1 2 1\nshow", "").assert_code(2).assert_stderr_has("cannot decrease");
+    run("log n1 1 3\nlog n2 2 3\nshow", "").assert_code(2).assert_stderr_has("Log Matching");
+    run("log n1 1 3\nterm 2\nshow", "").assert_code(2).assert_stderr_has("at least 3");
+    run("log n1 1\nshow", "--strategy abd").assert_code(2).assert_stderr_has("cannot start from given logs");
+}
+
+#[test]
+fn nothing_happens_unasked() {
+    let script = "strategy raft\ncrash n1\nA writes X=1 at n2\n".to_owned() + &"drop all\n".repeat(500);
+    let output = run(script.clone() + "show", "").assert_code(5);
+    assert!(!output.stdout.contains("leader, term 2") && !output.stdout.contains("candidate"));
+
+    assert_has(&run(script + "wait 2s\nA writes X=2", "").assert_code(0), "becomes leader in term");
+}
+
+#[test]
+fn later_messages_overtake_unless_links_are_fifo() {
+    let steps =
+        "strategy lamport\nnodes A B\nc writes X=1 at A reaching A\nc writes Y=2 at A\nc reads Y at B\n";
+    assert_has(&run(steps, "").assert_code(0), "B returns 2");
+    assert_has(&run(format!("links fifo\n{steps}"), "").assert_code(1), "B returns nothing");
+}
+
+#[test]
+fn dropped_message_never_arrives() {
+    let script = |verb| {
+        format!("strategy lamport\nc writes X=1 reaching n1\n{verb} n1 to n2\ndeliver all\nc reads X at n2")
+    };
+    run(script("deliver"), "").assert_code(0);
+    run(script("drop"), "").assert_code(1);
+}
+
+#[test]
+fn retry_after_a_lost_reply_needs_sessions() {
+    let script = "A increments X without reply\ndrop n1 to A\nA retries\nB reads X";
+    assert_has(&run(script, "").assert_code(0), "B reads X n1 returns 1");
+    assert_has(&run(script, "--set strategy.options.sessions=false").assert_code(1), "returns 2");
+}
+
+#[test]
+fn rejected_request_can_be_retried_elsewhere() {
+    let output = run("strategy raft\nA writes X=1 at n2\nA retries at n1\nA retries", "").assert_code(0);
+    assert_has(&output, "n2 refuses: it is not the leader");
+    assert_has(&output, "A retries at n1 acknowledged by n1");
+    assert_has(&output, "A has no open request");
+}
+
+#[test]
+fn faults_last_until_a_step_ends_them() {
+    let script = "strategy raft\npartition n1 | n2 n3\nA writes X=1\npause n2\nB reads X at n2\nheal\nresume n2\nwait 100ms";
+    let output = run(script, "").assert_code(0);
+    assert_has(&output, "n1 lacks a majority (1 of 3 nodes)");
+    assert_has(&output, "stays open: n2 is paused");
+    assert_has(&output, "wait 100ms step 2 is acknowledged");
+}
+
+#[test]
+fn slow_clock_loses_the_later_write() {
+    let script = "strategy lww\nclock n2 -5s\nA writes X=1 at n1\nB writes X=2 at n2\nB reads X at n2";
+    assert_has(&run(script, "").assert_code(1), "n2 returns 1");
+    run(script.replace("-5s", "5s"), "").assert_code(0);
+}
+
+#[test]
+fn model_follows_from_the_operations() {
+    for (script, result) in [
+        ("initially X=1\nA changes X from 1 to 2\nB changes X from 1 to 3", "returns false"),
+        ("A appends 1 to L\nA appends 2 to L\nB reads L", "returns [1"),
+        ("A enqueues 7 to Q\nB dequeues from Q", "returns 7"),
+        ("A adds milk to cart\nA removes milk from cart\nB checks milk in cart", "returns false"),
+        ("A increments X by 3\nB reads X", "returns 3"),
+        ("A writes X=a\nA deletes X\nB reads X", "returns nothing"),
+        ("A acquires L\nB acquires L\nA releases L\nB acquires L", "refuses"),
+        ("A claims leader=A\nB claims leader=B\nA resigns leader=A", "returns false"),
+        ("strategy transactions\nA transacts write X=1\nB transacts read X, write Y=2", "returns [1"),
+        ("leader writes X=1\nB: reads X", "returns 1"),
+        ("strategy multi-leader\nnodes P Q\nQ writes X=1", "acknowledged by Q"),
+    ] {
+        assert_has(&run(script, "").assert_code(0), result);
+    }
+}
+
+#[test]
+fn json_scenario_gives_steps_variants_and_expectations() {
+    let scenario = serde_json::json!({
+        "steps": FAILOVER.lines().skip(1).collect::<Vec<_>>(),
+        "variants": [
+            {"strategy": "single-leader", "expect": {"verdict": "not-linearizable", "anomaly": "stale-read"}},
+            {"strategy": "raft"},
+        ],
+    });
+    let dir = TestDir::new();
+    dir.write("both.json", scenario.to_string());
+    dir.anachron("catalogue both.json --strict")
+        .run()
+        .assert_code(0)
+        .assert_stdout_has("2 variants: all passed");
+    assert_has(
+        &dir.anachron("run both.json --variant raft").run().assert_code(0),
+        "under single-leader, it is acknowledged",
+    );
+
+    let parsed = anachron::Scenario::parse(&scenario.to_string()).expect("a valid scenario");
+    assert_eq!(anachron::Scenario::parse(&parsed.to_json().expect("a scenario can be saved")), Ok(parsed));
+}

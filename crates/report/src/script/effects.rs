@@ -1,0 +1,171 @@
+//! Says how a step changed the nodes and the network.
+
+use std::collections::BTreeMap;
+
+use anachron_node::{Datum, Property};
+use anachron_trace::{Endpoint, EventKind, Loss};
+use anachron_vocabulary::NodeId;
+use anachron_world::script::StepAction;
+
+use super::{Interval, StepAccount, states};
+use crate::number::count;
+use crate::phrases::list;
+use crate::trace_index::{Delivery, Message};
+
+impl<'a> Interval<'a> {
+    pub(super) fn describe_effects(&self, account: &mut StepAccount) {
+        let clauses = &mut account.clauses;
+        match self.step.action {
+            StepAction::Deliver(_) | StepAction::Drop(_) => clauses.insert(0, self.released()),
+            StepAction::Fault => clauses.extend(self.network_change()),
+            _ => {}
+        }
+
+        let nodes = || self.trace.nodes();
+        clauses.extend(self.sentences(nodes().filter_map(|node| Some((node, self.status_change(node)?)))));
+
+        // The clauses about an update already say where it is stored, and a restarted node only recovers its data.
+        let is_update = self.operation().is_some_and(|(_, record)| !record.operation.is_read());
+        if !is_update {
+            let running = nodes().filter(|&node| !self.trace.status(node, self.before()).down);
+            let changes = running
+                .flat_map(|node| self.data_changes(node).into_iter().map(move |change| (node, change)));
+            clauses.extend(self.sentences(changes));
+        }
+
+        if !matches!(self.step.action, StepAction::Wait(_)) {
+            let is_held = |message: &&Message<'_>| {
+                let is_queued = matches!(message.to, Endpoint::Node(node) if self.trace.status(node, self.after()).paused);
+                message.ended() >= self.step.end && message.sender().is_some() && !is_queued
+            };
+            let is_cut = |message: &&Message<'_>| matches!(message.delivery, Delivery::Lost { at, reason: Loss::Cut } if self.contains(at));
+            clauses.extend(
+                self.receivers(self.sent().iter().filter(is_held)).map(|to| format!("in flight to {to}")),
+            );
+            clauses.extend(
+                self.receivers(self.sent().iter().filter(is_cut)).map(|to| format!("cut off from {to}")),
+            );
+        }
+    }
+
+    fn receivers<'m>(&self, messages: impl Iterator<Item = &'m Message<'m>>) -> Option<String> {
+        let mut receivers: Vec<Endpoint> = messages.map(|message| message.to).collect();
+        anachron_sorted::by(&mut receivers, Ord::cmp);
+        receivers.dedup();
+
+        let names: Vec<String> =
+            receivers.into_iter().map(|receiver| self.phrases.endpoint(receiver)).collect();
+        (!names.is_empty()).then(|| list(&names))
+    }
+
+    /// Counts the earlier messages that the step has delivered or dropped.
+    fn released(&self) -> String {
+        let earlier = self.trace.messages.all.iter().take_while(|message| message.sent < self.step.at);
+        let (arrived, lost): (Vec<&Message<'_>>, Vec<_>) = earlier
+            .filter(|message| self.contains(message.ended()))
+            .partition(|message| message.arrived().is_some());
+
+        let messages = |messages: &[&Message<'_>]| count(messages.len() as u64, "message");
+        match (arrived.is_empty(), lost.is_empty()) {
+            (true, true) => "no such message is in flight".to_owned(),
+            (false, true) => format!("{} delivered", messages(&arrived)),
+            (true, false) => format!("{} lost", messages(&lost)),
+            (false, false) => format!("{} delivered, {} lost", messages(&arrived), lost.len()),
+        }
+    }
+
+    /// Describes a fault that no node's status shows.
+    fn network_change(&self) -> Option<String> {
+        let begun = self.trace.faults.iter().find(|fault| self.contains(fault.at));
+        let has_ended = self.has_event(|event| matches!(event, EventKind::FaultEnds { .. }));
+        if self.trace.nodes().any(|node| self.outage_change(node).is_some()) {
+            return None;
+        }
+
+        match begun {
+            Some(fault) if fault.until == Some(fault.at) => Some(self.phrases.text(fault.label)),
+            Some(fault) => {
+                let is_cut = |node: &NodeId| fault.down_links.iter().any(|(from, _)| from == node);
+                let bridges: Vec<NodeId> = self.trace.nodes().filter(|node| !is_cut(node)).collect();
+                let is_bridged = !bridges.is_empty() && !fault.down_links.is_empty();
+                let exception = if is_bridged {
+                    format!(", except through {}", self.nodes(&bridges))
+                } else {
+                    String::new()
+                };
+                Some(format!("the sides cannot talk{exception}"))
+            }
+            None => has_ended.then(|| "all links work; `wait` lets nodes resend".to_owned()),
+        }
+    }
+
+    fn outage_change(&self, node: NodeId) -> Option<&'static str> {
+        let [before, after] = [self.before(), self.after()].map(|at| self.trace.status(node, at));
+        match (before.down, after.down, before.paused, after.paused) {
+            (false, true, ..) => Some("is down"),
+            (true, false, ..) => Some("is up"),
+            (.., false, true) => Some("is paused"),
+            (.., true, false) => Some("runs again"),
+            _ => None,
+        }
+    }
+
+    /// Describes how a node's role has changed, or whether it runs.
+    fn status_change(&self, node: NodeId) -> Option<String> {
+        let [before, after] = [self.before(), self.after()].map(|at| self.trace.status(node, at));
+        let term =
+            if after.term == 0 { String::new() } else { format!(" in {}", self.phrases.term(after.term)) };
+
+        let role = if after.is_leader && (!before.is_leader || before.term != after.term) {
+            Some(format!("becomes {}{term}", after.role))
+        } else {
+            (before.is_leader && !after.is_leader && !after.down).then(|| "steps down".to_owned())
+        };
+        match (self.outage_change(node), role) {
+            (Some(outage), Some(role)) => Some(format!("{outage} and {role}")),
+            (outage, role) => role.or(outage.map(str::to_owned)),
+        }
+    }
+
+    /// Describes the changes to a node's log or, without logs, to its values.
+    fn data_changes(&self, node: NodeId) -> Vec<String> {
+        let mut changes: BTreeMap<Property, (Option<&Datum>, Option<&Datum>)> = BTreeMap::new();
+        let inputs = self.inputs().iter().filter(|input| input.node() == Some(node));
+        for &(property, before, after) in inputs.flat_map(|input| &input.changes) {
+            changes.entry(property).or_insert((before, after)).1 = after;
+        }
+        changes.retain(|_, (before, after)| before != after);
+
+        if !self.trace.has_log {
+            let values = changes
+                .iter()
+                .filter_map(|(&property, &(_, after))| states::object(&self.phrases, property, after?));
+            return values.map(|value| format!("stores {value}")).collect();
+        }
+
+        let (mut added, mut discarded) = (Vec::new(), Vec::new());
+        for (&property, &(before, after)) in &changes {
+            let Property::Entry(index) = property else { continue };
+            added.extend(after.and_then(|entry| self.update_in(entry)));
+            // Compaction removes entries too, but only committed ones from the start of the log.
+            let is_compacted = after.is_none() && index <= self.trace.status(node, self.after()).commit_index;
+            discarded.extend(before.filter(|_| !is_compacted).and_then(|entry| self.update_in(entry)));
+        }
+
+        let [before, after] = [self.before(), self.after()].map(|at| self.trace.status(node, at));
+        let is_delivery = matches!(self.step.action, StepAction::Deliver(_));
+        let has_committed = is_delivery && after.is_leader && after.commit_index > before.commit_index;
+        let clauses = [
+            (!discarded.is_empty()).then(|| format!("discards {}", list(&discarded))),
+            (!added.is_empty()).then(|| format!("logs {}", list(&added))),
+            has_committed.then(|| format!("commits up to index {}", after.commit_index)),
+        ];
+        clauses.into_iter().flatten().collect()
+    }
+
+    /// Names the client's update in a log entry, if it has one.
+    fn update_in(&self, entry: &'a Datum) -> Option<String> {
+        let record = states::record_in(&self.phrases, entry)?;
+        (!record.operation.is_read()).then(|| states::command(&self.phrases, record))
+    }
+}

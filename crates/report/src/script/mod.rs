@@ -1,0 +1,249 @@
+//! Describes a run of a script in its own terms: what each step did, and which step turns out differently in another run.
+//!
+//! ```text
+//! 1  A writes X=5 reaching n1  acknowledged by n1; stored on n1; in flight to n2 and n3
+//! 2  crash n1                  n1 is down
+//! ```
+//!
+//! Everything is read from the trace. The events of a step are those in its interval of virtual time.
+
+mod effects;
+mod operations;
+mod states;
+mod votes;
+
+use anachron_trace::EventKind;
+use anachron_vocabulary::{NodeId, VirtualTime};
+use anachron_world::script::{Script, ScriptStep, StepAction};
+
+use crate::phrases::{Phrases, list};
+use crate::text::{pad, paragraph, sanitize, width};
+use crate::trace_index::{Message, Step, TraceIndex};
+use crate::{CauseLine, ReportInput, Style};
+
+/// The widest step that has its description beside it, as a fraction of the line.
+const MAX_STEP_SHARE: usize = 2;
+
+/// What one step of a script did.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct StepAccount {
+    /// The result in words that do not depend on the strategy, such as `returns 5`. Empty for a step without a result.
+    pub result: String,
+    /// Why the step did not have its usual result, if it did not.
+    pub obstacle: Option<String>,
+    /// Whether the step's operation only reads, if it has one.
+    pub is_read: Option<bool>,
+    /// What happened, in parts that a semicolon joins.
+    pub clauses: Vec<String>,
+    text: String,
+    /// The votes, each line of which is a sentence.
+    details: Vec<String>,
+    /// The lines of a table.
+    table: Vec<String>,
+}
+
+/// What a strategy declares, and the trace does not show.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct StrategyTraits {
+    /// Whether every operation needs a majority.
+    pub needs_majority: bool,
+    /// Whether only an operator replaces the leader, although an option would let the nodes elect one.
+    pub has_manual_failover: bool,
+}
+
+/// One step with its part of the trace.
+#[derive(Clone, Copy)]
+struct Interval<'a> {
+    phrases: Phrases<'a>,
+    trace: &'a TraceIndex<'a>,
+    script: &'a Script,
+    step: &'a ScriptStep,
+    traits: StrategyTraits,
+}
+
+impl<'a> Interval<'a> {
+    fn contains(&self, time: VirtualTime) -> bool {
+        (self.step.at..self.step.end).contains(&time)
+    }
+
+    /// Returns the last instant before the step.
+    fn before(&self) -> VirtualTime {
+        VirtualTime(self.step.at.0 - 1)
+    }
+
+    /// Returns the last instant of the step.
+    fn after(&self) -> VirtualTime {
+        VirtualTime(self.step.end.0 - 1)
+    }
+
+    /// Returns the inputs that nodes and clients handled.
+    fn inputs(&self) -> &'a [Step<'a>] {
+        let index = |time| self.trace.steps.partition_point(|step| step.at < time);
+        &self.trace.steps[index(self.step.at)..index(self.step.end)]
+    }
+
+    fn sent(&self) -> &'a [Message<'a>] {
+        let all = &self.trace.messages.all;
+        let index = |time| all.partition_point(|message| message.sent < time);
+        &all[index(self.step.at)..index(self.step.end)]
+    }
+
+    /// Names some nodes, as `n1 and n2` or `all nodes`.
+    fn nodes(&self, nodes: &[NodeId]) -> String {
+        if nodes.len() == self.trace.nodes().len() && nodes.len() > 2 {
+            return "all nodes".to_owned();
+        }
+        self.phrases.nodes(nodes)
+    }
+
+    /// Joins the nodes to which the same predicate applies. Each starts with a verb in the third person singular.
+    fn sentences(&self, predicates: impl IntoIterator<Item = (NodeId, String)>) -> Vec<String> {
+        let sentence = |(predicate, nodes): (String, Vec<NodeId>)| {
+            let (verb, rest) = predicate.split_once(' ').unwrap_or((&predicate, ""));
+            let verb = match verb {
+                _ if nodes.len() == 1 => verb,
+                "is" => "are",
+                _ => verb.trim_end_matches('s'),
+            };
+            format!("{} {verb} {rest}", self.nodes(&nodes)).trim_end().to_owned()
+        };
+        group(predicates).into_iter().map(sentence).collect()
+    }
+
+    /// Returns why a node can take no input, if it cannot.
+    fn outage(&self, node: NodeId) -> Option<String> {
+        let status = self.trace.status(node, self.after());
+        let state = if status.down { "down" } else { status.paused.then_some("paused")? };
+        Some(format!("{} is {state}", self.phrases.node(node)))
+    }
+
+    fn has_event(&self, is_match: impl Fn(&EventKind) -> bool) -> bool {
+        self.inputs().iter().any(|input| input.has(&is_match))
+    }
+
+    fn account(&self, input: &ReportInput<'_>) -> StepAccount {
+        let mut account = StepAccount {
+            result: String::new(),
+            obstacle: None,
+            is_read: None,
+            text: sanitize(&self.step.text, self.phrases.style),
+            clauses: Vec::new(),
+            details: Vec::new(),
+            table: Vec::new(),
+        };
+
+        match self.step.action {
+            StepAction::Show => account.table = states::table(&self.phrases, self.after()),
+            StepAction::Promote(node) | StepAction::Timeout(node) => {
+                self.describe_election(node, &mut account)
+            }
+            _ => {}
+        }
+        self.describe_operations(input, &mut account);
+        self.describe_effects(&mut account);
+        if !matches!(self.step.action, StepAction::Wait(_)) {
+            account.details = self.votes();
+        }
+
+        if account.clauses.is_empty() && account.table.is_empty() {
+            account.clauses.push("nothing changes".to_owned());
+        }
+        account
+    }
+}
+
+/// Groups nodes by a description, in the order in which the descriptions first occur.
+fn group<T: PartialEq>(items: impl IntoIterator<Item = (NodeId, T)>) -> Vec<(T, Vec<NodeId>)> {
+    let mut groups: Vec<(T, Vec<NodeId>)> = Vec::new();
+    for (node, description) in items {
+        match groups.iter_mut().find(|(other, _)| *other == description) {
+            Some((_, nodes)) if nodes.contains(&node) => {}
+            Some((_, nodes)) => nodes.insert(nodes.partition_point(|&other| other < node), node),
+            None => groups.push((description, vec![node])),
+        }
+    }
+    groups
+}
+
+impl ReportInput<'_> {
+    fn whole_trace(&self) -> TraceIndex<'_> {
+        let operations = self.history.iter().map(|(id, _)| id).collect();
+        TraceIndex::new(self.history, self.events, self.nodes, operations, VirtualTime::MAX)
+    }
+
+    /// Describes each step of the script that this run has followed.
+    #[doc(hidden)]
+    pub fn step_accounts(&self, script: &Script, traits: StrategyTraits, style: Style) -> Vec<StepAccount> {
+        let trace = &self.whole_trace();
+        let phrases = Phrases::new(trace, style);
+        let account = |step| Interval { phrases, trace, script, step, traits }.account(self);
+        script.steps.iter().map(account).collect()
+    }
+
+    /// Renders the state in which the nodes end.
+    #[doc(hidden)]
+    pub fn final_states_text(&self, style: Style) -> String {
+        let trace = &self.whole_trace();
+        let rows = states::table(&Phrases::new(trace, style), VirtualTime::MAX);
+        rows.iter().fold("At the end:\n".to_owned(), |text, row| format!("{text}   {row}\n"))
+    }
+
+    /// Lists the timestamp or version vector of each update. Empty if the strategy has none.
+    #[doc(hidden)]
+    pub fn versions_text(&self, style: Style) -> String {
+        let trace = &self.whole_trace();
+        let phrases = Phrases::new(trace, style);
+        let versions = self.history.iter().filter_map(|(id, record)| {
+            Some(format!(
+                "{} has {}",
+                phrases.request_label(record),
+                states::version(&phrases, trace.clock_of(id)?)
+            ))
+        });
+
+        let versions: Vec<String> = versions.collect();
+        if versions.is_empty() { String::new() } else { paragraph("Versions: ", &list(&versions), style) }
+    }
+}
+
+/// Renders the steps, each with its number and what it did.
+pub fn steps_text(accounts: &[StepAccount], style: Style) -> String {
+    let digits = accounts.len().to_string().len();
+    let widths = accounts.iter().map(|account| width(&account.text));
+    let column = widths.filter(|width| (width + digits) * MAX_STEP_SHARE < style.width).max().unwrap_or(0);
+    let indent = " ".repeat(digits + 2);
+
+    let mut text = String::new();
+    for (number, account) in (1..).zip(accounts) {
+        let label = format!("{number:>digits$}  ");
+        let description = account.clauses.join("; ");
+        if description.is_empty() {
+            text += &paragraph(&label, &account.text, style);
+        } else if width(&account.text) <= column {
+            text += &paragraph(&format!("{label}{}  ", pad(&account.text, column)), &description, style);
+        } else {
+            text += &paragraph(&label, &account.text, style);
+            text += &paragraph(&format!("{indent}{}", " ".repeat(column + 2)), &description, style);
+        }
+
+        text.extend(account.details.iter().map(|line| paragraph(&format!("{indent}  "), line, style)));
+        text.extend(account.table.iter().map(|row| format!("{indent}  {row}\n")));
+    }
+    text
+}
+
+/// Renders events under a title, each with the step in which it occurred. Empty if there are none.
+pub fn events_text(title: &str, events: &[CauseLine], script: &Script, style: Style) -> String {
+    if events.is_empty() {
+        return String::new();
+    }
+    let digits = script.steps.len().to_string().len();
+    let line = |event: &CauseLine| {
+        let label = match script.steps.partition_point(|step| step.at <= event.at) {
+            0 => pad("start", digits + 5),
+            number => format!("step {number:<digits$}"),
+        };
+        paragraph(&format!("  {label}  "), &event.text, style)
+    };
+    format!("{title}\n{}", events.iter().map(line).collect::<String>())
+}

@@ -1,0 +1,164 @@
+//! Says what became of the clients' operations in a step, and why one stays open.
+
+use anachron_history::Record;
+use anachron_node::{Datum, Property};
+use anachron_trace::{Endpoint, Loss};
+use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply};
+use anachron_world::script::StepAction;
+
+use super::{Interval, StepAccount, states};
+use crate::ReportInput;
+use crate::trace_index::{Delivery, Message, virtual_time};
+
+impl Interval<'_> {
+    /// Returns the operation that the step calls or retries.
+    pub(super) fn operation(&self) -> Option<(OperationId, &Record)> {
+        let (StepAction::Call(attempt) | StepAction::Retry(attempt)) = self.step.action else { return None };
+        let called =
+            self.trace.history.iter().filter(|(_, record)| virtual_time(record.call.0) < self.step.end);
+        called.filter(|(_, record)| record.client == attempt.client).last()
+    }
+
+    fn has_ended_here(&self, record: &Record) -> bool {
+        record.end.is_some_and(|end| self.contains(virtual_time(end.0)))
+    }
+
+    pub(super) fn describe_operations(&self, input: &ReportInput<'_>, account: &mut StepAccount) {
+        let own = self.operation();
+        if let Some((id, record)) = own {
+            account.is_read = Some(record.operation.is_read());
+            self.describe_own(id, record, account);
+
+            // A counterexample and its cause refer to operations by their labels.
+            let marks = input.marks();
+            let position =
+                marks.numbered.iter().position(|&other| other == id).filter(|_| marks.wrong.is_some());
+            if let (Some(position), Some(clause)) = (position, account.clauses.first_mut()) {
+                let style = self.phrases.style;
+                let sign = if marks.wrong == Some(id) {
+                    format!(" {}", style.verdict(false))
+                } else {
+                    String::new()
+                };
+                *clause = format!("{}{sign}: {clause}", style.mark(position + 1));
+            }
+        }
+
+        for (id, record) in self.trace.history.iter() {
+            if own.is_some_and(|(own, _)| own == id) || !self.has_ended_here(record) {
+                continue;
+            }
+            let number = self.script.steps.partition_point(|step| step.at <= virtual_time(record.call.0));
+            let result = match &record.outcome {
+                Outcome::Ok(reply) => self.result(record, reply),
+                Outcome::Failed => "is refused".to_owned(),
+                Outcome::Unknown => "ends with an unknown outcome".to_owned(),
+            };
+            account.clauses.push(format!("step {number} {result}"));
+        }
+    }
+
+    /// Describes a success, as `returns 5` or `is acknowledged`.
+    fn result(&self, record: &Record, reply: &Reply) -> String {
+        match (&record.operation, reply) {
+            (Operation::Acquire, _) => "is granted".to_owned(),
+            (_, Reply::Done) => "is acknowledged".to_owned(),
+            (_, Reply::Value(value)) => format!("returns {}", self.phrases.value(value)),
+            (_, Reply::Answer(answer)) => format!("returns {answer}"),
+        }
+    }
+
+    fn describe_own(&self, id: OperationId, record: &Record, account: &mut StepAccount) {
+        let messages = || self.sent().iter().rev().filter(|message| message.operations.contains(&id));
+        let request = messages().find(|message| matches!(message.from, Endpoint::Client(_)));
+        let Some((request, Endpoint::Node(receiver))) = request.map(|request| (request, request.to)) else {
+            "has nothing to retry".clone_into(&mut account.result);
+            return account
+                .clauses
+                .push(format!("{} has no open request", self.phrases.client(record.client)));
+        };
+        let reply =
+            messages().find(|message| matches!(message.to, Endpoint::Client(_)) && message.id > request.id);
+        let server = self.phrases.node(reply.and_then(Message::sender).unwrap_or(receiver));
+
+        let clause = if let (Outcome::Ok(reply), true) = (&record.outcome, self.has_ended_here(record)) {
+            account.result = self.result(record, reply);
+            match account.result.strip_prefix("is ") {
+                Some(participle) => format!("{participle} by {server}"),
+                None => format!("{server} {}", account.result),
+            }
+        } else if let Some(reason) = reply.filter(|reply| self.contains(reply.ended())).and_then(refusal) {
+            "is refused".clone_into(&mut account.result);
+            account.obstacle = Some(format!("{server} says that {reason}"));
+            format!("{server} refuses: {reason}")
+        } else {
+            "stays open".clone_into(&mut account.result);
+            let obstacle = self.obstacle(receiver, request, reply);
+            format!("stays open: {}", account.obstacle.insert(obstacle))
+        };
+
+        let stamp = self.trace.stamps_of(id).rfind(|stamp| self.contains(self.trace.steps[stamp.step].at));
+        let version = stamp.map(|stamp| states::version(&self.phrases, &stamp.version.clock));
+        account.clauses.push(clause);
+
+        let holders: Vec<NodeId> =
+            self.trace.nodes().filter(|&node| self.has_stored(node, id, record)).collect();
+        if !holders.is_empty() && !record.operation.is_read() && record.outcome != Outcome::Failed {
+            let version = version.map(|version| format!(" with {version}")).unwrap_or_default();
+            account.clauses.push(format!("stored on {}{version}", self.nodes(&holders)));
+        } else {
+            account.clauses.extend(version);
+        }
+    }
+
+    /// Returns whether a node has put an update in its log or, without logs, applied it in this step.
+    fn has_stored(&self, node: NodeId, id: OperationId, record: &Record) -> bool {
+        if let Some((_, log)) = self.trace.logs().nth(node.index()).filter(|_| self.trace.has_log) {
+            let last = log.changes(id).take_while(|&(at, _)| at < self.step.end).last();
+            // A node may apply an update and forget its entry in one step.
+            let has_value = matches!(&record.operation, Operation::Write(value)
+                if self.trace.value(node, record.key, self.after()).is_some_and(|stored| stored.values() == [value])
+                    && self.trace.value(node, record.key, self.before()).is_none_or(|stored| stored.values() != [value]));
+            return has_value || last.is_some_and(|(_, indices)| !indices.is_empty());
+        }
+        let is_object =
+            |property| property == Property::Value(record.key) || property == Property::Holder(record.key);
+        self.inputs().iter().any(|input| input.node() == Some(node) && input.changes(is_object))
+    }
+
+    /// Returns why a request has no result.
+    fn obstacle(&self, receiver: NodeId, request: &Message<'_>, reply: Option<&Message<'_>>) -> String {
+        let name = self.phrases.node(receiver);
+        if let Some(outage) = self.outage(receiver) {
+            return outage;
+        }
+        if let Delivery::Lost { reason: Loss::Cut, .. } = request.delivery {
+            return format!("the partition separates the client from {name}");
+        }
+        match reply {
+            Some(reply) if !self.contains(reply.ended()) => return format!("{name} has replied"),
+            Some(_) => return format!("{name} cannot tell the outcome"),
+            None => {}
+        }
+
+        let has_input = |node| self.inputs().iter().any(|input| input.node() == Some(node));
+        let reached = self.trace.nodes().filter(|&node| has_input(node)).count();
+        let total = self.trace.nodes().len();
+        let has_asked = self.sent().iter().any(|message| message.receiving_peer().is_some());
+        if !has_asked || reached == total {
+            format!("{name} waits for an earlier message or a timer")
+        } else if self.traits.needs_majority && 2 * reached <= total {
+            format!("{name} lacks a majority ({reached} of {total} nodes)")
+        } else {
+            format!("{name} reaches only {reached} of {total} nodes")
+        }
+    }
+}
+
+/// Returns the reason in a rejection.
+fn refusal<'a>(reply: &Message<'a>) -> Option<&'a str> {
+    reply.summary.carries.iter().find_map(|(property, datum)| match (property, datum) {
+        (Property::Own("reason"), Datum::Text(reason)) => Some(&**reason),
+        _ => None,
+    })
+}
