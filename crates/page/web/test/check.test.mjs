@@ -287,3 +287,28 @@ test("a dropped scenario opens in the playground, as does its download", async (
   await user.perform("until Not linearizable");
   await close();
 });
+
+for (const device of ["mouse", "touch"])
+  test(`a typed script runs, and its link runs it again (${device})`, async () => {
+    const { page, close } = await visit("script.html", device);
+    const run = async (state) => {
+      await page.getByRole("button", { name: "Run", exact: true }).click();
+      await page.locator(`.result[data-state="${state}"]`).waitFor();
+      return (await page.locator(".result > pre").textContent()).replaceAll(/\s+/g, " ");
+    };
+
+    assert.match(await run("done"), /n2 returns 5/);
+    await page.locator('.headline[data-verdict="not-linearizable"]').waitFor();
+
+    await page.locator("select[name=strategy]").selectOption("raft");
+    assert.match(await run("done"), /Step 2 stays open, because n1 lacks a majority/);
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+
+    const linked = await visit(`script.html${new URL(page.url()).hash}`, device);
+    await linked.page.locator('.headline[data-verdict="linearizable"]').waitFor();
+    await linked.close();
+
+    await page.locator("textarea").fill("A writes X=1\nA raeds X");
+    assert.match(await run("error"), /line 2, column 3: .*did you mean `reads`/);
+    await close();
+  });

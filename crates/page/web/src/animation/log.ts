@@ -78,7 +78,8 @@ export function logLegend(run: Run): string[] {
       .flatMap((state) => state[7]?.terms ?? [])
       .find((other) => other > 1) ?? 2;
   return [
-    "log: solid = committed, dashed = uncommitted",
+    "log: solid = committed",
+    "dashed = not known to be committed",
     ...(logs.some(([, label]) => label === "·") ? ["dot = internal entry"] : []),
     ...(run.showsTerms ? [`t${term} = ${run.view.terms?.[term] ?? `term ${term}`}`] : []),
     ...(run.showsDisks ? ["underlined = on disk"] : []),

@@ -7,6 +7,7 @@ import { ExerciseWidget } from "./exercise-widget";
 import { sharedWasmClient } from "./wasm-loader";
 import { collapseFigure, showVariantTitles } from "./figure";
 import { initExample, updateProgress } from "./home";
+import { ScriptPage } from "./script-page";
 import { initScenarioSearch } from "./search";
 import { initChallenge, initFreePlay } from "./playground";
 import { renderAnswersPage, type Exercise } from "./answers-page";
@@ -88,7 +89,10 @@ if (answersRoot !== undefined && wasm !== undefined) {
 }
 if (wasm !== undefined) initFreePlay(queryAll("[data-preset]"), wasm);
 const checkForm = document.querySelector<HTMLFormElement>("form.check");
-if (checkForm !== null && wasm !== undefined) new CheckPage(checkForm, wasm);
+if (checkForm !== null && wasm !== undefined) {
+  if (checkForm.dataset.script === undefined) new CheckPage(checkForm, wasm);
+  else new ScriptPage(checkForm, wasm);
+}
 const refreshProgress = (): void => {
   updateProgress();
   updateSubmissionLinks();
