@@ -478,4 +478,17 @@ mod tests {
     fn shrink_rejects_passing_run() {
         assert_eq!(send("shrink", "raft"), Err(anachron_experiment::shrink::ShrinkError::Sound.to_string()));
     }
+
+    #[test]
+    fn script_gets_a_verdict_and_a_comparison() {
+        let run = |strategy: &str| {
+            let text = "A writes X=5 reaching n1\ncrash n1\npromote n2\nB reads X";
+            let request = json!({"do": "script", "text": text, "strategy": strategy}).to_string();
+            serde_json::from_slice::<Json>(&handle_request(request.as_bytes()).expect("a valid script"))
+                .expect("JSON")
+        };
+        assert_eq!(run("")["verdict"], "✗ Not linearizable: stale read");
+        assert_eq!(run("raft")["verdict"], "✓ Linearizable");
+        assert!(run("raft")["text"].to_string().contains("Step 1 stays open"));
+    }
 }

@@ -177,6 +177,10 @@ impl<'a> ScenarioRun<'a> {
             })
             .collect();
         let mut cause = Cause::tested(input, &environment, rerun, &bugs, style);
+        if self.scenario.has_steps() {
+            // A replay without faults would mislead, because the other steps hold messages back too.
+            cause.replays.retain(|sentence| bugs.iter().any(|bug| sentence.contains(bug.name)));
+        }
         cause.replays.extend(
             end.filter(|_| has_replayed || !bugs.is_empty())
                 .map(|end| format!("Each replay covers the first {end}.")),

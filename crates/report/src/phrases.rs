@@ -70,10 +70,15 @@ impl<'a> Phrases<'a> {
     pub(crate) fn time(&self, time: VirtualTime) -> String {
         let starts = &self.trace.script_steps;
         match starts.partition_point(|&start| start <= time) {
-            _ if starts.is_empty() => format_virtual_time(VirtualTime(round_time(time.0)), self.style),
+            _ if starts.is_empty() => self.duration(time.0),
             0 => "the start".to_owned(),
             number => format!("step {number}"),
         }
+    }
+
+    /// Formats a number of nanoseconds, rounded as far as a timeline allows.
+    pub(crate) fn duration(&self, nanoseconds: u64) -> String {
+        format_virtual_time(VirtualTime(round_time(nanoseconds)), self.style)
     }
 
     /// Names a term as the protocol does: `term 2`, `view 2`.

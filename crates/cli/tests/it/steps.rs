@@ -1,5 +1,6 @@
 //! Scripts of steps: the examples of the lecture and of the Raft paper, and the commands that take a script.
 
+mod custom;
 mod notation;
 mod random;
 

@@ -35,11 +35,7 @@ impl ScenarioRun<'_> {
     pub fn steps_and_cause(&self, script: &Script, cause: Option<&Cause>, style: Style) -> String {
         let steps = steps_text(&self.step_accounts(script, style), style);
         let Some(cause) = cause.filter(|cause| !cause.lines.is_empty()) else { return steps };
-
-        // The replays without faults would mislead, because the other steps hold messages back too.
-        let bugs = &self.variant.strategy.weakenings;
-        let replays = cause.replays.iter().filter(|sentence| bugs.iter().any(|bug| sentence.contains(bug)));
-        let replays: String = replays.map(|sentence| paragraph("  ", sentence, style)).collect();
+        let replays: String = cause.replays.iter().map(|sentence| paragraph("  ", sentence, style)).collect();
         format!("{steps}\n{}{replays}", events_text("Cause:", &cause.lines, script, style))
     }
 }

@@ -1,11 +1,12 @@
 //! Runs a script that was typed on the site.
 //!
 //! ```text
-//! {"do":"script","text":"A writes X=5\n…","strategy":"raft"}  ─▶  {"text":"1  A writes X=5 …","figure":"…"}
+//! {"do":"script","text":"A writes X=5\n…","strategy":"raft"}  ─▶  {"verdict":"✓ Linearizable","text":"1  A writes X=5 …","figure":"…"}
 //! ```
 
 use std::sync::atomic::AtomicBool;
 
+use anachron_checker::VerdictKind;
 use anachron_checker::explain::Explanation;
 use anachron_experiment::strategy::{self, built_in_strategies, promises_linearizability};
 use anachron_experiment::{Experiment, RunResult};
@@ -97,11 +98,11 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
     let mut coverage = run.coverage_without_captions();
     coverage.cause = run.cause(&view.telling, &shown.experiment, true, Style::default());
 
-    let mut sections = vec![run.steps_and_cause(script, coverage.cause.as_ref(), style)];
+    let mut sections = vec![run.steps_and_cause(script, None, style)];
     if shown.variant.strategy != original.variant.strategy {
         sections.push(run.comparison_text(&original.scenario_run(scenario), script, style));
     }
-    let has_passed = shown.explanation.is_none() && coverage.failure.is_none();
+    let has_passed = shown.result.verdict_kind() == VerdictKind::Linearizable && coverage.failure.is_none();
     if has_passed && promises_linearizability(scenario, &shown.variant) == Some(false) {
         let name = &shown.variant.strategy.name;
         sections.push(paragraph(
@@ -111,10 +112,21 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
         ));
     }
 
+    let verdict = match (&shown.explanation, &coverage.failure) {
+        (Some(explanation), _) => format!("✗ Not linearizable: {}", explanation.kind.title().to_lowercase()),
+        (None, Some(_)) => "✗ Invariant violated".to_owned(),
+        (None, None) if scenario.clients.is_empty() => "✓ No invariant violated".to_owned(),
+        (None, None) if shown.result.run.history.is_vacuous() => "? No successful operations".to_owned(),
+        (None, None) if shown.result.verdict_kind() == VerdictKind::Linearizable => {
+            "✓ Linearizable".to_owned()
+        }
+        (None, None) => format!("? The history is {}", shown.result.verdict_kind().name().replace('-', " ")),
+    };
+
     let mut figure = Vec::new();
     if !scenario.clients.is_empty() || !has_passed {
         let page = Page { title: scenario.title.clone(), views: vec![view], open: 0, source: None };
         page.write_figure_with(&[coverage], &mut figure).map_err(|error| error.to_string())?;
     }
-    Ok(json!({ "text": sections.join("\n"), "figure": String::from_utf8_lossy(&figure) }))
+    Ok(json!({ "verdict": verdict, "text": sections.join("\n"), "figure": String::from_utf8_lossy(&figure) }))
 }

@@ -218,7 +218,7 @@ impl<'a> Chain<'a> {
 
     /// Formats a duration in nanoseconds.
     pub(super) fn duration(&self, nanoseconds: u64) -> String {
-        self.phrases.time(VirtualTime(nanoseconds))
+        self.phrases.duration(nanoseconds)
     }
 }
 

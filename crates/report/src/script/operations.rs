@@ -144,8 +144,10 @@ impl Interval<'_> {
         let has_input = |node| self.inputs().iter().any(|input| input.node() == Some(node));
         let reached = self.trace.nodes().filter(|&node| has_input(node)).count();
         let total = self.trace.nodes().len();
-        let has_asked = self.sent().iter().any(|message| message.receiving_peer().is_some());
-        if !has_asked || reached == total {
+        let is_stuck = |message: &Message<'_>| !message.arrived().is_some_and(|at| self.contains(at));
+        let is_blocked =
+            self.sent().iter().filter(|message| message.receiving_peer().is_some()).any(is_stuck);
+        if !is_blocked || reached == total {
             format!("{name} waits for an earlier message or a timer")
         } else if self.traits.needs_majority && 2 * reached <= total {
             format!("{name} lacks a majority ({reached} of {total} nodes)")

@@ -15,6 +15,9 @@ const INDENT: usize = 8;
 /// The narrowest space for a node's data.
 const MIN_DATA_WIDTH: usize = 20;
 
+/// The label of the line of log indices.
+const HEADING: &str = "index";
+
 type Facts<'a> = BTreeMap<Property, &'a Datum>;
 
 /// Formats a clock with its noun: `timestamp 2@B` or `vector [3, 1]`.
@@ -110,23 +113,29 @@ fn role(phrases: &Phrases<'_>, node: NodeId, at: VirtualTime) -> String {
 /// Returns the lines of a table with each node's role, and its log or its values.
 pub(super) fn table(phrases: &Phrases<'_>, at: VirtualTime) -> Vec<String> {
     let nodes = || phrases.trace.nodes();
-    let names = nodes().map(|node| width(&phrases.node(node))).max().unwrap_or(0);
-    let labels: Vec<String> = nodes()
-        .map(|node| format!("{}  {}", pad(&phrases.node(node), names), role(phrases, node, at)))
-        .collect();
-    let label_width = labels.iter().map(|label| width(label) + 2).max().unwrap_or(0);
+    let name_width = nodes().map(|node| width(&phrases.node(node))).max().unwrap_or(0);
+    let names: Vec<String> = nodes().map(|node| pad(&phrases.node(node), name_width)).collect();
+    let mut labels: Vec<String> =
+        nodes().zip(&names).map(|(node, name)| format!("{name}  {}", role(phrases, node, at))).collect();
+
+    // On a narrow screen, the roles precede the data.
+    let mut rows = Vec::new();
+    if labels.iter().any(|label| INDENT + width(label) + MIN_DATA_WIDTH > phrases.style.width) {
+        rows = std::mem::replace(&mut labels, names);
+    }
+    let label_width = labels.iter().map(|label| width(label)).fold(HEADING.len(), usize::max) + 2;
     let data_width = phrases.style.width.saturating_sub(INDENT + label_width).max(MIN_DATA_WIDTH);
     let row = |label: &str, data: &str| format!("{}{data}", pad(label, label_width)).trim_end().to_owned();
 
     let facts: Vec<Facts<'_>> = nodes().map(|node| facts_at(phrases, node, at)).collect();
-    let mut rows = Vec::new();
-    for block in log_blocks(phrases, &facts, data_width) {
-        let heading = format!("{:>width$}", "index", width = label_width - 2);
+    let blocks = log_blocks(phrases, &facts, data_width);
+    let heading = format!("{HEADING:>width$}", width = label_width - 2);
+    for block in &blocks {
         rows.extend(
-            std::iter::once(&heading).chain(&labels).zip(&block).map(|(label, cells)| row(label, cells)),
+            std::iter::once(&heading).chain(&labels).zip(block).map(|(label, cells)| row(label, cells)),
         );
     }
-    if !rows.is_empty() {
+    if !blocks.is_empty() {
         return rows;
     }
 

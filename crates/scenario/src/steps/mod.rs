@@ -36,7 +36,8 @@ pub(crate) fn is_script(text: &str) -> bool {
     let lines = || text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim);
     let first = lines().find(|line| !line.is_empty() && !line.starts_with("//")).unwrap_or_default();
 
-    let has_words = first.starts_with(|c: char| c.is_alphanumeric() || c == '#')
+    let has_words = (first.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '#')
+        || first.starts_with(char::is_alphabetic) && first.contains(' '))
         && serde_json::from_str::<Json>(first).is_err();
     has_words && !lines().any(|line| line.starts_with('{'))
 }

@@ -17,6 +17,7 @@ const PADDING = 24;
 
 /** The response to a `script` request. See `crates/page/src/script/request.rs`. */
 interface ScriptResult {
+  verdict: string;
   /** What each step did. */
   text: string;
   /** The report as HTML. Empty if the script has no operations. */
@@ -96,6 +97,7 @@ export class ScriptPage {
     const root = htmlEl("div", { class: "run" });
     this.show(
       "done",
+      htmlEl("h2", {}, response.verdict),
       htmlEl("pre", { class: "output", tabindex: 0 }, response.text),
       htmlEl(
         "p",

@@ -1,0 +1,72 @@
+//! Runs a script under a strategy that is not built in.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::AtomicBool;
+
+use anachron::runs::{Runner, Status};
+use anachron::scenarios::Source;
+use anachron::strategy::{
+    Answer, Configured, Context, Disk, Key, NodeId, Operation, Replica, Reply, Request, StrategyEntry, Value,
+    View,
+};
+
+/// Acknowledges a write at once, and sends it to the other nodes.
+struct Broadcast(BTreeMap<Key, Value>);
+
+impl Replica for Broadcast {
+    type Config = ();
+    type Message = (Key, Value);
+    type Timer = ();
+    type Record = ();
+
+    fn boot((): &(), _: Disk<'_, ()>, _: &mut Context<'_, Self>) -> Self {
+        Self(BTreeMap::new())
+    }
+
+    fn on_client(&mut self, request: Request, cx: &mut Context<'_, Self>) {
+        let reply = if let Operation::Write(value) = request.operation {
+            self.0.insert(request.key, value.clone());
+            cx.multicast((request.key, value));
+            Reply::Done
+        } else {
+            Reply::Value(self.0.get(&request.key).cloned().unwrap_or(Value::Null))
+        };
+        cx.reply(request.id, Answer::Ok(reply));
+    }
+
+    fn on_message(&mut self, _: NodeId, (key, value): (Key, Value), _: &mut Context<'_, Self>) {
+        self.0.insert(key, value);
+    }
+
+    fn on_timer(&mut self, (): (), _: &mut Context<'_, Self>) {}
+
+    fn view(&self) -> View {
+        View { role: "replica", ..View::default() }
+    }
+
+    fn contents(&self) -> Vec<(Key, Value)> {
+        self.0.clone().into_iter().collect()
+    }
+}
+
+static STRATEGIES: [StrategyEntry; 1] =
+    [StrategyEntry::new("broadcast", |_| Ok(Box::new(Configured::<Broadcast>(()))))];
+
+#[test]
+fn custom_strategy_follows_the_steps() {
+    for (reach, status, phrase) in
+        [("n2", Status::Violation, "in flight to n3"), ("n3", Status::Pass, "n3 returns 1")]
+    {
+        let script = format!("strategy broadcast\nA writes X=1 reaching {reach}\nB reads X at n3");
+        let mut source = Source::parse(script).expect("a valid script");
+        source.strategies = &STRATEGIES;
+
+        let interrupt = AtomicBool::new(false);
+        let runner = Runner::new(&source, &source.scenario.variants[0]).expect("a known strategy");
+        let report = runner.run(&interrupt).expect("nothing interrupts the run");
+
+        assert_eq!(report.status(), status);
+        let words: Vec<String> = report.to_string().split_whitespace().map(str::to_owned).collect();
+        assert!(words.join(" ").contains(phrase), "{report}");
+    }
+}
