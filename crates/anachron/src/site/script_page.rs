@@ -16,7 +16,7 @@ const EXAMPLES: [(&str, &str); 7] = [
     ("Raft, Figure 8", embedded!("scenarios/steps/raft-figure-8.steps")),
 ];
 
-const NOTATION: &str = r#"<details><summary>How to write a script</summary><dl>
+const NOTATION: &str = r"<details><summary>How to write a script</summary><dl>
 <dt><code>strategy lamport r=2 w=2</code>, <code>nodes A B C</code>, <code>initially X=0</code></dt><dd>The start. By default, the nodes are n1, n2 and n3, and the first one leads.</dd>
 <dt><code>log n2 1 1 4</code>, <code>term 7</code></dt><dd>For Raft, the terms of a node's entries, and the current term.</dd>
 <dt><code>A writes X=5</code>, <code>B reads X at n2</code>, <code>A acquires L</code>, <code>A retries</code></dt><dd>A client's operation. It goes to the leader, unless <code>at</code> names a node.</dd>
@@ -25,7 +25,7 @@ const NOTATION: &str = r#"<details><summary>How to write a script</summary><dl>
 <dt><code>crash n1</code>, <code>restart n1</code>, <code>pause n1</code>, <code>resume n1</code>, <code>partition n1 | n2 n3</code>, <code>heal</code></dt><dd>A fault lasts until a step ends it.</dd>
 <dt><code>promote n2</code>, <code>timeout n2</code>, <code>wait 2s</code></dt><dd>An operator promotes a node, its election timer fires, or time passes. No timer fires otherwise.</dd>
 <dt><code>show</code></dt><dd>Prints each node's role and its log, timestamps or version vectors.</dd>
-</dl></details>"#;
+</dl></details>";
 
 /// Returns an example without its expectation, which only `catalogue` checks.
 fn example_text(text: &str) -> String {

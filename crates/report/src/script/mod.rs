@@ -135,7 +135,7 @@ impl<'a> Interval<'a> {
         match self.step.action {
             StepAction::Show => account.table = states::table(&self.phrases, self.after()),
             StepAction::Promote(node) | StepAction::Timeout(node) => {
-                self.describe_election(node, &mut account)
+                self.describe_election(node, &mut account);
             }
             _ => {}
         }

@@ -77,7 +77,7 @@ impl Interval<'_> {
 
     /// Returns each node's last answer to each candidate, by candidate and voter. A vote replaces the pre-vote before it.
     fn ballot(&self) -> BTreeMap<(NodeId, NodeId), Vote> {
-        let mut votes = BTreeMap::new();
+        let mut ballot = BTreeMap::new();
         for input in self.inputs() {
             let Some(voter) = input.node() else { continue };
             let request = input.delivered().and_then(|id| self.trace.messages.get(id));
@@ -85,7 +85,7 @@ impl Interval<'_> {
                 if let (StepFact::VoteRefused(reason), Some(candidate)) =
                     (fact, request.and_then(Message::sender))
                 {
-                    votes.insert((candidate, voter), Vote::Refused(Some(reason)));
+                    ballot.insert((candidate, voter), Vote::Refused(Some(reason)));
                 }
             }
 
@@ -94,7 +94,7 @@ impl Interval<'_> {
                 let Some((candidate, is_granted)) = answer.receiving_peer().zip(grants_vote(answer)) else {
                     continue;
                 };
-                let vote = votes.entry((candidate, voter)).or_insert(Vote::Granted);
+                let vote = ballot.entry((candidate, voter)).or_insert(Vote::Granted);
                 if is_granted {
                     *vote = Vote::Granted;
                 } else if *vote == Vote::Granted {
@@ -102,7 +102,7 @@ impl Interval<'_> {
                 }
             }
         }
-        votes
+        ballot
     }
 
     /// Returns the term and the index of a node's last entry before the step.
