@@ -36,7 +36,7 @@ use crate::explore::explore_scenario;
 use crate::label::Label;
 use crate::shrink::shrink_run;
 use crate::source::MAX_OPERATIONS;
-use crate::{Coverage, ScenarioRun, View, grid, node_names, playground};
+use crate::{Coverage, ScenarioRun, View, grid, node_names, playground, script};
 
 /// The step limit of a run. This many steps take about half a second in a browser.
 pub(crate) const MAX_STEPS: u64 = 400_000;
@@ -69,6 +69,8 @@ enum Request {
     Fork(RunParams),
     /// Runs a scenario and returns everything that the playground shows.
     Play(RunParams),
+    /// Runs a script of steps.
+    Script(script::request::ScriptParams),
     /// Returns the scenario that `--chaos` draws for a seed.
     Draw {
         #[serde(flatten)]
@@ -137,18 +139,19 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
         Request::Run(params) => run_view(&params)?,
         Request::RunVerdict(params) => run_verdict(&params)?,
         Request::Shrink(params) => {
-            let PreparedRun { scenario, variant, seed, .. } = PreparedRun::new(&params)?;
+            let PreparedRun { scenario, variant, seed, .. } = PreparedRun::timed(&params)?;
             shrink_run(&scenario, &variant, seed, limits())?
         }
         Request::Explore(ExploreParams { run: params, states }) => {
-            let PreparedRun { scenario, variant, .. } = PreparedRun::new(&params)?;
+            let PreparedRun { scenario, variant, .. } = PreparedRun::timed(&params)?;
             explore_scenario(&scenario, &variant, states, limits())?
         }
-        Request::Fork(params) => playground::fork(&PreparedRun::new(&params)?)?,
+        Request::Fork(params) => playground::fork(&PreparedRun::timed(&params)?)?,
         Request::Play(params) => playground::play(&PreparedRun::new(&params)?, limits())?,
         Request::Draw { run, named, generator } => {
             grid::draw(&PreparedRun::new(&run)?, named, generator.as_deref())?
         }
+        Request::Script(params) => script::request::run(&params)?,
         Request::Check(params) => CheckedHistory::new(&params)?.view(params.origin.as_deref()),
         Request::CheckVerdict(params) => CheckedHistory::new(&params)?.verdict(),
         Request::Order(OrderParams { subject: Subject::Run(params), order }) => {
@@ -164,7 +167,7 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
     serde_json::to_vec(&response).map_err(|error| error.to_string())
 }
 
-fn limits() -> Limits {
+pub(crate) fn limits() -> Limits {
     Limits { time: None, memory: MEMORY_LIMIT, threads: NonZeroUsize::MIN }
 }
 
@@ -177,6 +180,16 @@ pub(crate) struct PreparedRun {
 }
 
 impl PreparedRun {
+    /// Prepares a scenario whose clients and faults the request changes.
+    fn timed(params: &RunParams) -> Result<Self, String> {
+        let prepared = Self::new(params)?;
+        if prepared.scenario.has_steps() {
+            return Err("this needs a timed scenario, because the steps of a script fix the order of events"
+                .to_owned());
+        }
+        Ok(prepared)
+    }
+
     fn new(params: &RunParams) -> Result<Self, String> {
         let scenario = Scenario::parse(&params.scenario).map_err(|errors| {
             let messages: Vec<String> =
@@ -468,5 +481,18 @@ mod tests {
     #[test]
     fn shrink_rejects_passing_run() {
         assert_eq!(send("shrink", "raft"), Err(anachron_experiment::shrink::ShrinkError::Sound.to_string()));
+    }
+
+    #[test]
+    fn script_gets_a_verdict_and_a_comparison() {
+        let run = |strategy: &str| {
+            let text = "A writes X=5 reaching n1\ncrash n1\npromote n2\nB reads X";
+            let request = json!({"do": "script", "text": text, "strategy": strategy}).to_string();
+            serde_json::from_slice::<Json>(&handle_request(request.as_bytes()).expect("a valid script"))
+                .expect("JSON")
+        };
+        assert_eq!(run("")["verdict"], "✗ Not linearizable: stale read");
+        assert_eq!(run("raft")["verdict"], "✓ Linearizable");
+        assert!(run("raft")["text"].to_string().contains("Step 1 stays open"));
     }
 }

@@ -45,6 +45,7 @@ mod memory_limits;
 mod models;
 #[cfg(target_os = "linux")]
 mod nearby;
+mod notes;
 #[cfg(target_os = "linux")]
 mod output_files;
 #[cfg(target_os = "linux")]
@@ -62,6 +63,7 @@ mod shrink;
 #[cfg(target_os = "linux")]
 mod signals;
 mod small_failures;
+mod steps;
 #[cfg(target_os = "linux")]
 mod strategy_options;
 mod streaming;

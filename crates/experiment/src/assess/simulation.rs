@@ -255,7 +255,7 @@ impl Subject for Simulation<'_> {
             }
             (Some(_), Some(_)) => Some(Finding::undecided(GUARANTEE)),
         };
-        let empty = result.run.history.is_vacuous().then(Finding::empty);
+        let empty = self.experiment.observes_nothing(&result.run).then(Finding::empty);
         result.failures().iter().map(Finding::from).chain(consistency).chain(empty).collect()
     }
 
