@@ -63,6 +63,7 @@ mod shrink;
 #[cfg(target_os = "linux")]
 mod signals;
 mod small_failures;
+mod statements;
 mod steps;
 #[cfg(target_os = "linux")]
 mod strategy_options;
