@@ -52,7 +52,10 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Scenario, "SCENARIO"),
             (Output, "--plot --out --resume --report --junit --cases"),
             (Value, "--seeds --variant --vary --set --against --inject-bug --metric --define --expect"),
-            (Value, "--until-violation --fail-fast --replace --every-run --shard --label --axis --title"),
+            (
+                Value,
+                "--verbose --until-violation --fail-fast --replace --every-run --shard --label --axis --title",
+            ),
             (Value, "--seed --seed-count --keep-going"),
             (Value, "--extra-nodes --strict --versus --chaos --distribution --plot-size"),
         ],

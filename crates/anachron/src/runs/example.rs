@@ -24,10 +24,29 @@ const MAX_EXAMPLE_SIZE: usize = 10;
 /// The time limit for checking one history, which only a pathological one reaches.
 const MAX_CHECK_TIME: Duration = Duration::from_secs(1);
 
+/// The text about a shrunk run. Either part may be empty.
+#[derive(Default)]
+pub(crate) struct Example {
+    pub(crate) description: String,
+    /// The line with the command that saves the example, or searches for a smaller one.
+    pub(crate) command: String,
+}
+
+impl Example {
+    fn unfinished(command: &str) -> Self {
+        Self { description: String::new(), command: format!("Shrink: {command}\n") }
+    }
+}
+
 impl Report<'_> {
     /// Describes a shrunk version of a long run that has failed. Empty for any other run.
     #[doc(hidden)]
     pub fn small_example(&self, style: Style) -> String {
+        let Example { description, command } = self.example(style);
+        description + &command
+    }
+
+    pub(crate) fn example(&self, style: Style) -> Example {
         let is_violation = self.run.verdict() == VerdictKind::NotLinearizable;
         let has_failed = is_violation || self.status() == Status::Failure && !self.run.failures().is_empty();
         if !has_failed
@@ -36,19 +55,19 @@ impl Report<'_> {
             || self.source().program.is_some()
             || self.source().scenario.has_steps()
         {
-            return String::new();
+            return Example::default();
         }
         if self.run.trial.run.statistics.steps > TOTAL_STEPS / 10 {
-            return format!("Shrink: {}\n", self.runner.shrink_command(style));
+            return Example::unfinished(&self.runner.shrink_command(style));
         }
-        match self.shrunk_text(style) {
-            Some(text) => text,
-            None if is_violation => format!("Shrink: {}\n", self.runner.shrink_command(style)),
-            None => String::new(),
+        match self.shrunk_example(style) {
+            Some(example) => example,
+            None if is_violation => Example::unfinished(&self.runner.shrink_command(style)),
+            None => Example::default(),
         }
     }
 
-    fn shrunk_text(&self, style: Style) -> Option<String> {
+    fn shrunk_example(&self, style: Style) -> Option<Example> {
         let Runner { source, variant, seed, limits, .. } = self.runner;
         let time = limits.time.map_or(MAX_CHECK_TIME, |time| time.min(MAX_CHECK_TIME));
         let limits = Limits { threads: NonZeroUsize::MIN, time: Some(time), ..limits };
@@ -58,12 +77,15 @@ impl Report<'_> {
         let command = runner.shrink_command(style);
         let size = reduction.shrunk.after;
         if size.operations + size.faults > MAX_EXAMPLE_SIZE || self.interrupt.load(Ordering::Relaxed) {
-            return Some(format!("Shrink: {command}\n"));
+            return Some(Example::unfinished(&command));
         }
         // The command takes the same steps, but goes on where this search has stopped.
         let label = if reduction.shrunk.is_cut_short { "Shrink" } else { "Save" };
         let text = runner.describe(reduction, style)?;
-        Some(format!("{}{label}: {command}\n", paragraph("Example: ", &text, style)))
+        Some(Example {
+            description: paragraph("Example: ", &text, style),
+            command: format!("{label}: {command}\n"),
+        })
     }
 }
 

@@ -43,7 +43,9 @@ impl Report<'_> {
             sections.push(self.timeline(layout, style));
         }
         if layout.verbose {
-            let trace = failure.map(|failure| FailureTrace::new(&input, &self.with_evidence(failure, layout.verbose), style));
+            let trace = failure.map(|failure| {
+                FailureTrace::new(&input, &self.with_evidence(failure, layout.verbose), style)
+            });
             sections.extend(trace.map(|trace| events_text("Cause:", &trace.cause, script, style)));
             sections.extend([self.background(style), evidence, input.final_states_text(style)]);
         }

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_report::Style;
 
 use super::{Limits, Results, Row};
-use crate::runs::Runner;
+use crate::runs::{Report, Runner};
 use crate::scenarios::Source;
 
 /// The maximum number of variants that get an example.
@@ -21,6 +21,33 @@ impl Results {
         interrupt: &AtomicBool,
         style: Style,
     ) -> String {
+        self.describe_failures(source, limits, interrupt, MAX_EXAMPLES, &|report| report.small_example(style))
+    }
+
+    /// Describes a shrunk version of the most important failure, followed by the command that replays the original run. Empty if there is none.
+    #[doc(hidden)]
+    pub fn first_example(
+        &self,
+        source: &Source,
+        limits: Limits,
+        interrupt: &AtomicBool,
+        style: Style,
+    ) -> String {
+        let describe = |report: &Report<'_>| {
+            format!("{}Replay: {}\n", report.example(style).description, report.replay_command())
+        };
+        self.describe_failures(source, limits, interrupt, 1, &describe)
+    }
+
+    /// Repeats a failing run of each of the first `variants` that had one, and joins their descriptions.
+    fn describe_failures(
+        &self,
+        source: &Source,
+        limits: Limits,
+        interrupt: &AtomicBool,
+        variants: usize,
+        describe: &dyn Fn(&Report<'_>) -> String,
+    ) -> String {
         // A program is too slow to shrink unasked.
         if source.program.is_some() {
             return String::new();
@@ -28,15 +55,15 @@ impl Results {
         let mut failures: Vec<_> = self.rows().filter_map(|row| Some((row, example_seed(row)?))).collect();
         // A broken guarantee matters more than an expected anomaly.
         anachron_sorted::by_key(&mut failures, |(row, _)| row.causes().is_empty());
-        let mut variants = std::collections::BTreeSet::new();
-        failures.retain(|(row, _)| variants.insert(row.variant()));
-        let examples = failures.into_iter().take(MAX_EXAMPLES).filter_map(|(row, seed)| {
+        let mut seen = std::collections::BTreeSet::new();
+        failures.retain(|(row, _)| seen.insert(row.variant()));
+        let examples = failures.into_iter().take(variants).filter_map(|(row, seed)| {
             let mut source = row.case().source(source, self.injected_bugs()).ok()?;
             if self.header.chaos.is_some() {
                 source = source.with_chaos(source.scenario.variant(row.variant())?, seed).ok()?;
             }
             let runner = Runner::new(&source, source.scenario.variant(row.variant())?).ok()?;
-            Some(runner.seed(seed).limits(limits).full_trace(false).run(interrupt).ok()?.small_example(style))
+            Some(describe(&runner.seed(seed).limits(limits).full_trace(false).run(interrupt).ok()?))
         });
         examples.collect()
     }

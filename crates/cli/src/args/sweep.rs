@@ -74,6 +74,9 @@ pub(crate) struct SweepArgs {
     /// option to give such a variant as many replicas as the other variants. May be repeated.
     #[arg(long, value_name = "VARIANT=N", value_parser = parse_extra_nodes)]
     pub extra_nodes: Vec<(String, u16)>,
+    /// Also show each variant's anomalies, small example and commands
+    #[arg(short, long)]
+    pub verbose: bool,
     /// Write an HTML report in which each cell opens its run
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,

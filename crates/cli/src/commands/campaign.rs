@@ -9,7 +9,7 @@ use anachron::studies::{CampaignOptions, Generator, Status};
 use anachron::sweeps::{Criterion, Error, Mismatch, Options, Recorded, StopAt};
 
 use super::sweep::report::{Reports, Requested, open_text};
-use super::sweep::search::{Search, View};
+use super::sweep::search::{Examples, Search, View};
 use super::sweep::{Subject, saved};
 use crate::args::{CampaignArgs, VariedParameter};
 use crate::exit::{CliError, Exit};
@@ -80,7 +80,7 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
                 requested,
                 markdown,
                 cases,
-                shows_examples: false,
+                examples: Examples::None,
                 advice: None,
             }
             .run(output)

@@ -26,7 +26,7 @@ use crate::{caveats, source};
 pub(crate) use render::note_warnings;
 pub(super) use render::{dash, exercised, print_causes, print_results, print_warnings};
 use report::Requested;
-use search::{Search, View};
+use search::{Examples, Search, View};
 
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
     if args.report.is_some() {
@@ -61,7 +61,13 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         style: &args.style,
         is_strict: args.strict,
     };
-    let shows_examples = !is_measurement(args) && args.expect.is_none();
+    let examples = if is_measurement(args) || args.expect.is_some() {
+        Examples::None
+    } else if args.verbose || args.program.bin.is_some() {
+        Examples::All
+    } else {
+        Examples::First
+    };
     Search {
         source,
         options,
@@ -69,7 +75,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         requested,
         markdown: None,
         cases: args.cases.as_deref(),
-        shows_examples,
+        examples,
         advice,
     }
     .run(output)

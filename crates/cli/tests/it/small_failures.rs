@@ -72,7 +72,7 @@ fn a_changed_cause_is_reported() {
 #[test]
 fn the_commands_after_a_sweep_save_its_example() {
     let dir = TestDir::new();
-    let sweep = dir.anachron("sweep --strategy lamport,raft --seed 0 --width 500").run().assert_code(1);
+    let sweep = dir.anachron("sweep --strategy lamport,raft --seed 0 --width 500 -v").run().assert_code(1);
     let example = unwrapped(sweep.stdout.split_once("Example:").unwrap().1.split_once("Save:").unwrap().0);
     assert!(example.contains("A writes 1") && example.ends_with("due to a partition."), "{example}");
     assert_eq!(sweep.stdout.matches("Example:").count(), 1);
@@ -87,6 +87,16 @@ fn the_commands_after_a_sweep_save_its_example() {
     assert!(!run.stdout.contains("Non-monotonic") && !run.stdout.contains("different violation"));
     dir.anachron(&format!("shrink {replay} --max-runs 1")).run().assert_code(0);
     dir.anachron(&format!("shrink {replay} --loss 0.1")).run().assert_code(4);
+}
+
+#[test]
+fn a_sweep_prints_its_table_one_example_and_one_command() {
+    let sweep =
+        "sweep --strategy single-leader,lamport,version-vectors,raft --chaos=1 --seed-count 2 --width 80";
+    let brief = anachron(sweep).run().assert_code(1).assert_stdout_has("Example: single-leader").stdout;
+    assert!(brief.lines().count() <= 16 && brief.matches("anachron run").count() == 1, "{brief}");
+    let verbose = anachron(&format!("{sweep} -v")).run().assert_stdout_has("Anomalies in lamport");
+    assert!(brief.contains(verbose.find_line("Replay: ")), "{brief}");
 }
 
 #[test]

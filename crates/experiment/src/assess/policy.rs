@@ -103,7 +103,8 @@ impl Policy {
             return self.expectation.unwrap_or_default().severity(VerdictKind::Undecided, None);
         }
 
-        let is_empty = assessment.find(Kind::Empty).is_some() && result.invariant_violations().next().is_none();
+        let is_empty =
+            assessment.find(Kind::Empty).is_some() && result.invariant_violations().next().is_none();
         let has_weak_promises = requirements
             .is_some_and(|required| required.promised.is_some() && !required.mode.is_linearizable());
         let counts = |finding: &&Finding| match finding.kind {

@@ -104,13 +104,6 @@ impl Phrases<'_> {
         parts.extend(others.take(3 * MAX_LISTED).map(fact));
         let last: Vec<_> = facts().rev().filter(|&(property, _)| is_indexed(property)).take(2).collect();
         parts.extend(last.into_iter().rev().map(fact));
-
-        let hidden = self
-            .trace
-            .facts(node)
-            .filter(|fact| matches!(fact.0, Property::Entry(_)) && !is_shown(fact))
-            .count();
-        parts.extend((hidden > 0 && !is_lock_node).then(|| format!("{hidden} more from liveness probes")));
         parts.join("; ")
     }
 }

@@ -32,14 +32,26 @@ fn paragraphs(texts: &[String], style: Style) -> String {
 }
 
 pub(crate) fn print_results(results: &Results, output: &mut Output) -> io::Result<()> {
+    print_totals(results, false, output)
+}
+
+/// Prints the tables and the remarks. If `is_brief`, it omits the kinds of anomaly, and what the rows that passed have exercised.
+pub(super) fn print_totals(results: &Results, is_brief: bool, output: &mut Output) -> io::Result<()> {
     let style = output.style;
     results.rows().try_for_each(|row| output.json_line(|| row.to_json()))?;
     output.text(&format!("{}\n{}", verdict(results, style), summary_table(results, style).text))?;
-    let remarks = paragraphs(&all_remarks(results), style);
-    for section in [metrics_table(results, style).text, remarks + &exercised(results, style)] {
+    let remarks = if is_brief {
+        paragraphs(&results.rows().flat_map(|row| remarks(results, row)).collect::<Vec<_>>(), style)
+    } else {
+        paragraphs(&all_remarks(results), style) + &exercised(results, style)
+    };
+    for section in [metrics_table(results, style).text, remarks] {
         if !section.is_empty() {
             output.text(&format!("\n{section}"))?;
         }
+    }
+    if is_brief {
+        output.text("\n")?;
     }
     print_warnings(results, output)
 }
@@ -50,7 +62,11 @@ pub(super) fn all_remarks(results: &Results) -> Vec<String> {
         "(A sibling read returns several versions. In JSON, it and a garbage read are both `phantom`.)"
             .to_owned()
     });
-    results.rows().flat_map(|row| remarks(results, row)).chain(legend).collect()
+    results
+        .rows()
+        .flat_map(|row| anomalies(row).into_iter().chain(remarks(results, row)))
+        .chain(legend)
+        .collect()
 }
 
 /// Prints the totals of a search whose first failure is reported separately: one line for each cause, with the command that
@@ -284,20 +300,22 @@ fn decided_runs(summary: &Summary) -> u64 {
     summary.seeds - summary.undecided
 }
 
+/// Lists the kinds of anomaly in a row, unless its failures are grouped by cause.
+fn anomalies(row: Row<'_>) -> Option<String> {
+    let kinds = row.summary().kinds.iter().map(|(kind, (runs, seed))| {
+        let name = if *kind == AnomalyKind::Phantom { "sibling-read or garbage-read" } else { kind.name() };
+        format!("{name} {} (first at seed {seed})", thousands(*runs))
+    });
+    let kinds: Vec<String> = kinds.collect();
+    (row.causes().is_empty() && !kinds.is_empty())
+        .then(|| format!("Anomalies in {}: {}", row.label(), kinds.join(", ")))
+}
+
 /// Returns notes on one row, covering what the summary table has no column for.
 fn remarks(results: &Results, row: Row<'_>) -> Vec<String> {
     let (summary, name) = (row.summary(), row.label());
     let mut remarks = Vec::new();
     let mut groups = row.causes();
-    if groups.is_empty() && !summary.kinds.is_empty() {
-        let anomalies = summary.kinds.iter();
-        let anomalies = anomalies.map(|(kind, (runs, seed))| {
-            let name =
-                if *kind == AnomalyKind::Phantom { "sibling-read or garbage-read" } else { kind.name() };
-            format!("{name} {} (first at seed {seed})", thousands(*runs))
-        });
-        remarks.push(format!("Anomalies in {name}: {}", anomalies.collect::<Vec<_>>().join(", ")));
-    }
     if summary.all_runs_identical() {
         remarks.push(format!("{name}: every seed produced the same run, so no rate is estimated"));
     }

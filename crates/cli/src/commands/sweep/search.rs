@@ -9,8 +9,8 @@ use anachron::scenarios::Source;
 use anachron::studies::Severity;
 use anachron::sweeps::{Options, Results, SmallCase, Storage, Sweep};
 
+use super::render;
 use super::report::{Reports, Requested};
-use super::{print_results, render};
 use crate::args::Format;
 use crate::commands::format_throughput;
 use crate::exit::{CliError, Exit};
@@ -43,6 +43,15 @@ impl View {
     }
 }
 
+/// The failures of which a search prints small examples.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Examples {
+    None,
+    /// The most important one, in place of the details of each row.
+    First,
+    All,
+}
+
 /// A sweep or a campaign of a scenario.
 pub(crate) struct Search<'a> {
     pub source: Source,
@@ -53,8 +62,7 @@ pub(crate) struct Search<'a> {
     pub markdown: Option<&'a Path>,
     /// The directory for a shrunk run of each kind of failure.
     pub cases: Option<&'a Path>,
-    /// Whether to print small examples of the failures.
-    pub shows_examples: bool,
+    pub examples: Examples,
     /// What to print after a pass.
     pub advice: Option<String>,
 }
@@ -96,18 +104,26 @@ impl Search<'_> {
 
     /// Prints the results, and returns what the report must repeat.
     fn print(&self, results: &Results, output: &mut Output) -> Result<Vec<String>, CliError> {
-        print_results(results, output)?;
-        let mut remarks = Vec::new();
-        let is_text = matches!(output.format, Format::Human);
-        if self.shows_examples && is_text && !results.is_interrupted() && !results.is_shard() {
-            output.flush()?;
-            let examples =
-                results.small_examples(&self.source, self.options.limits, &INTERRUPTED, output.style);
-            output.verbatim(&examples)?;
-            remarks.push(examples);
-        }
-        for command in results.replay_commands() {
-            output.line(&format!("Replay: {command}"))?;
+        let Self { source, options, .. } = self;
+        let is_whole_text =
+            output.format == Format::Human && !results.is_interrupted() && !results.is_shard();
+        let examples = if is_whole_text { self.examples } else { Examples::None };
+        let is_brief = examples == Examples::First && results.severity() >= Severity::Failure;
+        render::print_totals(results, is_brief, output)?;
+        output.flush()?;
+
+        let mut remarks = vec![match examples {
+            Examples::None => String::new(),
+            Examples::First => results.first_example(source, options.limits, &INTERRUPTED, output.style),
+            Examples::All => results.small_examples(source, options.limits, &INTERRUPTED, output.style),
+        }];
+        output.verbatim(&remarks[0])?;
+        if examples != Examples::First || remarks[0].is_empty() {
+            for command in results.replay_commands() {
+                output.line(&format!("Replay: {command}"))?;
+            }
+        } else if results.replay_commands().len() > 1 {
+            output.line("Add `-v` for the other failures.")?;
         }
         let is_plain = results.rows().all(|row| row.broken_guarantees().is_none());
         if let Some(advice) = self.advice.as_ref().filter(|_| is_plain && results.status() == Status::Pass) {
