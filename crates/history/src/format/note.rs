@@ -129,6 +129,8 @@ pub enum Note {
     Intervals,
     /// The text lists invocations and responses, whose order is taken as real time.
     EventOrder,
+    /// The text draws each operation between two bars, whose columns are taken as real time.
+    Drawing,
 }
 
 impl fmt::Display for Note {
@@ -205,6 +207,7 @@ impl fmt::Display for Note {
                  operation an interval, as in `W(x)1 @0-5`",
             ),
             Self::Intervals => f.write_str("real time is read from the intervals, not from spacing; intervals that touch are concurrent"),
+            Self::Drawing => f.write_str("the columns of the bars are read as real time; operations that share a column are concurrent, and one without a closing bar never returns"),
             Self::EventOrder => f.write_str("the order of the events is read as real time; an invocation without a response is pending"),
             Self::ResultsAs { operation, meaning } => write!(f, "the result of `{operation}` is read as {meaning}"),
             Self::PollAnomaly(description) | Self::Unchecked(description) | Self::UnmatchedRule(description) => f.write_str(description),

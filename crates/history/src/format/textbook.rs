@@ -5,13 +5,15 @@
 //! P2: R(x)0 @5-6            A q:void            q Ok() A
 //! ```
 //!
-//! Each operation becomes a record with the standard field names. Spacing never has a meaning: without intervals, the operations
-//! of processes all get the time 0, and the history comes with [`Note::ProgramOrder`].
+//! Each operation becomes a record with the standard field names. Spacing has a meaning only in a drawing. Without bars or intervals, the
+//! operations of processes all get the time 0, and the history comes with [`Note::ProgramOrder`].
 
 mod call;
 mod cursor;
+mod drawing;
 mod events;
 mod processes;
+mod words;
 
 use std::collections::BTreeMap;
 
@@ -34,9 +36,11 @@ const SAMPLED_BYTES: usize = 4_096;
 
 /// One operation of a process.
 struct Entry<'a> {
+    /// The name is empty on a line of a drawing without names. The offset then identifies the line.
     process: Word<'a>,
     call: Call<'a>,
     interval: Option<Interval<'a>>,
+    has_failed: bool,
 }
 
 struct Interval<'a> {
@@ -62,7 +66,14 @@ pub(super) struct Textbook<'a> {
 /// Returns whether the start of a text has an operation in one of the notations.
 pub(super) fn has_operation(text: &str) -> bool {
     let mut cursor = Cursor::new(&text[..text.floor_char_boundary(SAMPLED_BYTES)]);
-    while cursor.skip_to_content(&[]) && !cursor.rest().starts_with(['{', '[', '(', ';']) {
+    while cursor.skip_to_content(&[]) {
+        if processes::starts_with_operation(cursor) {
+            return true;
+        }
+        events::read_number(&mut cursor);
+        if cursor.rest().starts_with(['{', '[', '(', ';']) {
+            return false;
+        }
         while !cursor.is_at_line_end() {
             if call::is_known(cursor) {
                 return true;
@@ -84,8 +95,7 @@ impl<'a> Textbook<'a> {
         let mut cursor = Cursor::new(text);
         let declaration = Declaration::read(&mut cursor)?;
         let (entries, order) = match processes::read(cursor) {
-            Ok(entries) if entries.iter().any(|entry| entry.interval.is_some()) => (entries, Note::Intervals),
-            Ok(entries) => (entries, Note::ProgramOrder),
+            Ok(ordered) => ordered,
             Err(first) => match events::read(cursor) {
                 Ok(entries) => (entries, Note::EventOrder),
                 Err(second) => return Err(if events::are_intended(cursor) { second } else { first }),
@@ -106,16 +116,25 @@ impl<'a> Textbook<'a> {
 
     /// Visits every operation, and returns the note on their order.
     pub(super) fn for_each(&self, visit: Visit<'_>) -> ParseResult<Vec<Note>> {
-        for Entry { process, call, interval } in &self.entries {
+        let mut lines = Vec::new();
+        for Entry { process, call, interval, has_failed } in &self.entries {
+            if lines.last() != Some(&process.at) {
+                lines.push(process.at);
+            }
+            let client = match process.text {
+                "" => Node::string(process.at, format!("C{}", lines.len())),
+                _ => process.to_node(),
+            };
             let zero = Node::new(call.at, Data::Integer(0));
             let fields = [
-                ("client", Some(process.to_node())),
+                ("client", Some(client)),
                 ("key", call.object.map(Word::to_node)),
                 ("f", Some(Node::string(call.at, call.verb.to_string()))),
                 ("arg", call.argument.clone()),
                 ("ret", call.result.clone()),
                 ("call", Some(interval.as_ref().map_or(&zero, |interval| &interval.start).clone())),
                 ("return", Some(interval.as_ref().map_or(&zero, |interval| &interval.end).clone())),
+                ("outcome", has_failed.then(|| Node::string(call.at, "fail"))),
             ];
             let members = fields.into_iter().filter_map(|(name, node)| Some(node?.named(name))).collect();
             visit(&mut Row { at: call.at, end: call.at, members, ..Row::default() })?;
@@ -234,6 +253,8 @@ fn require_unambiguous_names(entries: &[Entry<'_>]) -> ParseResult<()> {
     let values = calls()
         .flat_map(|call| call.argument.iter().chain(&call.result))
         .flat_map(|value| std::iter::once(value).chain(value.children()))
+        // The first part of a transaction's step is its kind.
+        .flat_map(|value| std::iter::once(value).chain(value.children().iter().skip(1)))
         .filter_map(|value| Some(("value", Word { at: value.at, text: value.text()? })));
     let processes = entries.iter().map(|entry| ("process", entry.process));
     let objects = calls().filter_map(|call| Some(("object", call.object?)));

@@ -35,6 +35,11 @@ fn spellings_of_reads_and_writes_agree() {
             "A: x.write(1)\nB: x.read(1) y.read():0",
             "A: W(x)1 # first\u{2028}B: R(x)1 R(y)0",
             "A: Wx1\nB: Rx1 Ry0",
+            "A: write x=1\nB: read x=1, read y=0",
+            "A: WRITE x := 1 ok; B: Read x -> 1 -> read y returns 0",
+            "A: writes 1 to x\nB: reads 1 from x reads 0 from y",
+            "A: Wx=1\nB: Rx:1 Ry -> 0",
+            "A: set x to 1\nB: r x 1 r y 0",
             "#Exercise 3\nProcess A: --W₁(x)1-----> // first\nProcess B: ── R2(x)1 ── R_2(y)0\nC:",
             "```text\nInitially: x = y = 0\nA: W(x)1\nB: R(x)1 R(y)0\n```",
         ],
@@ -55,6 +60,7 @@ fn spellings_of_other_operations_agree() {
         &[
             "A: q.enq(a) @0-5 q.deq(a) @6-7\nB: q.deq() @1-?",
             "A: enq(q,a)[0,5] deq(q):a [6, 7]\nB: deq(q) [1,∞]",
+            "A: enq q a @0-5 deq q a @6-7\nB: deq q @1-?",
             "A: E(q)a@0..5 D(q,'a')@[6,7]\nB: q.D() @ 1 - ?",
         ],
     );
@@ -73,11 +79,56 @@ fn spellings_of_events_agree() {
         &Note::EventOrder,
         &[
             "A q.enq(x)\nB q.deq()\nA q:void\nB q:x\nA q.deq()\nA q:empty()\nB q.enq(y)\n",
+            "1. A q.enq(x)\n2. B q.deq()\n3. A q:void\n4. B x\n5. A q.deq()\n6. A q:empty()\n7. B q.enq(y)",
+            "(1) q Enq(x) A\n(2) q Deq() B\n(3) q Ok() A\n(5) q Ok(x) B\n6) q Deq() A\n7: q Empty() A\n10 q Enq(y) B",
             "A: q.enq(x)\nB: q.deq()\nA: q: VOID\nB: x\nA: q.deq()\nA: q:null\nB: q.enq(y)",
             "q Enq(x) A\r\nq Deq( ) B\r\nq Ok( ) A\r\nq Ok(x) B\r\nq Deq() A\r\nq Empty() A\r\nq Enq(y) B",
             "⟨q.enq(x) A⟩ ⟨q.deq() B⟩ ⟨q:void A⟩ ⟨q:Ok(x) B⟩, <q.deq() A>; <q:EmptyException A> <q.enq(y) B>",
         ],
     );
+}
+
+#[test]
+fn the_columns_of_bars_are_times() {
+    assert_spellings(
+        "C1,x,write,1,,5,13\nC1,x,write,2,,16,\nC2,x,read,,1,7,17\nC2,x,read,,2,17,25",
+        &Note::Drawing,
+        &[
+            "C1: |--Wx1--|  |--Wx2---\nC2:   |---Rx1---|--Rx2--|",
+            "\u{feff}C1: |-W(x)1-|  |-W(x)2... # lost\r\nC2:   |read x=1 | r x 2 |\r\n",
+            "    |__wx1__|  |--wx2-->\r      |---rx1---|--rx2--|\rtime ------>",
+            "C1  |-Wx=1--|  |--Wx2---\nC2    |---Rx1---|--Rx2--|",
+            "C1: ├──Wx1──┤──├──Wx2──?\nC2:───├─R(x)→1──┼──Rx2──┤──▶",
+        ],
+    );
+    assert_spellings(
+        "C1,x,write,1,,1,9\nC2,x,read,,1,3,15",
+        &Note::Drawing,
+        &["[--Wx1--]\n  [ R(x) -> 1 ]", "<--Wx1-->\n  <--R(x)->1-->"],
+    );
+    assert_spellings("A,x,read,,,4,", &Note::Drawing, &["A: |--Rx---", "A: |--Rx?--", "A: |--R(x)--"]);
+    // Tabs that move all lines alike leave no doubt.
+    assert_spellings(
+        "A,x,write,1,,9,15\nB,x,read,,0,16,22",
+        &Note::Drawing,
+        &["A:\t|-Wx1-|\t# first\nB:\t       |-Rx0-|"],
+    );
+}
+
+#[test]
+fn operations_on_several_registers_agree_with_json() {
+    for (text, line) in [
+        ("A: mw . a 1 b 2 @0-1", r#""f":"multi-write","arg":{"a":1,"b":2}"#),
+        ("A: mr a=1 b=nil @0-1", r#""f":"multi-read","arg":["a","b"],"ret":[1,null]"#),
+        (
+            "A: txn . r:x:1 a:x:2, r:x:1,2 r:y:3 w:y:4 r:z @0-1",
+            r#""f":"txn","arg":[["r","x",[1]],["append","x",2],["r","x",[1,2]],["r","y",3],["w","y",4],["r","z",null]],"ret":[[1],null,[1,2],3,null,null]"#,
+        ),
+        ("A: txn a:x:1 @0-1!", r#""f":"txn","arg":[["append","x",1]],"outcome":"fail""#),
+    ] {
+        let expected = read(&format!(r#"{{"client":"A",{line},"call":0,"return":1}}"#));
+        assert_eq!(read(text).history.records, expected.history.records, "{text}");
+    }
 }
 
 #[test]
@@ -93,7 +144,7 @@ fn registers_start_with_zero_unless_the_text_says_otherwise() {
     }
 }
 
-const MISTAKES: [(&str, &str); 27] = [
+const MISTAKES: [(&str, &str); 37] = [
     ("H: w1(x,1) r2(x,0)", "the same subscript"),
     ("init: W(x)0\nP1: W(x)1 R(x)0", "an initial value"),
     ("P1: W(x)1 R(x)0\nInit: W(x)0", "on the first line"),
@@ -109,7 +160,17 @@ const MISTAKES: [(&str, &str); 27] = [
     ("P1: W(x)1\n    R(x)1", "a process and a colon"),
     ("P1 W(x)1\nP2 R(x)1", "after a colon"),
     ("Exercise 3\nP1: W(x)1", "start a title or a comment with `#`"),
-    ("C1: |--Wx1--|\nC2:   |--Rx0--|", "a drawing is not read as time"),
+    ("C1: |--Wx1--|\nC2:\t\t|--Rx0--|", "found a tab"),
+    ("C1: |--Wx1--|\nC2: Rx0 @1-2", "bars around every operation"),
+    ("C1: |--Wx1--| Wx2", "a closing bar"),
+    ("C1: |--Wx1 Wx2--|", "one operation between two bars"),
+    ("C1: |--Wx1--|\n      |--Rx0--|", "a process and a colon"),
+    ("C1: |--Rx1----", "never returns"),
+    ("A: lock unlock", "a comma before the next operation"),
+    ("A: read x", "an object and a value"),
+    ("A: txn r:x w:x:1", "an interval for `txn`"),
+    ("A: txn w:x:1 @0-1 txn r:X:1 @2-3", "one spelling"),
+    ("2. A q.enq(x)\n1. A q:void", "an increasing number"),
     ("P1: W(x)1 @0-1 R(x)1", "an interval on every operation or on none"),
     ("P1: W(x)1 @5-6 R(x)0 @1-2", "from left to right"),
     ("P1: W(x)1 @5-2", "no earlier than the call"),
@@ -137,7 +198,7 @@ fn ambiguities_and_mistakes_are_named() {
 fn any_edit_gives_a_valid_history_or_an_error() {
     let mut accepted = 0;
     let mut replacements =
-        ["", " ", "\n", ":", "(", ")", "é", "-", "@", "\"", "{", "0", ".", "#"].iter().cycle();
+        ["", " ", "\n", ":", "(", ")", "é", "-", "@", "\"", "{", "0", ".", "#", "|"].iter().cycle();
     for (text, _) in MISTAKES {
         for (at, replacement) in (0..text.len()).zip(&mut replacements) {
             let edited = [&text[..at], replacement, &text[at + 1..]].concat();
@@ -148,6 +209,11 @@ fn any_edit_gives_a_valid_history_or_an_error() {
         }
     }
     assert!(accepted > 10, "{accepted}");
+}
+
+#[test]
+fn a_table_with_bars_is_not_a_drawing() {
+    assert_eq!(read("client|f|arg|call|return\nA|write|1|0|1\n").format_name(), "table");
 }
 
 #[test]

@@ -30,7 +30,7 @@ pub(super) struct Terms<'a> {
 }
 
 /// Looks up an operation's name, which may have a subscript, as in `W1`.
-fn verb_of(name: Word<'_>) -> Option<Verb> {
+pub(super) fn verb_of(name: Word<'_>) -> Option<Verb> {
     let verb = match name.text.trim_end_matches(|c: char| c.is_numeric() || c == '_') {
         "E" | "e" => Verb::Enqueue,
         "D" | "d" => Verb::Dequeue,
@@ -47,6 +47,18 @@ pub(super) fn is_known(mut cursor: Cursor<'_>) -> bool {
     cursor.word_before(&["("]).and_then(verb_of).is_some() || Call::read_compact(&mut cursor).is_some()
 }
 
+/// Consumes `W(` or `q.enq(`, and returns the object and the operation's name.
+pub(super) fn read_name<'a>(cursor: &mut Cursor<'a>) -> Option<(Option<Word<'a>>, Word<'a>)> {
+    cursor.attempt(|ahead| Some((ahead.word_before(&["."]), ahead.word_before(&["("])?)))
+}
+
+/// Returns whether another process or operation comes next, rather than a result.
+pub(super) fn starts_next_item(mut cursor: Cursor<'_>) -> bool {
+    cursor.word_before(&[":"]).is_some()
+        || cursor.number().is_none()
+            && (read_name(&mut cursor).is_some() || Call::read_compact(&mut cursor).is_some())
+}
+
 /// Consumes the values after an opening parenthesis, and the closing one.
 pub(super) fn read_values<'a>(cursor: &mut Cursor<'a>) -> ParseResult<Vec<Node<'a>>> {
     let mut values = Vec::new();
@@ -59,15 +71,15 @@ pub(super) fn read_values<'a>(cursor: &mut Cursor<'a>) -> ParseResult<Vec<Node<'
     Ok(values)
 }
 
-fn is_acknowledgement(value: &Node<'_>) -> bool {
+pub(super) fn is_acknowledgement(value: &Node<'_>) -> bool {
     value.text().is_some_and(|text| Word { at: value.at, text }.is(&["ok", "void", "ack", "done"]))
 }
 
-fn returns_value(verb: Verb) -> bool {
+pub(super) fn returns_value(verb: Verb) -> bool {
     verb.result_shape() == ResultShape::Value || verb.returns_previous_value() || verb.always_returns_count()
 }
 
-fn returns_nothing(verb: Verb) -> bool {
+pub(super) fn returns_nothing(verb: Verb) -> bool {
     verb.result_shape() == ResultShape::Ack && !verb.is_command()
 }
 
@@ -92,11 +104,24 @@ impl<'a> Call<'a> {
 
     /// Interprets the terms that `cursor` has read. They include the result only if the operation `has_returned`.
     pub(super) fn new(terms: Terms<'a>, has_returned: bool, cursor: Cursor<'a>) -> ParseResult<Self> {
+        let verb = verb_of(terms.name).ok_or_else(|| {
+            RawError::expected(
+                terms.name.at,
+                "an operation such as `W`, `R`, `cas`, `enq`, `deq`, `push`, `pop` or `add`",
+            )
+        })?;
+        Self::with_verb(verb, terms, has_returned, cursor)
+    }
+
+    /// Like [`Self::new`], for a name that has been looked up.
+    pub(super) fn with_verb(
+        verb: Verb,
+        terms: Terms<'a>,
+        has_returned: bool,
+        cursor: Cursor<'a>,
+    ) -> ParseResult<Self> {
         let Terms { mut object, name, mut inside, mut after } = terms;
         let invalid = |expected: &str| RawError::expected(name.at, expected);
-        let verb = verb_of(name).ok_or_else(|| {
-            invalid("an operation such as `W`, `R`, `cas`, `enq`, `deq`, `push`, `pop` or `add`")
-        })?;
         if returns_nothing(verb) && verb.argument_shape() == ArgumentShape::Value {
             inside.extend(after.take_if(|value| !is_acknowledgement(value) && value.flag().is_none()));
             // A boolean after `W(x)` is the value, but after `enq(x)` it is the result.
@@ -116,6 +141,7 @@ impl<'a> Call<'a> {
             ArgumentShape::Value => 1,
             ArgumentShape::Pair => 2,
             ArgumentShape::Amount => usize::from(inside.last().is_some_and(Node::is_number)),
+            ArgumentShape::Token => usize::from(inside.len() == 2),
             _ => 0,
         };
         if has_returned && after.is_none() && verb.result_shape() == ResultShape::Value {

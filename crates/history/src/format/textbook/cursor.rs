@@ -3,7 +3,7 @@
 use crate::format::error::{RawError, quoted};
 use crate::format::node::{Data, Node};
 
-const LINE_ENDS: [char; 7] = ['\n', '\r', '\u{b}', '\u{c}', '\u{85}', '\u{2028}', '\u{2029}'];
+pub(super) const LINE_ENDS: [char; 7] = ['\n', '\r', '\u{b}', '\u{c}', '\u{85}', '\u{2028}', '\u{2029}'];
 
 /// A name and its offset.
 #[derive(Clone, Copy)]
@@ -61,6 +61,18 @@ impl<'a> Cursor<'a> {
 
     pub(super) fn rest(self) -> &'a str {
         &self.text[self.at..]
+    }
+
+    /// Returns the text up to the end of the line or the start of a comment.
+    pub(super) fn rest_of_line(self) -> &'a str {
+        let rest = self.rest();
+        let end = rest.char_indices().find(|&(at, _)| self.moved_to(self.at + at).is_at_line_end());
+        end.map_or(rest, |(at, _)| &rest[..at])
+    }
+
+    /// Returns a cursor for which the text ends after `length` more bytes.
+    pub(super) fn truncated(self, length: usize) -> Self {
+        Self { text: &self.text[..self.at + length], ..self }
     }
 
     /// Consumes `length` bytes and the spaces after them.

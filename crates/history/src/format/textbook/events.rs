@@ -7,7 +7,7 @@
 
 use super::call::{self, Call, Terms, read_values};
 use super::cursor::{Cursor, Word};
-use super::{Entry, Interval};
+use super::{Entry, Interval, drawing};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::node::{Data, Node};
 use crate::format::pairer::{Caller, Pairer};
@@ -36,7 +36,15 @@ pub(super) fn read(mut cursor: Cursor<'_>) -> ParseResult<Vec<Entry<'_>>> {
     let mut pending = Pairer::default();
     let mut has_response = false;
     let mut number = 0;
+    let mut last_label = None;
+    let is_numbered = are_numbered(cursor);
     while cursor.skip_to_content(SEPARATORS) {
+        if is_numbered {
+            let at = cursor.at;
+            let label = read_number(&mut cursor).filter(|&label| Some(label) > last_label);
+            last_label =
+                Some(label.ok_or_else(|| RawError::expected(at, "an increasing number before every event"))?);
+        }
         let at = cursor.at;
         let Event { process, object, body } = read_event(&mut cursor)?;
         number += 1;
@@ -49,7 +57,7 @@ pub(super) fn read(mut cursor: Cursor<'_>) -> ParseResult<Vec<Entry<'_>>> {
                 let call = Call::new(terms, false, cursor).map_err(|error| error.note(HINT))?;
                 pending.call(Caller::Client(&caller), at, entries.len()).map_err(|error| error.note(HINT))?;
                 let interval = Some(Interval { start: now, end: Node::new(at, Data::Null) });
-                entries.push(Entry { process, call, interval });
+                entries.push(Entry { process, call, interval, has_failed: false });
             }
             Body::Response(result) => {
                 let entry = &mut entries[pending.complete(Caller::Client(&caller), at)?];
@@ -74,12 +82,37 @@ pub(super) fn read(mut cursor: Cursor<'_>) -> ParseResult<Vec<Entry<'_>>> {
     if has_response { Ok(entries) } else { Err(cursor.expected("at least one response").note(HINT)) }
 }
 
+/// Consumes the number of an event, such as `1.`, `1:`, `1)` or `(1)`.
+pub(super) fn read_number(cursor: &mut Cursor<'_>) -> Option<i64> {
+    cursor.attempt(|ahead| {
+        ahead.eat(&["("]);
+        let number = ahead.number()?.integer()?;
+        ahead.eat(&[".", ":", ")"]);
+        while ahead.eat(SEPARATORS) {}
+        Some(number)
+    })
+}
+
+/// Returns whether the first event is valid only after a number, which otherwise names a process or an object.
+fn are_numbered(mut cursor: Cursor<'_>) -> bool {
+    cursor.skip_to_content(SEPARATORS);
+    read_event(&mut { cursor }).is_err()
+        && read_number(&mut cursor).is_some()
+        && read_event(&mut cursor).is_ok()
+}
+
 /// Returns whether a text that is valid in neither notation is closer to this one.
 pub(super) fn are_intended(mut cursor: Cursor<'_>) -> bool {
+    if are_numbered(cursor) {
+        return true;
+    }
     let mut has_label = false;
     while cursor.skip_to_content(SEPARATORS) {
-        has_label |= { cursor }.word_before(&[":"]).is_some();
-        if matches!(read_event(&mut cursor), Ok(Event { object: Some(_), body: Body::Response(_), .. })) {
+        has_label |= { cursor }.word_before(&[":"]).is_some() || drawing::skip_opener(cursor).is_some();
+        let is_in_words = super::processes::starts_with_operation(cursor);
+        has_label |= is_in_words;
+        let event = read_event(&mut cursor);
+        if !is_in_words && matches!(event, Ok(Event { object: Some(_), body: Body::Response(_), .. })) {
             return true;
         }
         cursor.skip_line();

@@ -2,45 +2,105 @@
 
 use std::collections::BTreeMap;
 
-use super::call::{Call, Terms, read_values};
+use super::call::{self, Call, Terms, read_values};
 use super::cursor::{Cursor, Word};
-use super::{Entry, Interval};
+use super::drawing::{self, Span};
+use super::{Entry, Interval, words};
+use crate::format::Note;
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::node::{Data, Node};
+use crate::format::verb::Verb;
 
 pub(super) const INTERVAL_HINT: &str = "write each operation's start and end after it, as in `W(x)1 @0-5`";
 
 /// What may appear between operations, including a drawn time axis.
 const SEPARATORS: &[&str] = &[",", ";", "->", "-", "–", "—", "─", "_", "→", ">", "▶", ".", "…", "·"];
 
-pub(super) fn read(mut cursor: Cursor<'_>) -> ParseResult<Vec<Entry<'_>>> {
+/// Reads all lines, and returns the operations with the note that says how they are ordered.
+pub(super) fn read(mut cursor: Cursor<'_>) -> ParseResult<(Vec<Entry<'_>>, Note)> {
     let mut entries = Vec::new();
+    let mut drawn = 0;
+    let mut has_names = None;
     while cursor.skip_to_content(SEPARATORS) {
-        let mut process = read_label(&mut cursor, true).ok_or_else(|| {
-            cursor
-                .expected("a process and a colon, as in `P1: W(x)1`")
-                .note("start a title or a comment with `#`")
-        })?;
+        if cursor.attempt(skip_time_axis).is_some() {
+            continue;
+        }
+        let label = read_label(&mut cursor, true);
+        // Only a drawing can do without names, and then on every line.
+        if label.is_none() && drawing::skip_opener(cursor).is_none()
+            || *has_names.get_or_insert(label.is_some()) != label.is_some()
+        {
+            return Err(cursor
+                .expected("a process and a colon on every line, as in `P1: W(x)1`")
+                .note("start a title or a comment with `#`"));
+        }
+
+        let mut process = label.unwrap_or(Word { at: cursor.at, text: "" });
         let mut has_operation = false;
         while !cursor.is_at_line_end() {
             // In `A: q:enq(x)`, q is not a process.
             if has_operation && let Some(next) = read_label(&mut cursor, false) {
                 process = next;
                 has_operation = false;
+            } else if let Some(Span { mut label, interval }) = drawing::read_span(&mut cursor)? {
+                entries.push(read_operation(&mut label, process, Some(interval))?);
+                if !label.is_at_line_end() {
+                    return Err(label.expected("one operation between two bars"));
+                }
+                drawn += 1;
             } else if !cursor.eat(SEPARATORS) {
-                entries.push(read_operation(&mut cursor, process)?);
+                entries.push(read_operation(&mut cursor, process, None)?);
                 has_operation = true;
+            }
+            if drawn != 0 && drawn != entries.len() {
+                let at = entries[entries.len() - 1].call.at;
+                return Err(RawError::expected(at, "bars around every operation or around none"));
             }
         }
     }
-    require_one_subscript_each(&entries, cursor)?;
-    require_ordered_intervals(&entries)?;
-    Ok(entries)
+
+    let order = match entries.iter().find(|entry| entry.interval.is_some()) {
+        Some(_) if drawn > 0 => Note::Drawing,
+        Some(_) => Note::Intervals,
+        None => Note::ProgramOrder,
+    };
+    if drawn > 0 {
+        drawing::measure_columns(&mut entries, cursor.moved_to(0).rest())?;
+    }
+    if has_names != Some(false) {
+        require_one_subscript_each(&entries, cursor)?;
+        require_ordered_intervals(&entries)?;
+    }
+    words::unwrap_register_reads(&mut entries);
+    Ok((entries, order))
 }
 
-/// Consumes `P1:`, or at the start of a line also `Process 1:`.
+/// Consumes the rest of a line such as `time ----->`.
+fn skip_time_axis(cursor: &mut Cursor<'_>) -> Option<()> {
+    cursor.word().filter(|word| word.is(&["time"]))?;
+    while cursor.eat(SEPARATORS) {}
+    cursor.is_at_line_end().then_some(())
+}
+
+/// Returns whether a line starts with a drawn operation, or with a process and an operation in words.
+pub(super) fn starts_with_operation(mut cursor: Cursor<'_>) -> bool {
+    let has_label = read_label(&mut cursor, true).is_some();
+    while cursor.eat(SEPARATORS) {}
+    match drawing::skip_opener(cursor) {
+        Some(mut label) => {
+            label.word_before(&["."]);
+            call::is_known(label) || words::read_verb(&mut label).is_some()
+        }
+        None => has_label && words::read_verb(&mut cursor).is_some(),
+    }
+}
+
+/// Consumes `P1:`, or at the start of a line also `Process 1:` and a name before a bar.
 fn read_label<'a>(cursor: &mut Cursor<'a>, starts_line: bool) -> Option<Word<'a>> {
-    cursor.word_before(&[":"]).or_else(|| {
+    let before_bar = |ahead: &mut Cursor<'a>| {
+        ahead.word().filter(|_| starts_line && ahead.rest().starts_with(['|', '│', '├']))
+    };
+    cursor.word_before(&[":"]).or_else(|| cursor.attempt(before_bar)).or_else(|| {
         cursor.attempt(|ahead| {
             let is_title = starts_line && ahead.word()?.is(&["process", "processor", "thread", "client"]);
             if is_title { ahead.word_before(&[":"]) } else { None }
@@ -48,43 +108,63 @@ fn read_label<'a>(cursor: &mut Cursor<'a>, starts_line: bool) -> Option<Word<'a>
     })
 }
 
-fn read_operation<'a>(cursor: &mut Cursor<'a>, process: Word<'a>) -> ParseResult<Entry<'a>> {
-    let Some((object, name)) = read_name(cursor) else {
-        let call = Call::read_compact(cursor).ok_or_else(|| {
-            let error = cursor.expected("an operation such as `W(x)1`, `R(x)1` or `q.enq(a)`");
-            if cursor.rest().starts_with(['|', '[', '<', '├']) {
-                error.note(format!("a drawing is not read as time; {INTERVAL_HINT}"))
-            } else {
-                error
-            }
-        })?;
-        let interval = read_interval(cursor)?;
-        if call.result.is_some() && interval.as_ref().is_some_and(|interval| interval.end.is_null()) {
+/// Consumes an operation and its interval, unless that is `drawn` around it.
+fn read_operation<'a>(
+    cursor: &mut Cursor<'a>,
+    process: Word<'a>,
+    drawn: Option<Interval<'a>>,
+) -> ParseResult<Entry<'a>> {
+    let body = read_body(cursor, drawn.is_some())?;
+    let interval = if drawn.is_some() { drawn } else { read_interval(cursor)? };
+    let has_failed = interval.is_some() && cursor.eat(&["!"]);
+    let has_returned = !has_failed && interval.as_ref().is_none_or(|interval| !interval.end.is_null());
+
+    let call = match body {
+        Body::Terms(terms) => Call::new(terms, has_returned, *cursor)?,
+        Body::Words { name, verb, operands } => {
+            Call::with_verb(verb, words::arrange(name, verb, operands, has_returned), has_returned, *cursor)?
+        }
+        Body::Compact(call) if call.result.is_some() && !has_returned => {
             return Err(RawError::expected(call.at, "no result, because the operation never returns"));
         }
-        return Ok(Entry { process, call, interval });
+        Body::Compound(call) if interval.is_none() => {
+            return Err(
+                RawError::expected(call.at, format!("an interval for `{}`", call.verb)).note(INTERVAL_HINT)
+            );
+        }
+        Body::Compact(call) | Body::Compound(call) => {
+            Call { result: if has_returned { call.result } else { None }, ..call }
+        }
     };
-    let inside = read_values(cursor)?;
-    let after = cursor.attempt(|ahead| {
-        ahead.eat(&["->", "→", "=>", "⇒", ":=", "==", "=", ":", "<-", "←", "/"]);
-        if starts_next_item(*ahead) { None } else { ahead.value() }
-    });
-    let interval = read_interval(cursor)?;
-    let has_returned = interval.as_ref().is_none_or(|interval| !interval.end.is_null());
-    let call = Call::new(Terms { object, name, inside, after }, has_returned, *cursor)?;
-    Ok(Entry { process, call, interval })
+    Ok(Entry { process, call, interval, has_failed })
 }
 
-/// Consumes `W(` or `q.enq(`, and returns the object and the operation's name.
-fn read_name<'a>(cursor: &mut Cursor<'a>) -> Option<(Option<Word<'a>>, Word<'a>)> {
-    cursor.attempt(|ahead| Some((ahead.word_before(&["."]), ahead.word_before(&["("])?)))
+/// An operation as it is written. Which of its terms is a result depends on whether it returned.
+enum Body<'a> {
+    Terms(Terms<'a>),
+    Words { name: Word<'a>, verb: Verb, operands: Vec<Node<'a>> },
+    Compact(Call<'a>),
+    Compound(Call<'a>),
 }
 
-/// Returns whether another process or operation comes next, rather than a result.
-fn starts_next_item(mut cursor: Cursor<'_>) -> bool {
-    cursor.word_before(&[":"]).is_some()
-        || cursor.number().is_none()
-            && (read_name(&mut cursor).is_some() || Call::read_compact(&mut cursor).is_some())
+fn read_body<'a>(cursor: &mut Cursor<'a>, is_drawn: bool) -> ParseResult<Body<'a>> {
+    if let Some((object, name)) = call::read_name(cursor) {
+        let inside = read_values(cursor)?;
+        let after = cursor.attempt(|ahead| {
+            ahead.eat(&["->", "→", "=>", "⇒", ":=", "==", "=", ":", "<-", "←", "/"]);
+            if call::starts_next_item(*ahead) { None } else { ahead.value() }
+        });
+        return Ok(Body::Terms(Terms { object, name, inside, after }));
+    }
+    if let Some(call) = Call::read_compact(cursor) {
+        return Ok(Body::Compact(call));
+    }
+    let (name, verb) = words::read_verb(cursor)
+        .ok_or_else(|| cursor.expected("an operation such as `W(x)1`, `read x=1` or `q.enq(a)`"))?;
+    Ok(match words::read_compound(cursor, name, verb)? {
+        Some(call) => Body::Compound(call),
+        None => Body::Words { name, verb, operands: words::read_operands(cursor, verb, is_drawn)? },
+    })
 }
 
 /// Consumes `@0-5` or `[0,5]`, if either comes next. The end is `?` if the operation never returns.
@@ -136,7 +216,7 @@ fn require_ordered_intervals(entries: &[Entry<'_>]) -> ParseResult<()> {
     }
     let time = |node: &Node<'_>| node.word().parse::<f64>().ok();
     let mut latest = BTreeMap::new();
-    for Entry { process, call, interval } in entries {
+    for Entry { process, call, interval, .. } in entries {
         let Some(Interval { start, end }) = interval else {
             let error = RawError::expected(call.at, "an interval on every operation or on none");
             return Err(error.found("an operation without one").note(INTERVAL_HINT));
