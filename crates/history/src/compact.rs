@@ -292,20 +292,6 @@ fn intern(names: &mut Names, name: Scalar<'_>) -> Option<u32> {
     match name {
         Scalar::Text(text) => Some(names.intern(text)),
         Scalar::Null => None,
-        Scalar::Integer(number) => Some(names.intern(decimal(number, &mut [0; 20])?)),
-    }
-}
-
-/// Formats a non-negative number without allocating.
-fn decimal(number: i64, digits: &mut [u8; 20]) -> Option<&str> {
-    let mut rest = u64::try_from(number).ok()?;
-    let mut start = digits.len();
-    loop {
-        start -= 1;
-        digits[start] = b'0' + u8::try_from(rest % 10).ok()?;
-        rest /= 10;
-        if rest == 0 {
-            return std::str::from_utf8(&digits[start..]).ok();
-        }
+        Scalar::Integer(number) => (number >= 0).then(|| names.intern_integer(number)),
     }
 }

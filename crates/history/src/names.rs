@@ -43,11 +43,14 @@ impl Names {
     ///
     /// # Panics
     /// If there are more than `u32::MAX - 1` names.
+    #[inline]
     pub fn intern(&mut self, name: &str) -> u32 {
         let hash = hash(name.as_bytes());
-        if let Some(number) = self.look_up(name, hash) {
-            return number;
-        }
+        self.look_up(name, hash).unwrap_or_else(|| self.add(name, hash))
+    }
+
+    #[cold]
+    fn add(&mut self, name: &str, hash: u64) -> u32 {
         let number = u32::try_from(self.ends.len()).expect("fewer than 2^32 names");
         assert!(number != FREE, "too many names to intern");
         self.text.push_str(name);
@@ -60,6 +63,19 @@ impl Names {
         number
     }
 
+    /// Like [`Self::intern`], for the name that is the decimal form of `number`.
+    pub(crate) fn intern_integer(&mut self, number: i64) -> u32 {
+        let mut text = [b'-'; 20];
+        let mut start = text.len();
+        let mut rest = number.unsigned_abs();
+        while rest > 0 || start == text.len() {
+            start -= 1;
+            text[start] = b"0123456789"[(rest % 10) as usize];
+            rest /= 10;
+        }
+        self.intern(std::str::from_utf8(&text[start - usize::from(number < 0)..]).expect("digits are ASCII"))
+    }
+
     /// Returns the number of `name`, if it has been interned.
     pub fn find(&self, name: &str) -> Option<u32> {
         self.look_up(name, hash(name.as_bytes()))
@@ -69,6 +85,7 @@ impl Names {
     ///
     /// # Panics
     /// If no name has this number.
+    #[inline]
     pub fn name(&self, number: u32) -> &str {
         let index = number as usize;
         let start = if index == 0 { 0 } else { self.ends[index - 1] };
@@ -96,6 +113,7 @@ impl Names {
         self.ends.iter().map(move |&end| &self.text[std::mem::replace(&mut start, end)..end])
     }
 
+    #[inline]
     fn look_up(&self, name: &str, hash: u64) -> Option<u32> {
         if self.slots.is_empty() {
             return None;

@@ -16,7 +16,7 @@
 //!
 //! Field names that the user specifies in a [`Naming`] take precedence.
 //!
-//! Each distinct name is classified once per file. Lines with only standard names incur no overhead.
+//! Each distinct name is classified once per file.
 
 mod remaining;
 mod resolve;
@@ -210,6 +210,10 @@ pub(super) struct Dialect {
     pub(super) omitted_answer: Option<ParseResult<()>>,
     /// The kind of operation that was rejected because it lacks the value that it returned.
     pub(super) omitted_value: Option<Verb>,
+    /// Whether the survey has examined a field of the current line.
+    pub(super) had_unfamiliar_fields: bool,
+    /// The aliases on the current line, and the fields that they stand for.
+    pub(super) aliases: Vec<(u32, Field)>,
 }
 
 impl Dialect {
@@ -302,6 +306,40 @@ impl Dialect {
             return None;
         }
         Some(ExtraField { name: id, node, is_used: false })
+    }
+
+    fn map_name(&mut self, name: u32, field: Field) {
+        self.name_info[name as usize].mapped_to = Some(field);
+        self.aliases.push((name, field));
+    }
+
+    /// Records that another line has used the [`aliases`](Self::aliases) of an earlier one.
+    #[inline]
+    pub(super) fn repeat_aliases(&mut self, aliases: &[(u32, Field)]) {
+        for &(name, field) in aliases {
+            self.name_info[name as usize].mapped_to = Some(field);
+        }
+    }
+
+    /// Returns whether a field with this name has been recorded as a non-standard one.
+    pub(super) fn knows_name(&self, name: &str) -> bool {
+        self.names.find(name).is_some()
+    }
+
+    /// Returns whether a number or a string in this field of a line no longer has any effect.
+    pub(super) fn is_metadata(&self, name: &str) -> bool {
+        self.names.find(name).map(|id| &self.name_info[id as usize]).is_some_and(|info| {
+            info.ranks.is_none()
+                && info.nested_scope.is_none()
+                && info.version.is_none()
+                && !info.is_relevant
+                && !info.is_surveyed
+        })
+    }
+
+    /// Returns what earlier lines have taught that changes how the fields of later ones are resolved.
+    pub(super) fn conventions(&self) -> (Option<u32>, bool) {
+        (self.output_name, self.stores_empty_maps)
     }
 
     /// Rejects a field that was left out although the lines so far suggest that it is a condition or a result.

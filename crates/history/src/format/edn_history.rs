@@ -26,7 +26,7 @@ use super::steps::RawStep;
 pub(super) fn for_each(text: &str, owner: Option<&str>, visit: Visit<'_>) -> ParseResult<Vec<Note>> {
     let mut edn = Edn::new(text, 0);
     let mut pool = Pool::for_text(text);
-    let mut row = Row { notation: Notation::Edn, owner, ..Row::default() };
+    let mut row = Row { notation: Notation::Edn, owner, text, ..Row::default() };
     let mut has_events = false;
     edn.skip_blank()?;
     let open = edn.at;
@@ -57,7 +57,9 @@ pub(super) fn for_each(text: &str, owner: Option<&str>, visit: Visit<'_>) -> Par
             }
             event => event?,
         }
+        row.resume_at = edn.at;
         visit(&mut row)?;
+        edn.at = row.resume_at;
         has_events = true;
     }
     edn.at += 1;

@@ -13,17 +13,20 @@
 //!
 //! EDN is Jepsen's own notation, so there the fields have no aliases and a process is an integer or `:nemesis`.
 
+mod plan;
+
 use std::borrow::Cow;
 
 use anachron_vocabulary::Value;
 
 use super::aliases::{
     OutcomeHint, is_call_or_return, means_not_found, normalize_name, parse_outcome_hint, parse_outcome_word,
-    timestamp_rank,
+    ranks, timestamp_rank,
 };
 use super::details::{Role, Side};
-use super::error::{ParseResult, RawError};
-use super::json_fields::ReportedOutcome;
+use super::error::{ParseResult, RawError, quoted};
+use super::json_argument::find_named_pair;
+use super::json_fields::{Field, ReportedOutcome};
 use super::keys::key_name;
 use super::naming::option;
 use super::naming::{Form, Inferred, Naming, suggest_process};
@@ -32,12 +35,14 @@ use super::pairing::{Event, EventCollector, EventType, Extras, Process};
 use super::results::is_http_success;
 use super::second_results::SecondResults;
 use super::source::Source;
-use super::steps::is_transaction;
+use super::steps::{RawStep, is_transaction};
+use super::template::Templates;
 use super::timestamp::TimeFormat;
 use super::verb::{ResultShape, Verb};
 use super::{ReadOptions, Reading};
 use crate::Names;
 use crate::names::is_same;
+use plan::Plan;
 
 /// A field of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -125,7 +130,20 @@ pub(super) fn parse(source: Source<'_>, options: &ReadOptions) -> ParseResult<Re
     let mut parser = EventParser::new(&options.names, source.is_edn());
     let mut events = EventCollector::default();
     events.is_split = source.is_split();
-    let notes = source.for_each(&mut |row| parser.read_event(row, &mut events))?;
+    let mut templates = Templates::new();
+    let notes = source.for_each(&mut |row| {
+        let mut fields = Fields::default();
+        let event = parser.parse_event(row, &mut fields, &mut events)?;
+        let has_invocations = events.has_invocations();
+        templates.learn(row, |draft| {
+            let (event, _) = event.as_ref()?;
+            if has_invocations { Plan::new(draft, row, &fields, event, &parser) } else { None }
+        });
+        if let Some((event, steps)) = event {
+            events.push_with_steps(event, steps)?;
+        }
+        templates.read_following(row, |plan, captures| plan.read(captures, &parser, &mut events))
+    })?;
     parser.second_results.require_unambiguous(true)?;
     let unused = parser.info.into_iter().filter(|info| info.is_on_client && !info.is_used);
     let unused: Vec<String> = unused.map(|info| info.name).collect();
@@ -173,6 +191,8 @@ struct EventParser<'n> {
     /// The index in `info` of each member of the current record.
     members: Vec<usize>,
     count: usize,
+    /// The fields in which a compare-and-set has been invoked with its expected and its new value.
+    pair_names: Option<[String; 2]>,
 }
 
 impl<'n> EventParser<'n> {
@@ -188,6 +208,7 @@ impl<'n> EventParser<'n> {
             info: Vec::new(),
             members: Vec::new(),
             count: 0,
+            pair_names: None,
         }
     }
 
@@ -343,6 +364,53 @@ impl<'n> EventParser<'n> {
         Ok((kind, found_nothing && is_lookup != Some(false)))
     }
 
+    /// Returns the members that hold the expected and the new value of a compare-and-set, unless its value is a list of both.
+    fn find_pair<'r>(
+        &mut self,
+        row: &'r Row<'r>,
+        kind: EventType,
+        value: Option<&'r Node<'r>>,
+    ) -> ParseResult<Option<[&'r Node<'r>; 2]>> {
+        if let Some((expected, new)) = value.map(find_named_pair).transpose()?.flatten() {
+            return Ok(Some([expected, new]));
+        }
+        if kind == EventType::Invoke {
+            let best = |field: Field| {
+                let members = row.members.iter().filter(|member| !self.naming.ignores(&member.name));
+                let ranked =
+                    members.filter_map(|member| Some((ranks(&member.name)?[field as usize]?, member)));
+                ranked.min_by_key(|&(rank, _)| rank).map(|(_, member)| member)
+            };
+            let is_list = |value: &Node<'_>| matches!(value.value(), Ok(Value::List(_)));
+            let Some(pair) = value
+                .is_none_or(|value| !is_list(value))
+                .then(|| best(Field::Expected).zip(best(Field::New)))
+                .flatten()
+            else {
+                return Ok(None);
+            };
+            let pair = <[_; 2]>::from(pair);
+            self.pair_names = Some(pair.map(|member| member.name.to_string()));
+            return Ok(Some(pair));
+        }
+
+        let Some([expected, new]) = &self.pair_names else { return Ok(None) };
+        match (row.get(expected), row.get(new)) {
+            (Some(expected), Some(new))
+                if value.is_none_or(|value| value.is(Some(new)) || value.is_null()) =>
+            {
+                Ok(Some([expected, new]))
+            }
+            // 0 and 1 would otherwise be read as `false` and `true`.
+            (_, Some(new)) if kind == EventType::Ok && new.is(value) && new.is_number() => {
+                Err(RawError::expected(new.at, "`true` or `false` as the result of `cas`")
+                    .found("a number, which could also be the new value")
+                    .note(format!("if it repeats the invocation's value, repeat {} too", quoted(expected))))
+            }
+            _ => Ok(None),
+        }
+    }
+
     /// Reads the members of a client's event that are not standard fields, and records what became of each name. With
     /// `has_status`, the event's type came from a status field.
     fn read_extras(
@@ -383,7 +451,10 @@ impl<'n> EventParser<'n> {
                     event.verb.is_none_or(Verb::is_lookup) && naming.field("value").is_none();
                 self.second_results.add(name, member, fields[EventField::Value as usize], is_guessed_read)?;
             }
-            if field.is_some() {
+            let is_operand = event.verb == Some(Verb::CompareAndSet)
+                && self.pair_names.as_ref().is_some_and(|names| names.contains(&info.name));
+            info.is_used |= is_operand;
+            if field.is_some() || is_operand {
                 continue;
             }
             if name == "token"
@@ -411,12 +482,7 @@ impl<'n> EventParser<'n> {
     fn process<'r>(&self, node: &'r Node<'r>) -> ParseResult<Process<'r>> {
         Ok(match node.data {
             Data::Integer(_) => Process::Client(node.word()),
-            _ if node
-                .text()
-                .is_some_and(|name| name.trim_start_matches(':').eq_ignore_ascii_case("nemesis")) =>
-            {
-                Process::Nemesis
-            }
+            _ if node.text().is_some_and(is_nemesis) => Process::Nemesis,
             _ if self.is_edn && node.integer().is_none() => {
                 return Err(RawError::expected(node.at, "a process (an integer or `:nemesis`)"));
             }
@@ -435,14 +501,31 @@ impl<'n> EventParser<'n> {
         (previous == TimeFormat::Unknown || previous == self.time_format).then_some(time)
     }
 
-    /// Adds a record to `events`, as an event or as an annotation.
-    fn read_event(&mut self, row: &Row<'_>, events: &mut EventCollector) -> ParseResult<()> {
-        let mut fields = Fields::default();
-        let is_standard = self.is_edn && self.naming.is_empty() && locate_standard_fields(row, &mut fields);
+    /// Returns whether a number or a string in this field no longer has any effect.
+    fn is_metadata(&self, name: &str) -> bool {
+        let info = self.names.find(name).map(|id| &self.info[id as usize]);
+        info.is_some_and(|info| info.ranks.is_empty() && info.wanted == 0 && !info.is_result)
+            && name != "token"
+    }
+
+    /// Returns the event in a record, with the steps that replace its value. An annotation is counted in `events` instead.
+    #[inline]
+    #[allow(clippy::too_many_lines)] // one step per field
+    fn parse_event<'r>(
+        &mut self,
+        row: &'r Row<'r>,
+        fields: &mut Fields<'r>,
+        events: &mut EventCollector,
+    ) -> ParseResult<Option<(Event<'r>, &'r [RawStep])>>
+    where
+        'n: 'r,
+    {
+        let is_standard = self.is_edn && self.naming.is_empty() && locate_standard_fields(row, fields);
         if !is_standard {
-            fields = Fields::default();
-            self.locate_fields(row, &mut fields)?;
+            *fields = Fields::default();
+            self.locate_fields(row, fields)?;
         }
+        let fields = *fields;
         let [type_field, process, f_field, value_field, key, time, index, error] = fields;
         let kind = type_field.and_then(|node| {
             if self.is_edn {
@@ -463,7 +546,7 @@ impl<'n> EventParser<'n> {
             // Tests also log messages from processes of their own.
             Some(Err(error)) if kind == Some(EventType::Info) => {
                 events.skip_annotation(error);
-                return Ok(());
+                return Ok(None);
             }
             None if kind.is_some()
                 && let Some(owner) = row.owner =>
@@ -474,7 +557,7 @@ impl<'n> EventParser<'n> {
         };
         if matches!(process, Process::Unspecified) && f.is_empty() {
             events.skip_annotation(row.missing(if type_field.is_none() { "type" } else { "f" }, ""));
-            return Ok(());
+            return Ok(None);
         }
         let type_field = type_field.ok_or_else(|| row.missing("type", ""))?;
         let kind = kind.ok_or_else(|| {
@@ -508,8 +591,12 @@ impl<'n> EventParser<'n> {
                 (kind, verb),
                 (EventType::Invoke | EventType::Ok, _) | (EventType::Fail, Some(Verb::CompareAndSet) | None)
             );
+        let is_cas = verb == Some(Verb::CompareAndSet) && !is_nemesis;
         let value = match value_field {
             _ if !steps.is_empty() => None,
+            _ if is_cas && let Some(pair) = self.find_pair(row, kind, value_field)? => {
+                Some(pair.into_iter().map(Node::value).collect::<ParseResult<_>>()?)
+            }
             // Go and some other languages write a zero value when there is no value.
             Some(node) if found_nothing && (node.integer() == Some(0) || node.text() == Some("")) => {
                 Some(Value::Null)
@@ -537,8 +624,12 @@ impl<'n> EventParser<'n> {
         if !is_nemesis && !is_standard {
             self.read_extras(row, &fields, &mut event, kind.side(events.has_invocations()), is_neutral)?;
         }
-        events.push_with_steps(event, steps)
+        Ok(Some((event, steps)))
     }
+}
+
+fn is_nemesis(process: &str) -> bool {
+    process.trim_start_matches(':').eq_ignore_ascii_case("nemesis")
 }
 
 /// Finds the fields of a record without classifying its names. Returns `false` unless they are all common and distinct.

@@ -93,7 +93,9 @@ fn parse_registers(argument: &Node<'_>, has_values: bool) -> ParseResult<Vec<(Ar
 }
 
 /// Finds the expected and the new value in an object such as `{"old":1,"new":2}`.
-fn find_named_pair<'r>(argument: &'r Node<'r>) -> ParseResult<Option<(&'r Node<'r>, &'r Node<'r>)>> {
+pub(super) fn find_named_pair<'r>(
+    argument: &'r Node<'r>,
+) -> ParseResult<Option<(&'r Node<'r>, &'r Node<'r>)>> {
     let (mut expected, mut new) = (None, None);
     for member in argument.children() {
         let ranks = ranks(&member.name).unwrap_or_default();

@@ -146,6 +146,11 @@ impl<'r> Fields<'r> {
         self.nodes[field as usize] = node;
     }
 
+    /// Returns whether a member is one of the fields.
+    pub(super) fn holds(&self, member: &Node<'_>) -> bool {
+        self.nodes.iter().any(|&node| member.is(node))
+    }
+
     /// Finds the fields of a record.
     #[inline]
     pub(super) fn locate(&mut self, row: &'r Row<'r>, dialect: &mut Dialect) -> ParseResult<()> {

@@ -33,6 +33,8 @@
 //! error, unless the line states that the operation did not succeed. If it were accepted, a misspelled
 //! `return` would make the outcome unknown and could turn a violation into a pass.
 
+mod plan;
+
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
@@ -43,17 +45,20 @@ use super::bank::Span;
 use super::dialect::{Dialect, Timing};
 use super::error::{ParseResult, RawError, count_newlines};
 use super::interpreter::{Interpreter, TIMESTAMPS};
-use super::json_operation::{Calls, Invocation, Line, Response, parse_line, rescale};
+use super::json_fields::Fields;
+use super::json_operation::{Calls, Invocation, Line, Response, parse_fields, parse_line, rescale};
 use super::naming::{names_option, quote_path};
 use super::nemesis::FaultEvent;
 use super::node::Row;
 use super::pairer::Caller;
 use super::source::Source;
+use super::template::{Captures, Slot, Templates};
 use super::updates::empty_strings_to_null;
 use super::verb::Verb;
 use super::{Note, Parsed, ReadOptions, Reading};
 use crate::record::{ClientOrder, OrderCheck};
 use crate::{History, Malformed, Names, Record, Servers, TimeUnit, Timestamp};
+use plan::Plan;
 
 /// The approximate length in bytes of the shortest line that holds a timestamped operation. It keeps the
 /// preallocated memory proportional to the file size.
@@ -70,7 +75,12 @@ pub(super) fn parse(
     reader.out.history.records.reserve_exact(lines.sum());
     reader.dialect.timing = Timing::Undetermined;
     reader.dialect.takes_details = true;
-    let notes = source.for_each(&mut |row| reader.read_row(row)).map_err(|error| {
+    let mut templates = Templates::new();
+    let notes = source.for_each(&mut |row| {
+        reader.read_row(row, &mut templates)?;
+        templates.read_following(row, |plan, captures| reader.read_planned(plan, captures))
+    });
+    let notes = notes.map_err(|error| {
         match reader.dialect.omitted_value.and_then(|verb| omitted_value_hint(source, verb, options)) {
             Some(hint) => error.note(hint),
             None => error,
@@ -131,10 +141,22 @@ struct Reader {
 }
 
 impl Reader {
-    fn read_row(&mut self, row: &Row<'_>) -> ParseResult<()> {
+    fn read_row(&mut self, row: &Row<'_>, templates: &mut Templates<Plan>) -> ParseResult<()> {
         let format = self.dialect.time_format;
+        let conventions = self.dialect.conventions();
         let index = self.out.history.records.len();
-        let line = parse_line(row, index, &mut self.dialect, &mut self.calls)?;
+        let mut fields = Fields::default();
+        fields.locate(row, &mut self.dialect)?;
+        let line = parse_fields(row, &fields, index, &mut self.dialect, &mut self.calls)?;
+
+        let is_settled = self.dialect.conventions() == conventions;
+        if !is_settled {
+            templates.clear();
+        }
+        templates.learn(row, |draft| {
+            if is_settled { Plan::new(draft, row, &fields, &line, &self.dialect) } else { None }
+        });
+
         if self.dialect.time_format != format && self.dialect.time_format.scale() != format.scale() {
             self.rescale_times(row.at)?;
         }
@@ -164,14 +186,7 @@ impl Reader {
                 let (end, outcome) =
                     response.map_or((None, Outcome::Unknown), |response| self.complete(index, response));
                 let record = Record { client, key, operation, call: Timestamp(call), end, outcome };
-                match self.order.push(&record, row.at) {
-                    OrderCheck::InOrder => {}
-                    OrderCheck::Overlaps(earlier) if !self.dialect.is_porcupine => {
-                        return Err(Caller::Client(&name).overlap(call_offset, earlier));
-                    }
-                    OrderCheck::OutOfOrder | OrderCheck::Overlaps(_) => self.needs_validation = true,
-                }
-                self.out.push(record, verb, row.at, &mut self.dialect.details);
+                self.push(record, verb, row.at, call_offset)?;
             }
             Line::Return { mark, invocation, response } => {
                 let completion = self.complete(mark, response);
@@ -187,6 +202,47 @@ impl Reader {
                 self.first_annotation.get_or_insert(error);
             }
         }
+        Ok(())
+    }
+
+    /// Adds an operation that fits a template. Returns `false` if it needs the general reader after all.
+    #[inline]
+    fn read_planned(&mut self, plan: &Plan, captures: &Captures<'_>) -> ParseResult<bool> {
+        let Some((call, end)) = plan.times(captures, self.dialect.time_format) else { return Ok(false) };
+        let Some(outcome) = plan.outcome(captures) else { return Ok(false) };
+        let operation = plan.operation(captures);
+        let key = if plan.has_key { captures.word(Slot::Key) } else { "" };
+
+        self.dialect.repeat_aliases(&plan.aliases);
+        let Dialect { survey, details, .. } = &mut self.dialect;
+        details.ack.clone_from(&plan.ack);
+        survey.record(key, plan.verb, &operation, &outcome, details);
+        let history = &mut self.out.history;
+        if plan.has_server {
+            self.servers.set(OperationId::from_index(history.records.len()), captures.word(Slot::Server));
+        }
+
+        let client = ClientId(history.clients.intern(captures.word(Slot::Client)));
+        let key = Key(history.keys.intern(key));
+        let record =
+            Record { client, key, operation, call: Timestamp(call), end: end.map(Timestamp), outcome };
+        self.push(record, plan.verb, captures.offset(plan.start), captures.offset(plan.call_anchor))?;
+        Ok(true)
+    }
+
+    /// Adds the operation at offset `at`, whose call time is at `call_offset`.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // a record is expensive to move
+    fn push(&mut self, record: Record, verb: Verb, at: usize, call_offset: usize) -> ParseResult<()> {
+        match self.order.push(&record, at) {
+            OrderCheck::InOrder => {}
+            OrderCheck::Overlaps(earlier) if !self.dialect.is_porcupine => {
+                let name = self.out.history.client_name(record.client);
+                return Err(Caller::Client(name).overlap(call_offset, earlier));
+            }
+            OrderCheck::OutOfOrder | OrderCheck::Overlaps(_) => self.needs_validation = true,
+        }
+        self.out.push(record, verb, at, &mut self.dialect.details);
         Ok(())
     }
 

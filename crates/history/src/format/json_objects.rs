@@ -121,6 +121,18 @@ impl<'a> JsonFile<'a> {
         Ok(Self { original, text, layout, arrays, others, accepts_arrays })
     }
 
+    /// Returns a further block of this file, if it has one object per line.
+    pub(super) fn continued<'b>(&self, block: &'b str) -> Option<JsonFile<'b>> {
+        (self.layout == Layout::Lines).then(|| JsonFile {
+            original: block,
+            text: block.into(),
+            layout: Layout::Lines,
+            arrays: vec![(0..block.len(), None)],
+            others: Vec::new(),
+            accepts_arrays: self.accepts_arrays,
+        })
+    }
+
     /// Lets objects span lines.
     pub(super) fn join_lines(&mut self) {
         if self.layout == Layout::Lines {
@@ -131,7 +143,7 @@ impl<'a> JsonFile<'a> {
 
     /// Visits every record, and returns notes on what was left out.
     pub(super) fn for_each(&self, owner: Option<&str>, visit: Visit<'_>) -> ParseResult<Vec<Note>> {
-        let mut row = Row::default();
+        let mut row = Row { text: &self.text, ..Row::default() };
         let mut steps = StepReader::default();
         let mut notes = Vec::from_iter((!self.others.is_empty()).then(|| Note::NotRead(self.others.clone())));
         for (range, client) in &self.arrays {
@@ -141,7 +153,12 @@ impl<'a> JsonFile<'a> {
             };
             let is_idle = client.is_some() && self.text[range.clone()][1..].trim_start() == "]";
             row.owner = client.as_deref().or(owner);
-            let read = |json: &mut _| read_row(json, &mut row, &mut steps).and_then(|()| visit(&mut row));
+            let read = |json: &mut _| {
+                read_row(json, &mut row, &mut steps)?;
+                visit(&mut row)?;
+                json.at = row.resume_at;
+                Ok(())
+            };
             if !is_idle && for_each(objects, read)? {
                 notes.push(Note::LastLineCut { line: count_newlines(self.original.trim_end()) + 1 });
             }
@@ -224,6 +241,7 @@ pub(super) fn read_row<'a>(
         })?;
     }
     row.end = json.at - 1;
+    row.resume_at = json.at;
     Ok(())
 }
 

@@ -75,6 +75,17 @@ pub(super) fn parse_line<'r>(
 ) -> ParseResult<Line<'r>> {
     let mut fields = Fields::default();
     fields.locate(row, dialect)?;
+    parse_fields(row, &fields, mark, dialect, calls)
+}
+
+/// Like [`parse_line`], for a record whose fields have been located.
+pub(super) fn parse_fields<'r>(
+    row: &'r Row<'r>,
+    fields: &Fields<'r>,
+    mark: usize,
+    dialect: &mut Dialect,
+    calls: &mut Calls,
+) -> ParseResult<Line<'r>> {
     if fields.is_fault {
         return parse_fault(row, dialect).map(Line::Fault);
     }
@@ -106,9 +117,9 @@ pub(super) fn parse_line<'r>(
         }
     }
     if !fields.remaining.is_empty() {
-        dialect.collect_details(&fields)?;
+        dialect.collect_details(fields)?;
     }
-    let completion = Completion { row, fields: &fields };
+    let completion = Completion { row, fields };
     if is_return {
         let (mark, scale, mut invocation) = calls.complete(Caller::Client(&client), row.at)?;
         let response = completion.read(&mut invocation, scale, dialect)?;
@@ -119,19 +130,19 @@ pub(super) fn parse_line<'r>(
         .filter(|node| !node.is_null())
         .map_or(Ok("".into()), |node| node.identifier("a key"))?;
     let name = fields.at(Field::F).ok_or_else(|| row.missing("f", ""))?;
-    let verb = dialect.read_verb(name)?.ok_or_else(|| Verb::unknown_name_error(name.at))?.refine(&fields);
-    let verb = refine_key_operation(verb, &key, &fields, dialect)?;
+    let verb = dialect.read_verb(name)?.ok_or_else(|| Verb::unknown_name_error(name.at))?.refine(fields);
+    let verb = refine_key_operation(verb, &key, fields, dialect)?;
     dialect.has_versions |= verb == Verb::WriteIfVersion;
     if let Some(arg) = fields.at(Field::Arg).filter(|arg| !arg.is_null()) {
         dialect.stores_empty_maps |= arg.is_map() && arg.children().is_empty();
         if verb.argument_shape() == ArgumentShape::Ignored {
-            dialect.check_lost_argument(verb, &fields, arg, None)?;
+            dialect.check_lost_argument(verb, fields, arg, None)?;
         } else if arg.is_container() && verb.argument_shape() == ArgumentShape::Value {
             dialect.has_compound_arguments |= !matches!(verb, Verb::Send | Verb::CommitOffsets);
         }
     }
-    let operation = parse_operation(row, verb, &fields, &mut dialect.step_reader)?;
-    let (call, call_offset) = match call_time(row, &fields, event.is_some(), dialect)? {
+    let operation = parse_operation(row, verb, fields, &mut dialect.step_reader)?;
+    let (call, call_offset) = match call_time(row, fields, event.is_some(), dialect)? {
         Some(node) => {
             (dialect.time_format.read(node, "a number or an RFC 3339 date as the call time")?, node.at)
         }

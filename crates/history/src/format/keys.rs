@@ -143,10 +143,13 @@ fn is_key_agnostic(verb: Verb) -> bool {
 }
 
 fn evidence(event: &ClientEvent) -> Evidence {
-    let Some(Value::List(parts)) = event.value().filter(|_| event.key.is_none()) else {
-        return Evidence::NoKeys;
+    let parts: &[Value] = match &event.payload {
+        _ if event.key.is_some() => return Evidence::NoKeys,
+        Payload::Value(Some(Value::List(parts))) => parts,
+        Payload::Pair(first, second) => &[Value::Integer(*first), second.clone()],
+        _ => return Evidence::NoKeys,
     };
-    let (key, value) = match &**parts {
+    let (key, value) = match parts {
         [Value::Null, ..] => return Evidence::NoKeys,
         [key, value] => (key, value),
         [_, _, _] if event.verb.argument_shape() == ArgumentShape::Pair => return Evidence::Keys,
@@ -189,6 +192,11 @@ pub(super) fn extract_key(event: &mut ClientEvent, names: &mut Names) -> ParseRe
         RawError::expected(event.offsets.value, "a `[key value]` tuple")
             .note("other operations have a key; pass `--keys none` to read all values literally")
     };
+    if let Payload::Pair(key, value) = &mut event.payload {
+        event.key = Some(anachron_vocabulary::Key(names.intern_integer(*key)));
+        event.payload = Payload::Value(Some(std::mem::take(value)));
+        return Ok(());
+    }
     let (key, value) = match event.value() {
         _ if !matches!(event.payload, Payload::Value(_)) => return Err(error(event)),
         Some(Value::List(parts)) => match &**parts {

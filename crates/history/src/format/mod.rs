@@ -9,6 +9,7 @@
 //! | Returns are paired with their calls | `pairer` |
 //! | Arguments and results get their meaning, which yields a [`Reading`] | `operands`, `interpreter` |
 //!
+//! A record that differs from an earlier one only in its values skips the first two stages (`template`).
 //! Jepsen's logs (`jepsen_log`) have no field names, and enter at the third stage. `raw` omits the last one, for custom models.
 //! The formats of `etcd`, `plume` and `dbcop` have fixed layouts and their own decoders.
 //!
@@ -25,6 +26,7 @@
 mod aliases;
 mod arguments;
 mod bank;
+mod blocks;
 mod canonical;
 mod clockless;
 mod completions;
@@ -78,6 +80,7 @@ mod steps;
 mod stream;
 mod successes;
 mod table;
+mod template;
 mod textbook;
 mod timestamp;
 mod unmodelled;
@@ -92,6 +95,8 @@ use std::str::FromStr;
 
 use anachron_vocabulary::Value;
 
+#[doc(hidden)]
+pub use blocks::read_in_blocks;
 pub use encoding::Decoder;
 pub use error::ParseError;
 #[doc(hidden)]
@@ -114,7 +119,7 @@ pub use crate::renamed::format::*;
 use crate::{History, Servers, TimeUnit};
 use error::{ParseResult, RawError};
 use json_objects::JsonFile;
-use source::{Source, Syntax};
+use source::{Rest, Source, Syntax};
 use table::Table;
 use textbook::Textbook;
 
@@ -190,7 +195,9 @@ impl Parsed {
     pub fn format_name(&self) -> &'static str {
         let name = |note: &Note| match note {
             Note::Table(_) => Some("table"),
-            Note::ProgramOrder | Note::Intervals | Note::EventOrder => Some("textbook"),
+            // Recorded reads and writes may have been given the order of a textbook's.
+            Note::ProgramOrder if self.notes.contains(&Note::SingleStepTransactions) => None,
+            Note::ProgramOrder | Note::Intervals | Note::EventOrder | Note::Drawing => Some("textbook"),
             Note::Plume => Some("plume"),
             Note::Dbcop => Some("dbcop"),
             _ => None,
@@ -410,13 +417,26 @@ fn read_texts(texts: &[(usize, &str)], options: &ReadOptions) -> ParseResult<Rea
             Detected::Dbcop => return dbcop::parse(text),
         }
     }
+    read_syntaxes(files, texts, None, options)
+}
+
+/// Reads files with named fields. `rest` has the further blocks of the only file, if `texts` is just its first.
+fn read_syntaxes(
+    mut files: Vec<(usize, Syntax<'_>)>,
+    texts: &[(usize, &str)],
+    rest: Option<Rest<'_>>,
+    options: &ReadOptions,
+) -> ParseResult<Reading> {
     let is_etcd = Source { files: &files, ..Source::default() }.starts_with(etcd::is_etcd);
     // The concatenated files of a report may mix single-line and indented objects.
     if is_etcd && let [(_, Syntax::Json(file))] = &mut *files {
         file.join_lines();
     }
-    let mut reading = read_records(&files, texts, options).map_err(|error| {
+    let mut reading = read_records(&files, texts, rest, options).map_err(|error| {
         match files.iter().rfind(|(start, _)| *start <= error.at()) {
+            Some((start, Syntax::Table(table))) if let Err(error) = table.validate() => {
+                error.map_offsets(|at| start + at)
+            }
             Some((start, Syntax::Table(table))) => {
                 let found = table.describe(error.at() - start);
                 error.or_found(found)
@@ -436,11 +456,12 @@ fn read_texts(texts: &[(usize, &str)], options: &ReadOptions) -> ParseResult<Rea
 fn read_records(
     files: &[(usize, Syntax<'_>)],
     texts: &[(usize, &str)],
+    rest: Option<Rest<'_>>,
     options: &ReadOptions,
 ) -> ParseResult<Reading> {
     let names = &options.names;
     let is_plain = options.raw || files.iter().any(|(_, syntax)| !matches!(syntax, Syntax::Edn(_)));
-    let mut source = Source { files, is_plain, ..Source::default() };
+    let mut source = Source { files, is_plain, rest, ..Source::default() };
     source.has_porcupine_events = !options.raw
         && !names.declares_events()
         && source.starts_with(|row| porcupine_events::is_return(row).is_some());
@@ -453,6 +474,8 @@ fn read_records(
         options.names = translator.reader_naming();
         source.mapping = Some(names);
     }
+    source.has_templates =
+        texts.len() == 1 && names.is_empty() && !options.raw && !source.has_porcupine_events;
     if is_positional && source.is_split() {
         return Err(order::missing_time_error(0));
     }

@@ -310,6 +310,13 @@ pub(super) struct Row<'a> {
     pub(super) steps: Vec<RawStep>,
     /// The client that the enclosing array or file belongs to.
     pub(super) owner: Option<&'a str>,
+    /// The text that the record is in, or nothing if no template may be made of it.
+    pub(super) text: &'a str,
+    /// The offset of that text among all offsets.
+    pub(super) base: usize,
+    /// The offset in that text after the record, or 0 if the syntax cannot resume there. A reader that has consumed the following records
+    /// by their templates moves it past them.
+    pub(super) resume_at: usize,
 }
 
 impl<'a> Row<'a> {

@@ -259,6 +259,8 @@ impl ClientEvent {
 pub(super) enum Payload {
     /// The value as the file states it, if there is one.
     Value(Option<Value>),
+    /// The value `[integer value]`, which is probably a `[key value]` tuple, without a list to allocate.
+    Pair(i64, Value),
     /// The steps of a transaction's invocation.
     Steps(Arc<[Step]>),
     /// The steps and results of a transaction's successful completion.
@@ -266,6 +268,13 @@ pub(super) enum Payload {
 }
 
 impl Payload {
+    /// Turns a [`Self::Pair`] into the list that it stands for.
+    fn expand_pair(&mut self) {
+        if let Self::Pair(first, second) = self {
+            *self = Self::Value(Some([Value::Integer(*first), std::mem::take(second)].into_iter().collect()));
+        }
+    }
+
     /// Like [`ClientEvent::value`].
     fn into_value(self) -> Option<Value> {
         if let Self::Value(value) = self { value } else { None }
@@ -453,6 +462,16 @@ impl EventCollector {
         Ok(())
     }
 
+    /// Makes the value of the last event the second element of a list whose first one is `first`.
+    #[inline]
+    pub(super) fn prefix_last_value(&mut self, first: i64) {
+        if let Some(ClientEvent { payload, .. }) = self.client_events.last_mut()
+            && let Payload::Value(Some(value)) = payload
+        {
+            *payload = Payload::Pair(first, std::mem::take(value));
+        }
+    }
+
     /// Returns the payload of a transaction's invocation or successful completion, or `None` for any other event.
     fn transaction_payload<V: Borrow<Value>>(
         &mut self,
@@ -580,6 +599,10 @@ impl EventCollector {
             if uses_key_tuples(&events, options.keys)? {
                 has_keys = true;
                 events.iter_mut().try_for_each(|event| extract_key(event, &mut self.keys))?;
+            } else {
+                for event in &mut events {
+                    event.payload.expand_pair();
+                }
             }
             builder.workload = Workload::infer(&events, &builder.out.history.clients);
             if builder.workload.has_versions && !self.notes.contains(&Note::Versions) {

@@ -24,6 +24,22 @@ pub(super) enum Syntax<'a> {
     Textbook(Textbook<'a>),
 }
 
+impl Syntax<'_> {
+    /// Returns the syntax of a block of the file that begins with this one, or `None` unless its lines are read alike.
+    pub(super) fn continued<'b>(&self, block: &'b str, is_first: bool) -> Option<Syntax<'b>> {
+        match self {
+            Self::Json(file) => file.continued(block).map(Syntax::Json),
+            Self::Edn(_) => block.trim_start().starts_with(['{', '#']).then_some(Syntax::Edn(block)),
+            Self::Table(table) => table.continued(block, is_first).map(Syntax::Table),
+            Self::Textbook(_) => None,
+        }
+    }
+}
+
+/// A function that is given the first block of a file, and visits each further one with its offset.
+pub(super) type Rest<'a> =
+    &'a dyn Fn(&Syntax<'_>, &mut dyn FnMut(usize, &Syntax<'_>) -> ParseResult<Vec<Note>>) -> ParseResult<()>;
+
 /// The records of a history.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Source<'a> {
@@ -33,6 +49,10 @@ pub(super) struct Source<'a> {
     pub(super) is_plain: bool,
     pub(super) has_porcupine_events: bool,
     pub(super) mapping: Option<&'a Naming>,
+    /// Whether records reach the reader as they are written, so that it can make templates of them.
+    pub(super) has_templates: bool,
+    /// The further blocks of the only file, if `files` has just its first.
+    pub(super) rest: Option<Rest<'a>>,
 }
 
 impl Source<'_> {
@@ -58,7 +78,7 @@ impl Source<'_> {
     /// Returns the first answer of `inspect`. An error ends the search, and is left for the reader to report.
     pub(super) fn find_map<T>(self, mut inspect: impl FnMut(&mut Row<'_>) -> Option<T>) -> Option<T> {
         let mut found = None;
-        let _ = self.for_each(&mut |row| {
+        let _ = Self { rest: None, ..self }.for_each(&mut |row| {
             found = inspect(row);
             if found.is_some() { Err(RawError::expected(row.at, "nothing more")) } else { Ok(()) }
         });
@@ -86,8 +106,7 @@ impl Source<'_> {
     fn for_each_unmapped(self, visit: Visit<'_>) -> ParseResult<Vec<Note>> {
         let mut notes = Vec::new();
         let mut adapter = Adapter::default();
-        for (number, &(start, ref syntax)) in (1..).zip(self.files) {
-            let owner = (self.files.len() > 1).then(|| format!("file {number}"));
+        let mut visit_text = |start: usize, syntax: &Syntax<'_>, owner: Option<String>| {
             let mut is_reader_error = false;
             let prepare = &mut |row: &mut Row<'_>| {
                 if self.is_plain && matches!(syntax, Syntax::Edn(_)) {
@@ -103,6 +122,10 @@ impl Source<'_> {
                 if self.has_porcupine_events {
                     adapter.adapt(row)?;
                 }
+                row.base = start;
+                if !self.has_templates {
+                    row.text = "";
+                }
                 if start > 0 {
                     row.members.iter_mut().for_each(|member| member.shift(start));
                     row.at += start;
@@ -117,7 +140,17 @@ impl Source<'_> {
                 Syntax::Table(table) => table.for_each(owner.as_deref(), prepare),
             };
             let shift = if is_reader_error { 0 } else { start };
-            notes.extend(result.map_err(|error| error.map_offsets(|at| at + shift))?);
+            result.map_err(|error| error.map_offsets(|at| at + shift))
+        };
+        for (number, (start, syntax)) in (1..).zip(self.files) {
+            notes.extend(visit_text(
+                *start,
+                syntax,
+                (self.files.len() > 1).then(|| format!("file {number}")),
+            )?);
+        }
+        if let Some(rest) = self.rest {
+            rest(&self.files[0].1, &mut |start, syntax| visit_text(start, syntax, None))?;
         }
         notes.dedup();
         notes.extend(adapter.note());

@@ -32,8 +32,10 @@ pub(super) struct Table<'a> {
     text: &'a str,
     header: Header,
     decimal_mark: DecimalMark,
+    evidence: Evidence,
 }
 
+#[derive(Clone)]
 struct Header {
     separator: Separator,
     columns: Vec<Column>,
@@ -42,6 +44,7 @@ struct Header {
     title_lines: usize,
 }
 
+#[derive(Clone)]
 struct Column {
     /// The column's name, which is empty if it has none.
     name: String,
@@ -56,21 +59,30 @@ impl<'a> Table<'a> {
         let header =
             if naming.is_positional() { Header::by_position(text) } else { Header::find(text, naming)? };
         let Some(header) = header else { return Ok(None) };
-        let mut evidence = Evidence::default();
-        header.for_each_row(text, |_, cells| {
-            let mut times = header.columns.iter().zip(cells).filter(|(column, _)| column.is_time);
-            times.try_for_each(|(_, cell)| evidence.add(cell))
-        })?;
+        let evidence = header.evidence(text)?;
         let default_mark =
             if header.separator == Separator::SEMICOLON { DecimalMark::Comma } else { DecimalMark::Point };
         let decimal_mark = evidence.decimal_mark(default_mark)?;
-        Ok(Some(Self { text, header, decimal_mark }))
+        Ok(Some(Self { text, header, decimal_mark, evidence }))
+    }
+
+    /// Returns a block of the table that begins with this one, unless it could change the decimal mark.
+    pub(super) fn continued<'b>(&self, block: &'b str, is_first: bool) -> Option<Table<'b>> {
+        let header = Header { body: if is_first { self.header.body } else { 0 }, ..self.header.clone() };
+        let evidence = header.evidence(block).ok()?;
+        (self.evidence.is_certain() || evidence.is_empty()).then_some(Table {
+            text: block,
+            header,
+            decimal_mark: self.decimal_mark,
+            evidence,
+        })
     }
 
     /// Visits every row, and returns notes on the header.
     pub(super) fn for_each(&self, owner: Option<&str>, visit: Visit<'_>) -> ParseResult<Vec<Note>> {
         let Header { columns, title_lines: count, .. } = &self.header;
-        self.header.for_each_row(self.text, |at, cells| {
+        let is_resumable = Separator::ALL.contains(&self.header.separator);
+        self.header.for_each_row(self.text, |at, cells, next| {
             let mut members = Vec::with_capacity(cells.len());
             for (number, (column, cell)) in (1..).zip(columns.iter().zip(cells)) {
                 let node = column.read_cell(cell, self.decimal_mark);
@@ -80,18 +92,37 @@ impl<'a> Table<'a> {
                     members.push(node.named(format!("column {number}")));
                 }
             }
-            visit(&mut Row { notation: Notation::Table, at, end: at, members, owner, ..Row::default() })
+            let resume_at =
+                if is_resumable && self.text[..*next].ends_with(['\n', '\r']) { *next } else { 0 };
+            let mut row = Row {
+                notation: Notation::Table,
+                at,
+                end: at,
+                members,
+                owner,
+                text: self.text,
+                resume_at,
+                ..Row::default()
+            };
+            visit(&mut row)?;
+            *next = row.resume_at.max(*next);
+            Ok(())
         })?;
         let names = columns.iter().map(|column| column.name.clone()).filter(|name| !name.is_empty());
         let titles = (*count > 0).then_some(Note::LeftOut { count: *count, what: "lines above the header" });
         Ok(std::iter::once(Note::Table(names.collect())).chain(titles).collect())
     }
 
+    /// Returns the first row that cannot be split into cells. That error takes precedence over one in the content of a row.
+    pub(super) fn validate(&self) -> ParseResult<()> {
+        self.header.for_each_row(self.text, |_, _, _| Ok(()))
+    }
+
     /// Describes the cell at an offset, for an error message.
     #[cold]
     pub(super) fn describe(&self, at: usize) -> String {
         let mut found = "a table without rows".to_owned();
-        let _ = self.header.for_each_row(self.text, |_, cells| {
+        let _ = self.header.for_each_row(self.text, |_, cells, _| {
             if let Some((column, cell)) =
                 self.header.columns.iter().zip(cells).rfind(|(_, cell)| cell.at <= at)
             {
@@ -154,12 +185,31 @@ impl Header {
         Ok(None)
     }
 
-    /// Calls `visit` with the start and the cells of each row. Skips comments, empty rows and repetitions of
+    /// Examines the timestamps in the rows of a text.
+    fn evidence(&self, text: &str) -> ParseResult<Evidence> {
+        let mut evidence = Evidence::default();
+        if self.may_have_formatted_numbers(text) {
+            self.for_each_row(text, |_, cells, _| {
+                let mut times = self.columns.iter().zip(cells).filter(|(column, _)| column.is_time);
+                times.try_for_each(|(_, cell)| evidence.add(cell))
+            })?;
+        }
+        Ok(evidence)
+    }
+
+    /// Returns whether a cell may have a point, a comma or an exponent. This is much faster than splitting the rows.
+    fn may_have_formatted_numbers(&self, text: &str) -> bool {
+        let body = &text[self.body..];
+        let comma_signs: &[char] = if self.separator.0 == b',' { &['"', '[', '{', '('] } else { &[','] };
+        comma_signs.iter().chain(&['.', '+']).any(|&sign| body.contains(sign))
+    }
+
+    /// Calls `visit` with the start and the cells of each row, and with the start of the next, which it may move on. Skips comments, empty rows and repetitions of
     /// the header.
     fn for_each_row(
         &self,
         text: &str,
-        mut visit: impl FnMut(usize, &[Cell<'_>]) -> ParseResult<()>,
+        mut visit: impl FnMut(usize, &[Cell<'_>], &mut usize) -> ParseResult<()>,
     ) -> ParseResult<()> {
         let mut start = self.body;
         while start < text.len() {
@@ -193,11 +243,12 @@ impl Header {
             }
             let is_header =
                 used > 2 && self.columns.iter().zip(&cells).all(|(column, cell)| column.name == cell.text);
+            let mut next = next_line(text, end);
             if used > 0 && !is_header {
                 // Trailing spaces do not start another cell.
-                visit(start, &cells[..if self.separator.0 == b' ' { used } else { cells.len() }])?;
+                visit(start, &cells[..if self.separator.0 == b' ' { used } else { cells.len() }], &mut next)?;
             }
-            start = next_line(text, end);
+            start = next;
         }
         Ok(())
     }

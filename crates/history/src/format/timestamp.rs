@@ -12,6 +12,7 @@
 use super::error::{ParseResult, RawError};
 use super::json::Json;
 use super::node::{Data, Node};
+use super::template::{Captures, Slot};
 
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
@@ -40,6 +41,18 @@ impl TimeFormat {
             return Ok(number);
         }
         self.read_slow(node, expected)
+    }
+
+    /// Reads a timestamp from the hole of a template, unless it is invalid or would change the format.
+    #[inline]
+    pub(super) fn read_capture(self, captures: &Captures<'_>, slot: Slot) -> Option<i64> {
+        if self == Self::Integers
+            && let Some(number) = captures.natural(slot)
+        {
+            return Some(number);
+        }
+        let mut format = self;
+        format.read_slow(&captures.node(slot), "a time").ok().filter(|_| format == self)
     }
 
     /// Returns the fixed-point scale factor, or 1 if timestamps are not decimals.

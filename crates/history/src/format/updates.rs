@@ -17,7 +17,7 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_vocabulary::command::Command;
-use anachron_vocabulary::{Operation, Outcome, Value};
+use anachron_vocabulary::{Operation, OperationId, Outcome, Value};
 
 use super::details::{Detail, Details, Flag, Role, Side, as_bool, boolean, is_zero_value};
 use super::error::ParseResult;
@@ -30,7 +30,8 @@ pub(super) use store::{empty_strings_to_null, implied_zero};
 #[derive(Default)]
 pub(super) struct Updates {
     /// The record index, verb and result of each update whose result may be a bare acknowledgement.
-    acks: Vec<(usize, Verb, Value)>,
+    /// Nearly all are `null`, which is stored as `None` to save memory.
+    acks: Vec<(OperationId, Verb, Option<Box<Value>>)>,
     /// The operations that need interpreting, by record index.
     entries: BTreeMap<usize, Entry>,
     /// Whether each update adds exactly 1 to its key's version, as in Jepsen's `[version value]` registers.
@@ -65,7 +66,11 @@ impl Updates {
     #[inline]
     pub(super) fn record(&mut self, index: usize, verb: Verb, at: usize, details: &mut Details) {
         if let Some(ack) = details.ack.take() {
-            self.acks.push((index, verb, ack));
+            self.acks.push((
+                OperationId::from_index(index),
+                verb,
+                (ack != Value::Null).then(|| Box::new(ack)),
+            ));
         }
         if !details.fields.is_empty() || verb.is_command() {
             self.entry(index, verb, at).details.fields.append(&mut details.fields);
@@ -91,8 +96,8 @@ impl Updates {
         let has_batches = store::has_batches(history);
         notes.extend(self.fill_omitted_flags(history));
         if let Some(at) = self.entries.values().next().map(|entry| entry.at) {
-            for (index, verb, ack) in std::mem::take(&mut self.acks) {
-                self.entry(index, verb, at).details.ack = Some(ack);
+            for (id, verb, ack) in std::mem::take(&mut self.acks) {
+                self.entry(id.index(), verb, at).details.ack = Some(ack.map_or(Value::Null, |ack| *ack));
             }
             let meanings =
                 meaning::infer_all(history, &mut self.entries, has_batches, options.has_strings, notes)?;
@@ -136,8 +141,12 @@ impl Updates {
             }
         }
         flags.values().flatten().next()?;
-        let has_result: BTreeSet<usize> =
-            self.acks.iter().filter(|(.., ack)| !is_zero_value(ack)).map(|(index, ..)| *index).collect();
+        let has_result: BTreeSet<usize> = self
+            .acks
+            .iter()
+            .filter(|(.., ack)| !ack.as_deref().is_none_or(is_zero_value))
+            .map(|(id, ..)| id.index())
+            .collect();
         let mut note = None;
         for (index, record) in history
             .records

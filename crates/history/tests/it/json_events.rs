@@ -93,3 +93,32 @@ fn malformed_events_are_rejected() {
         assert!(error.contains(message), "{error}");
     }
 }
+
+#[test]
+fn a_cas_event_may_have_a_field_for_each_value() {
+    let read = |invocation: &str, completion: &str| {
+        let event =
+            |kind: &str, fields: &str| format!(r#"{{"process":1,"type":"{kind}","f":"cas",{fields}}}"#);
+        anachron_history::parse(
+            [event("invoke", invocation), event("ok", completion)].join("\n").as_bytes(),
+            None,
+        )
+    };
+    let [swapped, refused] = ["true", "false"]
+        .map(|answer| read(r#""value":[1,0]"#, &format!(r#""value":{answer}"#)).unwrap().history.records);
+    for invocation in [r#""expect":1,"value":0"#, r#""old":1,"new":0"#, r#""value":{"from":1,"to":0}"#] {
+        for (completion, expected) in
+            [(invocation, &swapped), (r#""swapped":true"#, &swapped), (r#""swapped":false"#, &refused)]
+        {
+            let parsed = read(invocation, completion)
+                .unwrap_or_else(|error| panic!("{invocation} {completion}: {error}"));
+            assert_eq!(
+                (&parsed.history.records, &*parsed.notes),
+                (expected, &[][..]),
+                "{invocation} {completion}"
+            );
+        }
+    }
+    let error = read(r#""expect":1,"value":0"#, r#""value":0"#).unwrap_err();
+    assert!(error.to_string().contains("could also be the new value"), "{error}");
+}

@@ -21,4 +21,5 @@ mod round_trip;
 mod spellings;
 mod streams;
 mod tables;
+mod templates;
 mod textbook;

@@ -21,6 +21,7 @@ impl Dialect {
         self.details.fields.clear();
         self.details.unfamiliar.clear();
         self.details.usage.clear();
+        self.aliases.clear();
         (self.details.ack, self.result_name) = (None, None);
     }
 
@@ -110,6 +111,7 @@ impl Dialect {
                 self.details.require_streamable(verb)?;
             }
         }
+        self.had_unfamiliar_fields = !self.details.unfamiliar.is_empty();
         self.survey.record(key, verb, operation, outcome, &mut self.details);
         Ok(())
     }

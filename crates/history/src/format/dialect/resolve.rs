@@ -314,7 +314,7 @@ impl Line<'_, '_> {
         let extra = &mut self.extras[index];
         extra.is_used = true;
         self.fields.set(field, Some(extra.node));
-        self.dialect.name_info[extra.name as usize].mapped_to = Some(field);
+        self.dialect.map_name(extra.name, field);
         if field == Field::Ret {
             self.dialect.result_name = Some(extra.name);
             self.dialect.has_tokens |= extra.node.name.eq_ignore_ascii_case("token");
@@ -568,7 +568,7 @@ impl Line<'_, '_> {
             let word = match hint {
                 OutcomeHint::Outcome(word) => word,
                 OutcomeHint::Found(found) => {
-                    self.dialect.name_info[name as usize].mapped_to = Some(Field::Outcome);
+                    self.dialect.map_name(name, Field::Outcome);
                     self.fields.found = Some(found);
                     if verb.is_none_or(|verb| {
                         !matches!(verb.result_shape(), ResultShape::Value | ResultShape::Bool)
@@ -586,7 +586,7 @@ impl Line<'_, '_> {
             };
             self.dialect.ambiguous_results +=
                 usize::from(self.may_be_stored_value(&self.extras[index], verb));
-            self.dialect.name_info[name as usize].mapped_to = Some(Field::Outcome);
+            self.dialect.map_name(name, Field::Outcome);
             if let (Some(previous), Some(previous_node)) = (self.fields.implied_outcome, previous_node)
                 && (previous == ReportedOutcome::Ok) != (word == ReportedOutcome::Ok)
             {

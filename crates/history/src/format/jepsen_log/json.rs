@@ -15,8 +15,7 @@ use super::line::{Line, classify};
 /// Converts a JSON-wrapped Jepsen log to plain text, line for line, with a note if the last line is
 /// truncated. Returns `None` for any other input.
 pub(in super::super) fn unwrap_log(text: &str) -> Option<(String, Option<Note>)> {
-    let first = text.trim_ascii_start().lines().find(|line| !line.trim().is_empty())?;
-    extract_message(first)?;
+    may_be_wrapped(text).then_some(())?;
     let is_event = |line: &str| {
         extract_message(line).is_some_and(|message| matches!(classify(&message), Line::Event { .. }))
     };
@@ -39,6 +38,11 @@ pub(in super::super) fn unwrap_log(text: &str) -> Option<(String, Option<Note>)>
         }
         (log, truncation)
     })
+}
+
+/// Returns whether the first line of a text is a JSON log record.
+pub(in super::super) fn may_be_wrapped(text: &str) -> bool {
+    text.trim_ascii_start().lines().find(|line| !line.trim().is_empty()).and_then(extract_message).is_some()
 }
 
 /// The fields that can hold a record's message, in order of preference.

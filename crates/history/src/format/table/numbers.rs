@@ -76,6 +76,16 @@ impl Evidence {
         Ok(())
     }
 
+    /// Returns whether further timestamps cannot change the decimal mark.
+    pub(super) fn is_certain(&self) -> bool {
+        self.certain.is_some()
+    }
+
+    /// Returns whether no timestamp has had a decimal mark.
+    pub(super) fn is_empty(&self) -> bool {
+        self.certain.is_none() && self.ambiguous.is_none()
+    }
+
     /// Returns the decimal mark. `default_mark` is the mark that normally accompanies the table's separator.
     ///
     /// # Errors

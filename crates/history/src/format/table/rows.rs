@@ -26,7 +26,7 @@ impl Separator {
     /// Reads the row that starts at `start`. Returns its cells and the position of its line end.
     pub(super) fn row(self, text: &str, start: usize) -> ParseResult<(Vec<Cell<'_>>, usize)> {
         let bytes = text.as_bytes();
-        let mut cells = Vec::new();
+        let mut cells = Vec::with_capacity(8);
         let mut at = start;
         let mut track_brackets = true;
         loop {
