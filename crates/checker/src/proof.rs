@@ -48,6 +48,7 @@ mod certificate;
 mod characters;
 mod commands;
 mod counting;
+mod dequeues;
 mod double_grant;
 mod elements;
 mod initial_values;

@@ -3,8 +3,8 @@
 //!
 //! This is the search of Wing and Gong (1993) with memoization: at each step it tries every operation that no
 //! remaining operation must precede. It has few optimizations. An observer is linearized as soon as it
-//! is legal, equal operations of unknown outcome are used in call order, and an append-only string or list is
-//! pruned once it is no longer a prefix of the values still to be read. `wanted_writes` prunes a multi-register.
+//! is legal, equal operations of unknown outcome are used in call order and as rarely as possible, and an append-only string or list is
+//! pruned once it is no longer a prefix of the values still to be read. `wanted_writes` prunes a multi-register, and `dequeues` a queue.
 //!
 //! # Proof
 //!
@@ -14,17 +14,21 @@
 //! **Equal operations.** Neither has to take effect by any time, or at all. So the one that was called first can
 //! take the place of the other, unless it must wait for an earlier transaction of its session.
 //!
+//! **Fewer optional operations.** If two configurations have the same state and the same required operations, and the first has
+//! used a subset of the second's optional ones, then whatever completes the second also completes the first.
+//!
 //! **Append-only values.** A string only grows until the next write. Without writes, it must be a prefix of
 //! every remaining read. With writes but no compare-and-set, an append of unknown outcome can be skipped
 //! unless its result is a prefix of some read: only appends follow until the next write, and they remain
 //! legal without it.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use anachron_history::Record;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
+use super::dequeues::Dequeues;
 use super::records::ObjectRecords;
 use super::replay::ReplayState;
 use super::wanted_writes::WantedWrites;
@@ -39,6 +43,60 @@ pub(super) enum SearchResult {
     Linearizable(Vec<OperationId>),
     /// The search exceeded its work limit.
     LimitExceeded,
+}
+
+/// A set of operations, with one bit for each.
+type Bits = Vec<u64>;
+
+/// The configurations that the search has reached.
+struct Visited {
+    is_required: Vec<bool>,
+    /// For the required operations and the state of a configuration, the minimal sets of optional operations.
+    optional_sets: BTreeMap<(Bits, ReplayState), Vec<Bits>>,
+    /// The number of operations per expanded configuration, plus the number of sets that have been compared.
+    work: usize,
+}
+
+fn is_subset(first: &Bits, second: &Bits) -> bool {
+    first.iter().zip(second).all(|(first, second)| first & !second == 0)
+}
+
+impl Visited {
+    fn new(entries: &[CounterexampleOperation]) -> Self {
+        let is_required = entries.iter().map(|entry| entry.kept != OperationForm::AsUnknown).collect();
+        Self { is_required, optional_sets: BTreeMap::new(), work: 0 }
+    }
+
+    /// Returns the optional and the required operations among the `linearized` ones.
+    fn split(&self, linearized: &[bool]) -> [Bits; 2] {
+        let mut sets = [(); 2].map(|()| vec![0; linearized.len().div_ceil(64)]);
+        for (index, (&is_linearized, &is_required)) in linearized.iter().zip(&self.is_required).enumerate() {
+            sets[usize::from(is_required)][index / 64] |= u64::from(is_linearized) << (index % 64);
+        }
+        sets
+    }
+
+    /// Adds a configuration, and returns `false` instead if an equal or a better one is known.
+    fn insert(&mut self, linearized: &[bool], state: &ReplayState) -> bool {
+        let [optional, required] = self.split(linearized);
+        let sets = self.optional_sets.entry((required, state.clone())).or_default();
+        self.work += sets.len().saturating_sub(linearized.len()) / 64;
+        if sets.iter().any(|known| is_subset(known, &optional)) {
+            return false;
+        }
+        sets.retain(|known| !is_subset(&optional, known));
+        sets.push(optional);
+        true
+    }
+
+    /// Returns whether a better configuration has been added since this one. Otherwise, counts the work of expanding it.
+    fn is_superseded(&mut self, linearized: &[bool], state: &ReplayState) -> bool {
+        let [optional, required] = self.split(linearized);
+        let sets = self.optional_sets.get(&(required, state.clone()));
+        let is_superseded = sets.is_some_and(|sets| !sets.contains(&optional));
+        self.work += if is_superseded { 0 } else { linearized.len() };
+        is_superseded
+    }
 }
 
 /// Returns, for each transaction, the index of the last required one that precedes it in its session but not in real
@@ -141,23 +199,24 @@ pub(super) fn find_linearization(
         }
     };
     let wanted = WantedWrites::new(object, entries);
+    let dequeues = Dequeues::new(object, entries);
     let blockers = session_predecessors(object, entries);
     let twins = earlier_twins(object, entries, &blockers);
     let calls: Vec<_> = entries.iter().map(|entry| object.record(entry.id).call).collect();
     let returned = |index: usize| object.record(entries[index].id).returned();
     let mut by_return: Vec<usize> = (0..entries.len()).filter(|&index| is_required(index)).collect();
     anachron_sorted::by_key(&mut by_return, |&index| (returned(index).is_none(), returned(index)));
-    let mut visited: BTreeSet<(Vec<bool>, ReplayState)> = BTreeSet::new();
+    let mut visited = Visited::new(entries);
     let mut stack = vec![(vec![false; entries.len()], start, Vec::new())];
     let mut enabled = Vec::new();
     while let Some((linearized, state, order)) = stack.pop() {
         let Some(&first) = by_return.iter().find(|&&index| !linearized[index]) else {
             return SearchResult::Linearizable(order);
         };
-        if !visited.insert((linearized.clone(), state.clone())) {
+        if visited.is_superseded(&linearized, &state) {
             continue;
         }
-        if visited.len() * entries.len() > work_limit {
+        if visited.work > work_limit {
             return SearchResult::LimitExceeded;
         }
         // The remaining operation that returned first must precede all that were called after its return.
@@ -168,6 +227,8 @@ pub(super) fn find_linearization(
                 && first_return.is_none_or(|returned| calls[next] <= returned)
                 && [twins[next], blockers[next]].into_iter().flatten().all(|earlier| linearized[earlier])
         }));
+        // The stack then yields the required operations first, which spares the optional ones.
+        anachron_sorted::by_key(&mut enabled, |&next| is_required(next));
         let apply = |next: usize| {
             let mut after = state.clone();
             let operation = &object.record(entries[next].id).operation;
@@ -190,7 +251,10 @@ pub(super) fn find_linearization(
             {
                 let mut linearized = linearized.clone();
                 linearized[next] = true;
-                if !can_prune(&linearized, &after, next) {
+                if !can_prune(&linearized, &after, next)
+                    && !dequeues.contradict(&linearized, &after)
+                    && visited.insert(&linearized, &after)
+                {
                     stack.push((linearized, after, [&order[..], &[entries[next].id]].concat()));
                 }
             }

@@ -2,12 +2,13 @@
 
 use anachron_checker::certificate::{Claim, Evidence, VerifyError};
 use anachron_checker::proof::{Flaw, verify, verify_counterexample, verify_linearization};
+use anachron_checker::testing::{self, Shape, TestRng};
 use anachron_checker::{
     CheckOptions, Counterexample, CounterexampleOperation, Linearization, Model, OperationForm, Start,
     VerdictKind, check,
 };
 use anachron_history::History;
-use anachron_vocabulary::{Key, OperationId, Value};
+use anachron_vocabulary::{Key, OperationId, Outcome, Value};
 
 use crate::notation::history;
 
@@ -225,4 +226,40 @@ fn unknown_initial_value_overrides_that_of_an_object() {
     let own_initial = [(KEY, 1.into())].into();
     let options = CheckOptions { own_initial, ..CheckOptions::new(Model::Register).any_initial() };
     assert_eq!(crate::notation::check_and_verify(&history, &options).kind(), VerdictKind::Linearizable);
+}
+
+/// The search's prunings must neither hide a linearization nor invent one.
+#[test]
+fn an_entire_history_is_a_counterexample_exactly_if_it_has_no_linearization() {
+    let mut rng = TestRng::new(0xd0e);
+    for model in [Model::Queue, Model::CasRegister] {
+        let mut counts = [0; 2];
+        for seed in 0..testing::cases(3_000) {
+            let shape = Shape {
+                model,
+                operations: 12,
+                concurrency: 4,
+                values: 3,
+                keys: 1,
+                unknown_permille: 300,
+                seed,
+            };
+            let mut history = testing::linearizable(&shape);
+            testing::inject_violation(&mut history, rng.next_u64());
+            let options = CheckOptions::new(model).initial(testing::initial(model));
+
+            let operations = history.iter().filter_map(|(id, record)| match record.outcome {
+                Outcome::Ok(_) => Some(CounterexampleOperation { id, kept: OperationForm::AsItWas }),
+                Outcome::Unknown => Some(CounterexampleOperation { id, kept: OperationForm::AsUnknown }),
+                Outcome::Failed => None,
+            });
+            let counterexample =
+                Counterexample { operations: operations.collect(), ..Counterexample::default() };
+            let result = verify_counterexample(&history, &options, KEY, &counterexample);
+            let is_linearizable = anachron_checker::naive::linearization(&history, &options).is_some();
+            assert_eq!(result.is_err(), is_linearizable, "{result:?}\n{}", testing::format_history(&history));
+            counts[usize::from(is_linearizable)] += 1;
+        }
+        assert!(counts.iter().all(|&count| count > 10), "{model}: {counts:?}");
+    }
 }
