@@ -67,13 +67,22 @@ pub(super) fn explain(subject: &Subject<'_>, counterexample: &IsolationCounterex
     for &id in &numbered {
         builder.add(renderer.describe_transaction(id), Some(Fact::Did(id)));
     }
-    if counterexample.is_ambiguous {
+    if counterexample.is_ambiguous && counterexample.early_read.is_none() {
         let text = "Several of these transactions wrote the same value, so a read has several possible writers. A \
                     search found that every choice violates the level. The following steps assume the most plausible one.";
         builder.add(text.to_owned(), None);
     }
     let level = counterexample.level();
-    let summary = match &counterexample.evidence {
+    let mut summary = match &counterexample.evidence {
+        _ if let Some(read) = &counterexample.early_read => {
+            let text = format!(
+                "{}. Whichever write it observed, that violates {}: a transaction cannot observe a write that comes after it.",
+                renderer.describe_early_read(read, NameStyle::Labels),
+                level.title()
+            );
+            builder.add(text, None);
+            renderer.describe_early_read(read, NameStyle::Clients)
+        }
         Evidence::Read(read) => {
             builder.add(
                 format!("{}.", renderer.describe_invalid_read(read, NameStyle::Labels)),
@@ -100,6 +109,14 @@ pub(super) fn explain(subject: &Subject<'_>, counterexample: &IsolationCounterex
             summary
         }
     };
+    // The headline stands alone, so it cannot assume a writer.
+    if counterexample.is_ambiguous && counterexample.early_read.is_none() {
+        let count = counterexample.transactions().len();
+        summary = format!(
+            "{count} transactions violate {}, whichever write of a repeated value each read observed",
+            level.title()
+        );
+    }
     let (kind, sentences) = (counterexample.kind(), builder.sentences);
     Explanation { kind, headline: format!("{}: {summary}", kind.title()), sentences, numbered, extent: None }
 }

@@ -54,6 +54,7 @@ impl AnomalyKind {
 impl IsolationCounterexample {
     pub(super) fn anomaly(&self, history: &History) -> Anomaly {
         let claims = match &self.evidence {
+            _ if self.is_ambiguous => None,
             Evidence::Read(read) => Some(Claims::Misread(read.misread())),
             Evidence::Cycle(refutation) => {
                 let edges = || refutation.cycle.iter();

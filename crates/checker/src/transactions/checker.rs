@@ -6,11 +6,10 @@ use std::fmt;
 use anachron_history::History;
 use anachron_vocabulary::OperationId;
 
-use super::CheckResult;
 use super::attribution::{self, AttributionResult, Violation};
-use super::counterexample::{Evidence, InvalidRead, IsolationCounterexample};
+use super::counterexample::{EarlyRead, Evidence, InvalidRead, IsolationCounterexample};
 use super::effort::Effort;
-use super::index::{Index, UnsupportedHistory};
+use super::index::{Index, UnsupportedHistory, normalized};
 use super::level::{Axioms, Definition, IsolationLevel, Respects};
 use super::minimize::{minimize, violates};
 use super::observed::{Observed, sorted_unique};
@@ -19,6 +18,8 @@ use super::reads::{BadRead, Reads};
 use super::results::IsolationResults;
 use super::sources::{DirtyReads, Sources};
 use super::verdict::StateSearch;
+use super::{CheckResult, elements, lost_update};
+use crate::explain::AnomalyKind;
 use crate::levels::State;
 use crate::schedule::{Turn, share};
 use crate::subhistory::find_problem;
@@ -164,6 +165,25 @@ impl<'h> IsolationChecker<'h> {
             // The search over states may need less memory.
             self.search_states(u64::MAX, max_configurations, budget);
         }
+        for &level in levels.iter().filter(|level| level.forbids_lost_updates()) {
+            if self.results.state_of(level) == State::Undecided {
+                self.record_lost_update(level, budget);
+            }
+        }
+    }
+
+    /// Refutes a level with a lost update among the reads that have only one possible writer, if there is one.
+    fn record_lost_update(&mut self, level: IsolationLevel, budget: &mut Budget<'_>) {
+        let Ok((sources, _)) = self.resolved(DirtyReads::Forbidden) else { return };
+        let Ok(observed) = sources.resolve(&self.index, None) else { return };
+        let Some(members) = lost_update::find(&observed) else { return };
+
+        let violation = Violation::Subhistory(observed.restrict(&members));
+        let found = self.counterexample(level.sufficient, &violation, None, &mut Effort::new(budget));
+        // The transactions may form another cycle too, which the level allows.
+        let evidence =
+            if found.kind() == AnomalyKind::LostUpdate { found.evidence } else { Evidence::Search };
+        self.add(IsolationCounterexample { level, evidence, ..found });
     }
 
     /// Gives the search over states a turn, unless it cannot help.
@@ -262,6 +282,7 @@ impl<'h> IsolationChecker<'h> {
                 transactions,
                 evidence: Evidence::Search,
                 is_ambiguous: false,
+                early_read: None,
             });
         }
     }
@@ -331,7 +352,7 @@ impl<'h> IsolationChecker<'h> {
                 }
             }
             Ok(AttributionResult::AlwaysViolated(violation, others)) => {
-                self.record(definition, &violation, Some(others), effort);
+                self.add(self.counterexample(definition, &violation, Some(others), effort));
             }
             Ok(AttributionResult::Violated(violation)) => self.record_weakest(definition, &violation, effort),
         }
@@ -373,7 +394,7 @@ impl<'h> IsolationChecker<'h> {
                 };
                 let weakest =
                     Definition { axioms: axioms.min(definition.axioms), respects: Respects::Nothing };
-                self.record(weakest, violation, None, effort);
+                self.add(self.counterexample(weakest, violation, None, effort));
             }
             Violation::Subhistory(observed) => {
                 // Read uncommitted attributes reads differently, so its subhistories are not comparable.
@@ -386,25 +407,25 @@ impl<'h> IsolationChecker<'h> {
                         && violates(observed, weaker, effort) == Ok(true)
                     {
                         let smaller = minimize(observed, (0..observed.len()).collect(), weaker, effort);
-                        self.record(weaker, &Violation::Subhistory(smaller), None, effort);
+                        self.add(self.counterexample(weaker, &Violation::Subhistory(smaller), None, effort));
                     }
                 }
                 if self.is_undecided(definition) {
-                    self.record(definition, violation, None, effort);
+                    self.add(self.counterexample(definition, violation, None, effort));
                 }
             }
         }
     }
 
-    /// Records a counterexample. If the violation depends on the attribution of reads to writes, `others`
+    /// Builds a counterexample. If the violation depends on the attribution of reads to writes, `others`
     /// holds the transactions that refute the alternative attributions.
-    fn record(
-        &mut self,
+    fn counterexample(
+        &self,
         definition: Definition,
         violation: &Violation<'h>,
         others: Option<Vec<u32>>,
         effort: &mut Effort<'_, '_>,
-    ) {
+    ) -> IsolationCounterexample {
         let id = |number: u32| self.index.transactions[number as usize].id;
         let evidence = match violation {
             Violation::Read(read) => Evidence::Read(InvalidRead {
@@ -422,8 +443,44 @@ impl<'h> IsolationChecker<'h> {
         };
         let is_ambiguous = others.is_some();
         let members = sorted_unique(violation.members().into_iter().chain(others.into_iter().flatten()));
+        let forbids_early_reads =
+            definition.respects == Respects::RealTime && definition.axioms >= Axioms::ReadCommitted;
+        let early_read = if is_ambiguous && forbids_early_reads { self.early_read(&members) } else { None };
         let transactions = members.into_iter().map(id).collect();
-        self.add(IsolationCounterexample { level: definition.level(), transactions, evidence, is_ambiguous });
+        IsolationCounterexample {
+            level: definition.level(),
+            transactions,
+            evidence,
+            is_ambiguous,
+            early_read,
+        }
+    }
+
+    /// Returns a read by one of the sorted `members` that returned before any write of what it observed began.
+    fn early_read(&self, members: &[u32]) -> Option<EarlyRead> {
+        let index = &self.index;
+        let mut reads =
+            self.reads.external.iter().filter(|read| members.binary_search(&read.transaction).is_ok());
+        reads.find_map(|read| {
+            let key = &index.keys[read.key as usize];
+            let reader = &index.transactions[read.transaction as usize];
+            let initial = key.initial?;
+            let (values, initial_values) = if key.is_list {
+                (elements(read.value), elements(initial))
+            } else {
+                (std::slice::from_ref(read.value), std::slice::from_ref(normalized(initial)))
+            };
+            let value = values.iter().filter(|value| !initial_values.contains(value)).find(|value| {
+                let first_call = index.writes_of(read.key, value).map(|write| index.writer(write).call).min();
+                first_call > Some(reader.returned)
+            })?;
+            Some(EarlyRead {
+                reader: reader.id,
+                key: key.name.to_owned(),
+                value: value.clone(),
+                is_element: key.is_list,
+            })
+        })
     }
 
     fn add(&mut self, counterexample: IsolationCounterexample) {

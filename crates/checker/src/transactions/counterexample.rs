@@ -17,6 +17,17 @@ pub struct IsolationCounterexample {
     /// Whether the evidence covers only the most plausible attribution of repeated values to their writers.
     /// The search has refuted all other attributions.
     pub(crate) is_ambiguous: bool,
+    /// If the evidence is ambiguous, a read that violates the level under every attribution.
+    pub(crate) early_read: Option<EarlyRead>,
+}
+
+/// A read that returned before any write of its value, or of one of its elements, began.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct EarlyRead {
+    pub(crate) reader: OperationId,
+    pub(crate) key: String,
+    pub(crate) value: Value,
+    pub(crate) is_element: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -117,6 +128,9 @@ impl IsolationCounterexample {
 
     fn classify(&self) -> (AnomalyKind, String) {
         let (kind, name) = match &self.evidence {
+            _ if self.early_read.is_some() => (AnomalyKind::FromTheFuture, "future read (G1c-realtime)"),
+            // Another choice of writers may give another anomaly.
+            _ if self.is_ambiguous => (AnomalyKind::NoOrder, "no valid choice of writers"),
             Evidence::Cycle(refutation) => return self.classify_cycle(&refutation.cycle),
             Evidence::Search => (AnomalyKind::NoOrder, "dependency cycle"),
             Evidence::Read(read) => match read.anomaly {
@@ -147,7 +161,7 @@ impl IsolationCounterexample {
         let is_adjacent = (0..cycle.len()).any(|position| is_anti(position) && is_anti(position + 1));
         let is_update =
             cycle.iter().any(|edge| matches!(edge.relation, Relation::ReadWrite { is_update: true, .. }));
-        let axioms = self.level.necessary.axioms;
+        let axioms = self.level.sufficient.axioms;
         let (kind, name, class) = match (antidependencies, suffix) {
             (0, "") if has(Relation::WriteRead) => {
                 (AnomalyKind::CircularReads, "circular information flow", "G1c")

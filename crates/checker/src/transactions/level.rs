@@ -254,8 +254,13 @@ impl IsolationLevel {
         self == other || self.necessary.implies(other.sufficient)
     }
 
+    /// Returns whether this level has no exact check, but is known to forbid lost updates.
+    pub(crate) fn forbids_lost_updates(self) -> bool {
+        matches!(self.name, "cursor-stability" | "update-atomic")
+    }
+
     /// Returns the weaker and the stronger level through which this one is decided, or `None` if it is decided
-    /// exactly. A history that satisfies only the weaker one leaves this level undecided.
+    /// exactly. A history that satisfies only the weaker one may leave this level undecided.
     pub fn bounds(self) -> Option<(Self, Self)> {
         (self.necessary != self.sufficient).then(|| (self.necessary.level(), self.sufficient.level()))
     }

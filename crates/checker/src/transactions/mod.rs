@@ -40,6 +40,7 @@ mod groups;
 mod index;
 mod last_writes;
 mod level;
+mod lost_update;
 mod minimize;
 mod misread;
 pub(crate) mod multi_register;

@@ -6,6 +6,7 @@
 mod anomalies;
 mod cases;
 mod generator;
+mod headlines;
 mod initial_values;
 mod large;
 mod oracle;

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use anachron_checker::explain::{AnomalyKind, Subject, explain_counterexample};
+use anachron_checker::explain::{Subject, explain_counterexample};
 use anachron_checker::levels::State;
 use anachron_checker::proof::verify;
 use anachron_checker::testing::{TestRng, format_history};
@@ -49,7 +49,8 @@ fn every_level_agrees_with_the_oracle() {
         let subject = Subject::new(&history, Key(0), Model::Transactions, initial.clone());
         for counterexample in results.counterexamples() {
             let explanation = explain_counterexample(&history, &options, counterexample);
-            assert_ne!(counterexample.kind(), AnomalyKind::NoOrder, "{explanation}{}", context());
+            let has_proof = !explanation.to_string().contains("It did not find a short proof");
+            assert!(has_proof, "{explanation}{}", context());
             assert!(explanation.holds(&subject), "{explanation}{}", context());
         }
 

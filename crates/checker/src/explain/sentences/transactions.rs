@@ -3,7 +3,7 @@
 use anachron_vocabulary::{OperationId, Outcome, Step, Value};
 
 use crate::explain::render::{Renderer, abbreviate, format_assignment, format_name};
-use crate::transactions::counterexample::{DependencyEdge, InvalidRead, Relation};
+use crate::transactions::counterexample::{DependencyEdge, EarlyRead, InvalidRead, Relation};
 use crate::transactions::{
     Axioms, IsolationLevel, ReadAnomaly, elements, find_internal_contradiction, read_values, steps, writes,
 };
@@ -15,6 +15,7 @@ const MAX_SUMMARIZED: usize = 5;
 /// Returns the guarantee of `level` that a forbidden cycle violates.
 pub(crate) fn level_guarantee(level: IsolationLevel) -> &'static str {
     match level.necessary.axioms {
+        _ if level.forbids_lost_updates() => "two transactions cannot both update the version that they read",
         Axioms::ReadUncommitted => "writes must follow one commit order",
         Axioms::ReadCommitted => "a transaction must commit after those whose writes it reads or overwrites",
         Axioms::MonotonicAtomicView => {
@@ -213,6 +214,17 @@ impl Renderer<'_> {
             clauses(dependencies)
         } else {
             format!("{}, although {}", clauses(dependencies), clauses(real_time))
+        }
+    }
+
+    /// States that a read came too early, without a full stop.
+    pub(crate) fn describe_early_read(&self, read: &EarlyRead, style: NameStyle) -> String {
+        let (reader, key, value) =
+            (self.actor(read.reader, style), Self::format_key(&read.key), abbreviate(&read.value));
+        if read.is_element {
+            format!("{reader} read {value} in {key} before any append of it began")
+        } else {
+            format!("{reader} read {} before any write of it began", format_assignment(&key, value))
         }
     }
 
