@@ -166,7 +166,9 @@ impl<'r> Closure<'r> {
         while let Some(Reverse(index)) = self.queue.pop() {
             self.queued[index as usize] = false;
             self.steps += 1;
-            if self.steps.is_multiple_of(POLL_INTERVAL) && budget.stopped() {
+            // One step can merge as many clocks as there are chains.
+            let interval = (POLL_INTERVAL / (1 + self.chain_count as u64 / 16)).max(1);
+            if self.steps.is_multiple_of(interval) && budget.stopped() {
                 return Err(ClosureError::LimitReached(Limit::Stopped));
             }
             for edge in &base[index as usize] {

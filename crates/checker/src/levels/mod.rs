@@ -57,8 +57,8 @@ mod sessions;
 use anachron_history::History;
 
 use crate::{
-    Budget, CheckOptions, HistoryVerdict, InvalidOperation, Limit, SubhistoryVerdict, Verdict, VerdictKind,
-    combine, partition,
+    Budget, CheckOptions, HistoryVerdict, InvalidOperation, Limit, Subhistory, SubhistoryVerdict, Verdict,
+    VerdictKind, combine, partition,
 };
 use closure::{Closure, base_edges};
 use registers::Registers;
@@ -155,6 +155,17 @@ pub fn follows_from(level: Level, history: &History, verdict: &HistoryVerdict) -
     verdict.kind() == VerdictKind::Linearizable
         && (matches!(level, Linearizable | Regular | Safe | KAtomicity | DeltaAtomicity)
             || sequential::merge_linearizations(history, verdict).is_some())
+}
+
+/// Decides whether some objects have a linearization that keeps each client's order even where its timestamps are equal.
+#[doc(hidden)]
+pub fn keeps_process_order(history: &History, objects: &[Subhistory<'_>], budget: &mut Budget<'_>) -> State {
+    match sequential::check_with_real_time(history, objects, budget) {
+        LevelResult::Holds(_) => State::Holds,
+        // The search tries only one initial value.
+        LevelResult::Violated(_) if !objects.iter().any(|object| object.any_initial) => State::Violated,
+        _ => State::Undecided,
+    }
 }
 
 /// Finds the smallest k for which a history is k-atomic.

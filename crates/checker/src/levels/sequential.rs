@@ -37,7 +37,6 @@ use super::evidence::Evidence;
 use super::level::LevelResult;
 use super::process_order::{Location, Sessions};
 use super::registers::Registers;
-use crate::budget::POLL_INTERVAL;
 use crate::machine::{Compiled, ILLEGAL, Machine, compile};
 use crate::search::instance::TimedOperation;
 use crate::table::to_u32;
@@ -81,6 +80,15 @@ pub(super) fn check_sequential(
         Err(ClosureError::LimitReached(limit)) => LevelResult::Undecided(limit),
         Err(ClosureError::Contradiction(_)) => unreachable!("contradictions were handled above"),
     }
+}
+
+/// Searches for a linearization of these objects that also respects process order.
+pub(super) fn check_with_real_time(
+    history: &History,
+    subhistories: &[Subhistory<'_>],
+    budget: &mut Budget<'_>,
+) -> LevelResult {
+    Search { has_real_time: true, ..Search::new(history, subhistories, None) }.run(budget)
 }
 
 /// Merges the objects' linearizations into one order that respects process order.
@@ -138,6 +146,7 @@ struct SearchOp {
     class: u32,
     location: Location,
     call: i64,
+    returned: Option<i64>,
     is_required: bool,
     is_observer: bool,
 }
@@ -204,12 +213,34 @@ struct Search<'a> {
     chains: Vec<Vec<u32>>,
     objects: Vec<SearchObject>,
     closure: Option<(&'a Registers, &'a Closure<'a>)>,
+    /// For each operation, the chains in which the closure gives it more predecessors than the one before it in its chain.
+    awaited_chains: Vec<Vec<u32>>,
+    /// Whether an operation must also follow those that returned before its call.
+    has_real_time: bool,
+    /// The number of chains and objects that have been examined since the budget was last polled.
+    work: usize,
     /// The number of placed operations in each chain.
     placed: Vec<u32>,
     /// The number of required operations that are not placed.
     remaining: usize,
     /// The placed operations, each with the previous state of its object.
     trail: Vec<(u32, u32)>,
+}
+
+/// The amount of [`Search::work`] between two polls of the budget.
+const WORK_PER_POLL: usize = 8_192;
+
+/// Computes [`Search::awaited_chains`].
+fn awaited_chains(ops: &[SearchOp], chains: &[Vec<u32>], closure: &Closure<'_>) -> Vec<Vec<u32>> {
+    let no_predecessors = vec![0; chains.len()];
+    let awaited = |(index, op): (u32, &SearchOp)| {
+        let Location { chain, position, .. } = op.location;
+        let previous = position.checked_sub(1).map(|position| chains[chain as usize][position as usize]);
+        let before = previous.map_or(&no_predecessors[..], |previous| closure.prefixes(previous));
+        let counts = (0..).zip(closure.prefixes(index).iter().zip(before));
+        counts.filter(|(_, (own, before))| own > before).map(|(chain, _)| chain).collect()
+    };
+    (0..).zip(ops).map(awaited).collect()
 }
 
 struct Frame {
@@ -258,6 +289,7 @@ impl<'a> Search<'a> {
                     class: operation.class,
                     location,
                     call: operation.call,
+                    returned: operation.returned,
                     is_required: operation.returned.is_some(),
                     is_observer: objects[object_index as usize].machine().is_observer(operation.class),
                 }
@@ -268,7 +300,21 @@ impl<'a> Search<'a> {
         }
         let placed = vec![0; sessions.chains.len()];
         let remaining = ops.iter().filter(|op| op.is_required).count();
-        Self { ops, chains: sessions.chains, objects, closure, placed, remaining, trail: Vec::new() }
+        let awaited_chains =
+            closure.map_or_else(Vec::new, |(_, closure)| awaited_chains(&ops, &sessions.chains, closure));
+        let chains = sessions.chains;
+        Self {
+            ops,
+            chains,
+            objects,
+            closure,
+            awaited_chains,
+            has_real_time: false,
+            work: 0,
+            placed,
+            remaining,
+            trail: Vec::new(),
+        }
     }
 
     fn run(mut self, budget: &mut Budget<'_>) -> LevelResult {
@@ -285,9 +331,6 @@ impl<'a> Search<'a> {
                 if configurations > budget.configurations {
                     return LevelResult::Undecided(Limit::Configurations);
                 }
-                if configurations.is_multiple_of(POLL_INTERVAL) && budget.stopped() {
-                    return LevelResult::Undecided(Limit::Stopped);
-                }
                 // The machines keep every state that they reach, which counts towards the memory limit.
                 // Adding up their sizes visits every object, so it is not done for each configuration.
                 if configurations.is_multiple_of(64) {
@@ -297,7 +340,10 @@ impl<'a> Search<'a> {
                         return LevelResult::Undecided(Limit::Memory);
                     }
                 }
-                is_viable = self.place_greedily();
+                is_viable = match self.place_greedily(budget) {
+                    Ok(is_viable) => is_viable,
+                    Err(limit) => return LevelResult::Undecided(limit),
+                };
                 if is_viable && self.remaining == 0 {
                     let order = self.trail.iter().map(|&(op, _)| self.ops[op as usize].id);
                     return LevelResult::Holds(Evidence::Order(order.collect()));
@@ -332,16 +378,21 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the first unplaced operation of each chain, if all of that operation's predecessors in process
-    /// order and in the closure are placed.
+    /// order, in the closure and, if that counts, in real time are placed.
     fn heads(&self) -> impl Iterator<Item = u32> {
-        self.chains
+        let heads = self
+            .chains
             .iter()
             .zip(&self.placed)
-            .filter_map(|(chain, &placed)| chain.get(placed as usize).copied())
+            .filter_map(|(chain, &placed)| chain.get(placed as usize).copied());
+        let returns = heads.clone().filter_map(|head| self.ops[head as usize].returned);
+        let first_return = if self.has_real_time { returns.min() } else { None };
+        heads
+            .filter(move |&head| first_return.is_none_or(|returned| self.ops[head as usize].call <= returned))
             .filter(|&head| match self.closure {
-                Some((_, closure)) => {
-                    closure.prefixes(head).iter().zip(&self.placed).all(|(needed, placed)| needed <= placed)
-                }
+                Some((_, closure)) => self.awaited_chains[head as usize]
+                    .iter()
+                    .all(|&chain| closure.prefix(head, chain) <= self.placed[chain as usize]),
                 None => self.ops[head as usize].location.previous.is_none_or(|previous| {
                     let before = self.ops[previous as usize].location;
                     self.placed[before.chain as usize] > before.position
@@ -350,12 +401,20 @@ impl<'a> Search<'a> {
     }
 
     /// Places all operations that need no branching. Returns `false` at a dead end.
-    fn place_greedily(&mut self) -> bool {
+    fn place_greedily(&mut self, budget: &mut Budget<'_>) -> Result<bool, Limit> {
         loop {
+            self.work += self.chains.len() + self.objects.len();
+            if self.work >= WORK_PER_POLL {
+                self.work = 0;
+                budget.poll()?;
+            }
+
             let heads: Vec<u32> = self.heads().collect();
-            let Some(next) = heads.into_iter().find(|&head| self.is_safe_to_place(head)) else { return true };
+            let Some(next) = heads.into_iter().find(|&head| self.is_safe_to_place(head)) else {
+                return Ok(true);
+            };
             if !self.place(next) {
-                return false;
+                return Ok(false);
             }
         }
     }
