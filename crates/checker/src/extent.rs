@@ -18,7 +18,7 @@ use anachron_sorted::SortedSet;
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
-use crate::stream::{Finding, OnlineChecker, StreamOperation};
+use crate::stream::{Finding, OnlineChecker, StreamOperation, Violation};
 use crate::{Budget, CheckOptions, HistoryVerdict, Model, VerdictKind};
 
 /// The minimum number of operations between two checkpoints.
@@ -177,6 +177,21 @@ fn drop_unobserved_writes(records: &mut Vec<(OperationId, &Record)>, model: Mode
     });
 }
 
+/// Returns the mark of the operation whose result is anomalous. That is never an insertion, which can always take effect.
+fn culprit_mark(violation: &Violation) -> u64 {
+    let is_insertion = |op: &StreamOperation| {
+        matches!(op.operation, Operation::Enqueue(_) | Operation::Push(_) | Operation::Insert(_))
+    };
+    if !violation.window.iter().any(|op| op.mark == violation.at && is_insertion(op)) {
+        return violation.at;
+    }
+    let results = violation.window.iter().filter(|op| !is_insertion(op));
+    results
+        .filter_map(|op| Some((op.answer.as_ref()?.0, op.mark)))
+        .max()
+        .map_or(violation.at, |(_, mark)| mark)
+}
+
 /// Finds the anomalous results in one object's subhistory.
 struct AnomalyFinder {
     key: Key,
@@ -256,7 +271,7 @@ impl AnomalyFinder {
                     self.prune_checkpoints(&mut checkpoints);
                 }
                 Some(Finding::Violation(violation)) => {
-                    let culprit = usize::try_from(violation.at).expect("the mark is an index");
+                    let culprit = usize::try_from(culprit_mark(violation)).expect("the mark is an index");
                     if self.operations[culprit].answer.take().is_none() {
                         return false;
                     }

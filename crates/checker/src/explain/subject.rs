@@ -251,6 +251,13 @@ impl<'a> Subject<'a> {
         self.operations.iter().copied().filter(is_failed_write).collect()
     }
 
+    /// Returns the failed operations that tried to insert `element` into a collection.
+    pub(crate) fn failed_insertions(&self, element: &Value) -> Vec<OperationId> {
+        let has_failed = |id: &OperationId| self.record(*id).outcome == Outcome::Failed;
+        let failed = self.operations.iter().copied().filter(has_failed);
+        failed.filter(|&id| super::elements::inserted_element(self, id) == Some(element)).collect()
+    }
+
     /// Returns whether the operation may change the state. Only a `Read`, a compare-and-set of a value to
     /// itself, and an operation that failed or returned false are known not to.
     pub(crate) fn may_change(&self, id: OperationId) -> bool {

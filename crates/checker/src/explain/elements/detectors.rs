@@ -135,6 +135,9 @@ pub(crate) fn find_excess_copies(
             };
             let action = renderer.operation(last);
             let headline = match kind {
+                AnomalyKind::Phantom if !subject.failed_insertions(&value).is_empty() => {
+                    format!("{action}, but no attempt to insert {value} succeeded")
+                }
                 AnomalyKind::Phantom => format!("{action}, but {value} was never inserted"),
                 AnomalyKind::FromTheFuture => format!("{action} before any insertion of {value} had started"),
                 _ if group.len() > 1 => {

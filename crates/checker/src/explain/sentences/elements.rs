@@ -19,6 +19,18 @@ impl ElementFact {
                     until.map_or_else(String::new, |id| format!(" before {} returned", renderer.label(id)));
                 match inserts.as_slice() {
                     [] if until.is_some() => format!("No insertion of {element} had started{by_then}."),
+                    [] if let [failed, others @ ..] = &*renderer.subject.failed_insertions(element) => {
+                        format!(
+                            "At {}, {} tried to insert {element}, but that operation failed and had no effect. {}",
+                            renderer.time(renderer.subject.record(*failed).call),
+                            renderer.client(*failed),
+                            if others.is_empty() {
+                                "No other operation tried."
+                            } else {
+                                "Every other attempt failed too."
+                            }
+                        )
+                    }
                     [] => format!("No operation inserted {element}."),
                     ids => format!("Only {} could have inserted {element}{by_then}.", renderer.labels(ids)),
                 }
