@@ -51,6 +51,18 @@ impl<'a> ReportInput<'a> {
         self.judgement.first_violation(self.history)
     }
 
+    /// Returns words such as ` on x` that say whose operations a counterexample counts, if there are several objects.
+    #[doc(hidden)]
+    pub fn counted_object(&self) -> String {
+        let name = self.violation().map_or("", |(subhistory, _)| self.history.key_name(subhistory.key));
+        match name {
+            _ if self.judgement.parts.len() < 2 => String::new(),
+            "" => " without a key".to_owned(),
+            _ if name.starts_with(char::is_alphabetic) && !name.contains(' ') => format!(" on {name}"),
+            _ => format!(" on key {name}"),
+        }
+    }
+
     /// Returns the time from which displayed times are measured.
     pub fn origin(&self) -> Timestamp {
         origin(self.history, self.nodes)

@@ -410,7 +410,9 @@ impl Checker {
     pub(crate) fn prepare(&self, parsed: &mut Parsed) -> Result<CheckOptions, Error> {
         let model = self.resolve_model(parsed)?;
         normalize(&mut parsed.history, model);
-        self.validate_initial(model)?;
+        if self.initial.is_some() || !matches!(parsed.initial_hint, Some(Value::Integer(0..))) {
+            self.validate_initial(model)?;
+        }
         if let Some(guarantee) = self.guarantee.filter(|guarantee| !guarantee.applies_to(model)) {
             return Err(match guarantee.isolation_level() {
                 Some(level) if guarantee.consistency_level().is_none() => {

@@ -2,15 +2,16 @@
 //!
 //! Intervals are closed, so if a client calls an operation at the very timestamp at which its previous operation
 //! returned, the two count as concurrent. If the linearization reverses such a pair on one object, the history is checked
-//! again with finer timestamps that keep the client's order.
+//! again with finer timestamps, which is fast but can be inconclusive, and then by a search that keeps each client's order.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use anachron_checker::{CheckOptions, HistoryVerdict, Model, Verdict, VerdictKind};
+use anachron_checker::levels::State;
+use anachron_checker::{CheckOptions, HistoryVerdict, Model, Verdict, VerdictKind, partition};
 use anachron_history::{History, Record, Timestamp};
-use anachron_vocabulary::{ClientId, OperationId, Outcome};
+use anachron_vocabulary::{ClientId, Key, OperationId, Outcome};
 
-use super::analysis::Deadline;
+use super::analysis::{Deadline, OptionalChecks};
 use super::{Setting, Syntax};
 
 /// The maximum number of clients whose order is tested individually.
@@ -28,11 +29,14 @@ pub(super) fn note(
     deadline: &Deadline<'_>,
     syntax: Syntax,
 ) -> Option<String> {
-    if options.model == Model::Transactions || verdict.kind() != VerdictKind::Linearizable {
+    if options.model == Model::Transactions
+        || verdict.kind() != VerdictKind::Linearizable
+        || has_only_gaps(history)
+    {
         return None;
     }
     let reversed = reversed_pairs(history, verdict);
-    let &example = reversed.first()?;
+    reversed.first()?;
     let checks = deadline.optional_checks("checking the order of operations with equal timestamps");
     let check = |only_client: Option<ClientId>| {
         checks.remaining()?;
@@ -51,13 +55,15 @@ pub(super) fn note(
         let pairs = reversed.iter().filter(|pair| client_of(pair) == client);
         pairs.min_by_key(|pair| pair.iter().filter(|id| !involved.contains(id)).count())
     });
-    let consequence = match confirmed {
-        Some(_) => "The history is linearizable only if such operations are treated as concurrent",
-        None => {
-            "The linearization treats them as concurrent and reverses them, and none was found that keeps every client's order"
-        }
+    let ([first, second], state) = match confirmed {
+        Some(&pair) => (pair, State::Violated),
+        None => search_objects(history, options, &reversed, &checks)?,
     };
-    let [first, second] = *confirmed.unwrap_or(&example);
+    let consequence = if state == State::Violated {
+        "The history is linearizable only if such operations are treated as concurrent"
+    } else {
+        "The linearization treats them as concurrent and reverses them, and whether another one keeps every client's order is undecided"
+    };
     let describe = |id: OperationId| {
         let operation = &history.record(id).operation;
         format!(
@@ -75,6 +81,42 @@ pub(super) fn note(
         describe(first),
         syntax.quote(Setting::AllLevels, ""),
     ))
+}
+
+/// Searches each object that has `reversed` pairs. Returns one of the pairs and the result for its object, unless every
+/// object has a linearization that keeps its clients' orders.
+fn search_objects(
+    history: &History,
+    options: &CheckOptions,
+    reversed: &[Pair],
+    checks: &OptionalChecks<'_>,
+) -> Option<(Pair, State)> {
+    let examples: BTreeMap<Key, Pair> =
+        reversed.iter().rev().map(|&pair| (history.record(pair[0]).key, pair)).collect();
+    let mut undecided = None;
+    for object in partition(history, options).ok()? {
+        let Some(&example) = examples.get(&object.key()) else { continue };
+        match checks.remaining().map_or(State::Undecided, |_| checks.keeps_process_order(history, &object)) {
+            State::Holds => {}
+            State::Violated => return Some((example, State::Violated)),
+            state => undecided = undecided.or(Some((example, state))),
+        }
+    }
+    undecided
+}
+
+/// Returns whether the history lists each client's operations in order, with a gap after each. Unlike the linearization, it
+/// can be scanned without cache misses.
+fn has_only_gaps(history: &History) -> bool {
+    let mut latest = vec![i64::MIN; history.clients.len()];
+    for record in &history.records {
+        let latest = &mut latest[record.client.0 as usize];
+        if record.call.0 <= *latest {
+            return false;
+        }
+        *latest = record.returned().unwrap_or(record.call).0;
+    }
+    true
 }
 
 /// Sort key for the order in which a client issued its operations.

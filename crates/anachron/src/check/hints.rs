@@ -49,6 +49,8 @@ pub(super) struct Hints<'a> {
     pub(super) options: &'a CheckOptions,
     pub(super) verdict: &'a HistoryVerdict,
     pub(super) assumed: Assumptions,
+    /// Whether the history is in a textbook's notation.
+    pub(super) is_exercise: bool,
     pub(super) checks: OptionalChecks<'a>,
     pub(super) syntax: Syntax,
 }
@@ -86,7 +88,7 @@ impl Hints<'_> {
         else {
             return None;
         };
-        if results.iter().any(|value| self.is_aborted(value)) {
+        if results.iter().any(|value| self.is_unlikely_initial(value)) {
             return None;
         }
         let explains = |value: &&Value| {
@@ -107,15 +109,25 @@ impl Hints<'_> {
         ))
     }
 
-    /// Returns whether a failed write or transaction tried to store `value`. Reading it is then far more likely to be
-    /// an aborted read than a sign of the initial value, unless it is 0.
-    fn is_aborted(&self, value: &Value) -> bool {
-        *value != Value::Integer(0)
-            && self.history.records.iter().any(|record| {
-                record.outcome == Outcome::Failed
-                    && matches!(record.operation, Operation::Write(_) | Operation::Transaction(_))
-                    && written_values(&record.operation).contains(value)
-            })
+    /// Returns whether `value` is too easily explained otherwise to suggest that it is the initial value.
+    ///
+    /// If a failed operation tried to store it or one of its elements, reading it is far more likely to be an aborted read,
+    /// unless it is 0. And an exercise would state an initial value that it also writes.
+    fn is_unlikely_initial(&self, value: &Value) -> bool {
+        let elements = if let Value::List(elements) = value { &**elements } else { &[] };
+        let stores = |record: &Record| match &record.operation {
+            Operation::Write(_) | Operation::Transaction(_) => {
+                written_values(&record.operation).contains(value)
+            }
+            Operation::CompareAndSet { new, .. } => self.is_exercise && new == value,
+            Operation::Append(part) => part == value || elements.contains(part),
+            _ => false,
+        };
+        let mut records = self.history.records.iter();
+        records.any(|record| {
+            (self.is_exercise || record.outcome == Outcome::Failed && *value != Value::Integer(0))
+                && stores(record)
+        })
     }
 
     /// Returns whether the counterexample holds from any state, or starts after a write or a read had completed.
@@ -145,7 +157,7 @@ impl Hints<'_> {
         let result = self.passing_verdict(self.history, &self.options.clone().any_initial())?;
         let (subhistory, _) = self.verdict.first_violation(self.history)?;
         let initial = result.parts.iter().find(|other| other.key == subhistory.key)?.initial.as_ref()?;
-        if self.is_aborted(&initial.value) {
+        if self.is_unlikely_initial(&initial.value) {
             return None;
         }
         let is_mentioned = self.history.records.iter().any(|record| {
@@ -187,7 +199,7 @@ impl Hints<'_> {
             other.key == subhistory.key && !other.operation.is_read() && other.precedes(read)
         };
         if Command::is_encoded_in(&read.operation)
-            || self.is_aborted(observed)
+            || self.is_unlikely_initial(observed)
             || self.history.records.iter().any(is_earlier_update)
         {
             return None;

@@ -13,6 +13,7 @@
 //! choose. If they agree, the simplest one is used.
 
 use std::collections::BTreeSet;
+use std::mem::discriminant;
 
 use anachron_checker::{Model, queue_or_stack, writes_add_elements};
 use anachron_history::{History, Parsed, Record};
@@ -64,7 +65,8 @@ pub(crate) fn infer_model(parsed: &Parsed, has_initial: bool, syntax: Syntax) ->
         ));
     }
     let operations = || history.records.iter().map(|record| &record.operation);
-    let supports_all = |model: Model| operations().all(|operation| model.supports(operation));
+    let kinds = distinct_kinds(history);
+    let supports_all = |model: Model| kinds.iter().all(|operation| model.supports(operation));
     let candidates: Vec<Model> = Model::ALL.into_iter().filter(|&model| supports_all(model)).collect();
     let is_candidate = |model: Model| candidates.contains(&model);
     if is_candidate(Model::Deque)
@@ -89,6 +91,24 @@ pub(crate) fn infer_model(parsed: &Parsed, has_initial: bool, syntax: Syntax) ->
             names.join(", "), model_setting("<MODEL>")
         )
     })
+}
+
+/// Returns one operation of each kind, and every command.
+fn distinct_kinds(history: &History) -> Vec<&Operation> {
+    let mut plain: Vec<&Operation> = Vec::new();
+    let mut commands = Vec::new();
+    for Record { operation, .. } in &history.records {
+        if Command::is_encoded_in(operation) {
+            commands.push(operation);
+        } else if !plain
+            .iter()
+            .any(|&known| discriminant(known) == discriminant(operation) && known.name() == operation.name())
+        {
+            plain.push(operation);
+        }
+    }
+    plain.append(&mut commands);
+    plain
 }
 
 /// Returns the model that checks a history for which the caller chose `model`. A counter that is also written is a

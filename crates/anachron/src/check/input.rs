@@ -1,11 +1,12 @@
 //! A validated history and the metadata from its file.
 
+use std::fs::File;
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
 use anachron_experiment::memory::can_read_history;
-use anachron_history::format::read_merged;
+use anachron_history::format::{read_in_blocks, read_merged};
 use anachron_history::{Note, Reading};
 
 use super::{Error, History, ReadOptions};
@@ -16,6 +17,9 @@ pub struct Input(pub(crate) Reading, pub(crate) Option<Arc<Source>>);
 
 /// The largest file that is kept to test hints with. A larger one could not be read again in the time that hints get.
 const MAX_SOURCE_BYTES: usize = 8 << 20;
+
+/// The size of the blocks in which a larger file is read. A block stays in the processor's cache while it is parsed.
+const BLOCK_BYTES: usize = 256 << 10;
 
 /// A file whose fields may have been misread, and the options that it was read with.
 #[derive(Debug)]
@@ -47,6 +51,9 @@ impl Input {
     pub fn read(path: impl AsRef<Path>, options: &ReadOptions) -> Result<Self, Error> {
         if let Some(report) = super::raw::read_etcd_report(path.as_ref(), options)? {
             return Ok(report);
+        }
+        if let Some(reading) = read_large_file(path.as_ref(), options) {
+            return Ok(Self(reading, None));
         }
         match std::fs::read(&path) {
             Ok(bytes) => Self::parse(&bytes, options),
@@ -104,6 +111,16 @@ impl Input {
     pub fn notes(&self) -> Vec<String> {
         self.0.parsed.notes.iter().filter(|note| is_shown(note)).map(ToString::to_string).collect()
     }
+}
+
+/// Reads a file without holding its text, if that will not be kept anyway and the format allows it.
+fn read_large_file(path: &Path, options: &ReadOptions) -> Option<Reading> {
+    // Opening a pipe would take input away from the parser.
+    path.metadata().ok().filter(|metadata| metadata.is_file() && metadata.len() > MAX_SOURCE_BYTES as u64)?;
+    if !Input::can_read_in_blocks(path) {
+        return None;
+    }
+    read_in_blocks(&mut File::open(path).ok()?, BLOCK_BYTES, options)
 }
 
 /// Returns whether a note is shown as such. A report shows the others with the verdict, or if the verdict depends on them.

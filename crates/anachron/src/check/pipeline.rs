@@ -291,8 +291,16 @@ impl Task {
                 && !parsed.notes.contains(&Note::Bank),
         };
         let checks = deadline.optional_checks("looking for hints");
-        let hints =
-            Hints { history: &parsed.history, options, verdict, assumed, checks, syntax: checker.syntax };
+        let is_exercise = parsed.format_name() == "textbook";
+        let hints = Hints {
+            history: &parsed.history,
+            options,
+            verdict,
+            assumed,
+            is_exercise,
+            checks,
+            syntax: checker.syntax,
+        };
         hints.find(|| hints.misread_field(checker, parsed, self.source.as_deref()?))
     }
 }

@@ -7,15 +7,15 @@
 //! | Recorded reads and writes without times | The same | Both |
 //!
 //! The reader turns the last kind into single-step transactions, in whose terms its JSON and its certificates are defined. That report is
-//! kept, and only reworded. If the level has another verdict for registers, a note says how to get it.
+//! kept, and only reworded. If a level that only registers define, such as PRAM, has another verdict for them, that one is reported.
 
 mod reads_from;
 mod wording;
 
-use anachron_checker::levels::{Evidence, Level, State, follows_from};
-use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit};
+use anachron_checker::levels::{Evidence, Level, State, follows_from, keeps_process_order};
+use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit, partition};
 use anachron_experiment::check::unchecked;
-use anachron_history::{Names, Note, Parsed};
+use anachron_history::{Names, Note, Parsed, Record};
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Step};
 
 use super::analysis::Deadline;
@@ -138,8 +138,11 @@ impl Checker {
     /// Returns the checker that a textbook means, if that differs: its `causal` is causal memory.
     pub(super) fn in_textbook_terms(&self, parsed: &Parsed) -> Option<Self> {
         let is_causal = self.guarantee?.isolation_level() == Some(IsolationLevel::CAUSAL);
-        (is_causal && parsed.format_name() == "textbook")
-            .then(|| self.clone().expect(Guarantee::from(Level::CausalMemory)))
+        let is_transaction = |record: &Record| matches!(record.operation, Operation::Transaction(_));
+        (is_causal
+            && parsed.format_name() == "textbook"
+            && !parsed.history.records.iter().any(is_transaction))
+        .then(|| self.clone().expect(Guarantee::from(Level::CausalMemory)))
     }
 
     /// Returns the guarantee that a history without times must have.
@@ -147,6 +150,11 @@ impl Checker {
         self.guarantee
             .filter(|&guarantee| guarantee != Guarantee::LINEARIZABLE)
             .unwrap_or(Level::Sequential.into())
+    }
+
+    /// Returns whether the expected level is defined only for registers, so that transactions can merely approximate it.
+    fn expects_register_level(&self) -> bool {
+        self.guarantee.is_some_and(|guarantee| guarantee.isolation_level().is_none())
     }
 
     /// Undoes the reader's conversion of reads and writes to transactions, unless the settings ask about transactions. If they
@@ -157,7 +165,9 @@ impl Checker {
             && self.guarantee.is_none_or(|guarantee| guarantee.applies_to(Model::Transactions));
         if !parsed.notes.contains(&Note::SingleStepTransactions)
             || !matches!(self.model, None | Some(Model::Register | Model::CasRegister | Model::KeyValue))
-            || suits_transactions && parsed.history.records.len() > MAX_OPERATIONS
+            || suits_transactions
+                && !self.expects_register_level()
+                && parsed.history.records.len() > MAX_OPERATIONS
         {
             return None;
         }
@@ -182,7 +192,7 @@ impl Checker {
         if options.model == Model::Transactions {
             let model = self.syntax.quote(Setting::Model, "");
             return Err(Error::Model(format!(
-                "the textbook notation has no transactions\nhint: omit {model}"
+                "transactions in textbook notation need intervals\nhint: omit {model}"
             )));
         }
         if options.any_initial {
@@ -236,15 +246,19 @@ impl Checker {
             let checker = checker
                 .expect(if is_causal { Level::CausalConvergence.into() } else { guarantee })
                 .model(Model::Register);
+            let is_decisive = self.expects_register_level();
             let other = checker.prepare_keys(&mut registers).and_then(|options| {
-                checker.check_without_times(registers, options, Vec::new(), MAX_CONFIGURATIONS)
+                let configurations = if is_decisive { u64::MAX } else { MAX_CONFIGURATIONS };
+                checker.check_without_times(registers, options, report.notes.clone(), configurations)
             });
             // An error means that only transactions support these settings.
             if let Ok(other) = other
-                && other.verdict() != Verdict::Undecided
+                && (is_decisive || other.verdict() != Verdict::Undecided)
             {
                 if other.verdict() == report.verdict() {
                     report.answers = other.answers;
+                } else if is_decisive {
+                    return Ok(other);
                 } else {
                     let state = if other.verdict() == Verdict::Pass { "holds" } else { "is violated" };
                     report.notes.push(format!(
@@ -255,8 +269,14 @@ impl Checker {
             }
         } else if let Some((options, verdict)) = report.textbook_verdict() {
             let history = report.history();
+            let deadline = &Deadline::start(checker.limits, self.interrupt);
             if verdict.kind() == VerdictKind::Linearizable
                 && !follows_from(Level::Sequential, history, verdict)
+                && {
+                    let objects = partition(history, options)?;
+                    deadline.with_remaining(|budget| keeps_process_order(history, &objects, budget))
+                        != State::Holds
+                }
             {
                 return Err(Error::Unchecked(
                     "a process starts an operation at the time at which its previous one ends, so the two would count as \
@@ -265,7 +285,6 @@ impl Checker {
                 ));
             }
             if !self.all_levels && !options.any_initial {
-                let deadline = &Deadline::start(checker.limits, self.interrupt);
                 let question =
                     Question { history, options, verdict, deadline, configurations: MAX_CONFIGURATIONS };
                 report.answers = Some(question.answer_all(None, false)?);

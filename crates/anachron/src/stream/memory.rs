@@ -6,6 +6,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use anachron_checker::stream::size;
+use anachron_experiment::check::cores;
 use anachron_experiment::memory::{free_memory, memory_allowance};
 use anachron_history::format::raw::{RawModel, RawOperation};
 use anachron_history::{Decoder, History, Record};
@@ -25,6 +26,8 @@ const PARSE_BYTES_PER_VALUE: usize = 24;
 const CHECK_BYTES_PER_VALUE: usize = 80;
 /// The memory to check a parsed history, apart from any search.
 const CHECK_BYTES_PER_OPERATION: usize = 250;
+/// The memory of an operation's ID in its subhistory and in the linearization.
+const VERDICT_BYTES_PER_OPERATION: usize = 16;
 const CHECK_BYTES_PER_KEY: usize = 300;
 const CHECK_BYTES_PER_STEP: usize = 300;
 /// The additional memory to parse a raw operation or event: one for etcd's, the watch or a custom model.
@@ -361,6 +364,17 @@ pub enum Fit {
     TooLarge,
 }
 
+/// Returns whether a file is large and starts with one JSON object per line.
+fn starts_with_line_records(path: &Path) -> io::Result<bool> {
+    let mut start = Vec::new();
+    File::open(path)?.take(CHUNK_BYTES as u64).read_to_end(&mut start)?;
+    let line = start.split(|&byte| byte == b'\n').next().unwrap_or_default().trim_ascii();
+    Ok(path.metadata()?.len() > SMALL_HISTORY_BYTES as u64
+        && line.len() < start.len()
+        && line.starts_with(b"{\"")
+        && line.ends_with(b"}"))
+}
+
 /// Like [`can_parse_file`], for a file that is read for a custom model if `is_raw` is set.
 #[doc(hidden)]
 pub fn estimate_fit(path: &Path, is_raw: bool, limit: Option<usize>) -> Fit {
@@ -372,8 +386,11 @@ pub fn estimate_fit(path: &Path, is_raw: bool, limit: Option<usize>) -> Fit {
             _ => return Ok(Fit::Fits),
         };
         let (source, is_raw) = (Source::Files(&files), is_raw || path.is_dir());
-        let capacity = || free_memory().min(limit.unwrap_or(usize::MAX).max(SMALL_HISTORY_BYTES));
-        Ok(match source.fits(is_raw, capacity)? {
+        let has_lines = !is_raw && starts_with_line_records(path)?;
+        // Such a file is read in blocks. If it has an error, it is read again at once, which may exceed only a soft limit.
+        let text_len = if has_lines { source.lengths()?.0 } else { 0 };
+        let limit = limit.map_or(usize::MAX, |limit| limit.max(SMALL_HISTORY_BYTES).saturating_add(text_len));
+        Ok(match source.fits(is_raw, || free_memory().min(limit))? {
             true => Fit::Fits,
             false if is_raw || source.is_raw().unwrap_or(false) => Fit::TooLarge,
             false => Fit::OnlyAsStream,
@@ -394,6 +411,11 @@ impl Input {
     pub(crate) fn can_parse(bytes: &[u8], is_raw: bool) -> bool {
         // The estimate includes the bytes themselves, which are already in memory.
         Source::Bytes(bytes).fits(is_raw, || memory_allowance().saturating_add(bytes.len())).unwrap_or(true)
+    }
+
+    /// Like [`Self::can_parse`], for a file that has not been read.
+    pub(crate) fn can_read_in_blocks(path: &Path) -> bool {
+        Source::Files(&[path.to_owned()]).fits(false, memory_allowance).unwrap_or(false)
     }
 }
 
@@ -432,11 +454,34 @@ pub(crate) fn raw_search_bytes(history: &History, limit: usize) -> usize {
     }
 }
 
+/// Like [`working_bytes`], but counts only the largest objects, since each thread checks one at a time. It leaves room for a
+/// copy of the records, which a hint is tested on.
+fn concurrent_working_bytes(history: &History) -> usize {
+    let mut sizes = vec![0_usize; history.keys.len()];
+    for record in &history.records {
+        match (sizes.get_mut(record.key.index()), &record.operation) {
+            (None, _) | (_, Operation::Transaction(_)) => return usize::MAX,
+            (Some(size), _) => *size += 1,
+        }
+    }
+    let largest = sizes.iter().max().map_or(0, |&size| size * cores().get());
+    history.records.len() * (size_of::<Record>() + VERDICT_BYTES_PER_OPERATION)
+        + largest * CHECK_BYTES_PER_OPERATION
+        + sizes.len() * CHECK_BYTES_PER_KEY
+}
+
 /// Returns whether a parsed history leaves enough of the free memory and of `limit` to check it.
 pub fn can_check_history(history: &History, limit: Option<usize>) -> bool {
     let working = working_bytes(history);
     (working <= SMALL_HISTORY_BYTES / 4 || working <= free_memory())
-        && limit.is_none_or(|limit| working + stored_bytes(history) <= limit.max(SMALL_HISTORY_BYTES))
+        && limit.is_none_or(|limit| {
+            let least = if RawModel::of(history).is_some() {
+                working
+            } else {
+                working.min(concurrent_working_bytes(history))
+            };
+            least + stored_bytes(history) <= limit.max(SMALL_HISTORY_BYTES)
+        })
 }
 
 /// Like [`can_check_history`], but also returns whether a stream might fit.
@@ -447,4 +492,19 @@ pub fn estimate_check_fit(history: &History, limit: Option<usize>) -> Fit {
         Some(_) => Fit::TooLarge,
         None => Fit::OnlyAsStream,
     }
+}
+
+/// Returns whether a file starts with a JSON object, as a stream must, or cannot be examined.
+#[doc(hidden)]
+pub fn may_be_json_lines(path: &Path) -> bool {
+    // Opening or reading a pipe would take input away from the parser.
+    if !path.is_file() {
+        return true;
+    }
+    let mut start = Vec::new();
+    let _ = Source::Files(&[path.to_owned()]).all(|text| {
+        start.extend(text.iter().filter(|byte| !byte.is_ascii_whitespace()).take(2));
+        start.len() < 2
+    });
+    start.starts_with(b"{\"")
 }

@@ -9,6 +9,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anachron_checker::explain::{AnomalyKind, Explanation};
+use anachron_checker::levels::{State, keeps_process_order};
 use anachron_checker::{Budget, CheckOptions, HistoryVerdict, Subhistory, VerdictKind, extent_within};
 use anachron_experiment::check::{Limits, check_history};
 use anachron_experiment::clock::Instant;
@@ -270,6 +271,13 @@ impl OptionalChecks<'_> {
     pub(crate) fn is_violated_by(&self, object: &Subhistory<'_>, time: Timestamp) -> bool {
         let mut stop = || self.remaining().is_none();
         object.is_violated_by(time, &mut Budget::with_stop(&mut stop).memory(self.deadline.memory()))
+    }
+
+    /// Returns whether an object has a linearization that keeps each client's order.
+    pub(crate) fn keeps_process_order(&self, history: &History, object: &Subhistory<'_>) -> State {
+        let mut stop = || self.remaining().is_none();
+        let budget = &mut Budget::with_stop(&mut stop).memory(self.deadline.memory());
+        keeps_process_order(history, std::slice::from_ref(object), budget)
     }
 
     /// Checks a history. Returns `None` if it is invalid or undecided, or if time ran out while checking a violation.

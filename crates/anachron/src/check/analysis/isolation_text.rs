@@ -217,7 +217,7 @@ impl Isolation {
                     format!("a bounded search did not decide it; try {}", quote(Setting::Level, level.name()))
                 }
                 (None, Some((weaker, stronger))) => format!(
-                    "it lies between {}, which holds, and {}, which is violated, and has no check of its own",
+                    "it lies between {}, which holds, and {}, which is violated, and has no exact check",
                     weaker.title(),
                     stronger.title()
                 ),

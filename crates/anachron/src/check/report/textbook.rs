@@ -16,7 +16,7 @@ use super::{Report, Verdict};
 use crate::check::analysis::{level_status, orders};
 use crate::check::pipeline::{Findings, Task};
 use crate::check::textbook::{Answers, missing_times};
-use crate::check::{Error, History, Setting, Style, VerdictKind};
+use crate::check::{Error, History, Model, Setting, Style, VerdictKind};
 
 impl Report {
     /// Creates the report on a history without times. `verdict` is a placeholder.
@@ -73,7 +73,10 @@ impl Report {
 
     /// Returns the options and the verdict of a history in textbook notation with real time.
     pub(in crate::check) fn textbook_verdict(&self) -> Option<(&CheckOptions, &HistoryVerdict)> {
-        self.task.parsed.notes.iter().find(|note| matches!(note, Note::Intervals | Note::EventOrder))?;
+        let has_times = |note: &Note| matches!(note, Note::Intervals | Note::EventOrder | Note::Drawing);
+        if !self.task.parsed.notes.iter().any(has_times) || self.task.options.model == Model::Transactions {
+            return None;
+        }
         Some((&self.task.options, self.findings.verdict.as_deref()?))
     }
 
