@@ -589,8 +589,10 @@ fn real_time_pairs(input: &ReportInput<'_>, contradiction: &Contradiction<'_>) -
 fn footnote(input: &ReportInput<'_>, content: &ReportContent) -> String {
     let text = match input.violation() {
         Some((subhistory, counterexample)) => {
-            let (used, total) =
-                (counterexample.operations.len(), count(subhistory.operations as u64, "operation"));
+            let (used, total) = (
+                counterexample.operations.len(),
+                count(subhistory.operations as u64, "operation") + &input.counted_object(),
+            );
             // Only operations that the explanation names are numbered, so give the count only if it matches
             // the timeline.
             let statement = if is_custom(input.history) {

@@ -77,8 +77,14 @@ impl ReportInput<'_> {
                 "follows op2, but misses it".to_owned(),
             ],
         ];
-        let mut lines =
-            counterexample_heading(rows.len(), subhistory.operations, counterexample.minimal, 0, style);
+        let mut lines = counterexample_heading(
+            rows.len(),
+            subhistory.operations,
+            &self.counted_object(),
+            counterexample.minimal,
+            0,
+            style,
+        );
         lines.extend(layout(&rows, &reasons, style));
         let back_in_time = self.back_in_time(style).map(|sentence| paragraph("  ", &sentence, style));
         Some(lines.join("\n") + "\n" + &back_in_time.unwrap_or_default())

@@ -25,6 +25,8 @@ pub(crate) struct Listing {
     pub(crate) rows: Vec<[String; 4]>,
     /// The number of operations that appear neither in a step nor in a row.
     pub(crate) unlisted: usize,
+    /// See [`ReportInput::counted_object`].
+    pub(crate) object: String,
 }
 
 impl ReportInput<'_> {
@@ -51,6 +53,7 @@ impl ReportInput<'_> {
         let listing = Listing {
             rows: shown.iter().map(row).collect(),
             unlisted: hidden.iter().filter(|number| !is_named(number)).count(),
+            object: self.counted_object(),
         };
         let violation = Violation {
             headline: &quote_leading_name(self.headline(), self.history),

@@ -105,6 +105,7 @@ pub(crate) fn violation_with_listing(details: &Violation<'_>, listing: &Listing,
     out.extend(counterexample_heading(
         details.core,
         details.operations,
+        &listing.object,
         details.minimal,
         listing.unlisted,
         style,
@@ -161,6 +162,7 @@ fn uncapitalized(title: &str) -> String {
 pub(crate) fn counterexample_heading(
     size: usize,
     total: usize,
+    object: &str,
     is_minimal: bool,
     unlisted: usize,
     style: Style,
@@ -171,7 +173,8 @@ pub(crate) fn counterexample_heading(
         0 => String::new(),
         more => format!(", and {} more in `--output jsonl`", thousands(more as u64)),
     };
-    heading(&format!("Counterexample ({size} of {total}{rest}{caveat}):"), style)
+    let object = truncate(&sanitize(object, style), style.columns(), style);
+    heading(&format!("Counterexample ({size} of {total}{object}{rest}{caveat}):"), style)
 }
 
 fn heading(text: &str, style: Style) -> Vec<String> {
@@ -272,13 +275,13 @@ fn format_linearizations(
     style: Style,
 ) -> String {
     let glyphs = style.glyphs();
-    let unknown = history.records.iter().filter(|record| record.outcome == Outcome::Unknown).count();
+    // Looking up the records in the order of the linearizations would cause a cache miss for each.
+    let is_unknown: Vec<bool> =
+        history.records.iter().map(|record| record.outcome == Outcome::Unknown).collect();
+    let unknown = is_unknown.iter().filter(|&&is_unknown| is_unknown).count();
     let total: usize = linearizations.iter().map(|object| object.order.len()).sum();
-    let included = linearizations
-        .iter()
-        .flat_map(|object| object.order)
-        .filter(|&&id| history.record(id).outcome == Outcome::Unknown)
-        .count();
+    let included =
+        linearizations.iter().flat_map(|object| object.order).filter(|id| is_unknown[id.index()]).count();
     let operations = count(total as u64, "operation");
     let title = match linearizations.len() {
         0 | 1 => format!("Linearization ({operations}):"),
