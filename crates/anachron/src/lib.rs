@@ -146,6 +146,6 @@ pub mod memory {
     pub use anachron_experiment::memory::{ARENA_MAX_VAR, memory_allowance, should_share_arena};
 
     pub use crate::stream::memory::{
-        Fit, can_check_history, can_parse_file, estimate_check_fit, estimate_fit,
+        Fit, can_check_history, can_parse_file, estimate_check_fit, estimate_fit, may_be_json_lines,
     };
 }

@@ -27,6 +27,7 @@ const FORMATS: &str = r#"<details id="formats"><summary>How to write a history</
 question is sequential consistency.</dd>
 <dt><code>P1: W(x)1 @0-5 W(x)2 @7-?</code></dt><dd>With an interval on every operation, the question is linearizability. The second write never
 returns.</dd>
+<dt><code>C1: |--Wx1--|</code></dt><dd>In a drawing, the columns of the bars are the call and the return. You can also write <code>write x=1</code>.</dd>
 <dt><code>A: q.enq(a) q.deq():a</code></dt><dd>Other objects have operations such as <code>push</code>, <code>pop</code>, <code>add</code>,
 <code>contains</code>, <code>inc</code> and <code>cas</code>.</dd>
 <dt><code>A q.enq(x)</code>, <code>A q:void</code></dt><dd>One invocation or response per line, in real-time order. You can also write
