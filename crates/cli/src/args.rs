@@ -79,7 +79,10 @@ Examples:
 /// Parses a command line, including the program name.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
     let arguments = program::name_arguments(arguments.into_iter().collect());
-    let matches = command().try_get_matches_from(arguments).map_err(test::explain_maelstrom_command)?;
+    let matches = match check_matches(&arguments) {
+        Some(matches) => matches,
+        None => command().try_get_matches_from(arguments).map_err(test::explain_maelstrom_command)?,
+    };
     let mut cli = Cli::from_arg_matches(&matches)?;
     cli.command.iter_mut().for_each(program::collect_arguments);
     if let Some(Command::Test(args)) = &mut cli.command {
@@ -90,6 +93,15 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli
         patterns::expand_files(command);
     }
     Ok(cli)
+}
+
+/// Parses a valid `check` command without building the other commands, which takes longer than checking a small history.
+/// Help and errors are left to the full parser.
+fn check_matches(arguments: &[OsString]) -> Option<clap::ArgMatches> {
+    arguments.get(1).filter(|name| *name == "check")?;
+    let check = CheckArgs::augment_args(clap::Command::new("check"));
+    let parser = OutputArgs::augment_args(clap::Command::new(crate::DEFAULT_NAME)).subcommand(check);
+    parser.try_get_matches_from(arguments).ok()
 }
 
 /// The commit that Anachron was built from. A release build detects it in a checkout or a packaged crate, unless

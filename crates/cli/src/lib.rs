@@ -157,7 +157,7 @@ fn limit_malloc_arenas() {
     /// The number of non-worker threads: the main thread, and one each for signals, progress, input and analysis.
     const AUXILIARY_THREADS: usize = 5;
 
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let cores = anachron::check::Limits::default().threads.get();
     if std::env::var_os(ARENA_MAX_VAR).is_some() || !should_share_arena(cores + AUXILIARY_THREADS) {
         return;
     }

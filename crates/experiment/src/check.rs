@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{LazyLock, Mutex};
 use std::thread;
 use std::time::Duration;
 
@@ -50,9 +50,11 @@ impl Default for Limits {
     }
 }
 
-/// Returns the number of threads that can run in parallel.
+/// Returns the number of threads that can run in parallel. The system is asked only once.
 pub fn cores() -> NonZeroUsize {
-    thread::available_parallelism().unwrap_or(NonZeroUsize::MIN)
+    static CORES: LazyLock<NonZeroUsize> =
+        LazyLock::new(|| thread::available_parallelism().unwrap_or(NonZeroUsize::MIN));
+    *CORES
 }
 
 /// Histories with fewer operations are checked on the calling thread, which is faster than spawning threads.

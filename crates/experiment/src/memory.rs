@@ -9,7 +9,12 @@
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::memory::*;
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use crate::clock::Instant;
 
 /// The amount of free memory to assume if the system does not report it.
 const FALLBACK_BYTES: usize = u32::MAX as usize;
@@ -78,15 +83,37 @@ pub fn can_read_history(file_bytes: usize) -> bool {
     file_bytes < SMALL_FILE_BYTES || free_memory() / PARSE_BYTES_PER_INPUT_BYTE >= file_bytes
 }
 
+/// The files that state limits, which are read only once.
+const LIMIT_FILES: [&str; 4] = [LIMITS_FILE, "/proc/self/cgroup", "memory.max", "memory.limit_in_bytes"];
+
+/// The time for which the machine's free memory is remembered. Usage under a hard limit is always read again.
+const MEMINFO_LIFETIME: Duration = Duration::from_millis(10);
+
 fn read(path: &str) -> Option<String> {
-    std::fs::read_to_string(path).ok()
+    static LIMITS: Mutex<BTreeMap<String, Option<String>>> = Mutex::new(BTreeMap::new());
+    static MEMINFO: Mutex<Option<(Instant, String)>> = Mutex::new(None);
+
+    let read_now = || std::fs::read_to_string(path).ok();
+    if LIMIT_FILES.iter().any(|name| path.ends_with(name)) {
+        let mut limits = LIMITS.lock().unwrap_or_else(PoisonError::into_inner);
+        return limits.entry(path.to_owned()).or_insert_with(read_now).clone();
+    }
+    if path != MEMINFO_FILE {
+        return read_now();
+    }
+
+    let mut meminfo = MEMINFO.lock().unwrap_or_else(PoisonError::into_inner);
+    if meminfo.as_ref().is_none_or(|(time, _)| time.elapsed() > MEMINFO_LIFETIME) {
+        *meminfo = read_now().map(|text| (Instant::now(), text));
+    }
+    meminfo.as_ref().map(|(_, text)| text.clone())
 }
 
 /// A function that returns the contents of a file, if it exists. Tests substitute their own files.
 type ReadFile<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 fn available(read_file: ReadFile<'_>) -> usize {
-    let machine = read_file("/proc/meminfo").and_then(|text| parse_kb_field(&text, "MemAvailable:"));
+    let machine = read_file(MEMINFO_FILE).and_then(|text| parse_kb_field(&text, "MemAvailable:"));
     machine.unwrap_or(FALLBACK_BYTES).min(remaining_under_limits(read_file).unwrap_or(usize::MAX))
 }
 
@@ -101,6 +128,7 @@ fn parse_kb_field(text: &str, name: &str) -> Option<usize> {
     rest.split_whitespace().next()?.parse::<usize>().ok()?.checked_mul(1024)
 }
 
+const MEMINFO_FILE: &str = "/proc/meminfo";
 const LIMITS_FILE: &str = "/proc/self/limits";
 
 /// Returns a soft limit set with `ulimit`, in bytes, from the text of [`LIMITS_FILE`].

@@ -57,7 +57,7 @@ fn recorded_reads_and_writes_are_answered_as_registers() {
         ("causal-memory", 0),
         ("causal", 1),
         ("causal --model register", 0),
-        ("pram", 3),
+        ("pram", 0),
         ("pram --model register", 0),
         ("causal-convergence", 1),
         ("serializable", 0),
@@ -93,4 +93,45 @@ fn registers_may_start_as_false_or_none() {
     check("P1: W(x)none\nP2: R(x)0 R(x)none", "").assert_code(0);
     check("P1: W(f)true W(turn)1 R(g)false\nP2: R(turn)0", "").assert_code(0);
     check("P1: W(f)true W(turn)1\nP2: R(turn)0 R(turn)1 R(f)false", "").assert_code(1);
+}
+
+/// Returns a text as other editors and typists would save it.
+fn variants(text: &str) -> [String; 4] {
+    [
+        text.to_owned(),
+        format!("\u{feff}{}\r\n", text.replace('\n', " \r\n\r\n")),
+        text.replace('\n', "\r").to_uppercase(),
+        text.replace(' ', "  ").to_lowercase(),
+    ]
+}
+
+#[test]
+fn every_example_of_explain_shows_its_anomaly() {
+    for kind in anachron::check::AnomalyKind::ALL {
+        let (_, section) = kind.page().split_once("## Example\n\n").unwrap();
+        let (example, _) = section.split_once("\n\n").unwrap();
+        for text in variants(example) {
+            let report = anachron::check::Checker::new().check_str(&text);
+            let report = report.unwrap_or_else(|error| panic!("{text}\n{error}"));
+            assert_eq!(report.anomaly(), Some(kind), "{text}\n{report}");
+        }
+    }
+}
+
+#[test]
+fn a_drawing_states_real_time() {
+    let stale =
+        "A: |--Wx3--|  |------Wx8------|\nB:              |--Rx8--|\nC:                        |--Rx3--|";
+    for text in &variants(stale)[..3] {
+        check(text, "").assert_code(1).assert_stdout_has("NOT LINEARIZABLE: stale read");
+    }
+    check(&stale.replace("C:    ", "C:"), "").assert_code(0).assert_stdout_has("LINEARIZABLE");
+}
+
+#[test]
+fn many_processes_are_ordered_one_after_another() {
+    let text: String = (1..=300)
+        .flat_map(|n| ["P", "#: W(x)# R(x)#\n"].map(|part| part.replace('#', &n.to_string())))
+        .collect();
+    check(&text, "").assert_code(0).assert_stdout_has("SEQUENTIALLY CONSISTENT");
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anachron::check::{History, Report};
-use anachron::memory::{Fit, estimate_check_fit, estimate_fit};
+use anachron::memory::{Fit, estimate_check_fit, estimate_fit, may_be_json_lines};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
 
@@ -69,7 +69,7 @@ fn out_of_memory(action: &str, path: &Path, fit: Fit, args: &CheckArgs, output: 
     if is_stdin(path) {
         return CliError::internal(format!("not enough memory to {action} standard input")).with_hint(remedy);
     }
-    let hint = if fit == Fit::OnlyAsStream && args.can_stream() {
+    let hint = if fit == Fit::OnlyAsStream && args.can_stream() && may_be_json_lines(path) {
         format!("{remedy}; JSON Lines in time order can also be streamed: `anachron check - < {name}`")
     } else {
         remedy.to_owned()
