@@ -246,7 +246,7 @@ fn every_consistency_model_in_a_list_is_checked() {
     let strong = check("read-committed,strong-session-serializable").expect("not skipped");
     strong.assert_code(1).assert_stdout_has("This violates session serializability");
     assert!(dir.read("store/latest/results.edn").contains(":strong-session-serializable"));
-    for indirect in ["monotonic-writes", "cursor-stability"] {
+    for indirect in ["monotonic-writes", "monotonic-view"] {
         check(indirect).expect("not skipped").assert_code(3).assert_stdout_has("is not checked directly");
         assert!(dir.read("store/latest/results.edn").ends_with(":valid? :unknown}\n"));
     }

@@ -61,6 +61,7 @@ mod shrink;
 #[cfg(target_os = "linux")]
 mod signals;
 mod small_failures;
+mod statements;
 #[cfg(target_os = "linux")]
 mod strategy_options;
 mod streaming;
