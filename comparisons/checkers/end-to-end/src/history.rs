@@ -14,14 +14,14 @@ use crate::stores;
 /// The number of operations whose effects a faulty object loses.
 pub const FORGOTTEN: i64 = 21;
 
-/// One line of a history.
+/// One line of a history, whose argument and result have the type `V`.
 #[derive(Serialize, Deserialize)]
-pub struct Line<'a> {
+pub struct Line<'a, V = Value> {
     pub client: u32,
     pub key: usize,
     pub f: &'a str,
-    pub arg: Value,
-    pub ret: Value,
+    pub arg: V,
+    pub ret: V,
     pub call: i64,
     #[serde(rename = "return")]
     pub returned: Option<i64>,
@@ -68,7 +68,7 @@ impl Workload {
             ("read" | "dequeue" | "pop" | "pop-front" | "pop-back" | "extract-min", _)
             | (_, "mutex" | "semaphore")
             | ("acquire", "fencing-lock") => Value::Null,
-            ("release", _) => json!(state.value),
+            ("release", _) => json!(state.scalar.value),
             (_, "key-value") => json!(format!("{value},")),
             ("cas", _) => json!([other, value]),
             ("multi-read", _) => json!([a, b]),
@@ -105,14 +105,16 @@ impl Workload {
             let (f, arg, reply) = loop {
                 let name = self.names[rng.usize(..self.names.len())];
                 let argument = self.argument(name, &state, step, rng);
-                if let Some(reply) =
-                    state.apply(&Operation::parse(self.model, name, &argument), state.value + 1)
-                {
+                if let Some(reply) = state.apply(
+                    self.model,
+                    &Operation::parse(self.model, name, &argument),
+                    state.scalar.value + 1,
+                ) {
                     break (name, argument, reply);
                 }
             };
             if will_retry && step >= self.operations * 3 / 4 && state != states[key] {
-                state.apply(&Operation::parse(self.model, f, &arg), 0);
+                state.apply(self.model, &Operation::parse(self.model, f, &arg), 0);
                 will_retry = false;
             }
             let (end, returns) = (now + delay(rng), rng.u8(..100) >= self.timeout_percent);

@@ -27,9 +27,8 @@ use history::{FORGOTTEN, Fault, Workload};
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
 const HEADING: &str = "# End-to-end time\n";
-/// The time that a verdict may take beyond the peer's. Explaining a violation may double the sum.
-const MARGIN: Duration = Duration::from_millis(50);
-/// A process that takes less than twice the [`MARGIN`] runs this many times, and the fastest run counts.
+/// A process that takes at most this long is run [`RUNS`] times, and the fastest run counts.
+const SHORT_RUN: Duration = Duration::from_secs(1);
 const RUNS: usize = 3;
 /// The number of seeds to try for a rollback that the clients can observe.
 const MAX_SEEDS: u64 = 20;
@@ -65,6 +64,7 @@ fn workloads() -> Vec<Workload> {
     vec![
         register,
         Workload { operations: 10_000, clients: 10, ..register },
+        Workload { operations: 500_000, clients: 50, keys: 1_000, ..register },
         cas,
         Workload { operations: 10_000, clients: 50, ..cas },
         Workload { names: &["read", "append"], clients: 3, ..store },
@@ -156,7 +156,7 @@ fn measure(program: &Path, arguments: &[&str], file: &Path, limit: u64) -> Resul
             }
         };
         fastest = Measurement { passes, time: fastest.time.min(time) };
-        if time > 2 * MARGIN {
+        if time > SHORT_RUN {
             break;
         }
     }
@@ -233,8 +233,8 @@ fn benchmark(anachron: &Path, filter: &str, first_seed: u64) -> Result<String> {
                 .ok_or_else(|| format!("no seed gives a violation for {label}"))?;
             fs::remove_file(&file)?;
             let row = if let Some(peer) = peer {
-                let is_within = ours.passes.is_some()
-                    && ours.time <= (peer.time + MARGIN) * if is_faulty { 2 } else { 1 };
+                let is_within =
+                    ours.passes.is_some() && ours.time <= peer.time * if is_faulty { 2 } else { 1 };
                 compared += 1;
                 within += usize::from(is_within);
                 format!("{label} {ours} | {peer} | {} |", if is_within { "yes" } else { "**no**" })
@@ -251,14 +251,14 @@ fn benchmark(anachron: &Path, filter: &str, first_seed: u64) -> Result<String> {
          on {}.\n\n\
          Each figure is the CPU time of a whole process that reads a JSON Lines file and prints its result. \
          `anachron check --threads 1 --model MODEL` also prints a linearization or an explained counterexample. The peer, \
-         porcupine-rs 0.3.0 with `serde_json`, prints only a verdict. It stops at the first key that fails, whereas Anachron \
-         checks every key to find the earliest violation. A time under 0.1 s is the fastest of {RUNS} runs, and `>` marks a process that was stopped without a verdict.\n\n\
+         porcupine-rs 0.3.0 with `serde_json` and each model's own state, prints only a verdict. It stops at the first key that fails, whereas Anachron \
+         checks every key to find the earliest violation. A time under 1 s is the fastest of {RUNS} runs, and `>` marks a process that was stopped without a verdict.\n\n\
          The histories come from an atomic object, with unique values unless a row says otherwise. In a failing history, the \
          object forgets its last {FORGOTTEN} operations once, three quarters of the way through. In a row marked \
          \"retry\", it applies one update twice instead. An operation lasts about 1,000 units of time, so coarse clock ticks \
          make many timestamps equal. The `etcd` and `watch` \
          histories end with a watch on every key. `{PYTHON_MODEL}` is a model in Python, whose time includes the interpreter's.\n\n\
-         The target is the peer's time plus 0.05 s, or twice that sum with an explanation. Anachron meets it on {within} of {compared} histories.\n\n\
+         The target is the peer's time, or twice that with an explanation. Anachron meets it on {within} of {compared} histories.\n\n\
          | model | operations | clients | history | anachron | porcupine-rs | within target |\n\
          |---|---|---|---|---|---|---|\n{table}",
         anachron.display(),

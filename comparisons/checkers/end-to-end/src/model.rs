@@ -1,5 +1,8 @@
 //! Sequential specifications, which both the generator and the peer use.
 
+use std::fmt::Debug;
+use std::hash::Hash;
+
 use serde_json::Value;
 
 /// The registers of a multi-register or a transaction.
@@ -7,16 +10,47 @@ pub const REGISTERS: [&str; 4] = ["a", "b", "c", "d"];
 /// The capacity of a semaphore.
 pub const PERMITS: i64 = 3;
 
-/// The state of an object. Values are positive, and 0 stands for `null`.
+/// The state of one kind of object. Values are positive, and 0 stands for `null`.
+pub trait Object: Clone + Eq + Hash + Debug + Default + Send + Sync + 'static {
+    /// Applies an operation and returns its reply, or `None` if it blocks. A fencing lock grants `token`.
+    fn apply(&mut self, operation: &Operation, token: i64) -> Option<Reply>;
+}
+
+/// A register, a counter, a lock or a leader register.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct State {
+pub struct Scalar {
     /// The value, the count, the last fencing token, the owner or the leader.
     pub value: i64,
     /// The number of times that a lock is held.
     pub holds: i64,
+}
+
+/// The state of any object, for the generator. The peer has only the part that its model needs.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct State {
+    pub scalar: Scalar,
     /// The elements of a collection, or the values of the registers.
     elements: Vec<i64>,
     text: String,
+}
+
+/// The part of a [`State`] that a model uses.
+#[derive(Clone, Copy)]
+pub enum Part {
+    Scalar,
+    Elements,
+    Text,
+}
+
+impl Part {
+    pub fn of(model: &str) -> Self {
+        match model {
+            "key-value" => Self::Text,
+            "set" | "multiset" | "list" | "queue" | "stack" | "priority-queue" | "deque"
+            | "multi-register" | "transactions" => Self::Elements,
+            _ => Self::Scalar,
+        }
+    }
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -139,9 +173,19 @@ impl Operation {
 }
 
 impl State {
-    /// Applies an operation and returns its reply, or `None` if it blocks. A fencing lock grants `token`.
-    pub fn apply(&mut self, operation: &Operation, token: i64) -> Option<Reply> {
-        let Self { value, holds, elements, text } = self;
+    /// Like [`Object::apply`], for an object of `model`.
+    pub fn apply(&mut self, model: &str, operation: &Operation, token: i64) -> Option<Reply> {
+        match Part::of(model) {
+            Part::Scalar => self.scalar.apply(operation, token),
+            Part::Elements => self.elements.apply(operation, token),
+            Part::Text => self.text.apply(operation, token),
+        }
+    }
+}
+
+impl Object for Scalar {
+    fn apply(&mut self, operation: &Operation, token: i64) -> Option<Reply> {
+        let Self { value, holds } = self;
         let mut set_if = |condition: fn(i64, i64) -> bool, operand, new| {
             let is_met = condition(*value, operand);
             *value = if is_met { new } else { *value };
@@ -153,31 +197,8 @@ impl State {
             Operation::Resign(leader) => return set_if(|a, b| a == b, leader, 0),
             Operation::Read => return Some(Reply::Number(nullable(*value))),
             Operation::ReadCount => return Some(Reply::Number(Some(*value))),
-            Operation::ReadText if text.is_empty() => {}
-            Operation::ReadText => return Some(Reply::Text(text.clone())),
-            Operation::ReadElements => return Some(Reply::List(elements.clone())),
             Operation::Write(new) => *value = new,
             Operation::Increment(amount) => *value += amount,
-            Operation::Put(ref new) => text.clone_from(new),
-            Operation::Append(ref suffix) => text.push_str(suffix),
-            Operation::PushFront(element) => elements.insert(0, element),
-            Operation::PushBack(element) => elements.push(element),
-            Operation::PopFront => {
-                return Some(Reply::Number((!elements.is_empty()).then(|| elements.remove(0))));
-            }
-            Operation::PopBack => return Some(Reply::Number(elements.pop())),
-            Operation::Add(element) if elements.binary_search(&element).is_ok() => {}
-            Operation::Add(element) | Operation::AddCopy(element) => {
-                elements.insert(elements.partition_point(|&other| other < element), element);
-            }
-            Operation::Remove(element) => {
-                if let Ok(position) = elements.binary_search(&element) {
-                    elements.remove(position);
-                }
-            }
-            Operation::Contains(element) => {
-                return Some(Reply::Bool(elements.binary_search(&element).is_ok()));
-            }
             Operation::Acquire { owner, limit } if *holds == 0 || *holds < limit && *value == owner => {
                 (*value, *holds) = (owner, *holds + 1);
             }
@@ -187,15 +208,53 @@ impl State {
             }
             Operation::Release(owner) if *holds > 0 && *value == owner => *holds -= 1,
             Operation::Acquire { .. } | Operation::AcquireToken | Operation::Release(_) => return None,
+            _ => panic!("{operation:?} is not an operation on a scalar"),
+        }
+        Some(DONE)
+    }
+}
+
+impl Object for String {
+    fn apply(&mut self, operation: &Operation, _: i64) -> Option<Reply> {
+        match operation {
+            Operation::ReadText if self.is_empty() => {}
+            Operation::ReadText => return Some(Reply::Text(self.clone())),
+            Operation::Put(new) => self.clone_from(new),
+            Operation::Append(suffix) => self.push_str(suffix),
+            _ => panic!("{operation:?} is not an operation on a string"),
+        }
+        Some(DONE)
+    }
+}
+
+impl Object for Vec<i64> {
+    fn apply(&mut self, operation: &Operation, _: i64) -> Option<Reply> {
+        match *operation {
+            Operation::ReadElements => return Some(Reply::List(self.clone())),
+            Operation::PushFront(element) => self.insert(0, element),
+            Operation::PushBack(element) => self.push(element),
+            Operation::PopFront => return Some(Reply::Number((!self.is_empty()).then(|| self.remove(0)))),
+            Operation::PopBack => return Some(Reply::Number(self.pop())),
+            Operation::Add(element) if self.binary_search(&element).is_ok() => {}
+            Operation::Add(element) | Operation::AddCopy(element) => {
+                self.insert(self.partition_point(|&other| other < element), element);
+            }
+            Operation::Remove(element) => {
+                if let Ok(position) = self.binary_search(&element) {
+                    self.remove(position);
+                }
+            }
+            Operation::Contains(element) => return Some(Reply::Bool(self.binary_search(&element).is_ok())),
             Operation::Transaction { ref steps, has_result } => {
-                elements.resize(REGISTERS.len(), 0);
+                self.resize(REGISTERS.len(), 0);
                 let results = steps.iter().map(|&(register, written)| {
-                    elements[register] = written.unwrap_or(elements[register]);
-                    if written.is_some() { 0 } else { elements[register] }
+                    self[register] = written.unwrap_or(self[register]);
+                    if written.is_some() { 0 } else { self[register] }
                 });
                 let results = Reply::List(results.collect());
                 return Some(if has_result { results } else { DONE });
             }
+            _ => panic!("{operation:?} is not an operation on a collection"),
         }
         Some(DONE)
     }

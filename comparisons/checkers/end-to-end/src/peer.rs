@@ -1,24 +1,57 @@
 //! Checks a file with porcupine-rs, which is a library and has no reader of its own.
 
 use std::collections::BTreeMap;
+use std::marker::PhantomData;
+
+use porcupine_rs::Model;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use crate::history::Line;
-use crate::model::{Operation, Reply, State};
+use crate::model::{Object, Operation, Part, Reply, Scalar};
 
+/// A register of integers, as a user of the library would write it.
 #[derive(Clone)]
-struct Object;
+struct Register;
 
-impl porcupine_rs::Model for Object {
-    type State = State;
+#[derive(Clone, Debug)]
+enum Access {
+    Read(i64),
+    Write(i64),
+}
+
+impl Model for Register {
+    type State = i64;
+    type Op = Access;
+    type Metadata = ();
+
+    fn init() -> i64 {
+        0
+    }
+
+    fn step(&state: &i64, access: &Access) -> (bool, i64) {
+        match *access {
+            Access::Read(value) => (value == state, state),
+            Access::Write(value) => (true, value),
+        }
+    }
+}
+
+/// Any other model, whose state has the type `S`.
+#[derive(Clone)]
+struct Specification<S>(PhantomData<S>);
+
+impl<S: Object> Model for Specification<S> {
+    type State = S;
     /// The operation, and its reply if it returned.
     type Op = (Operation, Option<Reply>);
     type Metadata = ();
 
-    fn init() -> State {
-        State::default()
+    fn init() -> S {
+        S::default()
     }
 
-    fn step(state: &State, (operation, recorded): &Self::Op) -> (bool, State) {
+    fn step(state: &S, (operation, recorded): &Self::Op) -> (bool, S) {
         let token = if let Some(Reply::Number(Some(token))) = recorded { *token } else { 0 };
         let mut next = state.clone();
         let reply = next.apply(operation, token);
@@ -26,18 +59,39 @@ impl porcupine_rs::Model for Object {
     }
 }
 
-/// Checks the keys one after another, which takes less CPU time than the library's thread per key.
 pub fn is_linearizable(model: &str, text: &str) -> serde_json::Result<bool> {
-    let mut by_key: BTreeMap<usize, Vec<porcupine_rs::Operation<Object>>> = BTreeMap::new();
+    if model == "register" {
+        return check::<Register, Option<i64>>(text, |line| match line.f {
+            "read" => Access::Read(line.ret.unwrap_or(0)),
+            _ => Access::Write(line.arg.unwrap_or(0)),
+        });
+    }
+
+    let convert = |line: Line<'_>| {
+        (Operation::parse(model, line.f, &line.arg), line.returned.map(|_| Reply::from_json(line.ret)))
+    };
+    match Part::of(model) {
+        Part::Scalar => check::<Specification<Scalar>, Value>(text, convert),
+        Part::Elements => check::<Specification<Vec<i64>>, Value>(text, convert),
+        Part::Text => check::<Specification<String>, Value>(text, convert),
+    }
+}
+
+/// Checks the keys one after another, which takes less CPU time than the library's thread per key.
+fn check<M: Model, V: DeserializeOwned>(
+    text: &str,
+    convert: impl Fn(Line<'_, V>) -> M::Op,
+) -> serde_json::Result<bool> {
+    let mut by_key: BTreeMap<usize, Vec<porcupine_rs::Operation<M>>> = BTreeMap::new();
     for line in text.lines() {
-        let Line { client, key, f, arg, ret, call, returned } = serde_json::from_str(line)?;
+        let line: Line<'_, V> = serde_json::from_str(line)?;
         // A read that timed out constrains nothing, and would only slow the search down.
-        if returned.is_some() || !matches!(f, "read" | "contains") {
-            by_key.entry(key).or_default().push(porcupine_rs::Operation {
-                client_id: Some(client),
-                call_time: call,
-                return_time: returned.unwrap_or(i64::MAX),
-                op: (Operation::parse(model, f, &arg), returned.map(|_| Reply::from_json(ret))),
+        if line.returned.is_some() || !matches!(line.f, "read" | "contains") {
+            by_key.entry(line.key).or_default().push(porcupine_rs::Operation {
+                client_id: Some(line.client),
+                call_time: line.call,
+                return_time: line.returned.unwrap_or(i64::MAX),
+                op: convert(line),
                 metadata: None,
             });
         }
