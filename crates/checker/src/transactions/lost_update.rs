@@ -9,11 +9,11 @@ use super::observed::{Observed, sorted_unique};
 
 /// Returns the two transactions and the writer of the version that they read, in ascending order.
 pub(super) fn find(observed: &Observed<'_>) -> Option<Vec<u32>> {
-    let mut updaters = BTreeMap::new();
+    let mut first_writers = BTreeMap::new();
     let mut updates =
         observed.reads.iter().filter(|read| observed.version_of(read.transaction, read.key).is_some());
     updates.find_map(|read| {
-        let first = *updaters.entry((read.key, read.version)).or_insert(read.transaction);
+        let first = *first_writers.entry((read.key, read.version)).or_insert(read.transaction);
         (first != read.transaction).then(|| {
             sorted_unique([first, read.transaction].into_iter().chain(observed.writer(read.version)))
         })

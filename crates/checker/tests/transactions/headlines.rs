@@ -3,7 +3,7 @@
 use anachron_checker::explain::{AnomalyKind, explain_counterexample};
 use anachron_checker::levels::State;
 use anachron_checker::testing::TestRng;
-use anachron_checker::transactions::{IsolationChecker, IsolationLevel, classify};
+use anachron_checker::transactions::{IsolationChecker, IsolationCounterexample, IsolationLevel, classify};
 use anachron_checker::{Budget, CheckOptions, Model};
 use anachron_history::History;
 
@@ -104,7 +104,7 @@ fn a_lost_update_violates_cursor_stability_and_update_atomic() {
                 "{name}: {:?}",
                 history.records
             );
-            let kind = checker.results().counterexample(level).map(|counterexample| counterexample.kind());
+            let kind = checker.results().counterexample(level).map(IsolationCounterexample::kind);
             assert_eq!(kind, is_lost.then_some(AnomalyKind::LostUpdate), "{name}: {:?}", history.records);
         }
         counts[usize::from(is_lost)] += 1;

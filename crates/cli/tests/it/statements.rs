@@ -1,5 +1,7 @@
 //! Tests that the notes, counts and hints of `check` are true.
 
+use std::fmt::Write as _;
+
 use anachron::check::{Checker, Guarantee, Model, Report, Verdict};
 
 fn check(text: &str) -> Report {
@@ -75,8 +77,8 @@ fn reads_and_writes_without_times_have_the_same_verdicts_as_on_a_whiteboard() {
             let (verb, value) =
                 if step % 2 == 0 { ("write", step + 1) } else { ("read", 1 + 2 * random.below(4)) };
             let (client, key) = (random.below(3), value % 3 / 2);
-            table += &format!("P{client},x{key},{verb},{value}\n");
-            whiteboard += &format!("P{client}: {verb} x{key}={value}\n");
+            writeln!(table, "P{client},x{key},{verb},{value}").unwrap();
+            writeln!(whiteboard, "P{client}: {verb} x{key}={value}").unwrap();
         }
         for name in [
             "sequential",

@@ -461,7 +461,7 @@ fn read_records(
 ) -> ParseResult<Reading> {
     let names = &options.names;
     let is_plain = options.raw || files.iter().any(|(_, syntax)| !matches!(syntax, Syntax::Edn(_)));
-    let mut source = Source { files, rest, is_plain, ..Source::default() };
+    let mut source = Source { files, is_plain, rest, ..Source::default() };
     source.has_porcupine_events = !options.raw
         && !names.declares_events()
         && source.starts_with(|row| porcupine_events::is_return(row).is_some());

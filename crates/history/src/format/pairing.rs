@@ -600,7 +600,9 @@ impl EventCollector {
                 has_keys = true;
                 events.iter_mut().try_for_each(|event| extract_key(event, &mut self.keys))?;
             } else {
-                events.iter_mut().for_each(|event| event.payload.expand_pair());
+                for event in &mut events {
+                    event.payload.expand_pair();
+                }
             }
             builder.workload = Workload::infer(&events, &builder.out.history.clients);
             if builder.workload.has_versions && !self.notes.contains(&Note::Versions) {

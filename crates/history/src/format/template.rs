@@ -430,14 +430,11 @@ impl<P> Templates<P> {
     fn follow(&mut self, node: usize, literal: &str, hole: Option<(Class, usize)>, next: usize) -> usize {
         let literal = literal.as_bytes();
         let edges = &mut self.nodes[node];
-        edges
-            .iter()
-            .find(|edge| *edge.literal == *literal && edge.hole == hole)
-            .map(|edge| edge.next)
-            .unwrap_or_else(|| {
-                edges.push(Edge::new(literal, hole, next));
-                next
-            })
+        if let Some(edge) = edges.iter().find(|edge| *edge.literal == *literal && edge.hole == hole) {
+            return edge.next;
+        }
+        edges.push(Edge::new(literal, hole, next));
+        next
     }
 
     /// Passes the records after `row` to `read`, until one fits no template or `read` returns `false`.

@@ -38,6 +38,7 @@ fn spellings_of_reads_and_writes_agree() {
             "A: write x=1\nB: read x=1, read y=0",
             "A: WRITE x := 1 ok; B: Read x -> 1 -> read y returns 0",
             "A: writes 1 to x\nB: reads 1 from x reads 0 from y",
+            "A: Wx=1\nB: Rx:1 Ry -> 0",
             "A: set x to 1\nB: r x 1 r y 0",
             "#Exercise 3\nProcess A: --W₁(x)1-----> // first\nProcess B: ── R2(x)1 ── R_2(y)0\nC:",
             "```text\nInitially: x = y = 0\nA: W(x)1\nB: R(x)1 R(y)0\n```",
@@ -96,6 +97,7 @@ fn the_columns_of_bars_are_times() {
             "C1: |--Wx1--|  |--Wx2---\nC2:   |---Rx1---|--Rx2--|",
             "\u{feff}C1: |-W(x)1-|  |-W(x)2... # lost\r\nC2:   |read x=1 | r x 2 |\r\n",
             "    |__wx1__|  |--wx2-->\r      |---rx1---|--rx2--|\rtime ------>",
+            "C1  |-Wx=1--|  |--Wx2---\nC2    |---Rx1---|--Rx2--|",
             "C1: ├──Wx1──┤──├──Wx2──?\nC2:───├─R(x)→1──┼──Rx2──┤──▶",
         ],
     );
@@ -104,6 +106,7 @@ fn the_columns_of_bars_are_times() {
         &Note::Drawing,
         &["[--Wx1--]\n  [ R(x) -> 1 ]", "<--Wx1-->\n  <--R(x)->1-->"],
     );
+    assert_spellings("A,x,read,,,4,", &Note::Drawing, &["A: |--Rx---", "A: |--Rx?--", "A: |--R(x)--"]);
     // Tabs that move all lines alike leave no doubt.
     assert_spellings(
         "A,x,write,1,,9,15\nB,x,read,,0,16,22",
@@ -206,6 +209,11 @@ fn any_edit_gives_a_valid_history_or_an_error() {
         }
     }
     assert!(accepted > 10, "{accepted}");
+}
+
+#[test]
+fn a_table_with_bars_is_not_a_drawing() {
+    assert_eq!(read("client|f|arg|call|return\nA|write|1|0|1\n").format_name(), "table");
 }
 
 #[test]

@@ -52,13 +52,13 @@ pub(super) fn skip_opener(mut cursor: Cursor<'_>) -> Option<Cursor<'_>> {
 pub(super) fn read_span<'a>(cursor: &mut Cursor<'a>) -> ParseResult<Option<Span<'a>>> {
     let Some(label) = skip_opener(*cursor) else { return Ok(None) };
     let line = label.rest_of_line();
-    let closes = |&(at, c): &(usize, char)| match cursor.rest().as_bytes()[0] {
+    let is_closing_bar = |&(at, c): &(usize, char)| match cursor.rest().as_bytes()[0] {
         b'[' => c == ']',
         // The arrow in `R(x)->1` closes nothing.
         b'<' => c == '>' && is_gap(&line[at + 1..]),
         _ => c == '┤' || SHARED_BARS.contains(&c),
     };
-    let closer = line.char_indices().find(closes);
+    let closer = line.char_indices().find(is_closing_bar);
 
     let inside = closer.map_or(line, |(at, _)| &line[..at]).trim_end();
     let operation = inside.trim_end_matches(|c| is_fill(c) || ">→▶?".contains(c));

@@ -110,6 +110,7 @@ pub(super) fn are_intended(mut cursor: Cursor<'_>) -> bool {
     while cursor.skip_to_content(SEPARATORS) {
         has_label |= { cursor }.word_before(&[":"]).is_some() || drawing::skip_opener(cursor).is_some();
         let is_in_words = super::processes::starts_with_operation(cursor);
+        has_label |= is_in_words;
         let event = read_event(&mut cursor);
         if !is_in_words && matches!(event, Ok(Event { object: Some(_), body: Body::Response(_), .. })) {
             return true;

@@ -95,9 +95,12 @@ pub(super) fn starts_with_operation(mut cursor: Cursor<'_>) -> bool {
     }
 }
 
-/// Consumes `P1:`, or at the start of a line also `Process 1:`.
+/// Consumes `P1:`, or at the start of a line also `Process 1:` and a name before a bar.
 fn read_label<'a>(cursor: &mut Cursor<'a>, starts_line: bool) -> Option<Word<'a>> {
-    cursor.word_before(&[":"]).or_else(|| {
+    let before_bar = |ahead: &mut Cursor<'a>| {
+        ahead.word().filter(|_| starts_line && ahead.rest().starts_with(['|', '│', '├']))
+    };
+    cursor.word_before(&[":"]).or_else(|| cursor.attempt(before_bar)).or_else(|| {
         cursor.attempt(|ahead| {
             let is_title = starts_line && ahead.word()?.is(&["process", "processor", "thread", "client"]);
             if is_title { ahead.word_before(&[":"]) } else { None }

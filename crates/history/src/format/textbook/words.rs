@@ -32,9 +32,22 @@ fn verb_of(name: Word<'_>) -> Option<Verb> {
     })
 }
 
-/// Consumes the name of an operation.
+/// Consumes the name of an operation. In `Wx=1` and in a pending `Rx`, that is only the first letter.
 pub(super) fn read_verb<'a>(cursor: &mut Cursor<'a>) -> Option<(Word<'a>, Verb)> {
-    cursor.attempt(|ahead| ahead.word().and_then(|name| Some((name, verb_of(name)?))))
+    let mut ahead = *cursor;
+    let word = ahead.word()?;
+    if let Some(verb) = verb_of(word) {
+        *cursor = ahead;
+        return Some((word, verb));
+    }
+
+    let [b'W' | b'w' | b'R' | b'r', b'A'..=b'Z' | b'a'..=b'z'] = word.text.as_bytes() else { return None };
+    if !ahead.is_at_line_end() && !ahead.rest().starts_with(['=', ':', '@', '-', '→', '?']) {
+        return None;
+    }
+    let name = Word { text: &word.text[..1], ..word };
+    *cursor = cursor.moved_to(word.at + 1);
+    Some((name, verb_of(name)?))
 }
 
 /// Returns the least and the greatest number of words after an operation's name, without an acknowledgement.
@@ -74,8 +87,11 @@ pub(super) fn read_operands<'a>(
         return Ok(operands);
     }
     let starts_operation = |&index: &usize| {
-        let next = cursor.moved_to(operands[index].at).word().and_then(verb_of);
-        next.is_some_and(|next| operands.len() > most || operands.len() - index > word_counts(next).0)
+        let mut ahead = cursor.moved_to(operands[index].at);
+        if operands.len() > most {
+            return read_verb(&mut ahead).is_some();
+        }
+        ahead.word().and_then(verb_of).is_some_and(|next| operands.len() - index > word_counts(next).0)
     };
     if let Some(index) = (least..operands.len()).find(starts_operation) {
         let next = &operands[index];
@@ -109,12 +125,12 @@ pub(super) fn arrange<'a>(
     let (least, most) = word_counts(verb);
     let is_answer = |node: &Node<'_>| node.flag().is_some() || is(node, &["yes", "no", "ok"]);
     let has_result = match (verb.result_shape(), &*inside) {
-        (ResultShape::Ack, [first, .., last]) if call::returns_nothing(verb) => {
-            call::is_acknowledgement(last) && (inside.len() > most || first.is_number())
+        (ResultShape::Ack, [first, .., word]) if call::returns_nothing(verb) => {
+            call::is_acknowledgement(word) && (inside.len() > most || first.is_number())
         }
         _ if inside.len() >= most && !call::returns_nothing(verb) => true,
-        (ResultShape::OptionalBool | ResultShape::Lock, [.., last]) => {
-            inside.len() > least && is_answer(last)
+        (ResultShape::OptionalBool | ResultShape::Lock, [.., word]) => {
+            inside.len() > least && is_answer(word)
         }
         _ => has_returned && (call::returns_value(verb) || verb.result_shape() == ResultShape::Bool),
     };
