@@ -302,7 +302,9 @@ for (const device of ["mouse", "touch"])
 
     await page.locator("select[name=strategy]").selectOption("raft");
     assert.match(await run("done"), /Step 2 stays open, because n1 lacks a majority/);
-    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+    assert.ok(
+      await page.evaluate(() => document.documentElement.scrollWidth <= document.documentElement.clientWidth),
+    );
 
     const linked = await visit(`script.html${new URL(page.url()).hash}`, device);
     await linked.page.locator('.headline[data-verdict="linearizable"]').waitFor();
