@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use anachron_experiment::assess::Kind;
+use anachron_experiment::run_failure::RunFailure;
 use anachron_experiment::strategy::Mode;
 use anachron_report::Failure;
 use anachron_sim::Ending;
@@ -73,6 +74,12 @@ impl Report<'_> {
     /// Returns the failure that leads the output. A history that should be linearizable and is not takes precedence.
     pub(super) fn leading_failure(&self) -> Option<Failure> {
         let (run, weaker_mode) = (self.scenario_run(), self.weaker_mode());
+        // Only outside a campaign is a stall without any successful operation reported as an empty run.
+        let is_stuck =
+            self.experiment().requirements.is_some() && self.run.failures().contains(&RunFailure::Stuck);
+        if is_stuck && self.run.history().is_vacuous() {
+            return run.failure().or_else(|| Some(Failure::liveness(None, &RunFailure::Stuck.to_string())));
+        }
         if weaker_mode.is_some() && self.assessment.find(Kind::Consistency).is_some() {
             let find = || run.broken_guarantee(&weaker_mode?, &self.assessment);
             if let Some(failure) = self.broken_guarantee.get_or_init(find) {

@@ -29,7 +29,7 @@ convergence failure";
 #[allow(clippy::struct_excessive_bools)] // each is a separate command-line flag
 #[derive(Args, Debug)]
 pub(crate) struct RunArgs {
-    /// Built-in scenario (see `anachron list`) or scenario file; optional with --strategy or --bin
+    /// Built-in scenario (see `anachron list`), scenario file or script of steps; optional with --strategy or --bin
     #[arg(value_name = "SCENARIO", required_unless_present_any = ["strategy", "bin"])]
     pub scenario: Option<OsString>,
     /// The flags that build or modify the scenario.

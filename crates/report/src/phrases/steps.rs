@@ -295,7 +295,7 @@ impl Phrases<'_> {
             _ => return None,
         };
         Some(
-            old.filter(|_| self.is_exact)
+            old.filter(|old| self.is_exact && !old.is_empty())
                 .map_or_else(|| phrase.clone(), |old| format!("{phrase} (was {old})")),
         )
     }
