@@ -96,7 +96,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
         "campaign",
         &[
             (Output, "--cases --report --out --resume --junit --plot"),
-            (Value, "--strict --variant --vary --label --axis --title --versus"),
+            (Value, "--strict --variant --vary --label --axis --title --versus --distribution --plot-size"),
             (Value, EXPERIMENT),
             (Scenario, "MODE"),
             (Value, "--all --inject-bug --seeds --generator --chaos --set"),

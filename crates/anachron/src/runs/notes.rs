@@ -155,8 +155,13 @@ impl Report<'_> {
             NodeId::from_index(state.contents.iter().position(|contents| !contents.contains(item))?);
 
         let name = self.node_name(lagging);
-        let mut note =
-            format!("In the end, {name} lacks {}={}.", keys[key.index()], format_value(value, style));
+        let (key_name, value) = (&keys[key.index()], format_value(value, style));
+        let mut note = match state.contents[lagging.index()].iter().find(|(other, _)| other == key) {
+            Some((_, own)) => {
+                format!("In the end, {name} has {key_name}={}, not {value}.", format_value(own, style))
+            }
+            None => format!("In the end, {name} lacks {key_name}={value}."),
+        };
         let converges =
             |other: &Report<'_>| other.run.trial.run.rest.as_ref().is_some_and(|state| state.converged);
         if self.with_option("read_repair", "all-replicas", converges) == Some(true) {

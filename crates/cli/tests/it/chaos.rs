@@ -275,7 +275,7 @@ fn campaign_holds_flags_and_files_fixed_and_permits_weak_histories() {
     anachron("campaign lamport --chaos --nodes 3 --seed-count 8 --fail-fast")
         .run()
         .assert_code(0)
-        .assert_stdout_has("of 8 runs");
+        .assert_stdout_has(" 8 runs");
     anachron("campaign lamport --nodes 3").run().assert_code(2).assert_stderr_has("add `--chaos`");
     let dir = TestDir::new();
     dir.write(

@@ -121,7 +121,16 @@ impl Chain<'_> {
                 && holders.contains(if from == observation.node { &to } else { &from })
         };
         let asked = self.messages_between(0, observation.step).filter(|message| involves_holder(message));
-        let silent = asked.filter_map(Message::receiving_peer).find(|&node| node != observation.node);
+        let has_answered = |node| {
+            let mut answers = self.trace.messages.for_operation(observation.id);
+            answers.any(|answer| {
+                (answer.sender(), answer.receiving_peer()) == (Some(node), Some(observation.node))
+                    && answer.is_delivered_by(self.trace.steps[observation.step].number)
+            })
+        };
+        let silent = asked
+            .filter_map(Message::receiving_peer)
+            .find(|&node| node != observation.node && !has_answered(node));
         let slow = || silent.map(|node| format!("{} did not answer in time", self.name(node)).into());
         if let Some(reason) = self.obstruction(0, observation.step, involves_holder).or_else(slow) {
             let text = format!(

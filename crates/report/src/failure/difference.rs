@@ -45,9 +45,10 @@ impl<'a> Derivation<'a> {
         let [ours, theirs] = [0, 1].map(|side| {
             let LogAt { node, step } = logs[side];
             let at = self.phrases.time(self.trace.steps[step].at);
-            format!("{} has `{}` at {at}", self.phrases.node(node), self.phrases.datum(entries[side]))
+            format!("as of {at}, {} has `{}`", self.phrases.node(node), self.phrases.datum(entries[side]))
         });
-        self.summary.push(format!("The first entry that differs is entry {index}: {ours}, and {theirs}."));
+        self.summary
+            .push(format!("The first entry whose command differs is entry {index}: {ours}; {theirs}."));
         self.focus.push(Property::Entry(index));
         for LogAt { node, step } in logs {
             self.slice.add_writer(node, Property::Entry(index), step + 1, 0);

@@ -55,7 +55,11 @@ pub(crate) fn citations<'a>(calls: impl Iterator<Item = &'a Call>, phrases: &Phr
         }
         Citation { file: location.file(), line: location.line(), method, text: parts.join(" ") }
     };
-    let mut citations: Vec<_> = calls.chunk_by(|a, b| a.location == b.location).map(cite).collect();
+    // Different messages to different nodes are listed separately.
+    let is_repetition = |a: &&Call, b: &&Call| {
+        a.location == b.location && (a.receiver == b.receiver || a.subject == b.subject)
+    };
+    let mut citations: Vec<_> = calls.chunk_by(is_repetition).map(cite).collect();
     if citations.len() > MAX_CITATIONS {
         let omitted = citations.len() - MAX_CITATIONS;
         citations.truncate(MAX_CITATIONS);

@@ -226,6 +226,8 @@ impl Phrases<'_> {
         effects.extend(entries(|change| change.2).map(|new| {
             if is_reloaded {
                 format!("reloads {new} from its disk")
+            } else if step.is_boot() && self.is_exact {
+                format!("has {new} in its log")
             } else {
                 format!("appends {new} to its log")
             }

@@ -63,7 +63,7 @@ impl Interval<'_> {
         match (&record.operation, reply) {
             (Operation::Acquire, _) => "is granted".to_owned(),
             (_, Reply::Done) => "is acknowledged".to_owned(),
-            (_, Reply::Value(value)) => format!("returns {}", self.phrases.value(value)),
+            (_, Reply::Value(value)) => format!("returns {}", self.phrases.whole_value(value)),
             (_, Reply::Answer(answer)) => format!("returns {answer}"),
         }
     }
