@@ -24,6 +24,7 @@ mod investigator;
 mod leases;
 mod logs;
 pub mod metrics;
+mod promises;
 mod run_observer;
 mod shadow_log;
 mod state;
@@ -68,6 +69,14 @@ impl InvariantMonitor {
     /// Returns the first violation of each invariant. Commit index monotonicity is included only if
     /// `monotonic_commits` is true, because some strategies allow the reported commit index to decrease.
     pub fn into_violations(self, monotonic_commits: bool) -> Vec<InvariantViolation> {
+        let mut violations = self.into_violations_and_broken_promises(monotonic_commits);
+        violations.retain(|violation| !promises::is_promise(violation.invariant));
+        violations
+    }
+
+    /// Like [`into_violations`](Self::into_violations), with the obligations that assume that no disk loses synced data.
+    #[doc(hidden)]
+    pub fn into_violations_and_broken_promises(self, monotonic_commits: bool) -> Vec<InvariantViolation> {
         let applies =
             |violation: &InvariantViolation| monotonic_commits || violation.invariant != COMMIT_MONOTONICITY;
         self.violations.into_iter().filter(applies).collect()
@@ -89,7 +98,9 @@ impl InvariantMonitor {
         self.clues.push((invariant, clues.unwrap_or_default()));
         let violation = InvariantViolation { invariant, at, text, times: 1 };
         let messages = if invariant == COMMIT_MONOTONICITY { &mut self.went_back } else { &mut self.broken };
-        messages.push(violation.to_string());
+        if !promises::is_promise(invariant) {
+            messages.push(violation.to_string());
+        }
         self.violations.push(violation);
     }
 
@@ -115,6 +126,9 @@ impl InvariantMonitor {
                 let before = std::mem::replace(&mut state.reported_commit, commit);
                 // Term zero has no elected leader.
                 (state.term, state.is_leader) = (term, leads && term > 0);
+                if term < state.promised_before_crash && role != promises::RECOVERING {
+                    self.check(time, Observation::Term { node, term });
+                }
                 if leads && term > 0 {
                     self.check(time, Observation::Leader { node, role, term });
                 }

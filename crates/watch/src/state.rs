@@ -8,6 +8,7 @@ use anachron_node::{AuditedBallot, Claim, Voters};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{ClientId, Key, NodeId};
 
+use super::promises::promised_term;
 use super::shadow_log::{LoggedEntry, ShadowLog};
 
 /// An event at a node that invariants are checked against.
@@ -33,6 +34,8 @@ pub(super) enum Observation<'a> {
     CommitDecreased { node: NodeId, before: u64, commit: u64 },
     /// A node has applied `update_count` updates. The digest covers all of them.
     Applied { node: NodeId, update_count: u64, digest: u64 },
+    /// A node that has restarted takes part in the protocol in a term.
+    Term { node: NodeId, term: u64 },
     /// A node would still serve a read under its lease, although a later term has a leader.
     HoldsLease { node: NodeId, term: u64 },
 }
@@ -50,6 +53,7 @@ pub(super) enum ObservationKind {
     Committed,
     CommitDecreased,
     Applied,
+    Term,
     HoldsLease,
 }
 
@@ -70,6 +74,7 @@ impl Observation<'_> {
             Self::Committed { .. } => ObservationKind::Committed,
             Self::CommitDecreased { .. } => ObservationKind::CommitDecreased,
             Self::Applied { .. } => ObservationKind::Applied,
+            Self::Term { .. } => ObservationKind::Term,
             Self::HoldsLease { .. } => ObservationKind::HoldsLease,
         }
     }
@@ -94,6 +99,9 @@ pub(super) struct NodeState {
     pub(super) highest_ballot: Option<AuditedBallot>,
     /// The highest log index that the node has acknowledged in each term.
     pub(super) acknowledged: SortedMap<u64, u64>,
+    /// The highest term in which the node has made a promise, and the highest such term before its latest crash.
+    promised_term: u64,
+    pub(super) promised_before_crash: u64,
 }
 
 /// The last entry that is known to be committed.
@@ -133,6 +141,8 @@ pub(super) struct ClusterState {
     pub(super) chosen: SortedMap<u64, u64>,
     /// The highest commit index that a leader has claimed.
     pub(super) claimed_commit: u64,
+    /// The same for each term in which it has grown.
+    pub(super) commits_by_term: SortedMap<u64, u64>,
     /// For each version, the digest of its write and the first node to report it.
     pub(super) versions: BTreeMap<u64, (u64, NodeId)>,
     /// The highest fencing token accepted for each key.
@@ -230,11 +240,18 @@ impl ClusterState {
             | Observation::Reconfigured { .. }
             | Observation::Matched { .. }
             | Observation::CommitDecreased { .. }
+            | Observation::Term { .. }
             | Observation::HoldsLease { .. } => {}
         }
     }
 
     fn record_claim(&mut self, node: NodeId, claim: &Claim) {
+        if let Some(term) = promised_term(claim) {
+            // A ballot's round need not be the term that the node reports.
+            let state = self.node_mut(node);
+            state.promised_term = state.promised_term.max(term.min(state.term));
+        }
+
         match *claim {
             Claim::Stands { term } => {
                 self.votes.entry((node, term)).or_insert(node);
@@ -267,7 +284,12 @@ impl ClusterState {
                 let acknowledged = self.node_mut(node).acknowledged.entry(term).or_default();
                 *acknowledged = up_to.max(*acknowledged);
             }
-            Claim::Commits { up_to, .. } => self.claimed_commit = self.claimed_commit.max(up_to),
+            Claim::Commits { term, up_to, .. } => {
+                if up_to > self.claimed_commit {
+                    self.claimed_commit = up_to;
+                    self.commits_by_term.insert(term, up_to);
+                }
+            }
             Claim::Names { name: version, what: digest } => {
                 self.versions.entry(version).or_insert((digest, node));
             }
@@ -301,6 +323,8 @@ impl NodeState {
             match_digest: 0,
             highest_ballot: None,
             acknowledged: SortedMap::new(),
+            promised_term: 0,
+            promised_before_crash: 0,
         }
     }
 
@@ -309,6 +333,7 @@ impl NodeState {
         (self.is_leader, self.reported_commit, self.commit_index) = (false, 0, 0);
         self.clear_match_indices();
         self.log.needs_full_scan = true;
+        self.promised_before_crash = self.promised_term;
     }
 
     /// Clears the match indices, which a leader rebuilds in each term.

@@ -3,6 +3,7 @@
 use anachron_node::Claim;
 
 use super::invariant::Invariant;
+use super::promises;
 use super::state::{ClusterState, Observation, ObservationKind};
 
 /// The name of the commit index invariant, which only strategies that track a commit index guarantee. Some
@@ -33,6 +34,8 @@ pub(super) const INVARIANTS: &[Invariant] = &[
         applies_to: &[ObservationKind::CommitDecreased],
         check: check_commit_monotonicity,
     },
+    promises::INVARIANTS[0],
+    promises::INVARIANTS[1],
 ];
 
 fn check_state_machine_safety(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {

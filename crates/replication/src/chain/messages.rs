@@ -105,6 +105,9 @@ impl Message {
                 claim(Claim::Names { name: digest(&(epoch, number)), what: digest(update) });
             }
         }
+        if let Self::Configure(configuration) = self {
+            claim(Claim::Holds { term: configuration.epoch.0, up_to: 0 });
+        }
     }
 
     /// Returns a summary for traces.

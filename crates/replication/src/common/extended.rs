@@ -1,8 +1,8 @@
 //! Gives a replica settings and a timer that its released `Config` and `Timer` types cannot gain.
 
 use anachron_node::{
-    Applied, AuditedLog, Claim, ClientContext, Context, Disk, OperatorCommand, Position, Replica, Request,
-    RequestId, State, Summary, View,
+    Applied, AuditedLog, Claim, ClientContext, Context, Disk, DiskError, DiskErrorAction, OperatorCommand,
+    Position, Replica, Request, RequestId, State, Summary, View,
 };
 use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
 
@@ -65,13 +65,18 @@ impl<R: Extensible> Extended<R> {
     }
 }
 
+// The lint fails if `Replica` gains a method that is not forwarded.
+#[warn(clippy::missing_trait_methods)]
 impl<R: Extensible> Replica for Extended<R> {
     type Config = (R::Config, R::Extension);
     type Message = R::Message;
     type Timer = ExtendedTimer<R::Timer>;
     type Record = R::Record;
 
+    const LEADING_ROLES: &'static [&'static str] = R::LEADING_ROLES;
     const RECORDS_STAND_ALONE: bool = R::RECORDS_STAND_ALONE;
+    const TOLERATES_DISK_LOSS: bool = R::TOLERATES_DISK_LOSS;
+    const SOMETIMES: &'static [&'static str] = R::SOMETIMES;
     const USES_CLIENT_CONTEXTS: bool = R::USES_CLIENT_CONTEXTS;
 
     fn boot(
@@ -108,6 +113,26 @@ impl<R: Extensible> Replica for Extended<R> {
 
     fn on_operator(&mut self, command: OperatorCommand, cx: &mut Context<'_, Self>) {
         self.step(cx, |inner, cx| inner.on_operator(command, cx));
+    }
+
+    fn on_disk_error(&mut self, error: DiskError, cx: &mut Context<'_, Self>) -> DiskErrorAction {
+        delegate::<R, Self, DiskErrorAction>(cx, |cx| self.inner.on_disk_error(error, cx))
+    }
+
+    fn workers((config, _): &Self::Config, nodes: u16) -> Vec<NodeId> {
+        R::workers(config, nodes)
+    }
+
+    fn on_keep_alive_due(&mut self, acquire: RequestId, has_arrived: bool) -> Option<VirtualTime> {
+        self.inner.on_keep_alive_due(acquire, has_arrived)
+    }
+
+    fn cancel_superseded(&mut self, request: &Request, cx: &mut Context<'_, Self>) {
+        self.step(cx, |inner, cx| inner.cancel_superseded(request, cx));
+    }
+
+    fn has_member(&self, node: NodeId) -> bool {
+        self.inner.has_member(node)
     }
 
     fn context_for_client(&self, request: RequestId) -> Option<ClientContext> {

@@ -281,8 +281,12 @@ impl Replica for SingleLeader {
     }
 
     fn claims(&self, message: &Message, _: NodeId, claim: &mut dyn FnMut(Claim)) {
-        if let Message::Append { previous, entries, .. } = message {
-            log::claim_entries(previous.index, entries, claim);
+        match message {
+            Message::Append { previous, entries, .. } => log::claim_entries(previous.index, entries, claim),
+            Message::VoteRequest { number, .. } | Message::Vote { number, granted: true } => {
+                claim(Claim::Holds { term: *number, up_to: 0 });
+            }
+            _ => {}
         }
     }
 }

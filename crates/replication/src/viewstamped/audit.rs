@@ -32,8 +32,11 @@ impl Viewstamped {
                 claim(commits(*view, *commit));
             }
             Message::Commit { view, commit } => claim(commits(*view, *commit)),
-            Message::StartView { view, state }
-            | Message::NewState { view, state, .. }
+            Message::StartView { view, state } => {
+                claim(Claim::Holds { term: view.0, up_to: state.log.len() as u64 });
+                claim(commits(*view, state.commit));
+            }
+            Message::NewState { view, state, .. }
             | Message::RecoveryResponse { view, state: Some(state), .. } => {
                 claim(commits(*view, state.commit));
             }

@@ -182,8 +182,15 @@ impl Replica for InSync {
     }
 
     fn claims(&self, message: &Message, _: NodeId, claim: &mut dyn FnMut(Claim)) {
-        if let Message::Fetched { previous, entries, .. } = message {
-            claim_entries(previous.index, entries, claim);
+        match message {
+            Message::Fetched { previous, entries, .. } => claim_entries(previous.index, entries, claim),
+            Message::Fetch { epoch, end, .. } => {
+                claim(Claim::Holds { term: epoch.number, up_to: end.index.0 });
+            }
+            Message::Configure(configuration) => {
+                claim(Claim::Holds { term: configuration.epoch.number, up_to: 0 });
+            }
+            _ => {}
         }
     }
 

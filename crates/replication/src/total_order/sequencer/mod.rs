@@ -514,6 +514,7 @@ impl Broadcast for Sequencer {
     /// Claims that each message ID identifies one payload, and that each log index identifies one message
     /// within an epoch.
     fn claims(&self, message: &Self::Message, _: NodeId, claim: &mut dyn FnMut(Claim)) {
+        let term = message.epoch.0;
         match &message.body {
             Body::Submit { first, payloads } => {
                 for (number, payload) in (*first..).zip(payloads) {
@@ -527,6 +528,10 @@ impl Broadcast for Sequencer {
                     claim(Claim::Names { name, what: digest(&entry.id) });
                 }
             }
+            Body::Promise { .. } => claim(Claim::Holds { term, up_to: 0 }),
+            Body::Acknowledge { upto } => claim(Claim::Holds { term, up_to: *upto }),
+            Body::Adopt { log, .. } => claim(Claim::Holds { term, up_to: log.len() as u64 }),
+            Body::Stable { upto } => claim(Claim::Commits { term, up_to: *upto, holders: self.nodes.into() }),
             _ => {}
         }
     }
