@@ -46,12 +46,14 @@ pub(crate) fn open_or_build(
     style: Style,
 ) -> Result<(Source, Flags), Error> {
     if let Some(name) = name {
-        let source = open_with(name, table, style)?;
+        let mut source = open_with(name, table, style)?;
+        chaos.pin(&mut source)?;
         source.replaced_options(&flags.strategies).iter().for_each(|text| note(text));
         return Ok((source, flags.clone()));
     }
     let mut source = flags.to_source(table)?;
     source.executable = executable(style);
+    chaos.pin(&mut source)?;
     let faults = source.scenario.random_faults();
     if faults.clock_drift_ppm().is_none() && flags.faults.iter().any(|name| name.contains("clock-drift")) {
         note(

@@ -29,6 +29,7 @@ pub use driver::{Retry, SeedSearch, Subject, assess_with_retry};
 pub use judge::{Explain, Judge, Judged, Observed, Recording, Variants};
 pub use policy::{Policy, UNANSWERED};
 pub use promised::Promised;
+pub(crate) use promised::Review;
 pub use simulation::{Checked, Requirements};
 
 /// The rule of a finding about the linearizability verdict.

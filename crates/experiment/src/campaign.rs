@@ -22,6 +22,7 @@ mod runner;
 mod scenario;
 mod support;
 mod tally;
+mod trial;
 mod workload;
 
 use std::sync::atomic::AtomicBool;

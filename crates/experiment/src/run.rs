@@ -58,6 +58,7 @@ pub struct Experiment {
     /// The variant's entry in `known_failures`.
     pub(crate) known_failure: Option<String>,
     pub(crate) checklist: Checklist,
+    pub(crate) review: crate::assess::Review,
     plan_supplement: PlanSupplement,
     settings: SimulationSettings,
     pub(crate) measurement: Setup,
@@ -272,6 +273,7 @@ impl Experiment {
             expect: variant.expect.clone(),
             known_failure: scenario.known_failures().remove(&variant.name),
             checklist: Checklist::new(scenario, variant),
+            review: crate::assess::Review::new(scenario),
             measurement: Setup::new(scenario, variant),
             skipped_probes: needs_probes
                 .then(|| scenario.final_probes(scenario.afterwards.settle.max(Recovery::default().settle))),
@@ -420,7 +422,7 @@ impl Experiment {
     ) -> (Run, Vec<InvariantViolation>) {
         let mut monitor = InvariantMonitor::with_names(self.nodes.clone());
         let run = self.strategy.run_until(environment, &mut monitor, interrupted);
-        (run, monitor.into_violations(self.keeps_commits))
+        (run, self.review.violations(monitor, self.keeps_commits))
     }
 
     /// Runs and checks the strategy in `environment`, and returns the result with the run's coverage.
@@ -434,8 +436,9 @@ impl Experiment {
     ) -> (RunResult, Coverage) {
         let mut observer = self.states_observer(environment);
         let run = self.strategy.run_until(environment, &mut observer, &AtomicBool::new(false));
-        let coverage = observer.finish(&run);
-        let violations = observer.monitor.into_violations(self.keeps_commits);
+        let mut coverage = observer.finish(&run);
+        self.review.add_notes(self, environment, &run, &mut coverage);
+        let violations = self.review.violations(observer.monitor, self.keeps_commits);
         (self.check_run(environment.seed, run, violations, limits, interrupted), coverage)
     }
 
@@ -551,13 +554,15 @@ impl Experiment {
         let mut observer = ActivityObserver { inner, activity: Activity::default(), states };
         let run = self.strategy.run_until(&environment, &mut observer, interrupted);
         let ActivityObserver { inner: observer, activity, states } = observer;
-        let states = states.map(|mut states| states.finish(&run)).unwrap_or_default();
-        let violations = observer.watch.into_violations(self.keeps_commits);
+        let mut states = states.map(|mut states| states.finish(&run)).unwrap_or_default();
+        let violations = self.review.violations(observer.watch, self.keeps_commits);
         let trace_bytes = observer.chronicle.as_ref().map_or(0, BoundedRecorder::bytes);
         let limits = Limits { memory: limits.memory.saturating_sub(trace_bytes), ..limits };
         let result = self.check_run(seed, run, violations, limits, interrupted);
         let trace = observer.chronicle.map(BoundedRecorder::into_trace).unwrap_or_default();
-        let account = self.checklist.account(&result, activity, &random);
+        let mut account = self.checklist.account(&result, activity, &random);
+        let coverage = if counts_states { &mut states } else { &mut account };
+        self.review.add_notes(self, &environment, &result.run, coverage);
         let (collected, details) =
             observer.meter.finish_workload(workload_end(&result.run.history, self.world.duration));
         let observed = Observed { account, states, trace, details: Some(details), ..Observed::default() };

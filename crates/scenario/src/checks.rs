@@ -17,6 +17,15 @@ pub struct Checks {
     /// The further checks that the scenario's faults allow.
     #[serde(default)]
     pub require: Vec<Check>,
+    /// The checks that the strategy does not claim, which report what they see without failing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub observe: Vec<Check>,
+    /// The factor by which the deadlines of the checks are longer than usual.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_scale: Option<u64>,
+    /// The reason why the faults exceed those that the mode tolerates, so that none of its guarantees applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outside_fault_model: Option<String>,
 }
 
 /// A check that a correct strategy passes only in a suitable scenario.
@@ -40,12 +49,21 @@ pub enum Check {
     Membership,
     /// The faults are the user's, so an idle one deserves a warning.
     FaultsAct,
+    /// The nodes keep what their messages have promised, also across restarts.
+    Promises,
 }
 
 impl Checks {
     /// Creates the checks of a mode.
     pub fn new(mode: &str, faults_end: VirtualTime, require: Vec<Check>) -> Self {
-        Self { mode: mode.to_owned(), faults_end: DurationText(faults_end.since(VirtualTime::ZERO)), require }
+        Self {
+            mode: mode.to_owned(),
+            faults_end: DurationText(faults_end.since(VirtualTime::ZERO)),
+            require,
+            observe: Vec::new(),
+            time_scale: None,
+            outside_fault_model: None,
+        }
     }
 
     /// Returns the time after which the only faults are those that the strategy must mask.

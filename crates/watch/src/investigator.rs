@@ -206,6 +206,7 @@ pub(super) fn clues(cluster: &ClusterState, observation: &Observation<'_>) -> Ve
             let first = cluster.applied.get(&update_count).map(|&(_, first)| first);
             clues.extend(first.into_iter().chain([node]).map(|node| Clue::Applied(node, update_count)));
         }
+        Observation::Term { node, .. } => clues.push(Clue::State(node, Property::Term)),
         Observation::HoldsLease { node, .. } => {
             clues.push(Clue::State(node, Property::Lease));
             clues.extend(cluster.latest_leader.map(|(term, leader)| Clue::Leadership(leader, term)));

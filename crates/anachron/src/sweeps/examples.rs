@@ -33,7 +33,10 @@ impl Results {
         let examples = failures.into_iter().take(MAX_EXAMPLES).filter_map(|(row, seed)| {
             let mut source = row.case().source(source, self.injected_bugs()).ok()?;
             if self.header.chaos.is_some() {
-                source = source.with_chaos(source.scenario.variant(row.variant())?, seed).ok()?;
+                source = source
+                    .with_chaos_version(self.header.chaos)
+                    .with_chaos(source.scenario.variant(row.variant())?, seed)
+                    .ok()?;
             }
             let runner = Runner::new(&source, source.scenario.variant(row.variant())?).ok()?;
             Some(runner.seed(seed).limits(limits).full_trace(false).run(interrupt).ok()?.small_example(style))

@@ -14,7 +14,7 @@ use super::options::change;
 use super::provenance::FileHashes;
 use super::replay::Replay;
 use super::{Criterion, Error, Mismatch, Options, Shard, StopAt, identity};
-use crate::scenarios::{CHAOS_VERSION, Change, Source};
+use crate::scenarios::{Change, Source};
 
 /// A change to the definitions of some metrics.
 struct Revision {
@@ -194,7 +194,7 @@ impl Header {
             program: program.map(|program| program.command.trim_start().to_owned()),
             titles: titled.map(|variant| (variant.name.clone(), variant.title.clone())).collect(),
             engine: source.scenario.engine_version(),
-            chaos: is_chaos.then_some(CHAOS_VERSION),
+            chaos: is_chaos.then(|| source.chaos_version(resumed.and_then(|old| old.chaos))),
             behavior_hash: Some(hashes.behavior),
             cases: match resumed {
                 Some(old)

@@ -144,8 +144,11 @@ impl Sweep {
             experiment.prepare_only_for(&header.statistics);
         }
 
-        let to_cases = |row| match header.chaos {
-            Some(_) => Ok(Cases::Chaos(Box::new(ChaosRow::new(row)?))),
+        let to_cases = |mut row: FixedRow| match header.chaos {
+            Some(_) => {
+                row.source = row.source.with_chaos_version(header.chaos);
+                Ok(Cases::Chaos(Box::new(ChaosRow::new(row)?)))
+            }
             None => Ok(Cases::Fixed(Box::new(row))),
         };
         let rows = rows.into_iter().map(to_cases).collect::<Result<_, Error>>()?;

@@ -27,7 +27,10 @@ impl Results {
         for row in self.rows() {
             let subject = match source {
                 Some(source) => {
-                    let source = row.case().source(source, self.injected_bugs())?;
+                    let source = row
+                        .case()
+                        .source(source, self.injected_bugs())?
+                        .with_chaos_version(self.header.chaos);
                     source.subject(
                         source.variant(Some(row.variant()))?,
                         self.header.chaos.is_some(),

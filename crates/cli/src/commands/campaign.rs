@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use anachron::scenarios::{Flags, Source, built_in};
-use anachron::studies::{CampaignOptions, Generator, Status};
+use anachron::studies::{CampaignOptions, Status};
 use anachron::sweeps::{Criterion, Error, Mismatch, Options, Recorded, StopAt};
 
 use super::sweep::report::{Reports, Requested, open_text};
@@ -106,7 +106,7 @@ fn target(args: &CampaignArgs, output: &Output) -> Result<Target, CliError> {
         placement: Placement::Alone,
     };
     let mut settings = CampaignOptions::default();
-    let generator = if args.chaos.is_set() { Some(Generator::Chaos) } else { args.generator };
+    let generator = args.chaos.generator(None).or(args.generator);
     settings.generator = generator.unwrap_or_default();
     settings.bug.clone_from(&args.bug);
 
@@ -116,6 +116,7 @@ fn target(args: &CampaignArgs, output: &Output) -> Result<Target, CliError> {
         && let Some((path, results)) = args.search.saved()?
     {
         if let Recorded::Modes(recorded) = results.recorded() {
+            let generator = args.chaos.generator(Some(recorded.generator)).or(args.generator);
             settings.generator = generator.unwrap_or(recorded.generator);
             settings.bug = settings.bug.or(recorded.bug.map(str::to_owned));
             return Ok(Target::Modes(results.variants().into_iter().map(OsString::from).collect(), settings));
@@ -131,6 +132,11 @@ fn target(args: &CampaignArgs, output: &Output) -> Result<Target, CliError> {
     let is_strategy = |name: &&OsString| Flags::is_strategy(&name.to_string_lossy(), crate::strategies());
     let are_strategies = !are_modes && args.chaos.is_set() && names.iter().all(is_strategy);
     if subject.is_unspecified() && !are_strategies {
+        if let Ok(Some((_, results))) = args.search.saved()
+            && let Recorded::Modes(recorded) = results.recorded()
+        {
+            settings.generator = args.chaos.generator(Some(recorded.generator)).unwrap_or(settings.generator);
+        }
         return Ok(Target::Modes(args.mode.clone(), settings));
     }
     if !args.chaos.is_set() {

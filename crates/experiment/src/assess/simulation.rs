@@ -256,6 +256,9 @@ impl Subject for Simulation<'_> {
             (Some(_), Some(_)) => Some(Finding::undecided(GUARANTEE)),
         };
         let empty = result.run.history.is_vacuous().then(Finding::empty);
+        if self.requirements.and_then(|required| required.promised).is_some_and(Promised::is_void) {
+            return empty.into_iter().collect();
+        }
         result.failures().iter().map(Finding::from).chain(consistency).chain(empty).collect()
     }
 

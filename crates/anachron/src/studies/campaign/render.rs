@@ -67,6 +67,9 @@ impl CampaignResults {
             for warning in row.warnings() {
                 text += &paragraph("warning: ", &format!("{}: {}", row.variant(), warning.text), style);
             }
+            for note in row.coverage().notes() {
+                text += &paragraph("note: ", &format!("{}: {note}", row.variant()), style);
+            }
         }
         if text.is_empty() { text } else { format!("\n{text}") }
     }
@@ -192,7 +195,8 @@ impl FailureGroup {
         }
         if !first.stuck.is_empty() {
             // A chaos run also checks other kinds of progress.
-            let is_chaos = self.scenario.starts_with(Generator::Chaos.name());
+            let is_chaos = self.scenario.starts_with(Generator::Chaos.name())
+                || self.scenario.starts_with(Generator::Chaos1.name());
             let lead = if is_chaos { "liveness failed" } else { "operations did not complete after healing" };
             symptoms.push(format!("{lead}: {}", first.stuck.join(", ")));
         }

@@ -241,6 +241,11 @@ pub(crate) fn exercised(results: &Results, style: Style) -> String {
 pub(crate) fn print_warnings(results: &Results, output: &mut Output) -> io::Result<()> {
     output.flush()?;
     note_warnings(results, Row::warnings);
+    for row in results.rows() {
+        for remark in row.coverage().notes() {
+            note(&format!("note: {}: {}\nhint: {}", row.label(), remark.text, remark.hint));
+        }
+    }
     Ok(())
 }
 
