@@ -53,9 +53,10 @@ mod initial_values;
 pub(crate) mod operation_coverage;
 
 pub use anachron_experiment::campaign::{Cause, Coverage, Generator};
-pub use anachron_experiment::strategy::mode::{Clocks, Convergence, Crashes, Mode, Retries};
+pub use anachron_experiment::strategy::mode::{Clocks, Convergence, Crashes, Mode, RequiredLinks, Retries};
 pub use anachron_experiment::strategy::{
-    BugDoc, Configured, OptionDoc, OptionError, Options, Strategy, StrategyEntry, built_in_strategies,
+    BugDoc, Configured, Declared, OptionDoc, OptionError, Options, Strategy, StrategyEntry,
+    built_in_strategies,
 };
 pub use anachron_node::driver::Driver;
 pub use anachron_node::{
@@ -63,7 +64,7 @@ pub use anachron_node::{
     Position, Property, Random, Refusal, Replica, Request, RequestId, State, Summary, View, Voters,
 };
 pub use anachron_node::{DiskError, DiskErrorAction, IgnoredCommand, StepFact};
-pub use anachron_scenario::{Model, Scenario};
+pub use anachron_scenario::{Check, Model, Scenario};
 pub use anachron_vocabulary::{
     ClientId, DecodeError, Initial, Interactive, Key, NodeId, Operation, Reply, Step, Value, VirtualDuration,
     VirtualTime,

@@ -11,6 +11,7 @@
 mod checklist;
 mod limitations;
 mod named;
+mod notes;
 mod observer;
 mod programs;
 mod report;
@@ -29,6 +30,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub(crate) use checklist::Checklist;
 use checklist::Subject;
 pub use named::NamedSubjects;
+pub(crate) use notes::SearchNote;
 pub(crate) use observer::ActivityObserver;
 pub use programs::{Miss, Request};
 pub use warnings::CoverageWarning;
@@ -62,6 +64,9 @@ pub struct Coverage {
     /// The names of what node programs could not be subjected to in some run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     limitations: BTreeSet<String>,
+    /// The notes of a chaos search, sorted by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    notes: Vec<SearchNote>,
     /// Whether the nodes of some run have not reported their final values.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -140,6 +145,9 @@ impl Coverage {
         self.message_types.extend(other.message_types.iter().cloned());
         self.is_convergence_unknown |= other.is_convergence_unknown;
         self.limitations.extend(other.limitations.iter().cloned());
+        for note in &other.notes {
+            self.add_note(note);
+        }
         if let Some(warnings) = &other.programs {
             self.programs.get_or_insert_default().merge(warnings);
         }

@@ -82,10 +82,10 @@ impl fmt::Display for RunFailure {
             }
             Self::Stuck => f.write_str("no operation completes after healing"),
             Self::LockedOut(clients) => {
-                let verb = if clients.len() == 1 { "receives" } else { "receive" };
+                let verb = if clients.len() == 1 { "completes" } else { "complete" };
                 write!(
                     f,
-                    "{} {verb} no response after healing, despite earlier responses",
+                    "{} {verb} no operation after healing, despite earlier successes",
                     clients.join(", ")
                 )
             }

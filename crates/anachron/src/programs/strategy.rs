@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use anachron_experiment::strategy::{AcceptsSettings, OptionDoc, OptionError, Options, Simulate};
+use anachron_experiment::strategy::{AcceptsSettings, Declared, OptionDoc, OptionError, Options, Simulate};
 use anachron_experiment::watch::InvariantViolation;
 use anachron_program::{ProgramConfig, RunOptions, SharedState, simulate_with};
 use anachron_sim::{Environment, Run, SimulationSettings};
@@ -142,6 +142,10 @@ impl Simulate for ProgramStrategy {
 
     fn accepts_settings(&self) -> Option<&dyn AcceptsSettings> {
         Some(self)
+    }
+
+    fn declared(&self) -> Declared {
+        Declared::PROGRAM
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
-use anachron_experiment::campaign::{CHAOS_VERSION, Runner, find_mode, is_case_id};
+use anachron_experiment::campaign::{CHAOS_VERSION, Generator, Runner, find_mode, is_case_id};
 use anachron_scenario::{Change, Variant, canonical_json};
 use anachron_world::Workload;
 use serde_json::Value as Json;
@@ -16,11 +16,13 @@ pub(super) struct Named {
     paths: BTreeSet<String>,
     /// Whether flags generated the text, so that its other fields are only defaults.
     ignores_text: bool,
+    /// The version of `--chaos`, if the user has named one.
+    version: Option<u32>,
 }
 
 impl Named {
     pub(super) fn only_flags(flags: &Flags) -> Self {
-        let mut named = Self { paths: BTreeSet::new(), ignores_text: true };
+        let mut named = Self { paths: BTreeSet::new(), ignores_text: true, version: None };
         named.add_flags(flags);
         named
     }
@@ -83,10 +85,47 @@ impl Source {
         Ok(drawn)
     }
 
+    /// Makes [`with_chaos`](Self::with_chaos) and chaos sweeps use a version other than the current one.
+    ///
+    /// # Errors
+    /// Fails if this build does not have that version.
+    pub fn set_chaos_version(&mut self, version: u32) -> Result<(), Error> {
+        if Generator::of_chaos_version(version).is_none() {
+            return Err(Error::Flag(format!(
+                "this build has no version {version} of `--chaos`\nhint: replay a run with the release that found it"
+            )));
+        }
+        self.named.version = Some(version);
+        Ok(())
+    }
+
+    /// Returns the version of `--chaos`: the one that the user has named, or else that of a saved sweep or the current one.
+    pub(crate) fn chaos_version(&self, saved: Option<u32>) -> u32 {
+        let saved = saved.filter(|&version| Generator::of_chaos_version(version).is_some());
+        self.named.version.or(saved).unwrap_or(CHAOS_VERSION)
+    }
+
+    /// Returns a copy that draws with the version that a sweep has recorded.
+    pub(crate) fn with_chaos_version(&self, version: Option<u32>) -> Self {
+        let mut copy = self.clone();
+        copy.named.version = version;
+        copy
+    }
+
+    /// Returns the named fields of a variant, and the name of the generator's version.
+    pub(super) fn chaos_paths(&self, variant: &Variant) -> Vec<String> {
+        let mut paths = self.named_paths(variant);
+        paths.extend(
+            Generator::of_chaos_version(self.chaos_version(None))
+                .map(|generator| generator.name().to_owned()),
+        );
+        paths
+    }
+
     /// Returns a copy whose replay commands have `--chaos`.
     pub(crate) fn with_chaos_option(&self) -> Self {
         let mut copy = self.clone();
-        copy.options = format!("{} --chaos={CHAOS_VERSION}", self.options);
+        copy.options = format!("{} --chaos={}", self.options, self.chaos_version(None));
         copy
     }
 
@@ -97,7 +136,7 @@ impl Source {
             .iter()
             .find(|entry| entry.name == variant.strategy.name)
             .ok_or_else(|| Error::Flag(format!("unknown strategy `{}`", variant.strategy.name)))?;
-        Runner::around(entry, &self.scenario, variant, self.named_paths(variant)).map_err(|error| {
+        Runner::around(entry, &self.scenario, variant, self.chaos_paths(variant)).map_err(|error| {
             Error::Flag(format!("`--chaos` cannot run `{}` on this cluster: {error}", entry.name))
         })
     }

@@ -13,7 +13,7 @@ use anachron_scenario::{Expectation, ExpectedVerdict, Variant};
 use anachron_sim::Environment;
 use anachron_trace::NoopObserver;
 
-use super::{Configured, Failure, Findings, Mode, Model, Replica, Retries, Scenario, Strategy};
+use super::{Configured, Declared, Failure, Findings, Mode, Model, Replica, Retries, Scenario, Strategy};
 
 /// The number of seeds that are run unless [`Campaign::seeds`] is called.
 const DEFAULT_SEEDS: u64 = 200;
@@ -38,6 +38,8 @@ where
         scenario: None,
         retries: true,
         convergence: true,
+        mode: Mode::BASE,
+        declared: Declared::new(),
         limits: Limits::default(),
     }
 }
@@ -63,6 +65,8 @@ pub struct Campaign {
     scenario: Option<Scenario>,
     retries: bool,
     convergence: bool,
+    mode: Mode,
+    declared: Declared,
     pub(super) limits: Limits,
 }
 
@@ -126,6 +130,21 @@ impl Campaign {
         Self { convergence: false, ..self }
     }
 
+    /// Takes the fault model and the liveness guarantee from a mode: its `crashes`, `clocks`, `goes_on`, `retries` and `at_rest`.
+    pub fn mode(self, Mode { crashes, clocks, goes_on, retries, at_rest, .. }: Mode) -> Self {
+        Self {
+            mode: Mode { crashes, clocks, goes_on, ..Mode::BASE },
+            retries: self.retries && retries == Retries::SameRequest,
+            convergence: self.convergence && at_rest == Convergence::AllAgree,
+            ..self
+        }
+    }
+
+    /// Sets the liveness checks that [`Generator::Chaos`] requires the strategy to pass.
+    pub fn declare(self, declared: Declared) -> Self {
+        Self { declared, ..self }
+    }
+
     /// Sets the time limit for checking one history. The default is one minute.
     pub fn time_limit(self, limit: Duration) -> Self {
         Self { limits: Limits { time: Some(limit), ..self.limits }, ..self }
@@ -164,13 +183,13 @@ impl Campaign {
         let prepare = |scenario: &Scenario, variant: &Variant| self.prepare(scenario, variant);
         Ok(Plan {
             seeds,
-            runner: Runner::with_scenarios(&self.mode(), generator, scenarios.collect(), prepare)?,
+            runner: Runner::with_scenarios(&self.tested_mode(), generator, scenarios.collect(), prepare)?,
         })
     }
 
-    fn mode(&self) -> Mode {
+    fn tested_mode(&self) -> Mode {
         let retries = if self.retries { Retries::SameRequest } else { Retries::GiveUp };
-        Mode { name: PLACEHOLDER, retries, ..Mode::BASE }
+        Mode { name: PLACEHOLDER, retries, ..self.mode }
     }
 
     fn scenarios(&self) -> Result<Vec<Scenario>, CampaignError> {
@@ -186,7 +205,8 @@ impl Campaign {
                 None => Ok(vec![scenario.clone()]),
             };
         }
-        let mut scenarios = scenarios(&self.mode(), self.model.unwrap_or(Model::Register), self.nodes)?;
+        let mut scenarios =
+            scenarios(&self.tested_mode(), self.model.unwrap_or(Model::Register), self.nodes)?;
         for scenario in &mut scenarios {
             scenario.id = scenario.id.replace(PLACEHOLDER, &self.name);
             scenario.title = scenario.title.replace(PLACEHOLDER, &self.name);
@@ -216,14 +236,17 @@ impl Campaign {
             falls_silent: may_stall.then_some(true),
             ..Expectation::new(ExpectedVerdict::Linearizable)
         };
-        Experiment::with_strategy(self.replica.strategy(), scenario, &Variant { expect, ..variant.clone() })
+        Experiment::with_strategy(
+            self.declared.attach(self.replica.strategy()),
+            scenario,
+            &Variant { expect, ..variant.clone() },
+        )
     }
 
     pub(super) fn requirements(&self, plan: &Plan<'_>, case: &Case<'_>) -> Requirements {
         // A generated scenario keeps its probes when it is saved, unless it was shrunk to a safety violation.
-        let has_probes = self.scenario.as_ref().is_none_or(|given| is_case_id(&given.id));
-        let mut requirements =
-            Requirements { has_probes, serves_every_client: true, ..plan.runner.requirements(case) };
+        let mut requirements = Requirements { serves_every_client: true, ..plan.runner.requirements(case) };
+        requirements.has_probes &= self.scenario.as_ref().is_none_or(|given| is_case_id(&given.id));
         requirements.mode.at_rest =
             if self.convergence { Convergence::AllAgree } else { Convergence::MayDiffer };
         requirements

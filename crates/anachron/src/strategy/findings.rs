@@ -65,6 +65,9 @@ impl fmt::Display for Findings {
         for gap in operation_coverage::gaps(&self.coverage, &self.untested_models) {
             writeln!(f, "warning: {gap}")?;
         }
+        for note in self.coverage.notes() {
+            writeln!(f, "note: {note}")?;
+        }
         self.coverage.unreached().try_for_each(|state| writeln!(f, "warning: no run reached: {state}"))
     }
 }

@@ -1,6 +1,7 @@
 //! The `--chaos` flag, shared by `run`, `sweep`, `shrink` and `campaign`.
 
 use anachron::scenarios::{CHAOS_VERSION, Error, Source};
+use anachron::strategy::Generator;
 use clap::Args;
 
 /// The value of `--chaos` without a version.
@@ -14,19 +15,45 @@ pub(crate) struct ChaosArg {
     /// That includes the delays, faults, workload, retries, membership and strategy options. Each run is also checked against
     /// everything that its configuration promises. A later release may draw other runs, so replay commands include the version.
     #[arg(long, value_name = "VERSION", num_args = 0..=1, require_equals = true, default_missing_value = CURRENT, value_parser = parse_version)]
-    chaos: Option<u32>,
+    chaos: Option<Version>,
 }
 
-fn parse_version(text: &str) -> Result<u32, String> {
-    if text == CURRENT || text.parse() == Ok(CHAOS_VERSION) {
-        return Ok(CHAOS_VERSION);
+#[derive(Clone, Copy, Debug)]
+enum Version {
+    /// That of a saved sweep, or else the current one.
+    Any,
+    Numbered(u32),
+}
+
+fn parse_version(text: &str) -> Result<Version, String> {
+    match text.parse() {
+        _ if text == CURRENT => Ok(Version::Any),
+        Ok(number) if Generator::of_chaos_version(number).is_some() => Ok(Version::Numbered(number)),
+        _ => Err(format!(
+            "this build has only versions 1 to {CHAOS_VERSION}; replay a run with the release that found it"
+        )),
     }
-    Err(format!("this build has only version {CHAOS_VERSION}; replay a run with the release that found it"))
 }
 
 impl ChaosArg {
     pub(crate) fn is_set(&self) -> bool {
         self.chaos.is_some()
+    }
+
+    /// Returns the generator, if the flag is set. Without a version, that is the one of a `saved` chaos campaign.
+    pub(crate) fn generator(&self, saved: Option<Generator>) -> Option<Generator> {
+        match self.chaos? {
+            Version::Any => saved.filter(|generator| generator.is_chaos()).or(Some(Generator::Chaos)),
+            Version::Numbered(number) => Generator::of_chaos_version(number),
+        }
+    }
+
+    /// Makes a scenario draw with the version that the flag names, if it names one.
+    pub(crate) fn pin(&self, source: &mut Source) -> Result<(), Error> {
+        match self.chaos {
+            Some(Version::Numbered(number)) => source.set_chaos_version(number),
+            _ => Ok(()),
+        }
     }
 
     /// Returns the scenario of a single run.

@@ -1,12 +1,15 @@
 //! `--chaos`: what it keeps, what it draws and what it checks.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::AtomicBool;
 
 use anachron::Scenario;
 use anachron::scenarios::{Change, Flags, Source};
-use anachron::strategy::built_in_strategies;
+use anachron::strategy::{Check, Mode, StrategyEntry, built_in_strategies};
 use anachron_experiment::campaign::{Generator, Runner};
+use anachron_experiment::check::Limits;
 use anachron_experiment::strategy::modes_in;
+use anachron_scenario::Checks;
 use serde_json::{Value as Json, json};
 
 use crate::harness::{TestDir, anachron, runs_all_cases};
@@ -135,7 +138,7 @@ fn weak_strategies_fail_as_expected_and_replay() {
     assert_eq!(replays.len(), 3);
     for replay in replays {
         anachron(replay).run().assert_code(1);
-        anachron(&replay.replace("--chaos=1", "--chaos=0")).run().assert_code(2);
+        anachron(&replay.replace("--chaos=2", "--chaos=0")).run().assert_code(2);
     }
 }
 
@@ -152,7 +155,7 @@ fn a_saved_sweep_remembers_what_was_drawn() {
     let sweep = |flags: &str| dir.anachron(&format!("sweep --strategy abd --seed-count 3 {flags}")).run();
     sweep("--chaos --out a.jsonl").assert_code(0);
     sweep("--resume a.jsonl").assert_code(0).assert_stdout_has("passed");
-    sweep("--out a.jsonl").assert_code(2).assert_stderr_has("`--chaos=1`");
+    sweep("--out a.jsonl").assert_code(2).assert_stderr_has("`--chaos=2`");
     sweep("--chaos --nodes 3 --resume a.jsonl").assert_code(2);
     sweep("--chaos --metric messages").assert_code(2).assert_stderr_has("remove `--chaos`");
 }
@@ -275,7 +278,7 @@ fn campaign_holds_flags_and_files_fixed_and_permits_weak_histories() {
     anachron("campaign lamport --chaos --nodes 3 --seed-count 8 --fail-fast")
         .run()
         .assert_code(0)
-        .assert_stdout_has("of 8 runs");
+        .assert_stdout_has("in 8 runs");
     anachron("campaign lamport --nodes 3").run().assert_code(2).assert_stderr_has("add `--chaos`");
     let dir = TestDir::new();
     dir.write(
@@ -314,5 +317,154 @@ fn rare_but_correct_runs_pass() {
         "raft-follower-read-index-706606",
     ] {
         anachron(&format!("run chaos1-{case} --output jsonl")).run().assert_code(0);
+    }
+}
+
+/// The fingerprints are those of the release that introduced version 1, whose replay commands must keep working.
+#[test]
+fn version_1_keeps_its_runs() {
+    let runs: Vec<_> =
+        include_str!("chaos1_runs.txt").lines().filter_map(|line| line.split_once(' ')).collect();
+    assert_eq!(runs.len(), 135);
+    for (fingerprint, arguments) in runs {
+        let output = anachron(&format!("run {arguments} --output jsonl")).run();
+        output.assert_stdout_has(&format!(r#""fingerprint":"{fingerprint}"#));
+    }
+}
+
+#[test]
+fn a_saved_sweep_continues_under_its_own_version() {
+    let dir = TestDir::new();
+    let sweep =
+        |flags: &str| dir.anachron(&format!("sweep --strategy single-leader --output jsonl {flags}")).run();
+    let row = |flags: &str| {
+        sweep(flags).json_objects().into_iter().find(|record| record["kind"] == "sweep").unwrap()
+    };
+
+    sweep("--chaos=1 --seed-count 4 --out a.jsonl").assert_stdout_has(r#""chaos":1"#);
+    let resumed = row("--chaos --seed-count 12 --resume a.jsonl");
+    assert_eq!(resumed["chaos"], 1);
+    assert_eq!(resumed["coverage"], row("--chaos=1 --seed-count 12")["coverage"]);
+    assert_ne!(resumed["coverage"], row("--chaos=2 --seed-count 12")["coverage"]);
+    sweep("--chaos=2 --seed-count 16 --resume a.jsonl").assert_code(2);
+}
+
+#[test]
+fn a_mode_gets_the_same_runs_and_findings_under_another_name() {
+    let never = AtomicBool::new(false);
+    let mut failures = 0;
+    for (index, (entry, mode)) in (0..).zip(modes_in(built_in_strategies())) {
+        let renamed_mode = Mode { name: "other-mode", ..*mode };
+        let renamed = StrategyEntry { name: "other", modes: vec![renamed_mode].leak(), ..*entry };
+        let bug = entry.injectable_bugs().first().map(|bug| bug.name);
+        let runners = [(entry, mode), (&renamed, &renamed_mode)]
+            .map(|(entry, mode)| Runner::new(entry, mode, bug, Generator::Chaos).unwrap());
+
+        let count = if runs_all_cases() { 40 } else { 4 };
+        for seed in index * count..(index + 1) * count {
+            let [original, copy] = runners.each_ref().map(|runner| {
+                let case = runner.generated_case(seed).unwrap();
+                let checks = case.scenario.checks().unwrap();
+                let report = runner.run(&case, Limits::default(), &never);
+                (report.result.fingerprint, report.cause, checks.require, checks.observe)
+            });
+            assert_eq!(original, copy, "{} with seed {seed}", mode.name);
+            failures += usize::from(original.1.is_some());
+        }
+    }
+    assert!(failures > 0);
+}
+
+/// Returns the checks of the first 60 runs that a source draws.
+fn drawn_checks(source: &Source) -> Vec<Checks> {
+    let variant = &source.scenario.variants[0];
+    (0..60).map(|seed| source.with_chaos(variant, seed).unwrap().scenario.checks().unwrap()).collect()
+}
+
+#[test]
+fn a_harmless_value_keeps_every_check() {
+    let required = |source: &Source| -> Vec<_> {
+        drawn_checks(source).into_iter().map(|checks| checks.require).collect()
+    };
+    let usual = required(&source("multi-paxos", |_| ()));
+    assert!(usual.iter().any(|checks| checks.contains(&Check::StableLeader)));
+    let harmless = source("multi-paxos", |flags| {
+        flags.keys = Some(1);
+        flags.loss = Some("0".into());
+        flags.clock_skew = Some("1ms".into());
+        flags.latency = Some("5ms".into());
+    });
+    assert_eq!(required(&harmless), usual);
+}
+
+#[test]
+fn a_value_that_breaks_an_assumption_is_named() {
+    let command = "sweep --strategy vr --loss 0.4 --chaos --seed-count 30";
+    anachron(command).run().assert_code(0).assert_stderr_has("leader stability");
+    anachron(&format!("{command} --strict")).run().assert_code(5);
+}
+
+#[test]
+fn a_run_outside_the_fault_model_breaks_no_guarantee() {
+    let dir = TestDir::new();
+    for (nodes, is_outside) in [(json!(["n1", "n2"]), true), (json!(["n1"]), false)] {
+        let scenario = json!({
+            "engine": 4, "strategy": "vr", "duration": "2s", "cluster": {"nodes": 3},
+            "clients": [{"name": "c", "workload": {"operations": 20, "think_time": "50ms"}}],
+            "faults": [{"at": "500ms", "lasting": "100ms", "crash": {"nodes": nodes}}],
+        });
+        dir.write("a.json", scenario.to_string());
+        let output = dir.anachron("sweep a.json --chaos --seed-count 4").run().assert_code(0);
+        assert_eq!(output.stderr.contains("2 of 3 nodes crash"), is_outside, "{}", output.stderr);
+    }
+}
+
+#[test]
+fn runs_are_stretched_to_the_election_timeout() {
+    let slow = [Change::new("strategy.options.election_timeout", r#"["1500ms", "3000ms"]"#)];
+    let slow = source("raft", |_| ()).with_changes(&slow, &[]).unwrap();
+    for seed in 0..4 {
+        let time_scale = draw(&slow, seed).checks().unwrap().time_scale;
+        assert!(time_scale.is_some_and(|scale| (8..=15).contains(&scale)), "{time_scale:?}");
+    }
+    for (_, mode) in modes_in(built_in_strategies()) {
+        assert_eq!(draw(&source(mode.name, |_| ()), 0).checks().unwrap().time_scale, None, "{}", mode.name);
+    }
+}
+
+#[test]
+fn a_forgotten_term_is_found_at_the_restart() {
+    // The first votes have been sent by then, but no entry has a term yet.
+    let scenario = json!({
+        "strategy": "raft", "duration": "2s", "clients": [{"name": "c", "workload": {"operations": 5}}],
+        "faults": [{"at": "196ms", "lasting": "10ms", "crash": {"nodes": "nodes"}}],
+        "checks": {"mode": "raft-read-index", "faults_end": "1100ms", "require": ["promises"]},
+    });
+    let dir = TestDir::new();
+    dir.write("a.json", scenario.to_string());
+    dir.anachron("run a.json").run().assert_code(0);
+    dir.anachron("run a.json --inject-bug raft-term-not-persisted --output jsonl")
+        .run()
+        .assert_stdout_has("Promise Durability");
+}
+
+#[test]
+fn an_unclaimed_check_reports_without_failing() {
+    let dir = TestDir::new();
+    for (field, code) in [("observe", 0), ("require", 6)] {
+        let scenario = json!({
+            "strategy": {"name": "raft", "options": {"initial_leader": "n1", "pre_vote": false, "check_quorum": false}},
+            "duration": "4s", "clients": [{"name": "c", "workload": {"operations": 40, "think_time": "90ms"}}],
+            "faults": [{"at": "1s", "lasting": "1s", "isolate": "n3"}],
+            "checks": {"mode": "raft-read-index", "faults_end": "800ms", field: ["stable-leader"]},
+        });
+        dir.write("a.json", scenario.to_string());
+        let output = dir.anachron("sweep a.json --seed-count 2").run().assert_code(code);
+        assert_eq!(
+            output.stderr.contains("not claimed by the strategy: n1 stops leading"),
+            code == 0,
+            "{}",
+            output.stderr
+        );
     }
 }

@@ -2,6 +2,7 @@
 
 mod history;
 mod progress;
+mod review;
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_scenario::{Check, Checks, Model, Scenario, Variant};
@@ -10,7 +11,8 @@ use anachron_vocabulary::Operation;
 
 use super::{Kind, Requirements};
 use crate::strategy::mode::{Consistency, Convergence, Level, Retries, Violation};
-use crate::strategy::{Mode, Promises, promises};
+use crate::strategy::{Declared, Mode, Promises};
+pub(crate) use review::Review;
 
 /// What a configuration promises beyond the guarantee of its mode.
 #[derive(Clone, Copy, Debug)]
@@ -25,9 +27,37 @@ pub struct Promised {
     stable_leader: bool,
     catch_up: bool,
     pub(crate) membership: bool,
+    /// The factor by which deadlines are longer than usual.
+    pub(crate) time_scale: u8,
+    is_outside_fault_model: bool,
 }
 
 impl Promised {
+    /// Returns the promise to pass one check of progress.
+    fn only(check: Check, checks: &Checks) -> Self {
+        Self {
+            operations: None,
+            has_log: false,
+            gossips: false,
+            completion: check == Check::Completion,
+            stable_leader: check == Check::StableLeader,
+            catch_up: check == Check::CatchUp,
+            membership: check == Check::Membership,
+            time_scale: time_scale(checks),
+            is_outside_fault_model: false,
+        }
+    }
+
+    /// Returns whether only the mode says what is promised, because the strategy does not derive that from its options.
+    pub(crate) fn is_derived_from_mode(self) -> bool {
+        self.operations.is_none()
+    }
+
+    /// Returns whether the run's faults exceed those that the mode tolerates, so that nothing is promised.
+    pub(crate) fn is_void(self) -> bool {
+        self.is_outside_fault_model
+    }
+
     /// Returns whether a failure may only mean that a follower is still working through a backlog, or waiting for gossip.
     pub(crate) fn may_have_backlog(self, kind: Kind) -> bool {
         match kind {
@@ -40,10 +70,16 @@ impl Promised {
 
 impl Requirements {
     /// Returns the requirements of a variant that resembles `mode`, but may have other options and clients.
-    pub(crate) fn of_checks(mode: &Mode, checks: &Checks, scenario: &Scenario, variant: &Variant) -> Self {
+    pub(crate) fn of_checks(
+        mode: &Mode,
+        declared: Declared,
+        checks: &Checks,
+        scenario: &Scenario,
+        variant: &Variant,
+    ) -> Self {
         let requires = |check| checks.require.contains(&check);
         let has_probes = requires(Check::Probes);
-        let promises = promises(scenario, variant);
+        let promises = declared.promises(scenario, variant);
         let clients = scenario.clients_for(variant);
         // A probe retries only after a failure of liveness.
         let workers =
@@ -74,7 +110,7 @@ impl Requirements {
             }
             Consistency::Less { .. } => true,
         };
-        if repeats_updates || !is_kept {
+        if repeats_updates || !is_kept || checks.outside_fault_model.is_some() {
             let level = if mode.at_rest == Convergence::AllAgree { Level::Eventual } else { Level::Nothing };
             mode.promise = Consistency::Less {
                 level,
@@ -99,9 +135,15 @@ impl Requirements {
                 stable_leader: requires(Check::StableLeader),
                 catch_up: requires(Check::CatchUp),
                 membership: requires(Check::Membership),
+                time_scale: time_scale(checks),
+                is_outside_fault_model: checks.outside_fault_model.is_some(),
             }),
         }
     }
+}
+
+fn time_scale(checks: &Checks) -> u8 {
+    u8::try_from(checks.time_scale.unwrap_or(1)).unwrap_or(u8::MAX).max(1)
 }
 
 /// Returns the node that receives all of a client's requests, if there is one.

@@ -38,16 +38,20 @@ impl Behavior {
     /// Runs the experiment that `prepare` returns, without clients or faults: once idle, and once each with
     /// promotions, leadership transfers and node removals. A command counts as ignored if it changes neither
     /// the number of messages nor the number of syncs.
-    pub(super) fn observe(prepare: &dyn Fn() -> Option<Experiment>) -> Self {
+    pub(super) fn observe(prepare: &dyn Fn() -> Option<Experiment>, time_scale: u64) -> Self {
         let Some(experiment) = prepare() else { return Self::default() };
-        let mut idle =
-            Environment { duration: STARTUP + REACTION, afterwards: None, ..experiment.world.clone() };
+        let startup = STARTUP.saturating_mul(time_scale);
+        let mut idle = Environment {
+            duration: startup + REACTION.saturating_mul(time_scale),
+            afterwards: None,
+            ..experiment.world.clone()
+        };
         (idle.faults, idle.clients, idle.operator) = Default::default();
         let nodes = || (0..idle.nodes).map(NodeId);
         // A command may have no effect on a target that is already the leader or is not a member, so every node
         // is tried as the target.
         let statistics_with = |command: CommandFor| {
-            let at = VirtualTime::ZERO + STARTUP;
+            let at = VirtualTime::ZERO + startup;
             let actions = nodes().flat_map(|target| {
                 nodes().map(move |node| OperatorAction { at, node, command: command(target) })
             });
@@ -77,18 +81,21 @@ impl Behavior {
 }
 
 /// Returns the types of the messages that nodes send each other in a run with faults.
-pub(super) fn message_types(prepare: &dyn Fn() -> Option<Experiment>) -> Vec<String> {
+pub(super) fn message_types(prepare: &dyn Fn() -> Option<Experiment>, time_scale: u64) -> Vec<String> {
     let Some(experiment) = prepare() else { return Vec::new() };
-    let environment =
-        Environment { duration: SAMPLE_DURATION, afterwards: None, ..experiment.environment(0) };
+    let environment = Environment {
+        duration: SAMPLE_DURATION.saturating_mul(time_scale),
+        afterwards: None,
+        ..experiment.environment(0)
+    };
     run_observed(&experiment, &environment, TraceLevel::Everything).0.message_types.into_iter().collect()
 }
 
 /// Returns the types of the messages that nodes send only because a follower has been down.
-pub(super) fn recovery_messages(prepare: &dyn Fn() -> Option<Experiment>) -> Vec<String> {
+pub(super) fn recovery_messages(prepare: &dyn Fn() -> Option<Experiment>, time_scale: u64) -> Vec<String> {
     let Some(experiment) = prepare() else { return Vec::new() };
     let mut environment = Environment {
-        duration: SAMPLE_DURATION,
+        duration: SAMPLE_DURATION.saturating_mul(time_scale),
         afterwards: None,
         faults: Vec::new(),
         operator: Vec::new(),
@@ -99,7 +106,7 @@ pub(super) fn recovery_messages(prepare: &dyn Fn() -> Option<Experiment>) -> Vec
     let at = VirtualTime::ZERO + REACTION;
     environment.faults.push(ScheduledFault {
         at,
-        until: Some(at + STARTUP + STARTUP),
+        until: Some(at + STARTUP.saturating_mul(2 * time_scale)),
         fault,
         label: String::new(),
     });

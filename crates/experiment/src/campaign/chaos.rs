@@ -5,31 +5,40 @@
 
 mod clients;
 mod echoes;
+mod fault_model;
 mod given;
 mod liveness;
+mod notes;
+mod situations;
+mod stretch;
 mod takeover;
+mod version;
 
 use std::ops::Range;
 
 use anachron_scenario::{Check, Checks, LATEST_ENGINE, Scenario};
-use anachron_sim::Fault;
-use anachron_vocabulary::{OperatorCommand, VirtualDuration, VirtualTime};
+use anachron_sim::plan::RandomKind;
+use anachron_sim::{Fault, FaultView, NodeChoice};
+use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::behavior::Behavior;
 use super::focus::Focus;
-use super::generator::{Profile, Shape, SwarmScenarios, removed_nodes, restore_membership};
+use super::generator::{Profile, Shape, SwarmScenarios, mix, removed_nodes, restore_membership};
 use super::support::Support;
-use crate::strategy::mode::{Cluster, Convergence};
-use crate::strategy::{Preserve, draw_options};
+use super::workload::probe_every_key;
+use crate::strategy::Preserve;
+use crate::strategy::mode::{Cluster, Convergence, Retries};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
+pub(super) use fault_model::find_excess;
+use given::Assumption;
 pub(super) use given::Given;
+pub(super) use version::Version;
 
-/// The version of `--chaos`. It increases, as does the number in `NAME`, whenever a release gives a seed another scenario.
-pub const CHAOS_VERSION: u32 = 1;
+/// The version of `--chaos`. It increases whenever a release gives a seed another scenario.
+pub const CHAOS_VERSION: u32 = 2;
 
-/// The name of the generator in IDs and saved campaigns.
-pub(super) const NAME: &str = "chaos1";
-const _: () = assert!((NAME.as_bytes()[NAME.len() - 1] - b'0') as u32 == CHAOS_VERSION);
+/// The share of its long runs that a node program gets, because each of its steps is slow.
+const PROGRAM_PERCENT: u64 = 20;
 
 const FIFO_PERCENT: u64 = 15;
 
@@ -65,6 +74,14 @@ enum Theme {
     SlowRecovery,
     /// Membership changes complete in a healthy cluster, and keep its leader.
     Reconfiguration,
+    /// Nodes lead for a second time.
+    Succession,
+    /// The leader fails while the members change.
+    InterruptedChange,
+    /// A bare quorum serves busy clients, and its members restart before the next quorum takes over.
+    Amnesia,
+    /// A scenario of the classic generator, unchanged.
+    Classic,
 }
 
 /// A scenario that is being drawn.
@@ -75,6 +92,8 @@ struct Draft {
     /// The interval of the random faults.
     window: Range<VirtualTime>,
     checks: Vec<Check>,
+    /// The factor by which drawn durations are lengthened to suit a timeline that the user has named.
+    slowdown: u64,
 }
 
 impl Draft {
@@ -85,6 +104,7 @@ impl Draft {
 }
 
 pub(super) struct Chaos<'a> {
+    pub(super) version: &'static Version,
     pub(super) full: &'a SwarmScenarios<'a>,
     pub(super) support: &'a Support,
     /// The user's scenario. A campaign has none.
@@ -94,55 +114,133 @@ pub(super) struct Chaos<'a> {
 impl Chaos<'_> {
     pub(super) fn generate(&self, seed: u64) -> Scenario {
         // The variants of a sweep are compared with each other, whereas the modes of a campaign should not repeat each other.
-        let drawn_seed = if self.given.is_some() { seed } else { self.full.mode_seed(seed) };
+        let drawn_seed = match self.given {
+            Some(_) => seed,
+            None if self.version.adapts => mix(seed, self.full.mode.options),
+            None => self.full.mode_seed(seed),
+        };
         let (theme, mut draft) = self.draft(drawn_seed);
-        match theme {
-            Theme::Echoes => self.add_echoes(&mut draft),
-            Theme::Takeover => self.add_takeovers(&mut draft),
-            Theme::Faults | Theme::PatientClients | Theme::BareQuorum => self.add_faults(&mut draft, theme),
-            Theme::NoFaults | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
-                self.make_steady(&mut draft);
-            }
+        self.add_theme(&mut draft, theme);
+        if let Some(given) = self.given.filter(|_| self.version.adapts) {
+            given.restore(&mut draft);
         }
-        match theme {
-            Theme::Faults => self.vary_workload(&mut draft),
-            Theme::NoFaults => liveness::add_burst(&mut draft, self.full.mode),
-            Theme::PatientClients => self.add_patience(&mut draft),
-            Theme::FlakyFollower => self.add_flaky_follower(&mut draft),
-            Theme::SlowRecovery => self.add_slow_recovery(&mut draft),
-            Theme::Reconfiguration => liveness::add_reconfigurations(&mut draft),
-            Theme::Takeover | Theme::Echoes | Theme::BareQuorum => {}
+
+        if theme != Theme::Classic {
+            self.draw_options(&mut draft, theme);
         }
-        self.draw_options(&mut draft, theme);
         if theme == Theme::BareQuorum {
             self.leave_bare_quorum(&mut draft);
         }
-        self.finish(draft, seed)
+        if self.version.adapts {
+            self.adapt(&mut draft);
+        }
+        self.finish(draft, theme, seed)
+    }
+
+    fn add_theme(&self, draft: &mut Draft, theme: Theme) {
+        match theme {
+            Theme::Echoes => self.add_echoes(draft),
+            Theme::Takeover => self.add_takeovers(draft),
+            Theme::Succession => self.add_succession(draft),
+            Theme::Amnesia => self.add_amnesia(draft),
+            Theme::InterruptedChange => self.add_interrupted_changes(draft),
+            Theme::Faults | Theme::PatientClients | Theme::BareQuorum => self.add_faults(draft, theme),
+            Theme::NoFaults | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
+                self.make_steady(draft);
+            }
+            Theme::Classic => {}
+        }
+        match theme {
+            Theme::Faults | Theme::Succession | Theme::InterruptedChange => self.vary_workload(draft),
+            Theme::NoFaults => liveness::add_burst(draft, self.full.mode),
+            Theme::PatientClients => self.add_patience(draft),
+            Theme::FlakyFollower => self.add_flaky_follower(draft),
+            Theme::SlowRecovery => self.add_slow_recovery(draft),
+            Theme::Reconfiguration => liveness::add_reconfigurations(draft),
+            Theme::Takeover | Theme::Echoes | Theme::BareQuorum | Theme::Amnesia | Theme::Classic => {}
+        }
+        if self.version.adapts && theme != Theme::Faults {
+            self.favor_swaps(draft);
+        }
+        if self.version.adapts && theme == Theme::Faults && draft.shape.is_short() {
+            self.add_late_requests(draft);
+        }
     }
 
     fn names(&self, path: &str) -> bool {
         self.given.is_some_and(|given| given.names(path))
     }
 
+    /// Returns whether the user has named faults, which may exceed the mode's fault model.
+    pub(super) fn has_named_faults(&self) -> bool {
+        self.version.adapts
+            && (self.given.is_some_and(Given::fixes_faults) || self.names("cluster.clock_drift_ppm"))
+    }
+
+    /// Returns the factor by which the strategy and the user's delays are slower than the generator's durations assume.
+    fn time_scale(&self) -> u64 {
+        // A program's own options are not timeouts, and its trial has covered its arguments.
+        let named = self
+            .given
+            .map(|given| if self.full.declared.is_program { given.slowdown() } else { given.time_scale() });
+        self.full.trial.time_scale.max(named.unwrap_or(1))
+    }
+
+    fn omits_crashes(&self) -> bool {
+        !self.full.trial.is_persistent && !self.given.is_some_and(Given::fixes_faults)
+    }
+
     fn sample_theme(&self, rng: &mut Rng) -> Theme {
-        let theme = rng.choose(&[
-            (Theme::Faults, 62),
-            (Theme::NoFaults, 2),
-            (Theme::Echoes, 5),
-            (Theme::Takeover, 5),
-            (Theme::PatientClients, 6),
-            (Theme::BareQuorum, 12),
-            (Theme::FlakyFollower, 3),
-            (Theme::SlowRecovery, 3),
-            (Theme::Reconfiguration, 2),
-        ]);
-        // Only a built-in strategy declares how live it is, and its deadlines assume the generator's own timing.
-        let is_built_in = crate::strategy::find(&self.full.templates[0].variant().strategy.name).is_some();
-        let applies = is_built_in
-            && self.given.is_none_or(Given::leaves_timing_free)
-            && (self.full.mode.cluster == Cluster::Alike
-                || matches!(theme, Theme::BareQuorum | Theme::Echoes) && self.full.mode.is_linearizable());
-        if applies { theme } else { Theme::Faults }
+        let theme = rng.choose(self.version.themes);
+        let is_brief = matches!(theme, Theme::Faults | Theme::Takeover | Theme::Amnesia);
+        let is_affordable = !self.version.adapts
+            || !self.full.declared.is_program
+            || is_brief
+            || rng.percent(PROGRAM_PERCENT);
+        let is_possible = if self.version.adapts {
+            self.obstacle(theme).is_none()
+        } else {
+            self.full.declared.protocol.is_some() && self.given.is_none_or(Given::leaves_timing_free)
+        };
+        if is_affordable && is_possible && self.suits_strategy(theme) { theme } else { Theme::Faults }
+    }
+
+    /// Returns whether the strategy has the cluster and the guarantee that a theme is built for.
+    fn suits_strategy(&self, theme: Theme) -> bool {
+        let mode = self.full.mode;
+        let nodes = self.full.templates[0].scenario.cluster.nodes.len();
+        match theme {
+            Theme::Faults => true,
+            Theme::Classic => !self.full.declared.is_program,
+            Theme::BareQuorum | Theme::Echoes | Theme::Succession if mode.cluster == Cluster::Locks => {
+                mode.is_linearizable()
+            }
+            _ if mode.cluster == Cluster::Locks => false,
+            Theme::NoFaults | Theme::PatientClients => true,
+            Theme::Takeover
+            | Theme::Echoes
+            | Theme::Succession
+            | Theme::InterruptedChange
+            | Theme::Amnesia => nodes >= 2 || self.given.is_some(),
+            _ => nodes >= 3 || self.given.is_some(),
+        }
+    }
+
+    /// Returns the first assumption of a theme that the user's values break, and what the user has named.
+    fn obstacle(&self, theme: Theme) -> Option<(Assumption, &'static str)> {
+        let given = self.given?;
+        let mut assumptions = theme.assumptions().iter();
+        assumptions
+            .find_map(|&assumption| Some((assumption, given.breaks(assumption, self.full.trial.time_scale)?)))
+    }
+
+    /// Returns whether the probes of the mode's classic scenarios must succeed.
+    fn allows_scripted_probes(&self) -> bool {
+        if self.version.adapts {
+            self.suits_strategy(Theme::Classic) && self.obstacle(Theme::Classic).is_none()
+        } else {
+            self.given.is_none_or(Given::allows_scripted_probes)
+        }
     }
 
     /// Draws the cluster, the clients and the length of a run.
@@ -150,23 +248,17 @@ impl Chaos<'_> {
         let rng = &mut Rng::unscaled(seed, Stream::Theme);
         let theme = self.sample_theme(rng);
         let full_rng = &mut Rng::unscaled(seed, Stream::Scenario);
-        let mut shape = self.full.sample_shape(full_rng);
-        let is_scripted = !shape.is_short() && self.given.is_none_or(Given::allows_scripted_probes);
-        if theme != Theme::Faults {
-            // A cluster of five can spare two nodes. The last template, which has learners, can spare only one.
-            let template = rng.choose(&[(0, 45), (1, 35), (2, 20)]) % self.full.templates.len();
-            let focus = if theme == Theme::BareQuorum { shape.focus } else { Focus::None };
-            shape = Shape { profile: Profile::ShortHealed, focus, template };
-        } else if !shape.is_short() && !is_scripted {
-            shape.profile = Profile::ShortHealed;
-        }
-        if let Some(heals) = self.given.and_then(Given::heals) {
-            shape.profile = if heals { Profile::ShortHealed } else { Profile::Short };
-        }
+        let shape = self.sample_shape(theme, rng, full_rng);
         let (mut scenario, window) = self.full.instantiate(shape, full_rng);
         scenario.engine = Some(LATEST_ENGINE);
         scenario.cluster.network.between_nodes.fifo = rng.percent(FIFO_PERCENT) && shape.is_short();
-        let mut draft = Draft { scenario, seed, shape, window, checks: Vec::new() };
+
+        let slowdown = match self.given {
+            Some(given) if !self.version.adapts => given.slowdown(),
+            Some(given) if given.fixes_timeline() => self.time_scale(),
+            _ => 1,
+        };
+        let mut draft = Draft { scenario, seed, shape, window, checks: Vec::new(), slowdown };
         if shape.is_short() {
             self.add_quiet_periods(&mut draft, rng);
             clients::adapt(&mut draft.scenario, self.full.mode, rng);
@@ -176,7 +268,96 @@ impl Chaos<'_> {
         if let Some(given) = self.given {
             given.apply(&mut draft);
         }
+        if !self.full.trial.reaches_leader {
+            self.let_clients_move(&mut draft.scenario);
+        }
         (theme, draft)
+    }
+
+    fn sample_shape(&self, theme: Theme, rng: &mut Rng, full_rng: &mut Rng) -> Shape {
+        let mut shape = self.full.sample_shape(full_rng);
+        if theme == Theme::Classic {
+            // Only the first template has an operator.
+            let template = rng.choose(&[(0, 70), (1, 10), (2, 10), (3, 10)]) % self.full.templates.len();
+            shape = Shape { profile: Profile::Classic, focus: Focus::None, template };
+        } else if theme != Theme::Faults {
+            // A cluster of five can spare two nodes. The last template, which has learners, can spare only one.
+            let weights =
+                if matches!(theme, Theme::Succession | Theme::Amnesia) { [25, 65, 10] } else { [45, 35, 20] };
+            let template =
+                rng.choose(&[(0, weights[0]), (1, weights[1]), (2, weights[2])]) % self.full.templates.len();
+            let focus = if theme == Theme::BareQuorum { shape.focus } else { Focus::None };
+            shape = Shape { profile: Profile::ShortHealed, focus, template };
+        } else if !shape.is_short() && !self.allows_scripted_probes() {
+            shape.profile = Profile::ShortHealed;
+        }
+        if let Some(heals) = self.given.and_then(Given::heals) {
+            shape.profile = if heals { Profile::ShortHealed } else { Profile::Short };
+        }
+        shape
+    }
+
+    /// Lets each client that has only one node try the others, for a strategy whose nodes do not lead it to the leader.
+    fn let_clients_move(&self, scenario: &mut Scenario) {
+        // A session guarantee holds only for a client that stays with one node.
+        if self.names("clients.node") || self.full.mode.promise.checker_level().is_some() {
+            return;
+        }
+        let nodes: Vec<NodeId> = scenario.node_ids().collect();
+        for client in &mut scenario.clients {
+            let first = match &client.choice {
+                NodeChoice::Fixed(node) => *node,
+                NodeChoice::Leader(only) if only.len() == 1 => only[0],
+                _ => continue,
+            };
+            let mut order = nodes.clone();
+            order.rotate_left(first.index());
+            client.choice = NodeChoice::Leader(order);
+        }
+    }
+
+    /// Fits a run that is otherwise complete to what the trial has measured, and to the user's network.
+    fn adapt(&self, draft: &mut Draft) {
+        if self.omits_crashes() {
+            // A crash at time zero only delays a boot.
+            draft.scenario.faults.retain(|scheduled| {
+                scheduled.at == VirtualTime::ZERO
+                    || !scheduled.fault.any_view(&|view| view.crash_target().is_some())
+            });
+        }
+        self.stretch(draft, self.time_scale() / draft.slowdown);
+
+        if let Some(given) = self.given {
+            let deadlines = [Check::Probes, Check::Completion, Check::Membership];
+            let has_deadline = deadlines.iter().any(|check| draft.checks.contains(check));
+            given.end_loss(draft, has_deadline.then_some(draft.window.end));
+        }
+
+        let erases_disk = |fault: &Fault| {
+            fault.any_view(&|view| matches!(view, FaultView::Plain(Fault::Crash { wipe: true, .. })))
+        };
+        let plan = draft.scenario.random_faults();
+        if !draft.scenario.faults.iter().any(|scheduled| erases_disk(&scheduled.fault))
+            && !plan.recurring().any(|fault| fault.kind == RandomKind::Wipe)
+        {
+            draft.checks.push(Check::Promises);
+        }
+    }
+
+    /// Returns whether the strategy must pass a check in a run of this theme.
+    fn is_claimed(&self, theme: Theme, check: Check) -> bool {
+        let mode = self.full.mode;
+        match check {
+            // Every strategy must serve a client that keeps retrying after all faults have ended.
+            Check::Probes if theme != Theme::BareQuorum => true,
+            Check::Completion if theme == Theme::PatientClients && mode.retries == Retries::SameRequest => {
+                true
+            }
+            Check::Probes | Check::Completion | Check::StableLeader | Check::CatchUp | Check::Membership => {
+                self.full.declared.claims(check, mode)
+            }
+            _ => true,
+        }
     }
 
     /// Adds time without faults, because a history in which nothing succeeds cannot show a bug.
@@ -185,7 +366,11 @@ impl Chaos<'_> {
         let factor = if self.full.mode.cluster == Cluster::Locks { 3 } else { 1 };
         let has_warm_up = rng.percent(WARM_UP_PERCENT);
         if has_warm_up {
-            let warm_up = rng.millis(100, 350).saturating_mul(factor);
+            // A strategy without an initial leader first has to elect one.
+            let election = divide(self.full.trial.startup, self.time_scale());
+            let election =
+                if election > VirtualDuration::millis(100) { election } else { VirtualDuration::ZERO };
+            let warm_up = rng.millis(100, 350).saturating_mul(factor) + election;
             draft.window = draft.window.start + warm_up..draft.window.end + warm_up;
         }
         let mut end = draft.window.end;
@@ -201,7 +386,7 @@ impl Chaos<'_> {
         let shared = Behavior { has_leader: true, ignored };
         let behavior = if self.given.is_some() { &shared } else { self.full.behavior() };
         let mut swarm = self.full.swarm(&draft.scenario, draft.shape, draft.window.clone(), behavior, rng);
-        if theme != Theme::Faults {
+        if !matches!(theme, Theme::Faults | Theme::InterruptedChange) {
             swarm.kinds.retain(|&kind| kind != Kind::Membership);
         }
         if theme == Theme::PatientClients && self.waits_without_retries() {
@@ -210,7 +395,7 @@ impl Chaos<'_> {
             swarm.max_crashed = 0;
         }
         if let Some(given) = self.given {
-            given.limit(&mut swarm, draft.scenario.afterwards.heal);
+            given.limit(&mut swarm, draft);
         }
         swarm
     }
@@ -222,7 +407,7 @@ impl Chaos<'_> {
         }
         let rng = &mut draft.rng(Stream::Limits);
         let mut swarm = self.swarm(draft, theme, rng);
-        let may_be_on_time = self.given.is_none_or(Given::allows_scripted_probes);
+        let may_be_on_time = self.given.is_none_or(Given::allows_timing_check);
         let scenario = &mut draft.scenario;
         if self.full.inject(scenario, &mut swarm, draft.seed, may_be_on_time, rng) {
             draft.checks.push(Check::Timing);
@@ -230,13 +415,13 @@ impl Chaos<'_> {
             self.support.add_restarts(scenario, &swarm, draft.seed);
         }
         self.omit_ignored(scenario, draft.window.end, rng);
-        if let Some(given) = self.given {
+        if let Some(given) = self.given.filter(|_| !self.version.adapts) {
             given.restore_environment(draft, rng);
         }
         let scenario = &mut draft.scenario;
         if scenario.afterwards.heal && !self.names("operator") && !removed_nodes(scenario).is_empty() {
             restore_membership(scenario, draft.window.end);
-            if self.given.is_none_or(Given::allows_scripted_probes) {
+            if self.allows_scripted_probes() {
                 draft.checks.push(Check::Membership);
             }
         }
@@ -275,6 +460,10 @@ impl Chaos<'_> {
         if !self.given.is_some_and(Given::fixes_data) {
             self.full.vary_workload(&mut draft.scenario, self.support, draft.seed);
         }
+        self.favor_swaps(draft);
+    }
+
+    fn favor_swaps(&self, draft: &mut Draft) {
         if !self.names("clients.workload.values") {
             let rng = &mut draft.rng(Stream::Clients);
             clients::favor_swaps(&mut draft.scenario, rng);
@@ -304,12 +493,18 @@ impl Chaos<'_> {
         }
         let preserve = if draft.scenario.afterwards.heal { Preserve::Liveness } else { Preserve::Safety };
         let rng = &mut draft.rng(Stream::Options);
-        draw_options(&mut draft.scenario, 0, &fixed, preserve, rng);
+        self.full.declared.draw_options(&mut draft.scenario, &fixed, preserve, rng);
     }
 
-    fn finish(&self, mut draft: Draft, seed: u64) -> Scenario {
+    fn finish(&self, mut draft: Draft, theme: Theme, seed: u64) -> Scenario {
         let mode = self.full.mode;
         self.omit_unpromised(&mut draft);
+        if !draft.shape.is_short()
+            && self.given.is_some_and(Given::fixes_data)
+            && mode.convergence() == Convergence::MajorityAgrees
+        {
+            probe_every_key(&mut draft.scenario);
+        }
         let Draft { mut scenario, mut checks, window, shape, .. } = draft;
         if mode.convergence() == Convergence::MajorityAgrees
             && shape.is_short()
@@ -320,7 +515,11 @@ impl Chaos<'_> {
         }
         scenario.variants[0].seed = seed;
         // Only a campaign's case can be drawn again from its ID.
-        scenario.id = format!("{}-{}-{seed}", if self.given.is_some() { "drawn" } else { NAME }, mode.name);
+        scenario.id = format!(
+            "{}-{}-{seed}",
+            if self.given.is_some() { "drawn" } else { self.version.generator.name() },
+            mode.name
+        );
         scenario.title = format!("Chaos run of {}", mode.name);
         scenario.story = format!(
             "Clients send requests to a cluster of {}. The seed has drawn everything that was not specified.",
@@ -333,10 +532,14 @@ impl Chaos<'_> {
         } else {
             scenario.keep_fault_times();
         }
-        if scenario.variants[0].strategy.name == "program" {
+        if self.full.declared.is_program {
             scenario.prefer_program_disk();
         }
-        scenario.set_checks(Some(Checks::new(mode.name, window.end, checks)));
+        let (required, observed) = checks.into_iter().partition(|&check| self.is_claimed(theme, check));
+        let mut checks = Checks::new(mode.name, window.end, required);
+        checks.observe = observed;
+        checks.time_scale = (self.version.adapts && self.time_scale() > 1).then(|| self.time_scale());
+        scenario.set_checks(Some(checks));
         scenario
     }
 }

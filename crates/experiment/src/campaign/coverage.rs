@@ -17,6 +17,8 @@ const LEADER_CHANGE: &str = "leader change";
 const UNCOMMITTED_ENTRIES: &str = "leader change with uncommitted entries";
 const READ_DURING_ELECTION: &str = "read during an election";
 const TWO_LEADERS: &str = "deposed leader still active";
+const SECOND_OFFICE: &str = "second period in office";
+const INTERRUPTED_CHANGE: &str = "leader change during a membership change";
 const SNAPSHOT_INSTALLED: &str = "snapshot installed";
 const UNSYNCED_DATA: &str = "restart with unsynced data";
 
@@ -30,6 +32,8 @@ pub(crate) struct CoverageObserver {
     has_concurrent_leaders: bool,
     highest_term: u64,
     highest_commit: u64,
+    /// The index of the latest membership change that the leader has appended.
+    change_index: Option<u64>,
     /// The operations that clients sent while the highest term had no leader, excluding the first election.
     during_election: Vec<OperationId>,
     coverage: Coverage,
@@ -38,6 +42,8 @@ pub(crate) struct CoverageObserver {
 #[derive(Clone, Default)]
 struct NodeState {
     is_leader: bool,
+    /// Whether the node has been the leader since it booted.
+    has_led: bool,
     /// The log after the node's latest step, or `None` if it has not taken one since it booted.
     log: Option<LogOutline>,
     /// The last log index before that step.
@@ -55,6 +61,7 @@ impl CoverageObserver {
             has_concurrent_leaders: false,
             highest_term: 0,
             highest_commit: 0,
+            change_index: None,
             during_election: Vec::new(),
             coverage: Coverage::of_one_run(),
         }
@@ -74,9 +81,9 @@ impl CoverageObserver {
             self.coverage.record(UNSYNCED_DATA, false);
         }
         if self.has_concurrent_leaders {
-            self.coverage
-                .states
-                .retain(|state, _| ![LEADER_CHANGE, READ_DURING_ELECTION, TWO_LEADERS].contains(state));
+            self.coverage.states.retain(|state, _| {
+                ![LEADER_CHANGE, READ_DURING_ELECTION, TWO_LEADERS, SECOND_OFFICE].contains(state)
+            });
         }
         std::mem::take(&mut self.coverage)
     }
@@ -91,6 +98,12 @@ impl CoverageObserver {
         }
         let is_change = self.leader.replace((node, term)).is_some_and(|(previous, _)| previous != node);
         self.coverage.record(LEADER_CHANGE, is_change);
+        if std::mem::replace(&mut self.nodes[node.index()].has_led, true) && is_change {
+            self.coverage.record(SECOND_OFFICE, true);
+        }
+        if is_change && self.change_index.take().is_some_and(|index| index > self.highest_commit) {
+            self.coverage.record(INTERRUPTED_CHANGE, true);
+        }
         self.coverage.record(TWO_LEADERS, self.nodes.iter().filter(|node| node.is_leader).count() > 1);
         if self.nodes[node.index()].log.is_some() {
             // The new leader may have appended an entry in the step that made it the leader, so use its last
@@ -145,6 +158,9 @@ impl Observer for CoverageObserver {
         self.highest_commit = self.highest_commit.max(log.committed);
         let Some(previous) = node.log.replace(log) else { return };
         node.previous_last_index = previous.last;
+        if node.is_leader && log.last > previous.last.max(log.base) && audit.log.voters(log.last).is_some() {
+            self.change_index = Some(log.last);
+        }
         if log.base > previous.base {
             // A node can compact only entries that it has, so a snapshot that extends beyond the end of its
             // previous log must have come from the leader.

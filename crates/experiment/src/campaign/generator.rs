@@ -12,9 +12,10 @@ use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, Vi
 use super::behavior::{Behavior, message_types, recovery_messages};
 use super::focus::Focus;
 use super::support::{Prepare, Support};
+use super::trial::Trial;
 use super::{CampaignScenario, workload};
-use crate::strategy::Mode;
 use crate::strategy::mode::{Clocks, Cluster, Consistency, Convergence, Level, Retries};
+use crate::strategy::{Declared, Mode};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
 
 /// The way in which a campaign generates operations and faults.
@@ -34,6 +35,8 @@ pub enum Generator {
     /// Extends `Full` with the strategy's options, with runs in which only a quorum is healthy, and with checks of everything that
     /// the drawn configuration promises. Unlike the others, it may change between releases, so its name ends with a version.
     Chaos,
+    /// Version 1 of `Chaos`, whose runs never change. It does not adapt to a custom strategy.
+    Chaos1,
 }
 
 impl Generator {
@@ -49,14 +52,15 @@ impl Generator {
             Self::Swarm => "swarm",
             Self::Classic => "classic",
             Self::Full => "full",
-            Self::Chaos => super::chaos::NAME,
+            Self::Chaos => "chaos2",
+            Self::Chaos1 => "chaos1",
         }
     }
 
     /// Returns the generator that has this [`name`](Self::name).
     #[doc(hidden)]
     pub fn from_name(name: &str) -> Option<Self> {
-        [Self::Full, Self::Swarm, Self::Classic, Self::Chaos]
+        [Self::Full, Self::Swarm, Self::Classic, Self::Chaos, Self::Chaos1]
             .into_iter()
             .find(|generator| generator.name() == name)
     }
@@ -70,10 +74,26 @@ impl Generator {
         }
     }
 
+    /// Returns the version of `--chaos` with this number, if there is one.
+    #[doc(hidden)]
+    pub fn of_chaos_version(version: u32) -> Option<Self> {
+        match version {
+            1 => Some(Self::Chaos1),
+            super::CHAOS_VERSION => Some(Self::Chaos),
+            _ => None,
+        }
+    }
+
+    /// Returns whether this is any version of the chaos generator.
+    #[doc(hidden)]
+    pub fn is_chaos(self) -> bool {
+        matches!(self, Self::Chaos | Self::Chaos1)
+    }
+
     /// Returns the engine version of the generator's scenarios.
     #[doc(hidden)]
     pub fn engine(self) -> u32 {
-        if self == Self::Chaos { anachron_scenario::LATEST_ENGINE } else { crate::ENGINE }
+        if self.is_chaos() { anachron_scenario::LATEST_ENGINE } else { crate::ENGINE }
     }
 }
 
@@ -127,6 +147,8 @@ pub(super) struct Cache {
     message_types: OnceLock<Vec<String>>,
     recovery_messages: OnceLock<Vec<String>>,
     pub(super) support: OnceLock<Support>,
+    pub(super) trial: OnceLock<Trial>,
+    pub(super) notes: OnceLock<std::sync::Arc<[crate::coverage::SearchNote]>>,
 }
 
 /// Generates the swarm scenarios of a mode from its classic ones.
@@ -137,6 +159,8 @@ pub(super) struct SwarmScenarios<'a> {
     /// generated scenarios.
     pub(super) prepare_without_bugs: &'a dyn Fn() -> Option<crate::Experiment>,
     pub(super) cache: &'a Cache,
+    pub(super) declared: Declared,
+    pub(super) trial: Trial,
 }
 
 impl SwarmScenarios<'_> {
@@ -161,15 +185,21 @@ impl SwarmScenarios<'_> {
     }
 
     pub(super) fn support(&self, prepare: Prepare<'_>) -> &Support {
-        self.cache.support.get_or_init(|| Support::of(self.mode, &self.templates[0], prepare))
+        self.cache.support.get_or_init(|| {
+            Support::of(self.mode, self.declared, self.trial.time_scale, &self.templates[0], prepare)
+        })
     }
 
     pub(super) fn behavior(&self) -> &Behavior {
-        self.cache.behavior.get_or_init(|| Behavior::observe(self.prepare_without_bugs))
+        self.cache
+            .behavior
+            .get_or_init(|| Behavior::observe(self.prepare_without_bugs, self.trial.time_scale))
     }
 
     pub(super) fn recovery_messages(&self) -> &[String] {
-        self.cache.recovery_messages.get_or_init(|| recovery_messages(self.prepare_without_bugs))
+        self.cache
+            .recovery_messages
+            .get_or_init(|| recovery_messages(self.prepare_without_bugs, self.trial.time_scale))
     }
 
     pub(super) fn vary_workload(&self, scenario: &mut Scenario, support: &Support, seed: u64) {
@@ -281,7 +311,9 @@ impl SwarmScenarios<'_> {
         focus.apply(&mut swarm, rng);
         if focus == Focus::None && rng.percent(20) {
             swarm.message_types.clone_from(
-                self.cache.message_types.get_or_init(|| message_types(self.prepare_without_bugs)),
+                self.cache
+                    .message_types
+                    .get_or_init(|| message_types(self.prepare_without_bugs, self.trial.time_scale)),
             );
         }
         if profile != Profile::Short {
@@ -336,7 +368,7 @@ impl SwarmScenarios<'_> {
     /// A campaign runs the same seeds in every mode. The modes of a strategy share most of their code, so they would repeat each
     /// other's tests if they had the same faults.
     pub(super) fn mode_seed(&self, seed: u64) -> u64 {
-        self.mode.name.bytes().fold(seed, |hash, byte| hash.rotate_left(5) ^ u64::from(byte))
+        mix(seed, self.mode.name)
     }
 
     /// Returns the number of replicas or lock servers.
@@ -416,13 +448,16 @@ impl SwarmScenarios<'_> {
     /// Returns whether a scenario's register can be replaced with a list. This requires a built-in replicated state
     /// machine, in a mode that is linearizable and allows clients to retry a request.
     fn supports_lists(&self, scenario: &Scenario) -> bool {
-        let is_built_in = crate::strategy::find(&scenario.variants[0].strategy.name)
-            .is_some_and(|entry| entry.name != "transactions");
-        is_built_in
+        self.declared.protocol.is_some_and(|protocol| protocol != "transactions")
             && scenario.model == Model::Register
             && self.mode.is_linearizable()
             && self.mode.retries == Retries::SameRequest
     }
+}
+
+/// Derives another seed from a seed and a text.
+pub(super) fn mix(seed: u64, text: &str) -> u64 {
+    text.bytes().fold(seed, |hash, byte| hash.rotate_left(5) ^ u64::from(byte))
 }
 
 fn has_learners(scenario: &Scenario) -> bool {

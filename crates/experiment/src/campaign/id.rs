@@ -27,7 +27,7 @@ impl<'a> CaseId<'a> {
             return Some(Self { generator: Generator::Classic, name, seed: None, is_reduced });
         }
         let (prefix, rest) = id.split_once('-')?;
-        let generator = [Generator::Full, Generator::Swarm, Generator::Chaos]
+        let generator = [Generator::Full, Generator::Swarm, Generator::Chaos, Generator::Chaos1]
             .into_iter()
             .find(|generator| generator.name() == prefix)?;
         let (name, seed) = rest.rsplit_once('-')?;

@@ -12,7 +12,7 @@ use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime}
 use super::generator::removed_nodes;
 use super::scenario::PROBE_CLIENTS;
 use crate::Experiment;
-use crate::assess::{Kind, Requirements, Retry};
+use crate::assess::{Kind, Promised, Requirements, Retry};
 use crate::strategy::mode::{Cluster, Convergence};
 
 /// The time after the faults by which every delayed message and sync has normally completed.
@@ -20,6 +20,9 @@ const GRACE_PERIOD: VirtualDuration = VirtualDuration::secs(1);
 
 /// The additional time that [`with_longer_recovery`] gives a cluster.
 const EXTRA_RECOVERY: VirtualDuration = VirtualDuration::secs(10);
+
+/// The additional time that the last probes of a drawn scenario get.
+const PROBE_PERIOD: VirtualDuration = VirtualDuration::secs(5);
 
 /// The time that a follower needs for an operation if it receives one entry per heartbeat, and a retry has added another.
 const CATCH_UP_PER_OPERATION: VirtualDuration = VirtualDuration::millis(100);
@@ -40,6 +43,8 @@ impl Requirements {
         kind: Kind,
     ) -> Option<Retry<Environment>> {
         let faults_end = self.faults_end.filter(|_| matches!(kind, Kind::Liveness | Kind::Divergence))?;
+        let time_scale = self.promised.map_or(1, |promised| u64::from(promised.time_scale));
+        let extra = EXTRA_RECOVERY.saturating_mul(time_scale);
         let may_be_slow = kind == Kind::Divergence && self.mode.is_linearizable()
             || self.mode.cluster == Cluster::Locks
             || self.promised.is_some_and(|promised| promised.may_have_backlog(kind))
@@ -53,15 +58,19 @@ impl Requirements {
             .promised
             .is_none_or(|promised| self.has_probes || promised.completion || promised.membership);
         match &mut case.afterwards {
-            Some(probes) if !has_deadlines => probes.settle = probes.settle + EXTRA_RECOVERY,
-            _ => case = with_longer_recovery(case, faults_end),
+            Some(probes) if !has_deadlines => probes.settle = probes.settle + extra,
+            _ => case = with_longer_recovery(case, faults_end, extra),
+        }
+        if self.has_probes && self.promised.is_some_and(Promised::is_derived_from_mode) {
+            // The deadline suits a protocol that redirects. With any other, a probe may wait for its timeout at several nodes.
+            case.duration = case.duration + PROBE_PERIOD.saturating_mul(time_scale);
         }
         let mut change = "10 s more to recover";
         if let (Some(_), Some(probes)) = (self.promised, &mut case.afterwards) {
             // A node that is down until the end may have missed every operation.
             let operations: usize = case.clients.iter().map(|client| client.workload.operations()).sum();
-            probes.settle =
-                probes.settle + CATCH_UP_PER_OPERATION.saturating_mul(operations.min(MAX_BACKLOG) as u64);
+            probes.settle = probes.settle
+                + CATCH_UP_PER_OPERATION.saturating_mul(operations.min(MAX_BACKLOG) as u64 * time_scale);
             change = "more time to recover";
         }
         Some(Retry {
@@ -166,12 +175,16 @@ impl Observer for LateCompletions {
 }
 
 /// Returns an environment that has the same faults until `faults_end`, but postpones all later probes, faults and
-/// operator actions by [`EXTRA_RECOVERY`].
-fn with_longer_recovery(mut environment: Environment, faults_end: VirtualTime) -> Environment {
-    environment.duration = VirtualDuration(environment.duration.0 + EXTRA_RECOVERY.0);
+/// operator actions by `extra`.
+fn with_longer_recovery(
+    mut environment: Environment,
+    faults_end: VirtualTime,
+    extra: VirtualDuration,
+) -> Environment {
+    environment.duration = VirtualDuration(environment.duration.0 + extra.0);
     let postpone = |time: &mut VirtualTime| {
         if *time > faults_end {
-            *time += EXTRA_RECOVERY;
+            *time += extra;
         }
     };
     for fault in environment.faults.iter_mut().filter(|fault| fault.at > faults_end) {

@@ -5,15 +5,16 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Model, Scenario, Variant};
 
-use super::chaos::{Chaos, Given};
+use super::chaos::{Chaos, Given, Version, find_excess};
 use super::check::SeedReport;
 use super::generator::{Cache, Conditions, SwarmScenarios, without_bugs};
 use super::id::CaseId;
-use super::{CampaignScenario, Generator, cluster_configs, scenario, scenario_index};
+use super::trial::Trial;
+use super::{CampaignScenario, ClusterConfig, Generator, cluster_configs, scenario, scenario_index};
 use crate::assess::Requirements;
 use crate::check::Limits;
 use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size, expecting_success};
-use crate::strategy::{Mode, StrategyEntry, modes_in};
+use crate::strategy::{Declared, Mode, StrategyEntry, configure, modes_in};
 use crate::{Experiment, ExperimentError};
 
 type Prepare<'a> = Box<dyn Fn(&Scenario, &Variant) -> Result<Experiment, ExperimentError> + Send + Sync + 'a>;
@@ -84,8 +85,7 @@ impl<'a> Runner<'a> {
         bug: Option<&str>,
         generator: Generator,
     ) -> Result<Self, ExperimentError> {
-        let parse = |&cluster| scenario::parse(&scenario::mode_scenario_text(entry, mode, cluster, bug));
-        let templates = cluster_configs(entry).iter().map(parse).collect::<Result<_, _>>()?;
+        let templates = templates(entry, mode, bug, generator, None)?;
         let table = [*entry];
         Self::with_scenarios(mode, generator, templates, move |scenario, variant| {
             Experiment::with_strategies(&table, scenario, variant)
@@ -120,6 +120,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Creates a chaos runner that keeps the `named` fields of a variant. Their paths omit the selectors of variants and clients.
+    /// Like any field, the version is the current one unless `named` has another, such as `chaos1`.
     ///
     /// # Errors
     /// Fails if the strategy rejects the campaign's clusters.
@@ -130,18 +131,21 @@ impl<'a> Runner<'a> {
         variant: &Variant,
         named: Vec<String>,
     ) -> Result<Self, ExperimentError> {
-        let given = Given::new(entry, scenario, variant, named);
-        let clusters = given
-            .size()
-            .map_or_else(|| cluster_configs(entry).to_vec(), |size| vec![scenario::cluster_of(size)]);
-        let parse =
-            |cluster| scenario::parse(&scenario::mode_scenario_text(entry, &given.mode, cluster, None));
-        let templates = clusters.into_iter().map(parse).collect::<Result<_, _>>()?;
+        let names_version_1 = named.iter().any(|path| path == Generator::Chaos1.name());
+        let generator = if names_version_1 { Generator::Chaos1 } else { Generator::Chaos };
         let table = [*entry];
-        let runner =
-            Self::with_scenarios(&given.mode, Generator::Chaos, templates, move |scenario, variant| {
-                Experiment::with_strategies(&table, scenario, variant)
-            })?;
+        let declared = if names_version_1 {
+            Declared::of_name(entry.name)
+        } else {
+            declared_by(&table, scenario, variant)
+        };
+
+        let given = Given::new(entry, declared, Version::of(generator), scenario, variant, named);
+        let templates =
+            templates(entry, &given.mode, None, generator, given.size().map(scenario::cluster_of))?;
+        let runner = Self::with_scenarios(&given.mode, generator, templates, move |scenario, variant| {
+            Experiment::with_strategies(&table, scenario, variant)
+        })?;
         Ok(Self { given: Some(given), ..runner })
     }
 
@@ -165,23 +169,49 @@ impl<'a> Runner<'a> {
     pub fn generated_case(&self, seed: u64) -> Result<Case<'_>, ExperimentError> {
         let first = &self.templates[0];
         let prepare_without_bugs = &|| (self.prepare)(&first.scenario, &without_bugs(first.variant())).ok();
+        let (declared, trial) = if self.generator == Generator::Chaos {
+            let declared = first.experiment.strategy.declared();
+            (declared, *self.cache.trial.get_or_init(|| self.run_trial(declared)))
+        } else {
+            (Declared::of_name(&first.variant().strategy.name), Trial::ASSUMED)
+        };
         let scenarios = SwarmScenarios {
             mode: &self.mode,
             templates: &self.templates,
             prepare_without_bugs,
             cache: &self.cache,
+            declared,
+            trial,
         };
-        let (scenario, conditions) = if self.generator == Generator::Chaos {
-            let chaos = Chaos {
-                full: &scenarios,
-                support: scenarios.support(&*self.prepare),
-                given: self.given.as_ref(),
-            };
-            (chaos.generate(seed), Conditions::default())
-        } else {
-            scenarios.generate(self.generator, seed, &*self.prepare)
+        if !self.generator.is_chaos() {
+            let (scenario, conditions) = scenarios.generate(self.generator, seed, &*self.prepare);
+            return self.prepare_case(scenario, seed, conditions);
+        }
+
+        let chaos = Chaos {
+            version: Version::of(self.generator),
+            full: &scenarios,
+            support: scenarios.support(&*self.prepare),
+            given: self.given.as_ref(),
         };
-        self.prepare_case(scenario, seed, conditions)
+        let mut scenario = chaos.generate(seed);
+        if chaos.has_named_faults() {
+            // Only the seed's environment has the faults of a plan.
+            let environment = (self.prepare)(&scenario, &scenario.variants[0])?.environment(seed);
+            let mut checks = scenario.checks().expect("a drawn scenario has checks");
+            checks.outside_fault_model = find_excess(&self.mode, &environment, trial.is_persistent);
+            scenario.set_checks(Some(checks));
+        }
+        self.cache.notes.get_or_init(|| chaos.notes().into());
+        self.prepare_case(scenario, seed, Conditions::default())
+    }
+
+    /// Tries the strategy with the user's options and cluster, if those are not drawn.
+    fn run_trial(&self, declared: Declared) -> Trial {
+        let own = self.given.as_ref().and_then(Given::own_cluster);
+        // The second template, if there is one, is the smallest.
+        let template = &self.templates[1 % self.templates.len()].scenario;
+        Trial::run(&self.mode, declared, own.unwrap_or(template), &*self.prepare)
     }
 
     fn prepare_case(
@@ -190,7 +220,8 @@ impl<'a> Runner<'a> {
         seed: u64,
         conditions: Conditions,
     ) -> Result<Case<'_>, ExperimentError> {
-        let experiment = (self.prepare)(&scenario, &scenario.variants[0])?;
+        let mut experiment = (self.prepare)(&scenario, &scenario.variants[0])?;
+        experiment.review.notes = self.cache.notes.get().cloned().unwrap_or_default();
         Ok(Case {
             seed,
             prepared: Prepared::Generated(Box::new(CampaignScenario { scenario, experiment })),
@@ -215,10 +246,11 @@ impl<'a> Runner<'a> {
     /// Returns what the campaign requires of a case.
     #[doc(hidden)]
     pub fn requirements(&self, case: &Case<'_>) -> Requirements {
-        if self.generator == Generator::Chaos
+        if self.generator.is_chaos()
             && let Some(checks) = case.scenario.checks()
         {
-            return Requirements::of_checks(&self.mode, &checks, &case.scenario, case.variant());
+            let declared = case.experiment.strategy.declared();
+            return Requirements::of_checks(&self.mode, declared, &checks, &case.scenario, case.variant());
         }
         Requirements {
             meets_timing_assumptions: case.conditions.meets_timing_assumptions,
@@ -251,10 +283,41 @@ impl<'a> Runner<'a> {
         interrupted: &AtomicBool,
         observe: &(dyn Fn(u64, Size) + Sync),
     ) -> Result<Shrunk, ShrinkError> {
-        let is_slow = case.variant().strategy.name == "program";
+        let is_slow = case.experiment.strategy.declared().is_program;
         let shrinker = Shrinker { prepare: &self.prepare, is_slow, settings, interrupted, observe };
         shrinker.shrink_case(&case.scenario, case.variant(), case.seed, Some(self.requirements(case)))
     }
+}
+
+/// Returns the classic scenarios from which a generator derives its own, for one cluster or for all that suit the strategy.
+fn templates(
+    entry: &StrategyEntry,
+    mode: &Mode,
+    bug: Option<&str>,
+    generator: Generator,
+    cluster: Option<ClusterConfig>,
+) -> Result<Vec<Scenario>, ExperimentError> {
+    let adapts = generator == Generator::Chaos;
+    let has_learners = scenario::has_learners_option(entry);
+    let clusters = match &cluster {
+        Some(cluster) => std::slice::from_ref(cluster),
+        None if adapts => scenario::accepted_clusters(entry, has_learners),
+        None => cluster_configs(entry),
+    };
+
+    let texts = clusters.iter().map(|&cluster| {
+        if adapts {
+            scenario::template_text(entry, mode, cluster, bug, has_learners)
+        } else {
+            scenario::mode_scenario_text(entry, mode, cluster, bug)
+        }
+    });
+    texts.map(|text| scenario::parse(&text)).collect()
+}
+
+fn declared_by(table: &[StrategyEntry], scenario: &Scenario, variant: &Variant) -> Declared {
+    configure(table, scenario, &variant.strategy)
+        .map_or_else(|_| Declared::of_name(&variant.strategy.name), |strategy| strategy.declared())
 }
 
 impl Requirements {
@@ -264,11 +327,12 @@ impl Requirements {
     pub fn of_scenario(table: &[StrategyEntry], scenario: &Scenario, variant: &Variant) -> Option<Self> {
         if let Some(checks) = scenario.checks() {
             let (entry, mode) = super::find_mode(table, &checks.mode)?;
-            return (entry.name == variant.strategy.name)
-                .then(|| Self::of_checks(mode, &checks, scenario, variant));
+            return (entry.name == variant.strategy.name).then(|| {
+                Self::of_checks(mode, declared_by(table, scenario, variant), &checks, scenario, variant)
+            });
         }
         let CaseId { generator, name, seed, is_reduced } =
-            CaseId::parse(&scenario.id).filter(|id| id.generator != Generator::Chaos)?;
+            CaseId::parse(&scenario.id).filter(|id| !id.generator.is_chaos())?;
         let mut modes = modes_in(table).filter(|(entry, _)| entry.name == variant.strategy.name);
         let (entry, mode, cluster) = modes.find_map(|(entry, mode)| {
             let suffix = name.strip_prefix(mode.name)?;

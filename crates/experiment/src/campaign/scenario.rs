@@ -76,10 +76,20 @@ const FALLBACK_CLUSTERS: [ClusterConfig; 2] = [
 /// A custom strategy that rejects any of the usual sizes is tested with only one cluster: the first of five, three,
 /// four, two and one nodes that it accepts. If it accepts none, the usual clusters are returned.
 pub fn cluster_configs(entry: &StrategyEntry) -> &'static [ClusterConfig] {
-    let usual = &CLUSTERS[..3];
     if crate::strategy::find(entry.name).is_some() {
-        return if entry.name == "raft" { &CLUSTERS } else { usual };
+        return if entry.name == "raft" { &CLUSTERS } else { &CLUSTERS[..3] };
     }
+    accepted_clusters(entry, false)
+}
+
+/// Returns whether a strategy has an option that makes some nodes learners, and so has members that can change.
+pub(super) fn has_learners_option(entry: &StrategyEntry) -> bool {
+    entry.options.iter().any(|option| option.name == "learners")
+}
+
+/// Returns the clusters that a strategy accepts, whatever its name, optionally including the one with learners.
+pub(super) fn accepted_clusters(entry: &StrategyEntry, with_learners: bool) -> &'static [ClusterConfig] {
+    let usual = &CLUSTERS[..3];
     let mode = &entry.campaign_modes()[0];
     let accepts = |cluster: &&ClusterConfig| {
         parse(&mode_scenario_text(entry, mode, **cluster, None)).is_ok_and(|scenario| {
@@ -87,7 +97,7 @@ pub fn cluster_configs(entry: &StrategyEntry) -> &'static [ClusterConfig] {
         })
     };
     if usual.iter().all(|cluster| accepts(&cluster)) {
-        return usual;
+        return if with_learners && accepts(&&CLUSTERS[3]) { &CLUSTERS } else { usual };
     }
     usual.iter().chain(&FALLBACK_CLUSTERS).find(accepts).map_or(usual, std::slice::from_ref)
 }
@@ -158,7 +168,13 @@ pub fn scenarios(mode: &Mode, model: Model, nodes: Option<u16>) -> Result<Vec<Sc
         Some(0) => return Err(ExperimentError::World("a cluster needs at least one node".to_owned())),
         Some(nodes) => vec![cluster_of(nodes)],
     };
-    let strategy = Subject { name: mode.name, summary: "a custom strategy", model, injected_bug: None };
+    let strategy = Subject {
+        name: mode.name,
+        summary: "a custom strategy",
+        model,
+        injected_bug: None,
+        changes_members: mode.name == "raft",
+    };
     clusters.into_iter().map(|cluster| parse(&generate_json(strategy, mode, cluster))).collect()
 }
 
@@ -191,12 +207,27 @@ pub(super) fn mode_scenario_text(
     cluster: ClusterConfig,
     injected_bug: Option<&str>,
 ) -> String {
+    template_text(entry, mode, cluster, injected_bug, entry.name == "raft")
+}
+
+/// Like [`mode_scenario_text`], for a strategy whose operator also changes the members if `changes_members` is set.
+pub(super) fn template_text(
+    entry: &StrategyEntry,
+    mode: &Mode,
+    cluster: ClusterConfig,
+    injected_bug: Option<&str>,
+    changes_members: bool,
+) -> String {
     let model = match mode.object {
         Object::Register => Model::Register,
         Object::Lock => Model::Mutex,
         Object::List => Model::List,
     };
-    generate_json(Subject { name: entry.name, summary: entry.summary, model, injected_bug }, mode, cluster)
+    generate_json(
+        Subject { name: entry.name, summary: entry.summary, model, injected_bug, changes_members },
+        mode,
+        cluster,
+    )
 }
 
 /// The strategy that a scenario tests.
@@ -206,6 +237,7 @@ struct Subject<'a> {
     summary: &'a str,
     model: Model,
     injected_bug: Option<&'a str>,
+    changes_members: bool,
 }
 
 fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> String {
@@ -245,11 +277,11 @@ fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> 
     if !learners.is_empty() {
         options["learners"] = json!(learners);
     }
-    let operator = match (cluster.has_operator, strategy.name) {
+    let operator = match (cluster.has_operator, strategy.changes_members) {
         (false, _) if learners.is_empty() => Vec::new(),
         (false, _) => vec![json!({"at": ms(times.final_partition - 300), "transfer": names[0]})],
-        (true, "raft") => [membership_changes(&names), promotions(&names)].concat(),
-        (true, _) => promotions(&names[..usize::from(nodes)]),
+        (true, true) => [membership_changes(&names), promotions(&names)].concat(),
+        (true, false) => promotions(&names[..usize::from(nodes)]),
     };
     let operator_note =
         if operator.is_empty() { "" } else { " An operator transfers leadership at fixed times." };

@@ -16,7 +16,7 @@ use super::workload::Operations::{self, ListTransactions, Of, Strings};
 use super::{CampaignScenario, restarts};
 use crate::check::Limits;
 use crate::run::REPLY_INVARIANT;
-use crate::strategy::{Mode, supports};
+use crate::strategy::{Declared, Mode, supports};
 use crate::swarm::{Rng, Stream, Swarm};
 use crate::{Experiment, ExperimentError};
 
@@ -52,16 +52,22 @@ pub(super) struct Support {
 }
 
 impl Support {
-    pub(super) fn of(mode: &Mode, template: &CampaignScenario, prepare: Prepare<'_>) -> Self {
-        let name = template.variant().strategy.name.as_str();
+    pub(super) fn of(
+        mode: &Mode,
+        declared: Declared,
+        time_scale: u64,
+        template: &CampaignScenario,
+        prepare: Prepare<'_>,
+    ) -> Self {
         // A dot includes the ID of its disk, and gossip refills an empty replica. In the other built-in strategies,
         // such a node could forget a vote, reuse a timestamp, or leave a permanent gap in its updates.
-        let tolerates_disk_loss = name == "leaderless" || template.experiment.strategy.tolerates_disk_loss();
+        let tolerates_disk_loss =
+            declared.protocol == Some("leaderless") || template.experiment.strategy.tolerates_disk_loss();
         let mut untested = Vec::new();
-        let mut operations = if crate::strategy::find(name).is_some() {
-            Some(built_in_operations(name))
+        let mut operations = if let Some(protocol) = declared.protocol {
+            Some(built_in_operations(protocol))
         } else {
-            discover(&template.scenario, prepare).map(|discovered| {
+            discover(&template.scenario, time_scale, prepare).map(|discovered| {
                 untested = discovered.untested_models();
                 discovered.supported
             })
@@ -127,9 +133,10 @@ impl Discovered {
 /// Stores differ in what an operation such as `append` means, and some acknowledge operations that they do not
 /// know. A set therefore counts only if its trial is linearizable, or if its operations have only one meaning
 /// and the strategy does reject unknown ones.
-fn discover(template: &Scenario, prepare: Prepare<'_>) -> Option<Discovered> {
+fn discover(template: &Scenario, time_scale: u64, prepare: Prepare<'_>) -> Option<Discovered> {
+    let start = VirtualTime(TRIAL_START.0 * time_scale);
     let trial = |operations| {
-        let scenario = trial_scenario(template, operations);
+        let scenario = trial_scenario(template, operations, time_scale);
         prepare(&scenario, &scenario.variants[0]).ok()
     };
     let mut control = trial(Of(template.model))?;
@@ -142,7 +149,7 @@ fn discover(template: &Scenario, prepare: Prepare<'_>) -> Option<Discovered> {
     };
     let operation = Operation::AcquirePermits(1);
     control.world.clients[0].workload =
-        Workload::Script(vec![ScriptedOperation { at: TRIAL_START, key: Key(0), operation, node: None }]);
+        Workload::Script(vec![ScriptedOperation { at: start, key: Key(0), operation, node: None }]);
     let unknown = run_trial(&control);
     let mut discovered = Discovered::default();
     for operations in candidates {
@@ -173,15 +180,16 @@ fn discover(template: &Scenario, prepare: Prepare<'_>) -> Option<Discovered> {
 }
 
 /// Returns a scenario without faults in which one client performs `operations` on two keys.
-fn trial_scenario(template: &Scenario, operations: Operations) -> Scenario {
+fn trial_scenario(template: &Scenario, operations: Operations, time_scale: u64) -> Scenario {
     let mut scenario = template.clone();
     (scenario.faults, scenario.fault_plan, scenario.operator) = Default::default();
     scenario.variants = vec![without_bugs(&template.variants[0])];
-    (scenario.duration, scenario.afterwards.heal) = (VirtualDuration::secs(4), false);
+    (scenario.duration, scenario.afterwards.heal) = (VirtualDuration::secs(4 * time_scale), false);
     scenario.clients.truncate(1);
+    scenario.clients[0].timeout = scenario.clients[0].timeout.saturating_mul(time_scale);
     scenario.clients[0].choice = NodeChoice::Leader(template.node_ids().collect());
     if let Workload::Generated(workload) = &mut scenario.clients[0].workload {
-        (workload.start, workload.operations) = (TRIAL_START, 60);
+        (workload.start, workload.operations) = (VirtualTime(TRIAL_START.0 * time_scale), 60);
         workload.think_time = Distribution::Constant(VirtualDuration::millis(1));
     }
     operations.assign(&mut scenario, 2, &mut Rng::unscaled(0, Stream::Workload));

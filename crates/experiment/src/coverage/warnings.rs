@@ -170,6 +170,7 @@ impl Coverage {
         }
         warnings.extend(self.program_warnings());
         warnings.extend(self.limitation_warnings());
+        warnings.extend(self.describe_notes(true));
         warnings
     }
 

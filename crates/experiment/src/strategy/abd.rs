@@ -2,6 +2,7 @@
 
 use anachron_replication::abd::{Abd, Config, InjectedBug};
 
+use super::declared::declare;
 use super::draw::RESEND;
 use super::mode::{Convergence, Mode, PaperCost, RequiredLinks, Retries};
 use super::prerequisites::Need::{Feature, NoBug};
@@ -32,7 +33,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         ..Mode::BASE
     }],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure,
+    configure: |options| declare("abd", configure(options)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration { draws: &[("resend_interval", RESEND)], promises };

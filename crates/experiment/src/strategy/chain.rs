@@ -2,6 +2,7 @@
 
 use anachron_replication::chain::{Chain, Config, InjectedBug, Reads};
 
+use super::declared::declare;
 use super::draw::Draw::DefinesMode;
 use super::draw::{HEARTBEAT, RESEND, SUSPICION_TIMEOUT};
 use super::mode::{Formula, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks};
@@ -22,7 +23,7 @@ pub(super) const CHAIN: StrategyEntry = StrategyEntry {
         ..CHAIN_MODE
     }],
     weakenings: chain_bugs,
-    configure: |options| configure(options, Reads::Tail),
+    configure: |options| declare("chain", configure(options, Reads::Tail)),
 };
 
 pub(super) const CRAQ: StrategyEntry = StrategyEntry {
@@ -38,7 +39,7 @@ pub(super) const CRAQ: StrategyEntry = StrategyEntry {
         ..CHAIN_MODE
     }],
     weakenings: all_bugs,
-    configure: |options| configure(options, Reads::Apportioned),
+    configure: |options| declare("craq", configure(options, Reads::Apportioned)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration {

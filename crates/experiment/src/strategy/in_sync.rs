@@ -4,6 +4,7 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_replication::single_leader::Durability;
 use anachron_replication::single_leader::in_sync::{Config, InSync, InjectedBug, KafkaInSync, Reads};
 
+use super::declared::declare;
 use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
 use super::draw::Range::{Millis, Node, NodeCount, OneOf};
 use super::draw::{BATCH_SIZE, DURABILITY, HEARTBEAT, RESEND, SUSPICION_TIMEOUT};
@@ -102,7 +103,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     ],
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure,
+    configure: |options| declare("in-sync-replicas", configure(options)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration {

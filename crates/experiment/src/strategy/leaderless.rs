@@ -11,6 +11,7 @@ use anachron_replication::leaderless::{
 };
 use anachron_simulators::Simulated;
 
+use super::declared::declare;
 use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
 use super::draw::RESEND;
 use super::draw::Range::{Millis, NodeCount, OneOf, Optional};
@@ -45,7 +46,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     ],
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure,
+    configure: |options| declare("leaderless", configure(options)),
 };
 
 /// Leaderless replication with Lamport timestamps, as presented in the course.
@@ -69,7 +70,7 @@ pub(super) const LAMPORT: StrategyEntry = StrategyEntry {
     ],
     modes: LAMPORT_MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: configure_lamport,
+    configure: |options| declare("lamport", configure_lamport(options)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration {

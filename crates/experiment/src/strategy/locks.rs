@@ -16,6 +16,7 @@ use anachron_replication::{multi_paxos, raft, total_order, viewstamped};
 use anachron_simulators::Simulated;
 use anachron_vocabulary::{NodeId, VirtualDuration};
 
+use super::declared::declare;
 use super::draw::Draw::{DefinesMode, Tunes};
 use super::draw::Range::Millis;
 use super::draw::{ELECTION_TIMEOUT, HEARTBEAT};
@@ -114,7 +115,7 @@ pub(super) const LEASE_LOCK: StrategyEntry = StrategyEntry {
     ],
     weakenings: || bugs_for(LockAlgorithm::Lease),
     modes: LEASE_MODES,
-    configure: configure_lease_lock,
+    configure: |options| declare("lease-lock", configure_lease_lock(options)),
 };
 
 pub(super) const REDLOCK: StrategyEntry = StrategyEntry {
@@ -137,7 +138,7 @@ pub(super) const REDLOCK: StrategyEntry = StrategyEntry {
     ],
     weakenings: || bugs_for(LockAlgorithm::Redlock),
     modes: REDLOCK_MODES,
-    configure: configure_redlock,
+    configure: |options| declare("redlock", configure_redlock(options)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration {

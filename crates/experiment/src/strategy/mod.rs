@@ -13,6 +13,7 @@ macro_rules! bug_docs {
 
 mod abd;
 mod chain;
+mod declared;
 mod draw;
 mod dynamic;
 mod in_sync;
@@ -50,7 +51,8 @@ use crate::watch::InvariantMonitor;
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::strategy::*;
-pub(crate) use draw::{Preserve, draw_options};
+pub use declared::Declared;
+pub(crate) use draw::Preserve;
 pub(crate) use locks::lock_servers;
 pub use mode::Mode;
 pub(crate) use operations::supports;
@@ -99,6 +101,11 @@ pub trait Strategy: Send + Sync {
         false
     }
 
+    /// Returns what the strategy has [declared](Declared::attach).
+    fn declared(&self) -> Declared {
+        Declared::new()
+    }
+
     /// Simulates with an observer until the run ends or `interrupted` is set. The default implementation
     /// ignores `interrupted`.
     fn run_until(
@@ -144,6 +151,11 @@ pub trait Simulate: Send + Sync {
     /// See [`Strategy::tolerates_disk_loss`].
     fn tolerates_disk_loss(&self) -> bool {
         false
+    }
+
+    /// See [`Strategy::declared`].
+    fn declared(&self) -> Declared {
+        Declared::new()
     }
 
     /// See [`Strategy::nodes`].
@@ -254,6 +266,10 @@ impl<S: Simulate> Strategy for S {
 
     fn tolerates_disk_loss(&self) -> bool {
         Simulate::tolerates_disk_loss(self)
+    }
+
+    fn declared(&self) -> Declared {
+        Simulate::declared(self)
     }
 }
 

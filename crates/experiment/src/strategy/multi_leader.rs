@@ -7,6 +7,7 @@ use anachron_replication::common::{
 use anachron_replication::multi_leader::{Config, Conflicts, Delivery, InjectedBug, MultiLeader, Topology};
 use anachron_vocabulary::NodeId;
 
+use super::declared::declare;
 use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
 use super::draw::RESEND;
 use super::draw::Range::{Node, OneOf};
@@ -64,7 +65,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     ],
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure,
+    configure: |options| declare("multi-leader", configure(options)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration {

@@ -3,6 +3,7 @@
 use anachron_checker::explain::AnomalyKind;
 use anachron_replication::multi_paxos::{Config, InjectedBug, MultiPaxos, Reads};
 
+use super::declared::declare;
 use super::draw::Draw::{ChangesPromises, DefinesMode};
 use super::draw::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT};
 use super::mode::{
@@ -70,7 +71,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
     ],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure,
+    configure: |options| declare("multi-paxos", configure(options)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration {

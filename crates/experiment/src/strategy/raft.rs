@@ -6,6 +6,7 @@ use anachron_node::OperatorCommand::{
 };
 use anachron_replication::raft::{Config, InjectedBug, PipelinedRaft, Raft, Reads};
 
+use super::declared::declare;
 use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
 use super::draw::Range::{Number, Optional};
 use super::draw::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT};
@@ -105,7 +106,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     ],
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure,
+    configure: |options| declare("raft", configure(options)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration {

@@ -8,7 +8,7 @@ use anachron_sim::{Environment, Run, SimulationSettings, simulate_with_settings}
 use anachron_simulators::Simulated;
 use anachron_trace::Observer;
 
-use super::{BuiltIn, Configured, OptionError, Simulate, Strategy};
+use super::{BuiltIn, Configured, Declared, OptionError, Simulate, Strategy};
 
 /// A simulation that accepts other settings than those of engine 3. See [`Strategy::accepts_settings`].
 pub trait AcceptsSettings {
@@ -84,6 +84,10 @@ impl Simulate for Bound {
 
     fn tolerates_disk_loss(&self) -> bool {
         self.strategy.tolerates_disk_loss()
+    }
+
+    fn declared(&self) -> Declared {
+        self.strategy.declared()
     }
 
     fn nodes(&self, setup: Setup) -> Option<Box<dyn Nodes>> {

@@ -8,6 +8,7 @@ use anachron_replication::single_leader::{
 };
 use anachron_vocabulary::VirtualDuration;
 
+use super::declared::declare;
 use super::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
 use super::draw::Range::{Millis, Node, OneOf};
 use super::draw::{BATCH_SIZE, DURABILITY, FLAG, HEARTBEAT, RESEND};
@@ -117,7 +118,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     ],
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure,
+    configure: |options| declare("single-leader", configure(options)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration {

@@ -8,6 +8,7 @@ use anachron_replication::total_order::{
     Config, Consensus, InjectedBug, Lamport1978, Reads, Sequencer, TotalOrder,
 };
 
+use super::declared::declare;
 use super::draw::Draw::{ChangesPromises, DefinesMode};
 use super::draw::{FLAG, HEARTBEAT, SUSPICION_TIMEOUT};
 use super::mode::{
@@ -77,7 +78,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     ],
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure,
+    configure: |options| declare("total-order", configure(options)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration {

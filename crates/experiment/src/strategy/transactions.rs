@@ -4,6 +4,7 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_replication::raft::{Config as RaftConfig, Raft};
 use anachron_replication::transactions::{Config, Snapshots, Transactions, Validation};
 
+use super::declared::declare;
 use super::draw::Draw::DefinesMode;
 use super::draw::{ELECTION_TIMEOUT, FIRST_CANDIDATE, HEARTBEAT};
 use super::mode::{Consistency, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks};
@@ -64,7 +65,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
     ],
     weakenings: Vec::new,
-    configure,
+    configure: |options| declare("transactions", configure(options)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration {

@@ -3,6 +3,7 @@
 use anachron_checker::explain::AnomalyKind;
 use anachron_replication::viewstamped::{Config, InjectedBug, Reads, Viewstamped};
 
+use super::declared::declare;
 use super::draw::Draw::{ChangesPromises, DefinesMode};
 use super::draw::{ELECTION_TIMEOUT, FLAG, HEARTBEAT};
 use super::mode::{
@@ -59,7 +60,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
     ],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure,
+    configure: |options| declare("viewstamped", configure(options)),
 };
 
 pub(super) const DECLARATION: Declaration = Declaration {

@@ -28,6 +28,8 @@ pub(crate) enum Stream {
     Options,
     /// The faults and commands under which it must stay live.
     Liveness,
+    /// The pace of the faults whose kinds the user has named.
+    Given,
 }
 
 /// A random stream whose durations are whole microseconds, which keeps scenario files readable.

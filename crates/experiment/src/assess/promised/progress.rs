@@ -30,12 +30,31 @@ impl Promised {
         faults_end: VirtualTime,
     ) -> Vec<Finding> {
         let mut findings = Vec::from_iter(failed_final_read(environment, run));
+        findings.extend(self.check_deadlines(experiment, environment, run, faults_end));
+        findings
+    }
+
+    /// Like [`check_progress`](Self::check_progress), for the checks that a scenario lists.
+    pub(super) fn check_deadlines(
+        self,
+        experiment: &Experiment,
+        environment: &Environment,
+        run: &Run,
+        faults_end: VirtualTime,
+    ) -> Vec<Finding> {
+        let mut findings = Vec::new();
         if self.completion {
             findings.extend(pending_operation(environment, run, faults_end));
         }
         if self.stable_leader || self.catch_up || self.membership {
             let nodes = vec![Node::default(); environment.nodes.into()];
-            let mut progress = Progress { environment, names: &experiment.nodes, nodes, voters: Vec::new() };
+            let mut progress = Progress {
+                environment,
+                names: &experiment.nodes,
+                nodes,
+                voters: Vec::new(),
+                time_scale: self.time_scale.into(),
+            };
             experiment.strategy.run_until(environment, &mut progress, &AtomicBool::new(false));
             if self.stable_leader {
                 findings.extend(progress.deposed_leader(faults_end));
@@ -111,11 +130,16 @@ struct Progress<'a> {
     nodes: Vec<Node>,
     /// The latest leader's sets of voters, of which joint consensus has two.
     voters: Vec<Vec<NodeId>>,
+    time_scale: u64,
 }
 
 impl Progress<'_> {
     fn end(&self) -> VirtualTime {
         VirtualTime::ZERO + self.environment.duration
+    }
+
+    fn max_lag(&self) -> VirtualDuration {
+        MAX_LAG.saturating_mul(self.time_scale)
     }
 
     fn deposed_leader(&self, since: VirtualTime) -> Option<Finding> {
@@ -124,7 +148,7 @@ impl Progress<'_> {
             let &(elected, office) = before.last()?;
             let &(deposed, _) = after.first()?;
             let must_stay = office.is_some()
-                && elected + TENURE <= since
+                && elected + TENURE.saturating_mul(self.time_scale) <= since
                 && deposed < self.end()
                 && !self.is_disturbed(NodeId::from_index(index), since);
             must_stay.then(|| Finding {
@@ -143,8 +167,12 @@ impl Progress<'_> {
 
     /// Returns whether a fault or command after `since` is aimed at a leader.
     fn is_disturbed(&self, leader: NodeId, since: VirtualTime) -> bool {
-        let mut faults =
-            self.environment.faults.iter().filter(|fault| fault.until.is_none_or(|until| until > since));
+        let mut faults = self.environment.faults.iter().filter(|scheduled| {
+            // A clock's offset or steady rate from the start is no disturbance.
+            let is_clock = matches!(scheduled.fault, Fault::ClockStep { .. } | Fault::ClockDrift { .. });
+            scheduled.until.is_none_or(|until| until > since)
+                && !(is_clock && scheduled.at == VirtualTime::ZERO)
+        });
         let mut commands = self.environment.operator.iter().filter(|action| action.at >= since);
         faults.any(|scheduled| match scheduled.fault.links() {
             // A fault between one node and all others is aimed at the one.
@@ -162,9 +190,10 @@ impl Progress<'_> {
 
     fn lagging_follower(&self) -> Option<Finding> {
         let end = self.end();
-        let start = VirtualTime(end.0.saturating_sub(CATCH_UP_PERIOD.0));
+        let start = VirtualTime(end.0.saturating_sub(CATCH_UP_PERIOD.saturating_mul(self.time_scale).0));
+        let max_lag = self.max_lag();
         let is_current = |node: &Node, time: VirtualTime| {
-            let earlier = VirtualTime(time.0.saturating_sub(MAX_LAG.0));
+            let earlier = VirtualTime(time.0.saturating_sub(max_lag.0));
             self.nodes.iter().all(|other| other.applied_by(earlier) <= node.applied_by(time))
         };
         let index = self.nodes.iter().position(|node| {
@@ -177,7 +206,7 @@ impl Progress<'_> {
             "catch-up",
             end,
             format!(
-                "{} never catches up: from {start} to {end}, it is always more than {MAX_LAG} behind",
+                "{} never catches up: from {start} to {end}, it is always more than {max_lag} behind",
                 self.names[index]
             ),
         );
@@ -233,7 +262,7 @@ impl Observer for Progress<'_> {
     }
 
     fn audit(&mut self, audit: &Audit<'_>) {
-        if audit.time + MAX_LAG >= self.end() && self.nodes[audit.node.index()].office().is_some() {
+        if audit.time + self.max_lag() >= self.end() && self.nodes[audit.node.index()].office().is_some() {
             self.voters = audit.log.voters_in_force();
         }
     }

@@ -68,7 +68,7 @@ pub(super) fn adapt(scenario: &mut Scenario, mode: &Mode, rng: &mut Rng) {
 pub(super) fn keep_busy(scenario: &mut Scenario, end: VirtualTime) {
     const OPERATIONS: u64 = 160;
     scenario.duration = end.since(VirtualTime::ZERO);
-    let operations = OPERATIONS / scenario.clients.len() as u64;
+    let operations = (OPERATIONS / scenario.clients.len() as u64).max(1);
     for client in &mut scenario.clients {
         if let Workload::Generated(workload) = &mut client.workload {
             spread(workload, operations, scenario.duration);

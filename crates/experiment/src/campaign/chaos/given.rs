@@ -1,16 +1,20 @@
 //! Overrides the drawn parts of a scenario with those that the user has named.
 
+mod assumptions;
+
 use anachron_scenario::{Change, Scenario, Variant, parse_duration};
 use anachron_sim::plan::{Interval, RandomEntry, RandomFaults, Topology};
 use anachron_sim::{ClientPlan, Distribution, Workload};
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 use serde_json::Value as Json;
 
-use super::{COMMANDS, Draft, clients, divide};
+use super::{COMMANDS, Draft, Version, clients, divide};
 use crate::campaign::options;
+use crate::campaign::workload::max_think_time;
 use crate::strategy::mode::{Clocks, Cluster, Crashes, Retries};
-use crate::strategy::{Mode, StrategyEntry, promises};
-use crate::swarm::{Kind, Rng, Swarm};
+use crate::strategy::{Declared, Mode, StrategyEntry};
+use crate::swarm::{Kind, Rng, Stream, Swarm};
+pub(super) use assumptions::Assumption;
 
 /// The fields that describe a run, as opposed to its strategy, texts and expectations.
 const ENVIRONMENT: [&str; 11] = [
@@ -59,6 +63,9 @@ pub(in crate::campaign) struct Given {
     named: Vec<String>,
     /// Whether a promotion takes effect without an election, so that only a careful operator avoids two leaders.
     has_manual_failover: bool,
+    /// Whether the user has named a duration that is shorter than its option's default.
+    has_short_timeout: bool,
+    version: &'static Version,
     /// The mode that is closest to the variant's options.
     pub(in crate::campaign) mode: Mode,
 }
@@ -84,7 +91,7 @@ fn default_of(entry: &StrategyEntry, option: &str) -> Option<Json> {
 }
 
 /// Returns the mode whose options differ least from a variant's, with the variant's own assumptions.
-fn closest_mode(entry: &StrategyEntry, scenario: &Scenario, variant: &Variant) -> Mode {
+fn closest_mode(entry: &StrategyEntry, declared: Declared, scenario: &Scenario, variant: &Variant) -> Mode {
     let value = |option: &str, explicit: Option<&Json>| {
         let value = explicit.cloned().or_else(|| default_of(entry, option))?;
         Some(if value == "quorum" { (scenario.cluster.nodes.len() / 2 + 1).into() } else { value })
@@ -101,7 +108,7 @@ fn closest_mode(entry: &StrategyEntry, scenario: &Scenario, variant: &Variant) -
     if let (Clocks::DriftWithin(ppm), Some(bound)) = (&mut mode.clocks, own("clock_drift_bound_ppm")) {
         *ppm = serde_json::from_value(bound).unwrap_or(0);
     }
-    if promises(scenario, variant).is_some_and(|promises| !promises.deduplicates) {
+    if declared.promises(scenario, variant).is_some_and(|promises| !promises.deduplicates) {
         mode.retries = Retries::GiveUp;
     }
     mode
@@ -110,11 +117,13 @@ fn closest_mode(entry: &StrategyEntry, scenario: &Scenario, variant: &Variant) -
 impl Given {
     pub(in crate::campaign) fn new(
         entry: &StrategyEntry,
+        declared: Declared,
+        version: &'static Version,
         scenario: &Scenario,
         variant: &Variant,
         mut named: Vec<String>,
     ) -> Self {
-        let mode = closest_mode(entry, scenario, variant);
+        let mode = closest_mode(entry, declared, scenario, variant);
         // Flags stretch the mode's timeouts to suit the latency that they name.
         let usual = options(&mode, servers(scenario, mode.cluster));
         for (name, value) in &variant.strategy.options {
@@ -134,9 +143,16 @@ impl Given {
         };
         let failover =
             variant.strategy.options.get("failover").cloned().or_else(|| default_of(entry, "failover"));
+        let has_short_timeout = variant.strategy.options.iter().any(|(name, value)| {
+            let default = default_of(entry, name).and_then(|default| as_duration(&default));
+            usual.get(name) != Some(value)
+                && as_duration(value).is_some_and(|timeout| Some(timeout) < default)
+        });
         Self {
             scenario,
             named,
+            has_short_timeout,
+            version,
             has_manual_failover: failover.is_some_and(|failover| failover == "manual"),
             mode,
         }
@@ -191,6 +207,60 @@ impl Given {
             })
     }
 
+    /// Returns whether the generator can meet the timing assumptions of a lock.
+    pub(super) fn allows_timing_check(&self) -> bool {
+        if !self.version.adapts {
+            return self.allows_scripted_probes();
+        }
+        let changes_timing = |path: &String| {
+            [
+                "cluster.clock",
+                "cluster.disk",
+                "cluster.network.client",
+                "fault",
+                "strategy.options",
+                "clients.node",
+            ]
+            .iter()
+            .any(|prefix| path.starts_with(prefix))
+        };
+        !self.named.iter().any(changes_timing)
+            && !self.fixes_latency()
+            && !self.has_loss()
+            && self.has_standard_nodes()
+    }
+
+    /// Returns the user's scenario, if its nodes and options are those of every run.
+    pub(in crate::campaign) fn own_cluster(&self) -> Option<&Scenario> {
+        self.size().map(|_| &self.scenario)
+    }
+
+    /// Returns whether a kind of fault would leave the clocks as the user has named them.
+    pub(super) fn allows(&self, kind: Kind) -> bool {
+        let names_other_than = |field: &str| {
+            self.named
+                .iter()
+                .any(|path| path.starts_with("cluster.clock") && !(self.version.adapts && path == field))
+        };
+        match kind {
+            Kind::ClockStep => !names_other_than("cluster.clock_drift_ppm"),
+            Kind::ClockDrift | Kind::ClockFreeze => !names_other_than("cluster.clock_skew"),
+            _ => true,
+        }
+    }
+
+    /// Returns whether every run has the user's clients. Faults, links and settings may refer to a client by its name.
+    pub(super) fn keeps_clients(&self) -> bool {
+        self.names_any(&[
+            "clients.name",
+            "clients.count",
+            "clients.streams",
+            "clients.workload.rate",
+            "clients.retry",
+        ]) || self.fixes_schedule()
+            || !self.scenario.cluster.network.exceptions.is_empty()
+    }
+
     pub(super) fn heals(&self) -> Option<bool> {
         self.names("afterwards.heal").then_some(self.scenario.afterwards.heal)
     }
@@ -210,7 +280,7 @@ impl Given {
     }
 
     /// Returns the factor by which the user's delays exceed the generator's.
-    fn slowdown(&self) -> u64 {
+    pub(super) fn slowdown(&self) -> u64 {
         let cluster = &self.scenario.cluster;
         let network = &cluster.network;
         let links = network.exceptions.values().chain([&network.between_nodes, &network.with_clients]);
@@ -224,9 +294,15 @@ impl Given {
     }
 
     /// Returns the time to recover, which grows with the user's delays and timeouts.
-    fn settle(&self) -> VirtualDuration {
+    fn settle(&self, drawn: VirtualDuration, slowdown: u64) -> VirtualDuration {
         if self.names("afterwards.settle") {
             return self.scenario.afterwards.settle;
+        }
+        if self.version.adapts {
+            let is_usual = !self.fixes_faults() && self.breaks(Assumption::Deadlines, 1).is_none();
+            let links = &self.scenario.cluster.network.exceptions;
+            let attempts = if self.has_loss() && !links.is_empty() { 5 } else { 1 };
+            return if is_usual { drawn } else { SETTLE }.saturating_mul(attempts * slowdown);
         }
         // A timeout of hours turns a feature off, and is not worth waiting for.
         let timeouts = self.named_options().filter_map(|(_, value)| as_duration(value));
@@ -254,6 +330,8 @@ impl Given {
             return;
         }
         let fifo = scenario.cluster.network.between_nodes.fifo;
+        let latency = scenario.cluster.network.between_nodes.latency.clone();
+        let disk = scenario.cluster.disks[0].clone();
         if self.size().is_some() {
             variant.strategy.options.clone_from(&given.variants[0].strategy.options);
             if scenario.cluster.nodes != given.cluster.nodes {
@@ -266,8 +344,13 @@ impl Given {
         if !self.names("cluster.network.fifo") && given.cluster.network.exceptions.is_empty() {
             scenario.cluster.network.between_nodes.fifo = fifo;
         }
+        if self.version.adapts {
+            // The user's delays are restored after those of the theme.
+            scenario.cluster.network.between_nodes.latency = latency;
+            scenario.cluster.disks.fill(disk);
+        }
         if !self.leaves_timing_free() {
-            scenario.afterwards.settle = self.settle();
+            scenario.afterwards.settle = self.settle(scenario.afterwards.settle, draft.slowdown);
         }
         if self.fixes_data() {
             scenario.model = given.model;
@@ -275,11 +358,39 @@ impl Given {
             scenario.initial.clone_from(&given.initial);
             scenario.own_initial.clone_from(&given.own_initial);
         }
+        if !draft.shape.is_short() {
+            return self.apply_to_script(draft);
+        }
         self.apply_duration(draft);
-        self.apply_clients(&mut draft.scenario);
+        let duration = draft.scenario.duration;
+        self.apply_clients(&mut draft.scenario, duration, draft.slowdown);
         if self.names("clients.workload.operations") && !self.names("duration") && !self.fixes_schedule() {
             // The faults hold the clients up, so they get as long again to finish.
             draft.scenario.duration = draft.scenario.duration.saturating_mul(2);
+        }
+    }
+
+    /// Overrides the clients of a classic scenario, and keeps its probes and its times.
+    fn apply_to_script(&self, draft: &mut Draft) {
+        let scenario = &mut draft.scenario;
+        let generated =
+            scenario.clients.iter().take_while(|client| matches!(client.workload, Workload::Generated(_)));
+        let probes = scenario.clients.split_off(generated.count());
+        self.apply_clients(scenario, divide(draft.window.end.since(VirtualTime::ZERO), 2), 1);
+        scenario.clients.extend(probes);
+
+        let mut plan = scenario.random_faults();
+        plan.entries.retain(|entry| match entry {
+            RandomEntry::Recurring(fault) => match fault.kind.name() {
+                "clock-step" => self.allows(Kind::ClockStep),
+                "clock-drift" | "clock-freeze" => self.allows(Kind::ClockDrift),
+                _ => true,
+            },
+            _ => true,
+        });
+        scenario.set_random_faults(&plan);
+        if self.has_manual_failover {
+            scenario.operator.clear();
         }
     }
 
@@ -295,7 +406,13 @@ impl Given {
                 "clients.workload.rate",
             ]);
         let drawn = draft.scenario.duration;
-        let duration = if has_times { self.scenario.duration } else { drawn.saturating_mul(self.slowdown()) };
+        let duration = if self.version.adapts && !self.fixes_timeline() {
+            drawn.max(self.workload_duration())
+        } else if has_times {
+            self.scenario.duration
+        } else {
+            drawn.saturating_mul(draft.slowdown)
+        };
         let scale = |time: VirtualTime| {
             let nanos = u128::from(time.0) * u128::from(duration.0) / u128::from(drawn.0);
             VirtualTime(u64::try_from(nanos / 1_000 * 1_000).expect("the time is within the run"))
@@ -305,26 +422,18 @@ impl Given {
         draft.scenario.duration = duration;
     }
 
-    fn apply_clients(&self, scenario: &mut Scenario) {
+    fn apply_clients(&self, scenario: &mut Scenario, duration: VirtualDuration, slowdown: u64) {
         let given = &self.scenario.clients;
         let drawn = std::mem::take(&mut scenario.clients);
-        // Faults, links and settings may refer to a client by its name.
-        let keeps_clients = self.names_any(&[
-            "clients.name",
-            "clients.count",
-            "clients.streams",
-            "clients.workload.rate",
-            "clients.retry",
-        ]) || self.fixes_schedule()
-            || !self.scenario.cluster.network.exceptions.is_empty();
+        let keeps_clients = self.keeps_clients();
         for index in 0..if keeps_clients { given.len() } else { drawn.len() } {
             let own = &given[index % given.len()];
             let mut client = drawn[index % drawn.len()].clone();
             if keeps_clients {
                 client.name.clone_from(&own.name);
             }
-            self.apply_requests(own, &mut client);
-            self.apply_workload(&own.workload, &mut client.workload, scenario.duration);
+            self.apply_requests(own, &mut client, slowdown);
+            self.apply_workload(&own.workload, &mut client.workload, duration);
             scenario.clients.push(client);
         }
         // A file describes the streams of a client together.
@@ -339,15 +448,17 @@ impl Given {
         }
     }
 
-    fn apply_requests(&self, own: &ClientPlan, client: &mut ClientPlan) {
+    fn apply_requests(&self, own: &ClientPlan, client: &mut ClientPlan, slowdown: u64) {
         // Only the user's scenario knows which of its nodes are workers.
         if self.names("clients.node") || self.mode.cluster == Cluster::Locks && self.size().is_some() {
             client.choice.clone_from(&own.choice);
         }
         client.timeout = if self.names("clients.timeout") {
             own.timeout
+        } else if self.version.adapts {
+            client.timeout.saturating_mul(slowdown)
         } else if self.names("cluster.network") {
-            client.timeout.saturating_mul(self.slowdown()).max(own.timeout)
+            client.timeout.saturating_mul(slowdown).max(own.timeout)
         } else {
             client.timeout
         };
@@ -385,18 +496,49 @@ impl Given {
     }
 
     /// Removes the kinds of fault that would change something that the user has named.
-    pub(super) fn limit(&self, swarm: &mut Swarm, heals: bool) {
-        swarm.timeout = swarm.timeout.saturating_mul(self.slowdown());
-        let fixes_clocks = self.named.iter().any(|path| path.starts_with("cluster.clock"));
+    pub(super) fn limit(&self, swarm: &mut Swarm, draft: &Draft) {
+        let heals = draft.scenario.afterwards.heal;
+        swarm.timeout = swarm.timeout.saturating_mul(draft.slowdown);
+        if self.version.adapts && !self.allows(Kind::ClockDrift) {
+            swarm.max_drift_ppm = 0;
+        }
         // Restoring the members would prolong the run.
         let fixes_members = self.names_any(&["strategy.options.voters", "strategy.options.learners"])
             || heals && self.names("duration");
         swarm.kinds.retain(|kind| match kind {
             _ if self.fixes_faults() => false,
-            Kind::ClockStep | Kind::ClockDrift | Kind::ClockFreeze => !fixes_clocks,
+            Kind::ClockStep | Kind::ClockDrift | Kind::ClockFreeze => self.allows(*kind),
             Kind::Membership if fixes_members => false,
             _ => !(COMMANDS.contains(kind) && (self.names("operator") || self.has_manual_failover)),
         });
+    }
+
+    /// Overrides whatever a theme has drawn in place of the user's values.
+    pub(super) fn restore(&self, draft: &mut Draft) {
+        self.restore_environment(draft, &mut draft.rng(Stream::Given));
+        if !draft.shape.is_short() || self.fixes_timeline() {
+            return;
+        }
+
+        let given = self.scenario.clients.iter().cycle();
+        for (client, own) in draft.scenario.clients.iter_mut().zip(given) {
+            self.apply_requests(own, client, 1);
+            let (Workload::Generated(workload), Workload::Generated(own)) =
+                (&mut client.workload, &own.workload)
+            else {
+                continue;
+            };
+            if self.names("clients.workload.operations") {
+                let span = divide(max_think_time(workload).saturating_mul(workload.operations.into()), 2);
+                clients::spread(workload, own.operations.into(), span);
+            }
+            if self.names("clients.workload.think_time") {
+                workload.think_time.clone_from(&own.think_time);
+            }
+            if self.names("clients.workload.mix") {
+                workload.mix.clone_from(&own.mix);
+            }
+        }
     }
 
     /// Overrides the drawn delays, faults and commands.
@@ -447,7 +589,7 @@ impl Given {
         }
         for kind in &mut kinds {
             let RandomEntry::Recurring(fault) = kind else { continue };
-            let mean = rng.millis(60, 700).saturating_mul(self.slowdown());
+            let mean = rng.millis(60, 700).saturating_mul(draft.slowdown);
             fault.interval = Interval::Every(Distribution::Exponential { mean });
             if !fault.kind.is_instantaneous() {
                 fault.lasting = Distribution::Exponential { mean: divide(mean, rng.pick(&[2, 2, 4, 30])) };

@@ -9,13 +9,13 @@ use anachron_sim::{
     ScriptedOperation, UnsyncedTail, Workload,
 };
 use anachron_vocabulary::{
-    Endpoint, Key, NodeId, Operation, OperatorCommand, Ratio, VirtualDuration, VirtualTime,
+    Endpoint, Key, NodeId, Operation, OperatorCommand, Ratio, Step, VirtualDuration, VirtualTime,
 };
 
 use super::{Chaos, Draft, clients, divide};
 use crate::campaign::scenario::PROBE_CLIENTS;
 use crate::strategy::mode::{Cluster, Crashes, RequiredLinks, Retries};
-use crate::strategy::{Mode, Promises, promises};
+use crate::strategy::{Mode, Promises};
 use crate::swarm::{Kind, Rng, Stream};
 
 /// The time in which a cluster elects a leader, even after several split votes.
@@ -58,6 +58,18 @@ impl Outage {
     const TOTAL: [Self; 3] = [Self::Crash, Self::Pause, Self::Isolation];
     const ALL: [Self; 5] = [Self::Crash, Self::Pause, Self::Isolation, Self::Deafness, Self::Muteness];
 
+    /// A node that still sends messages can obstruct the others, so that is the harder case.
+    const MOSTLY_PARTIAL: [Self; 8] = [
+        Self::Crash,
+        Self::Pause,
+        Self::Isolation,
+        Self::Muteness,
+        Self::Deafness,
+        Self::Deafness,
+        Self::Deafness,
+        Self::Deafness,
+    ];
+
     fn of(self, node: NodeId, scenario: &Scenario) -> Fault {
         let alone = vec![Endpoint::Node(node)];
         match self {
@@ -79,14 +91,10 @@ pub(super) fn schedule(scenario: &mut Scenario, fault: Fault, at: VirtualTime, u
     scenario.faults.push(ScheduledFault { at, until, fault, label });
 }
 
-fn promises_of(scenario: &Scenario) -> Promises {
-    promises(scenario, &scenario.variants[0]).expect("only built-in strategies get these runs")
-}
-
 /// Ends a run at `end`, and keeps its clients busy until then.
 fn load_until(scenario: &mut Scenario, end: VirtualTime) {
     scenario.duration = end.since(VirtualTime::ZERO);
-    let operations = scenario.duration.0 / STEADY_INTERVAL.0 / scenario.clients.len() as u64;
+    let operations = (scenario.duration.0 / STEADY_INTERVAL.0 / scenario.clients.len() as u64).max(1);
     for client in &mut scenario.clients {
         if let Workload::Generated(workload) = &mut client.workload {
             clients::spread(workload, operations, scenario.duration);
@@ -98,6 +106,10 @@ fn load_until(scenario: &mut Scenario, end: VirtualTime) {
 }
 
 impl Chaos<'_> {
+    fn promises(&self, scenario: &Scenario) -> Promises {
+        self.full.declared.assumed_promises(self.full.mode, scenario)
+    }
+
     /// Returns the number of nodes, starting with the first, that are replicas or lock servers rather than a master.
     fn replicas(&self, scenario: &Scenario) -> u16 {
         let has_master = self.full.mode.required_links() == Some(RequiredLinks::Keeper);
@@ -106,7 +118,7 @@ impl Chaos<'_> {
 
     /// Returns how many of those nodes may fail for good.
     fn spare_nodes(&self, scenario: &Scenario) -> usize {
-        let promises = promises_of(scenario);
+        let promises = self.promises(scenario);
         let replicas = usize::from(self.replicas(scenario));
         match self.full.mode.required_links() {
             _ if self.full.mode.cluster == Cluster::Locks => (replicas - 1) / 2,
@@ -150,8 +162,14 @@ impl Chaos<'_> {
     fn fail_for_good(&self, draft: &mut Draft, node: NodeId, start: VirtualTime, rng: &mut Rng) {
         let scenario = &mut draft.scenario;
         let required_links = self.full.mode.required_links();
-        let masks_links = promises_of(scenario).tolerates_minority && required_links.is_some();
-        let outage = rng.pick(if masks_links { &Outage::ALL[..] } else { &Outage::TOTAL });
+        let masks_links = self.promises(scenario).tolerates_minority
+            && (required_links.is_some() || self.full.declared.protocol.is_none());
+        let outages: &[Outage] = match (masks_links, self.version.adapts) {
+            (false, _) => &Outage::TOTAL,
+            (true, false) => &Outage::ALL,
+            (true, true) => &Outage::MOSTLY_PARTIAL,
+        };
+        let outage = rng.pick(outages);
         if required_links == Some(RequiredLinks::Keeper) && rng.percent(PARTIAL_PERCENT) {
             // The master still hears from the node, so only the other replicas can report it.
             let mut replicas = peers(node, scenario);
@@ -180,9 +198,9 @@ impl Chaos<'_> {
         at: VirtualTime,
         until: Option<VirtualTime>,
     ) -> bool {
-        let promised = promises_of(scenario);
+        let promised = self.promises(scenario);
         schedule(scenario, Outage::Crash.of(node, scenario), at, until);
-        let is_tolerated = promises_of(scenario) == promised && self.full.mode.crashes == Crashes::Restart;
+        let is_tolerated = self.promises(scenario) == promised && self.full.mode.crashes == Crashes::Restart;
         if !is_tolerated {
             scenario.faults.pop();
         }
@@ -246,8 +264,11 @@ impl Chaos<'_> {
                 }
             }
         }
-        for node in healthy {
-            let probe = self.probe(scenario, node, start + RECOVERY);
+        for (index, &node) in healthy.iter().enumerate() {
+            let mut probe = self.probe(scenario, node, start + RECOVERY);
+            if !self.full.trial.reaches_leader {
+                probe.choice = NodeChoice::Leader([&healthy[index..], &healthy[..index]].concat());
+            }
             scenario.clients.push(probe);
         }
         scenario.duration = (start + RECOVERY + RECOVERY).since(VirtualTime::ZERO);
@@ -258,19 +279,25 @@ impl Chaos<'_> {
     fn probe(&self, scenario: &Scenario, node: NodeId, at: VirtualTime) -> ClientPlan {
         let [.., prefix] = PROBE_CLIENTS;
         let number = i64::from(node.0) + 1;
-        let update = if scenario.model == Model::List {
-            Operation::Append(number.into())
-        } else {
-            Operation::Write(number.into())
+        let operations = match scenario.model {
+            Model::List => vec![Operation::Append(number.into()), Operation::Read],
+            Model::Register | Model::CasRegister | Model::KeyValue => {
+                vec![Operation::Write(number.into()), Operation::Read]
+            }
+            Model::Transactions => {
+                let register = scenario.keys.get(1).map_or("x", String::as_str);
+                vec![Operation::Transaction([Step::Write(register.into(), number.into())].into())]
+            }
+            model => vec![model.probe()],
         };
-        let script = [update, Operation::Read].map(|operation| ScriptedOperation {
+        let script = operations.into_iter().map(|operation| ScriptedOperation {
             at,
             key: Key(0),
             operation,
             node: None,
         });
         let mut client =
-            scenario.cluster.client(&format!("{prefix}{number}"), Workload::Script(script.into()));
+            scenario.cluster.client(&format!("{prefix}{number}"), Workload::Script(script.collect()));
         client.choice = NodeChoice::Leader(vec![node]);
         client.timeout = VirtualDuration::secs(1);
         client.retry.attempts = 100;
@@ -289,7 +316,9 @@ impl Chaos<'_> {
         link.latency = Distribution::Uniform { low: divide(latency, 2), high: latency };
         // A delayed message must not hold up the heartbeats behind it.
         link.fifo = false;
-        scenario.clients.truncate(3);
+        if !self.given.is_some_and(super::Given::keeps_clients) {
+            scenario.clients.truncate(3);
+        }
         let nodes: Vec<NodeId> = scenario.node_ids().collect();
         for client in &mut scenario.clients {
             client.timeout = VirtualDuration::millis(150);
@@ -348,12 +377,13 @@ impl Chaos<'_> {
         if draft.checks.contains(&Check::StableLeader) && !changes_members {
             scenario.operator.clear();
         }
-        let promises = promises(scenario, &scenario.variants[0]);
+        let declared = self.full.declared;
+        let promises = (self.version.adapts || declared.protocol.is_some()).then(|| self.promises(scenario));
         draft.checks.retain(|check| match check {
             Check::StableLeader => promises.is_some_and(|promises| promises.stable_leader),
             Check::CatchUp => {
                 promises.is_some_and(|promises| promises.catches_up)
-                    && self.full.mode.required_links().is_some()
+                    && (self.full.mode.required_links().is_some() || declared.protocol.is_none())
             }
             Check::Membership => changes_members && promises.is_some_and(|promises| promises.stable_leader),
             _ => true,

@@ -26,6 +26,7 @@ struct Takeover {
     rival: NodeId,
     start: VirtualTime,
     end: VirtualTime,
+    may_step_clocks: bool,
 }
 
 impl Chaos<'_> {
@@ -39,12 +40,13 @@ impl Chaos<'_> {
             disk.sync = Distribution::Constant(divide(latency, 10));
         }
         scenario.cluster.network.between_nodes.latency = delay;
+        let may_step_clocks = self.given.is_none_or(|given| given.allows(Kind::ClockStep));
         let mut leader = NodeId(0);
         let mut start = draft.window.start + rng.millis(70, 150);
         while start + MIN_LENGTH < draft.window.end {
             let end = (start + rng.millis(200, 700)).min(draft.window.end);
             let rival = NodeId((leader.0 + 1 + rng.node(limits.targets - 1).0) % limits.targets);
-            let takeover = Takeover { leader, rival, start, end };
+            let takeover = Takeover { leader, rival, start, end, may_step_clocks };
             takeover.add_faults(scenario, &limits, rng);
             takeover.add_commands(scenario, &limits, rng);
             leader = rival;
@@ -62,7 +64,7 @@ impl Takeover {
         let groups =
             vec![vec![Endpoint::Node(leader)], followers.iter().copied().map(Endpoint::Node).collect()];
         schedule(scenario, Fault::Partition { groups }, start, Some(end));
-        if rng.percent(COMPANION_PERCENT) {
+        if rng.percent(COMPANION_PERCENT) && self.may_step_clocks {
             let node = rng.pick(&[leader, self.rival]);
             let step = rng.millis(50, 2_000).0.cast_signed();
             let by = if node == leader { -step } else { step };

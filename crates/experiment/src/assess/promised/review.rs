@@ -1,0 +1,77 @@
+//! Reports what a drawn run shows without failing: the checks that its strategy does not claim, and a broken fault model.
+
+use std::sync::Arc;
+
+use anachron_scenario::{Check, Checks, Scenario};
+use anachron_sim::{Environment, Run};
+
+use super::Promised;
+use crate::Experiment;
+use crate::campaign::incomplete_after_healing;
+use crate::coverage::{Coverage, SearchNote};
+use crate::watch::{InvariantMonitor, InvariantViolation};
+
+/// The parts of a scenario's `checks` that concern every way of running it.
+#[derive(Clone, Default)]
+pub(crate) struct Review {
+    checks: Option<Checks>,
+    /// The notes on the search that the run belongs to.
+    pub(crate) notes: Arc<[SearchNote]>,
+}
+
+impl Review {
+    pub(crate) fn new(scenario: &Scenario) -> Self {
+        Self { checks: scenario.checks(), ..Self::default() }
+    }
+
+    /// Returns the violations that count in this scenario.
+    pub(crate) fn violations(
+        &self,
+        monitor: InvariantMonitor,
+        keeps_commits: bool,
+    ) -> Vec<InvariantViolation> {
+        if self.checks.as_ref().is_some_and(|checks| checks.require.contains(&Check::Promises)) {
+            monitor.into_violations_and_broken_promises(keeps_commits)
+        } else {
+            monitor.into_violations(keeps_commits)
+        }
+    }
+
+    /// Adds the notes on a run and its search to its coverage.
+    pub(crate) fn add_notes(
+        &self,
+        experiment: &Experiment,
+        environment: &Environment,
+        run: &Run,
+        coverage: &mut Coverage,
+    ) {
+        for note in self.notes.iter() {
+            coverage.add_note(note);
+        }
+        let Some(checks) = &self.checks else { return };
+
+        if let Some(reason) = &checks.outside_fault_model {
+            let text = format!("outside the fault model, so no guarantee applies: {reason}");
+            let note = SearchNote::new("fault-model", &text, "name milder faults, or leave them to the seed");
+            return coverage.add_note(&note.about_seed(environment.seed).into_warning());
+        }
+
+        for &check in &checks.observe {
+            let (name, seen) = if check == Check::Probes {
+                let is_stalled = !incomplete_after_healing(&run.history).is_empty();
+                ("probes", is_stalled.then(|| "a healthy majority serves no requests".to_owned()))
+            } else {
+                let promised = Promised::only(check, checks);
+                let mut findings =
+                    promised.check_deadlines(experiment, environment, run, checks.faults_end());
+                let Some(finding) = findings.pop() else { continue };
+                (finding.rule, Some(finding.text))
+            };
+            if let Some(seen) = seen {
+                let text = format!("observed, but not claimed by the strategy: {seen}");
+                let note = SearchNote::new(name, &text, "unless that is by design, it is a bug");
+                coverage.add_note(&note.about_seed(environment.seed));
+            }
+        }
+    }
+}

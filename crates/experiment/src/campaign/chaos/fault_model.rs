@@ -1,0 +1,48 @@
+//! Compares the faults that the user has named with those that a mode tolerates.
+
+use anachron_sim::{Environment, Fault, FaultView};
+use anachron_vocabulary::{NodeId, VirtualTime};
+
+use crate::strategy::Mode;
+use crate::strategy::mode::{Clocks, Crashes};
+
+/// Returns why a run is outside a mode's fault model, if it is. `is_persistent` says whether nodes keep anything on disk.
+pub(in crate::campaign) fn find_excess(
+    mode: &Mode,
+    environment: &Environment,
+    is_persistent: bool,
+) -> Option<String> {
+    // A crash at time zero only delays a boot.
+    let has_crash = |node: NodeId| {
+        let mut faults = environment.faults.iter().filter(|scheduled| scheduled.at > VirtualTime::ZERO);
+        faults.any(|scheduled| {
+            !matches!(scheduled.fault, Fault::AtLeader(_))
+                && scheduled.fault.any_view(&|view| view.crash_target() == Some(node))
+        })
+    };
+    let has_fault = |is_match: &dyn Fn(FaultView<'_>) -> bool| {
+        environment.faults.iter().any(|scheduled| scheduled.fault.any_view(is_match))
+    };
+
+    let servers = usize::from(environment.nodes).saturating_sub(mode.cluster.names(0).len());
+    let crashed = (0..servers).map(NodeId::from_index).filter(|&node| has_crash(node)).count();
+    if mode.crashes == Crashes::MinorityRestarts && 2 * crashed >= servers {
+        return Some(format!("{crashed} of {servers} nodes crash, but the mode tolerates only a minority"));
+    }
+    if !is_persistent && crashed > 0 {
+        return Some("a node restarts, but the program keeps nothing in `ANACHRON_DISK`".to_owned());
+    }
+
+    if has_fault(&|view| {
+        matches!(view, FaultView::Plain(Fault::LyingSync { .. } | Fault::Rot { unnoticed: true, .. }))
+    }) {
+        return Some("a disk loses synced data".to_owned());
+    }
+
+    let Clocks::DriftWithin(bound) = mode.clocks else { return None };
+    has_fault(&|view| match view {
+        FaultView::Plain(Fault::ClockDrift { ppm, .. }) => ppm.unsigned_abs() > bound,
+        _ => matches!(view, FaultView::Plain(Fault::ClockFreeze { .. })),
+    })
+    .then(|| format!("a clock drifts by more than the {bound} ppm that the mode tolerates"))
+}

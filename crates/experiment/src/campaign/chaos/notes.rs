@@ -1,0 +1,130 @@
+//! Says what a chaos search leaves out, and how to include it.
+
+use anachron_scenario::Check;
+
+use super::given::Assumption;
+use super::{Chaos, Theme};
+use crate::coverage::SearchNote;
+use crate::strategy::mode::{Cluster, RequiredLinks};
+use crate::swarm::Kind;
+
+impl Theme {
+    /// Returns what only the runs of this theme test.
+    fn purpose(self) -> &'static str {
+        match self {
+            Self::Faults => "random faults",
+            Self::NoFaults => "responses without retries",
+            Self::Takeover | Self::Succession => "aimed leader changes",
+            Self::Echoes => "messages from an earlier boot",
+            Self::PatientClients => "completion of pending requests",
+            Self::BareQuorum => "progress with a bare quorum",
+            Self::FlakyFollower => "leader stability",
+            Self::SlowRecovery => "catching up under load",
+            Self::Reconfiguration | Self::InterruptedChange => "membership changes",
+            Self::Amnesia => "restarts of a bare quorum",
+            Self::Classic => "the classic schedule",
+        }
+    }
+}
+
+impl Chaos<'_> {
+    /// Returns the notes that apply to every seed.
+    pub(in crate::campaign) fn notes(&self) -> Vec<SearchNote> {
+        if !self.version.adapts {
+            return Vec::new();
+        }
+        let mut notes = self.ruled_out();
+        notes.extend(self.unclaimed());
+
+        if let Some(given) = self.given {
+            if !given.fixes_faults() && !given.allows(Kind::ClockStep) {
+                let text = "not tested: jumps of a clock, because you named the clocks' offsets";
+                notes.push(SearchNote::new("clock-steps", text, "to test them, leave the skew to the seed"));
+            }
+            if !given.fixes_faults() && !given.allows(Kind::ClockDrift) {
+                let text = "not tested: clocks that change their rate, because you named the drift";
+                notes.push(SearchNote::new("clock-rates", text, "to test them, leave the drift to the seed"));
+            }
+        }
+        if self.omits_crashes() {
+            notes.push(SearchNote::new(
+                "crashes",
+                "not tested: crashes, because the program lost an acknowledged write when all nodes restarted in a trial",
+                "to test them, keep its state in the directory that `ANACHRON_DISK` names",
+            ));
+        }
+        if !self.full.trial.reaches_leader {
+            notes.push(SearchNote::new(
+                "routing",
+                "not checked: that every node serves requests, because some neither forward nor redirect them",
+                "clients and probes try other nodes instead",
+            ));
+        }
+        notes
+    }
+
+    /// Returns a note for each named value that rules out some kinds of run.
+    fn ruled_out(&self) -> Vec<SearchNote> {
+        let mut groups: Vec<(Assumption, &str, Vec<&str>)> = Vec::new();
+        for &(theme, _) in self.version.themes.iter().filter(|(theme, _)| self.suits_strategy(*theme)) {
+            let Some((assumption, named)) = self.obstacle(theme) else { continue };
+            match groups.iter_mut().find(|(_, other, _)| *other == named) {
+                Some((.., purposes)) if purposes.contains(&theme.purpose()) => {}
+                Some((.., purposes)) => purposes.push(theme.purpose()),
+                None => groups.push((assumption, named, vec![theme.purpose()])),
+            }
+        }
+
+        let note = |(assumption, named, purposes): (Assumption, &str, Vec<&str>)| {
+            let text = format!("not tested, because you named {named}: {}", purposes.join(", "));
+            let note =
+                SearchNote::new(&format!("named {named}"), &text, "to test them, leave that to the seed");
+            // Whoever names the schedule or the size wants no other, and the classic schedule has no check of its own.
+            let is_intended =
+                matches!(assumption, Assumption::Schedule | Assumption::Peers | Assumption::Script);
+            if is_intended { note } else { note.into_warning() }
+        };
+        groups.into_iter().map(note).collect()
+    }
+
+    /// Returns a note on the checks that run, but cannot fail.
+    fn unclaimed(&self) -> Option<SearchNote> {
+        let mode = self.full.mode;
+        let declared = self.full.declared;
+        let behavior = self.full.behavior();
+        let may_be_absent =
+            mode.required_links() != Some(RequiredLinks::All) && mode.cluster == Cluster::Alike;
+        let candidates = [
+            (Check::Probes, "progress with a bare quorum (`Mode::goes_on`)", true),
+            (
+                Check::StableLeader,
+                "leader stability (`Check::StableLeader`)",
+                behavior.has_leader && may_be_absent,
+            ),
+            (Check::CatchUp, "catching up under load (`Check::CatchUp`)", may_be_absent),
+            (Check::Completion, "responses without retries (`Check::Completion`)", true),
+            (
+                Check::Membership,
+                "membership changes (`Check::Membership`)",
+                !behavior.ignored.contains(&Kind::Membership),
+            ),
+        ];
+
+        let names =
+            candidates.into_iter().filter(|&(check, _, applies)| applies && !declared.claims(check, mode));
+        let names: Vec<&str> = names.map(|(_, name, _)| name).collect();
+        if declared.is_program {
+            let text = "only observed: progress while nodes stay down, and responses without retries";
+            return Some(SearchNote::new("unclaimed", text, "Maelstrom's protocol requires neither"));
+        }
+        (!names.is_empty()).then(|| {
+            let text =
+                format!("only observed, because the strategy does not claim them: {}", names.join(", "));
+            SearchNote::new(
+                "unclaimed",
+                &text,
+                "to require them, set `goes_on` in its mode and pass the checks to `Declared::checks`",
+            )
+        })
+    }
+}

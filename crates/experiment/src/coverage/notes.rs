@@ -1,0 +1,82 @@
+//! What a chaos search has left out, or has seen without failing.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Coverage, CoverageWarning};
+
+/// A remark on the runs of a search.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct SearchNote {
+    name: String,
+    text: String,
+    hint: String,
+    /// Whether it makes a pass doubtful, so that `--strict` fails.
+    is_warning: bool,
+    /// The runs that it is about, unless it is about the whole search.
+    runs: Option<Runs>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+struct Runs {
+    count: u64,
+    first_seed: u64,
+}
+
+impl SearchNote {
+    pub(crate) fn new(name: &str, text: &str, hint: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            text: text.to_owned(),
+            hint: hint.to_owned(),
+            is_warning: false,
+            runs: None,
+        }
+    }
+
+    pub(crate) fn into_warning(self) -> Self {
+        Self { is_warning: true, ..self }
+    }
+
+    /// Makes this a note on one run. Merged notes count their runs, and keep the text of the lowest seed.
+    pub(crate) fn about_seed(self, seed: u64) -> Self {
+        Self { runs: Some(Runs { count: 1, first_seed: seed }), ..self }
+    }
+
+    fn describe(&self, total: u64) -> CoverageWarning {
+        let text = match self.runs {
+            Some(Runs { count, first_seed }) if total > 1 => {
+                format!("{} (seed {first_seed}; {count} of {total} runs)", self.text)
+            }
+            _ => self.text.clone(),
+        };
+        CoverageWarning { name: self.name.clone(), text, hint: self.hint.clone(), idle: None }
+    }
+}
+
+impl Coverage {
+    /// Returns what a search has not tested, and what it saw of guarantees that the strategy does not claim. Unlike
+    /// [`warnings`](Self::warnings), these do not make a pass doubtful.
+    #[doc(hidden)]
+    pub fn notes(&self) -> Vec<CoverageWarning> {
+        self.describe_notes(false).collect()
+    }
+
+    pub(super) fn describe_notes(&self, are_warnings: bool) -> impl Iterator<Item = CoverageWarning> {
+        let notes = self.notes.iter().filter(move |note| note.is_warning == are_warnings);
+        notes.map(|note| note.describe(self.runs))
+    }
+
+    pub(crate) fn add_note(&mut self, note: &SearchNote) {
+        let index = self.notes.partition_point(|other| other.name < note.name);
+        let Some(known) = self.notes.get_mut(index).filter(|known| known.name == note.name) else {
+            return self.notes.insert(index, note.clone());
+        };
+        if let (Some(sum), Some(runs)) = (&mut known.runs, note.runs) {
+            sum.count += runs.count;
+            if runs.first_seed < sum.first_seed {
+                sum.first_seed = runs.first_seed;
+                known.text.clone_from(&note.text);
+            }
+        }
+    }
+}

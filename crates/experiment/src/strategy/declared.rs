@@ -1,0 +1,179 @@
+//! What a strategy tells the chaos generator about itself, beyond its [`Mode`].
+//!
+//! A declaration accompanies the configured strategy, so it does not depend on the name under which that is registered.
+
+use std::sync::atomic::AtomicBool;
+
+use anachron_explore::{Nodes, Setup};
+use anachron_scenario::{Change, Check, Scenario, Variant};
+use anachron_sim::{Environment, Run};
+use anachron_trace::{Event, Observer};
+
+use super::draw::{Preserve, draw_options};
+use super::mode::RequiredLinks;
+use super::promises::{Promises, promises};
+use super::{AcceptsSettings, Mode, OptionError, Strategy, find};
+use crate::swarm::Rng;
+use crate::watch::InvariantMonitor;
+
+/// The probability that a declared option is drawn. Otherwise it keeps the mode's value.
+const VARY_PERCENT: u64 = 50;
+
+/// The liveness checks that a strategy claims to pass, and the options that a search may vary.
+///
+/// ```
+/// use anachron_experiment::strategy::Declared;
+/// use anachron_scenario::Check;
+///
+/// const DECLARED: Declared = Declared::new()
+///     .checks(&[Check::StableLeader, Check::CatchUp])
+///     .vary(&[("batch_size", &["1", "4", "64"])]);
+/// ```
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Declared {
+    checks: &'static [Check],
+    options: &'static [(&'static str, &'static [&'static str])],
+    /// The implementation whose tables derive the promises from the options, and give the ranges of the options.
+    pub(crate) protocol: Option<&'static str>,
+    /// Whether the nodes are processes, which are slow to simulate and cannot declare anything.
+    pub(crate) is_program: bool,
+}
+
+impl Declared {
+    /// The declaration of a node program.
+    #[doc(hidden)]
+    pub const PROGRAM: Self = Self { is_program: true, ..Self::new() };
+
+    /// Creates a declaration that claims nothing.
+    pub const fn new() -> Self {
+        Self { checks: &[], options: &[], protocol: None, is_program: false }
+    }
+
+    /// Claims these checks, so that a run which breaks one fails. A check that is not claimed only reports what it saw.
+    ///
+    /// The checks that can be claimed are `StableLeader`, `CatchUp`, `Completion` and `Membership`.
+    #[must_use]
+    pub const fn checks(self, checks: &'static [Check]) -> Self {
+        Self { checks, ..self }
+    }
+
+    /// Lets each seed draw these options from their values, which are written as for `--set`. No value may weaken a guarantee.
+    ///
+    /// Include values that turn off a redundant repair mechanism, which could mask a bug in another.
+    #[must_use]
+    pub const fn vary(self, options: &'static [(&'static str, &'static [&'static str])]) -> Self {
+        Self { options, ..self }
+    }
+
+    /// Returns a strategy that runs like `strategy` and has this declaration.
+    pub fn attach(self, strategy: Box<dyn Strategy>) -> Box<dyn Strategy> {
+        Box::new(WithDeclaration { strategy, declared: self })
+    }
+
+    /// Returns the declaration of the built-in strategy with this name, for the generators whose released runs depend on it.
+    pub(crate) fn of_name(name: &str) -> Self {
+        Self { protocol: find(name).map(|entry| entry.name), is_program: name == "program", ..Self::new() }
+    }
+
+    /// Returns whether the strategy must pass a check, provided that its configuration promises it.
+    pub(crate) fn claims(self, check: Check, mode: &Mode) -> bool {
+        self.protocol.is_some()
+            || self.checks.contains(&check)
+            || check == Check::Probes && mode.required_links().is_some()
+    }
+
+    /// Returns what a variant guarantees, if the strategy derives that from its options.
+    pub(crate) fn promises(self, scenario: &Scenario, variant: &Variant) -> Option<Promises> {
+        let protocol = self.protocol?;
+        if variant.strategy.name == protocol {
+            return promises(scenario, variant);
+        }
+        let mut variant = variant.clone();
+        protocol.clone_into(&mut variant.strategy.name);
+        promises(scenario, &variant)
+    }
+
+    /// Returns the promises for which a run is built. Where the strategy makes none, they are those of a typical consensus protocol.
+    pub(crate) fn assumed_promises(self, mode: &Mode, scenario: &Scenario) -> Promises {
+        self.promises(scenario, &scenario.variants[0]).unwrap_or_else(|| {
+            let is_tolerant = mode.required_links() != Some(RequiredLinks::All);
+            let voters = if is_tolerant { scenario.cluster.nodes.len() } else { 0 };
+            let promises = Promises::state_machine(mode.is_linearizable()).with_elections(voters, true);
+            Promises { tolerates_minority: is_tolerant, ..promises }
+        })
+    }
+
+    /// Draws the options of a scenario's only variant, except those named in `fixed`.
+    pub(crate) fn draw_options(
+        self,
+        scenario: &mut Scenario,
+        fixed: &[String],
+        preserve: Preserve,
+        rng: &mut Rng,
+    ) {
+        if let Some(protocol) = self.protocol {
+            let name = std::mem::replace(&mut scenario.variants[0].strategy.name, protocol.to_owned());
+            draw_options(scenario, 0, fixed, preserve, rng);
+            scenario.variants[0].strategy.name = name;
+        }
+
+        for &(name, values) in self.options.iter().filter(|(_, values)| !values.is_empty()) {
+            let value = Change::new(name, rng.pick(values)).value;
+            if rng.percent(VARY_PERCENT) && !fixed.iter().any(|option| option == name) {
+                scenario.variants[0].strategy.options.insert(name.to_owned(), value);
+            }
+        }
+    }
+}
+
+/// Attaches the declaration of a built-in implementation to the result of its `configure`.
+pub(super) fn declare(
+    protocol: &'static str,
+    configured: Result<Box<dyn Strategy>, OptionError>,
+) -> Result<Box<dyn Strategy>, OptionError> {
+    Ok(Declared { protocol: Some(protocol), ..Declared::new() }.attach(configured?))
+}
+
+struct WithDeclaration {
+    strategy: Box<dyn Strategy>,
+    declared: Declared,
+}
+
+impl Strategy for WithDeclaration {
+    fn run(&self, environment: &Environment) -> Run {
+        self.strategy.run(environment)
+    }
+
+    fn run_observed(&self, environment: &Environment) -> (Run, Vec<Event>) {
+        self.strategy.run_observed(environment)
+    }
+
+    fn run_watched(&self, environment: &Environment) -> (Run, InvariantMonitor) {
+        self.strategy.run_watched(environment)
+    }
+
+    fn run_until(
+        &self,
+        environment: &Environment,
+        observer: &mut dyn Observer,
+        interrupted: &AtomicBool,
+    ) -> Run {
+        self.strategy.run_until(environment, observer, interrupted)
+    }
+
+    fn nodes(&self, setup: Setup) -> Option<Box<dyn Nodes>> {
+        self.strategy.nodes(setup)
+    }
+
+    fn accepts_settings(&self) -> Option<&dyn AcceptsSettings> {
+        self.strategy.accepts_settings()
+    }
+
+    fn tolerates_disk_loss(&self) -> bool {
+        self.strategy.tolerates_disk_loss()
+    }
+
+    fn declared(&self) -> Declared {
+        self.declared
+    }
+}
