@@ -1,11 +1,18 @@
 //! A key-value store with a fixed primary. It is linearizable, but unavailable while the primary is down.
 
 use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 use anachron::strategy::{
-    Answer, Context, Disk, Key, NodeId, Operation, Refusal, Replica, Reply, Request, Value, View,
-    VirtualDuration,
+    Answer, Applied, Check, Context, Declared, Disk, Key, Mode, NodeId, Operation, Refusal, Replica, Reply,
+    Request, RequiredLinks, Value, View, VirtualDuration,
 };
+
+/// The guarantees and the fault model. A protocol with failover sets `goes_on` to `RequiredLinks::Majority`.
+pub(crate) const MODE: Mode = Mode { goes_on: Some(RequiredLinks::All), ..Mode::BASE };
+
+/// The further checks that a run must pass. The others only report what they see.
+pub(crate) const DECLARED: Declared = Declared::new().checks(&[Check::Completion, Check::CatchUp]);
 
 const PRIMARY: NodeId = NodeId(0);
 const POLL_INTERVAL: VirtualDuration = VirtualDuration::millis(50);
@@ -26,6 +33,7 @@ pub(crate) struct Store {
     is_primary: bool,
     log: Vec<Request>,
     values: BTreeMap<Key, Value>,
+    digest: DefaultHasher,
 }
 
 impl Store {
@@ -33,6 +41,7 @@ impl Store {
         if let Operation::Write(value) = &write.operation {
             self.values.insert(write.key, value.clone());
         }
+        write.hash(&mut self.digest);
         self.log.push(write);
     }
 
@@ -50,7 +59,12 @@ impl Replica for Store {
     type Record = Request;
 
     fn boot((): &(), disk: Disk<'_, Request>, cx: &mut Context<'_, Self>) -> Self {
-        let mut store = Self { is_primary: cx.me() == PRIMARY, log: Vec::new(), values: BTreeMap::new() };
+        let mut store = Self {
+            is_primary: cx.me() == PRIMARY,
+            log: Vec::new(),
+            values: BTreeMap::new(),
+            digest: DefaultHasher::new(),
+        };
         for write in disk.records {
             store.apply(write.clone());
         }
@@ -109,9 +123,17 @@ impl Replica for Store {
     fn contents(&self) -> Vec<(Key, Value)> {
         self.values.clone().into_iter().collect()
     }
+
+    /// Lets the simulator check that all nodes apply the same writes in the same order.
+    fn applied(&self) -> Option<Applied> {
+        // The primary applies a write before it is durable, so a crash may still undo it.
+        (!self.is_primary).then(|| Applied { changes: self.log.len() as u64, digest: self.digest.finish() })
+    }
 }
 
 #[test]
 fn tolerates_faults() {
-    anachron::strategy::campaign::<Store>(()).seeds(0..50).assert();
+    use anachron::strategy::{Generator, campaign};
+
+    campaign::<Store>(()).mode(MODE).declare(DECLARED).generator(Generator::Chaos).seeds(0..50).assert();
 }

@@ -1,6 +1,7 @@
 //! The starter crate of `anachron new --crate`.
 
-use std::path::{self, Path, PathBuf};
+use std::path::{self, Component, Path, PathBuf};
+use std::process::{Command, Stdio};
 use std::{env, fs};
 
 use anachron_report::jsonl;
@@ -14,8 +15,17 @@ const MAIN: &str = r#"//! The Anachron command line, with this crate's strategy 
 
 mod replica;
 
+use anachron::strategy::{Mode, StrategyEntry, entry};
+use replica::{DECLARED, MODE, Store};
+
+const ENTRY: StrategyEntry = StrategyEntry {
+    modes: &[Mode { name: "NAME", ..MODE }],
+    configure: |options| Ok(DECLARED.attach((entry::<Store>("NAME").configure)(options)?)),
+    ..entry::<Store>("NAME")
+};
+
 fn main() -> std::process::ExitCode {
-    anachron_cli::main_with(&[anachron::strategy::entry::<replica::Store>("NAME")])
+    anachron_cli::main_with(&[ENTRY])
 }
 "#;
 
@@ -30,7 +40,7 @@ pub(super) fn create(directory: &Path, clone: Option<&Path>, output: &mut Output
     let clone = find_clone(clone)?;
     fs::create_dir_all(directory.join("src"))
         .map_err(|error| CliError::usage(format!("cannot create directory `{quoted}`: {error}")))?;
-    super::create(&directory.join("Cargo.toml"), &manifest(&name, &clone))?;
+    super::create(&directory.join("Cargo.toml"), &manifest(&name, &relative_path(directory, &clone)))?;
     super::create(&directory.join(".gitignore"), "/target\n")?;
     super::create(&directory.join("src/main.rs"), &MAIN.replace("NAME", &name))?;
     let replica = directory.join("src/replica.rs");
@@ -38,12 +48,19 @@ pub(super) fn create(directory: &Path, clone: Option<&Path>, output: &mut Output
     // Cargo keeps these versions of the dependencies, with which Anachron is tested.
     if let Ok(versions) = fs::read_to_string(clone.join("Cargo.lock")) {
         super::create(&directory.join("Cargo.lock"), &versions)?;
+        // This makes the file describe the new crate, as `--locked` requires. If it fails, the first build does that.
+        _ = Command::new("cargo")
+            .args(["update", "--workspace", "--offline"])
+            .current_dir(directory)
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .status();
     }
     output.text(&format!(
         "Created the crate {quoted}. Its replica is in src/replica.rs. To test it, run:\n\n"
     ))?;
     output.verbatim(&format!(
-        "  cd {quoted}\n  cargo test\n  cargo run -- sweep --strategy {name},raft --seed-count 100\n"
+        "  cd {quoted}\n  cargo test --no-default-features\n  cargo run -- sweep --strategy {name},raft --chaos --seed-count 100\n"
     ))?;
     output.json_line(|| jsonl::line("new", json!({ "file": replica.display().to_string() })))?;
     Ok(Exit::Success)
@@ -90,6 +107,23 @@ fn find_clone(given: Option<&Path>) -> Result<PathBuf, CliError> {
     })
 }
 
+/// Returns the path from a directory to the clone, which stays valid if both are checked out elsewhere. It is absolute if they
+/// have only the root in common.
+fn relative_path(directory: &Path, clone: &Path) -> PathBuf {
+    let (Ok(from), Ok(to)) = (directory.canonicalize(), clone.canonicalize()) else {
+        return clone.to_owned();
+    };
+    let common = from.components().zip(to.components()).take_while(|(left, right)| left == right).count();
+    let Some(parent) = from.ancestors().nth(from.components().count() - common) else {
+        return clone.to_owned();
+    };
+    if parent.parent().is_none() {
+        return clone.to_owned();
+    }
+    let up = from.components().skip(common).map(|_| Component::ParentDir);
+    up.chain(to.components().skip(common)).collect()
+}
+
 fn manifest(name: &str, clone: &Path) -> String {
     // A JSON string is also a TOML string.
     let [library, cli] =
@@ -102,7 +136,22 @@ edition = "2024"
 
 [dependencies]
 anachron = {{ path = {library} }}
-anachron-cli = {{ path = {cli} }}
+anachron-cli = {{ path = {cli}, optional = true }}
+
+# The test does not need the command line, so `cargo test --no-default-features` builds less.
+[features]
+default = ["cli"]
+cli = ["dep:anachron-cli"]
+
+[[bin]]
+name = "{name}"
+path = "src/main.rs"
+required-features = ["cli"]
+test = false
+
+[[test]]
+name = "replica"
+path = "src/replica.rs"
 
 # Shortens the first build. Use `--release` for long sweeps.
 [profile.dev.package."*"]
