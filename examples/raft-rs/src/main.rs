@@ -2,18 +2,24 @@
 
 use std::time::Duration;
 
-use anachron::strategy::campaign;
+use anachron::strategy::{Generator, campaign};
 use raft_rs_example::{Config, Kv};
 
 #[allow(clippy::disallowed_methods)] // The determinism lints apply to the replicas, not to this driver.
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut arguments: Vec<String> = std::env::args().skip(1).collect();
+    let is_chaos = arguments.pop_if(|last| last == "--chaos").is_some();
     let has_workarounds = arguments.pop_if(|last| last == "--workarounds").is_some();
     let campaign = campaign::<Kv>(if has_workarounds { Config::WITH_WORKAROUNDS } else { Config::default() });
+    let campaign = if is_chaos { campaign.generator(Generator::Chaos) } else { campaign };
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["search", seconds] => print!("{}", campaign.time(Duration::from_secs(seconds.parse()?)).run()?),
+        ["seeds", count] => print!("{}", campaign.seeds(0..count.parse()?).run()?),
         ["shrink", seed] => campaign.seeds(seed.parse().map(|seed| seed..seed + 1)?).assert(),
-        _ => return Err("usage: raft-rs-example (search SECONDS | shrink SEED) [--workarounds]".into()),
+        _ => return Err(
+            "usage: raft-rs-example (search SECONDS | seeds COUNT | shrink SEED) [--workarounds] [--chaos]"
+                .into(),
+        ),
     }
     Ok(())
 }
