@@ -147,7 +147,7 @@ fn reference_has_the_table_of_faults() {
 fn drift_breaks_a_lease_but_not_a_read_index() {
     let sweep = |mode: &str| {
         anachron(&format!(
-            "sweep --strategy {mode} --clock-drift 80% --faults leader-isolate --seed-count 60"
+            "sweep --strategy {mode} --clock-drift 80% --faults leader-isolate --seed-count 60 -v"
         ))
         .run()
     };
