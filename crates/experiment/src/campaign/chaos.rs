@@ -156,7 +156,14 @@ impl Chaos<'_> {
             Theme::PatientClients => self.add_patience(draft),
             Theme::FlakyFollower => self.add_flaky_follower(draft),
             Theme::SlowRecovery => self.add_slow_recovery(draft),
-            Theme::Reconfiguration => liveness::add_reconfigurations(draft),
+            Theme::Reconfiguration => {
+                liveness::add_reconfigurations(draft);
+                // The convergence check can skip a removed node only if the strategy reports its members.
+                if self.full.declared.protocol.is_none() {
+                    let end = VirtualTime::ZERO + draft.scenario.duration;
+                    restore_membership(&mut draft.scenario, end);
+                }
+            }
             Theme::Takeover | Theme::Echoes | Theme::BareQuorum | Theme::Amnesia | Theme::Classic => {}
         }
         if self.version.adapts && theme != Theme::Faults {
