@@ -31,3 +31,11 @@ fn messages_from_an_old_session_erase_a_decided_entry() {
     assert!(matches!(kind, Some(FailureKind::Invariant | FailureKind::Panic)), "{kind:?}");
     assert_eq!(failure(scenario, Config::default()), None);
 }
+
+/// The library's assertion exists only in a debug build.
+#[test]
+#[cfg(debug_assertions)]
+fn a_repeated_prepare_synchronizes_decided_entries_again() {
+    let scenario = include_str!("../findings/repeated-sync.json");
+    assert_eq!(failure(scenario, Config::default()), Some(FailureKind::Panic));
+}
