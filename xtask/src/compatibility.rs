@@ -10,8 +10,14 @@ use crate::tools::succeeds;
 use crate::{cargo, target_dir};
 
 /// The separate workspaces of the comparison benchmarks, the fuzz targets and the WebAssembly module.
-const TOOL_WORKSPACES: [&str; 5] =
-    ["comparisons/checkers", "comparisons/checkers/end-to-end", "comparisons/simulators", "fuzz", "wasm"];
+const TOOL_WORKSPACES: [&str; 6] = [
+    "comparisons/checkers",
+    "comparisons/checkers/end-to-end",
+    "comparisons/protocols",
+    "comparisons/simulators",
+    "fuzz",
+    "wasm",
+];
 
 /// The separate workspaces that test other projects' libraries.
 const EXAMPLE_WORKSPACES: [&str; 2] = ["examples/raft-rs", "examples/omnipaxos"];

@@ -83,7 +83,12 @@ fn custom_strategies_give_the_same_results_as_built_in_ones() {
         let [expected, actual] = [&built_in, &custom].map(|source| run(source, Some(&variant.name)));
         // Only the cause differs, by citing the source code.
         let [actual_text, expected_text] = [&actual, &expected].map(ToString::to_string);
-        assert_eq!(actual_text.split("Cause (").next(), expected_text.split("Cause (").next(), "{}", variant.name);
+        assert_eq!(
+            actual_text.split("Cause (").next(),
+            expected_text.split("Cause (").next(),
+            "{}",
+            variant.name
+        );
         assert_eq!(actual_text.contains(".rs:"), expected_text.contains("Cause ("), "{actual_text}");
         assert!(actual.json_details().eq(expected.json_details()), "{}", variant.name);
         assert_eq!(actual.json_summary(), expected.json_summary());
