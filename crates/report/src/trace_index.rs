@@ -224,6 +224,13 @@ impl<'a> TraceIndex<'a> {
         }
     }
 
+    /// Records when the faults end that outlast the indexed events.
+    pub(crate) fn end_faults(&mut self, later: &'a [Event]) {
+        for event in later.iter().filter(|event| matches!(event.what, EventKind::FaultEnds { .. })) {
+            self.record_event(event);
+        }
+    }
+
     fn update_node(&mut self, event: &'a Event) {
         let at = event.time;
         let Some(state) = status::subject(&event.what).and_then(|node| self.nodes.get_mut(node.index()))

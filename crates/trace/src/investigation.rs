@@ -13,8 +13,8 @@ pub struct Investigation {
     pub calls: Vec<TracedCall>,
     /// The time at which the replicas' values were compared.
     pub convergence_check: Option<VirtualTime>,
-    /// The end of the part of the run that is traced in full, or `None` if all of it is.
-    pub traced_until: Option<VirtualTime>,
+    /// The interval that is traced in full, or `None` if the whole run is.
+    pub traced: Option<(VirtualTime, VirtualTime)>,
 }
 
 impl Investigation {

@@ -39,10 +39,7 @@ impl Investigator {
             now: VirtualTime::ZERO,
             step: 0,
             claims: Vec::new(),
-            result: Investigation {
-                traced_until: traced.map(|(_, until)| until),
-                ..Investigation::default()
-            },
+            result: Investigation { traced, ..Investigation::default() },
         }
     }
 
@@ -67,21 +64,23 @@ impl Investigator {
     /// Cites the latest different claims on the same topics as a claim, each in the step that first made it.
     fn cite_claims(&mut self, claim: &Claim, sender: NodeId) {
         let topics = topics_of(claim, sender);
-        let mut related: Vec<&(Claim, NodeId, u64)> = Vec::new();
-        for earlier @ (other, node, _) in &self.claims {
-            let is_new = || related.iter().all(|known| (&known.0, known.1) != (other, *node));
-            if topics_of(other, *node).iter().any(|topic| topics.contains(topic)) && is_new() {
-                related.push(earlier);
+        let mut cited: Vec<(Claim, NodeId)> = Vec::new();
+        for &(other, node, _) in self.claims.iter().rev() {
+            let is_related = topics_of(&other, node).iter().any(|topic| topics.contains(topic));
+            if is_related && cited.len() < MAX_CITED_CLAIMS && !cited.contains(&(other, node)) {
+                cited.push((other, node));
             }
         }
-        let latest = related.iter().rev().take(MAX_CITED_CLAIMS);
-        self.result.clues.extend(latest.map(|&&(_, node, step)| Clue::Step(node, step)));
+        for (claim, sender) in cited {
+            let first = self.claims.iter().find(|&&(other, node, _)| (other, node) == (claim, sender));
+            self.result.clues.extend(first.map(|&(.., step)| Clue::Step(sender, step)));
+        }
     }
 }
 
 impl Observer for Investigator {
     fn attention(&self) -> TraceLevel {
-        let is_over = self.result.traced_until.is_some_and(|until| self.now > until);
+        let is_over = self.result.traced.is_some_and(|(_, until)| self.now > until);
         if is_over { TraceLevel::Nothing } else { TraceLevel::Everything }
     }
 

@@ -107,8 +107,7 @@ impl Report<'_> {
                     self.interrupt,
                 );
             }
-            let traced_until = self.traced_interval.map(|(_, until)| until);
-            Arc::new(Investigation { traced_until, ..Investigation::default() })
+            Arc::new(Investigation { traced: self.traced_interval, ..Investigation::default() })
         })
     }
 

@@ -163,7 +163,7 @@ impl Explained {
         };
         state(
             "last progress",
-            says("no update after this").map(|()| !self.trace.iter().enumerate().any(advances)),
+            says("applies no further update").map(|()| !self.trace.iter().enumerate().any(advances)),
         );
         if let Some(repeats) =
             prose.split_once(" similar event").and_then(|(lead, _)| lead.rsplit(' ').next())
@@ -250,6 +250,13 @@ fn a_slow_run_shows_one_instant_and_the_continuing_loss() {
     explained.check(&mut BTreeMap::new()).unwrap();
     assert!(explained.failure["sentences"].to_string().contains("Messages were still being lost"));
     assert!(!explained.failure.to_string().contains("cannot reach"));
+}
+
+#[test]
+fn the_start_of_a_partial_trace_is_not_an_event() {
+    let output = anachron("run full-single-leader-synchronous-0+sl-old-primary-not-fenced --seed 0 --set duration=400s --width 500").run();
+    let output = output.assert_stdout_has("are not traced").assert_stdout_has("the full trace starts");
+    assert!(!output.stdout.contains("appends entries 1 to"), "{}", output.stdout);
 }
 
 #[test]

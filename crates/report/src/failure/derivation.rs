@@ -202,6 +202,11 @@ impl<'a> Derivation<'a> {
             self.relevant_faults().into_iter().take(MAX_EVENTS.saturating_sub(lines.len()).min(MAX_FAULTS));
         lines.extend(faults.map(|fault| Line::of_circumstance(fault.at, self.phrases.fault_line(fault))));
         anachron_sorted::by_key(&mut lines, |line| (line.at, line.step));
+        if let Some((since, _)) = self.investigation.traced.filter(|&(since, _)| since > VirtualTime::ZERO) {
+            let since = self.phrases.time(since);
+            self.summary
+                .push(format!("Most steps before {since} are not traced. To see them, shrink the run."));
+        }
         if self.nodes.is_empty() {
             let involved: BTreeSet<NodeId> = lines.iter().filter_map(|line| line.node).collect();
             self.nodes =
@@ -212,6 +217,13 @@ impl<'a> Derivation<'a> {
 
     fn describe(&self, index: usize) -> Line {
         let (step, phrases) = (&self.trace.steps[index], self.phrases);
+        if let Some(node) = step.node().filter(|&node| self.first_traced_step(node) == Some(index)) {
+            let text = format!(
+                "the full trace starts, and {} already has the state in question",
+                phrases.node(node)
+            );
+            return Line { node: Some(node), ..Line::of_circumstance(step.at, text) };
+        }
         let calls = step.node().into_iter().flat_map(|node| self.investigation.calls_in(node, step.number));
         let calls = if step.after.down { Vec::new() } else { citations(calls, phrases) };
         let mut remarks = Vec::new();
@@ -247,6 +259,14 @@ impl<'a> Derivation<'a> {
                 text: phrases.shorten(&message.summary.kind),
             }),
         }
+    }
+
+    /// Returns the step that only reports a node's state, if the full trace starts partway through the run.
+    fn first_traced_step(&self, node: NodeId) -> Option<usize> {
+        let (since, _) = self.investigation.traced.filter(|&(since, _)| since > VirtualTime::ZERO)?;
+        let is_report =
+            |step: &Step<'_>| step.at >= since && matches!(step.input, Some(EventKind::Synced { .. }));
+        self.trace.steps_of(node, ..).find(|(_, step)| is_report(step)).map(|(index, _)| index)
     }
 
     fn was_interrupted(&self, previous: usize, crash: &Step<'_>) -> bool {

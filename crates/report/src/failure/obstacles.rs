@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anachron_node::{Datum, Property};
 use anachron_trace::{Endpoint, Loss};
-use anachron_vocabulary::{Key, Operation, Outcome, VirtualTime};
+use anachron_vocabulary::{Key, Operation, Outcome, Reply, VirtualTime};
 
 use crate::phrases::{Phrases, list};
 use crate::trace_index::{Delivery, Message, grants_vote, virtual_time};
@@ -58,11 +58,20 @@ fn held_locks(phrases: &Phrases<'_>, since: VirtualTime) -> Vec<(VirtualTime, St
             holders.extend(grant.map(|(_, step)| (key, (step.at, holder))));
         }
     }
+    // A node that lags may not know that the lock has changed hands.
+    holders.retain(|&key, &mut (at, _)| {
+        !history.records.iter().any(|record| {
+            (record.key, &record.operation) == (key, &Operation::Acquire)
+                && matches!(record.outcome, Outcome::Ok(Reply::Done | Reply::Answer(true)))
+                && (at..=trace.until).contains(&virtual_time(record.call.0))
+        })
+    });
     let describe = |(key, (at, holder)): (Key, (VirtualTime, _))| {
         let holder = phrases.session(holder);
         let attempts = history.records.iter().filter(|record| {
             (record.key, &record.operation) == (key, &Operation::Acquire)
                 && !matches!(record.outcome, Outcome::Ok(_))
+                && virtual_time(record.call.0) <= trace.until
                 && record.end.is_none_or(|end| virtual_time(end.0) > at)
         });
         let clients: std::collections::BTreeSet<_> = attempts.map(|record| record.client).collect();

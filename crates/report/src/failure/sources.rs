@@ -61,9 +61,8 @@ pub(crate) fn citations<'a>(calls: impl Iterator<Item = &'a Call>, phrases: &Phr
     };
     let mut citations: Vec<_> = calls.chunk_by(is_repetition).map(cite).collect();
     if citations.len() > MAX_CITATIONS {
-        let omitted = citations.len() - MAX_CITATIONS;
         citations.truncate(MAX_CITATIONS);
-        citations[MAX_CITATIONS - 1].text += &format!(", and then calls from {omitted} more lines");
+        citations[MAX_CITATIONS - 1].text += ", and then further calls";
     }
     citations
 }

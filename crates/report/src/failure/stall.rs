@@ -57,6 +57,12 @@ impl<'a> Derivation<'a> {
         if stuck.is_empty() {
             stuck = trace.nodes().filter(|&node| call.is_none() || self.last_progress(node) < call).collect();
         }
+        // A node that was not asked may merely have nothing to do.
+        let is_asked = |node: NodeId| {
+            let mut messages = request.into_iter().flat_map(|id| trace.messages.for_operation(id));
+            messages.any(|message| message.sender().is_none() && message.to == Endpoint::Node(node))
+        };
+        anachron_sorted::by_key(&mut stuck, |&node| !is_asked(node));
         let start = self.add_last_progress(&stuck).or(call).unwrap_or(0);
 
         let calm = self.calm_since().max(trace.steps.get(start).map_or(VirtualTime::ZERO, |step| step.at));
@@ -96,7 +102,10 @@ impl<'a> Derivation<'a> {
         for index in [Some(latest), is_behind.then_some(earliest)].into_iter().flatten() {
             let node = steps[index].actor.map(|actor| self.phrases.endpoint(actor)).unwrap_or_default();
             self.chosen.insert(index);
-            self.remarks.insert(index, format!("{node} applies no update after this"));
+            self.remarks.insert(
+                index,
+                format!("{node} applies no further update until at least {}", self.phrases.time(self.end)),
+            );
         }
         Some(if is_behind { earliest } else { latest })
     }

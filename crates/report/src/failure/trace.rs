@@ -77,7 +77,7 @@ fn evident_at(input: &ReportInput<'_>, failure: &Failure, request: Option<Operat
         Kind::Divergence | Kind::LostWrite(_) => failure.investigation.convergence_check,
     };
     let at = at.or(input.events.last().map(|event| event.time)).unwrap_or_default();
-    failure.investigation.traced_until.map_or(at, |until| until.min(at))
+    failure.investigation.traced.map_or(at, |(_, until)| until.min(at))
 }
 
 impl FailureTrace {
@@ -88,8 +88,9 @@ impl FailureTrace {
             _ => failure.request(),
         };
         let end = evident_at(input, failure, request);
-        let events = &input.events[..input.events.partition_point(|event| event.time <= end)];
-        let trace = TraceIndex::new(input.history, events, input.nodes, Vec::new(), end);
+        let (events, later) = input.events.split_at(input.events.partition_point(|event| event.time <= end));
+        let mut trace = TraceIndex::new(input.history, events, input.nodes, Vec::new(), end);
+        trace.end_faults(later);
         let phrases = Phrases { is_exact: true, multiple_keys: true, ..Phrases::new(&trace, style) };
         let Derived { lines, summary, nodes, focus } = derive(&phrases, failure, request, end);
 
