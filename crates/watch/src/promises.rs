@@ -112,8 +112,8 @@ mod tests {
     fn a_new_leader_must_have_what_was_committed() {
         for (role, up_to, is_broken) in [("leader", 4, true), ("leader", 5, false), ("follower", 4, false)] {
             let mut monitor = InvariantMonitor::default();
-            monitor.hear(VirtualTime::ZERO, NodeId(1), Claim::Holds { term: 1, up_to: 5 });
-            monitor.hear(VirtualTime::ZERO, NodeId(2), Claim::Commits { term: 1, up_to: 5, holders: 3 });
+            monitor.hear(VirtualTime::ZERO, NodeId(2), Claim::Holds { term: 1, up_to: 5 });
+            monitor.hear(VirtualTime::ZERO, NodeId(1), Claim::Commits { term: 1, up_to: 5, holders: 3 });
 
             enter(&mut monitor, role, 2);
             monitor.hear(VirtualTime::ZERO, NODE, Claim::Holds { term: 2, up_to });

@@ -7,6 +7,7 @@ use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualDuration, VirtualTi
 
 /// The steps of a run, and the state from which it starts.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[doc(hidden)]
 pub struct Script {
     /// The steps, in order.
     pub steps: Vec<ScriptStep>,
@@ -16,6 +17,7 @@ pub struct Script {
 
 /// The persistent state of the nodes before the first step.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(hidden)]
 pub struct GivenLogs {
     /// The term that every node has reached.
     pub term: u64,
@@ -25,6 +27,7 @@ pub struct GivenLogs {
 
 /// One step of a [`Script`].
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(hidden)]
 pub struct ScriptStep {
     /// The step as it is displayed.
     pub text: String,
@@ -45,6 +48,7 @@ impl ScriptStep {
 
 /// The event that starts a step.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(hidden)]
 pub enum StepAction {
     /// A client calls its next operation.
     Call(Attempt),
@@ -68,6 +72,7 @@ pub enum StepAction {
 
 /// A request of a client.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(hidden)]
 pub struct Attempt {
     /// The client.
     pub client: ClientId,
@@ -79,6 +84,7 @@ pub struct Attempt {
 
 /// A set of directed links. An empty list stands for every endpoint.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[doc(hidden)]
 pub struct Links {
     /// The senders.
     pub from: Vec<Endpoint>,
@@ -95,6 +101,7 @@ impl Links {
 
 /// The limits on the messages of a step. By default, all of them arrive.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[doc(hidden)]
 pub struct Reach {
     /// The only nodes that receive messages, apart from those at which the step starts.
     pub nodes: Option<Vec<NodeId>>,

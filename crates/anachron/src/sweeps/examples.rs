@@ -3,6 +3,7 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron_report::Style;
+use anachron_report::text::paragraph;
 
 use super::{Limits, Results, Row};
 use crate::runs::{Report, Runner};
@@ -34,7 +35,17 @@ impl Results {
         style: Style,
     ) -> String {
         let describe = |report: &Report<'_>| {
-            format!("{}Replay: {}\n", report.example(style).description, report.replay_command())
+            let mut description = report.example(style).description;
+            if let Some(explanation) = report.run().explanation().filter(|_| description.is_empty()) {
+                let text = format!(
+                    "{}, seed {}. {}.",
+                    report.variant().name,
+                    report.run().trial.seed,
+                    explanation.headline
+                );
+                description = paragraph("Example: ", &text, style);
+            }
+            format!("{description}Replay: {}\n", report.replay_command())
         };
         self.describe_failures(source, limits, interrupt, 1, &describe)
     }

@@ -277,6 +277,11 @@ pub(crate) fn assert_golden(name: &str, outputs: &[TestOutput]) {
 
 /// Replaces timings, fingerprints and version numbers in a line with placeholders.
 pub(crate) fn mask_volatile(line: &str) -> String {
+    if let Some((path, number)) = line.rsplit_once(".rs:")
+        && number.parse::<u32>().is_ok()
+    {
+        return format!("{path}.rs:<line>");
+    }
     let line = line.replace(concat!("anachron ", env!("CARGO_PKG_VERSION")), "anachron <version>");
     let line =
         line.replace(concat!("\"version\":\"", env!("CARGO_PKG_VERSION"), "\""), "\"version\":\"<version>\"");

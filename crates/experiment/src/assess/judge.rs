@@ -18,6 +18,7 @@ use crate::{Coverage, Experiment, RunResult, determinism};
 
 /// What to observe during a simulation. This affects neither the run nor its findings.
 #[derive(Clone, Copy)]
+#[doc(hidden)]
 pub enum Recording {
     /// Which faults, commands and operations acted, and what metrics need.
     Account,
@@ -31,6 +32,7 @@ pub enum Recording {
 
 /// A variant and the scenario that has its alternatives.
 #[derive(Clone, Copy)]
+#[doc(hidden)]
 pub struct Variants<'a> {
     /// The scenario.
     pub scenario: &'a Scenario,
@@ -45,6 +47,7 @@ pub type Explain<'a> = &'a dyn Fn(&Experiment, &RunResult) -> Option<Explanation
 
 /// The settings for running and checking a seed.
 #[derive(Clone, Copy)]
+#[doc(hidden)]
 pub struct Judge<'a> {
     /// The further checks of a campaign's scenario.
     pub requirements: Option<Requirements>,
@@ -63,6 +66,7 @@ pub struct Judge<'a> {
 }
 
 /// A run with its findings.
+#[doc(hidden)]
 pub struct Judged {
     /// The run. Its failures exclude those that a retry excused.
     pub result: RunResult,
@@ -84,6 +88,7 @@ pub struct Judged {
 
 /// The observations of a run. Those that were not asked for are empty.
 #[derive(Default)]
+#[doc(hidden)]
 pub struct Observed {
     /// The faults, commands and operations that acted.
     pub account: Coverage,

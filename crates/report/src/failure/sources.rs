@@ -22,7 +22,7 @@ pub(crate) struct Citation {
 
 impl Citation {
     pub(crate) fn location(&self, style: Style) -> String {
-        format!("{}:{}", sanitize(self.file, style), self.line)
+        format!("{}:{}", sanitize(&self.file.replace('\\', "/"), style), self.line)
     }
 
     pub(crate) fn render(&self, indent: usize, style: Style) -> String {

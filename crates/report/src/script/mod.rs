@@ -44,6 +44,7 @@ pub struct StepAccount {
 
 /// What a strategy declares, and the trace does not show.
 #[derive(Clone, Copy, Debug, Default)]
+#[doc(hidden)]
 pub struct StrategyTraits {
     /// Whether every operation needs a majority.
     pub needs_majority: bool,
