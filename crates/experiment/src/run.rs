@@ -571,8 +571,8 @@ impl Experiment {
         self.review.add_notes(self, &environment, &result.run, coverage);
         let (collected, details) =
             observer.meter.finish_workload(workload_end(&result.run.history, self.world.duration));
-        let seen = Observed { account, states, trace, details: Some(details), ..Observed::default() };
-        (RunResult { seen: collected, ..result }, seen)
+        let recorded = Observed { account, states, trace, details: Some(details), ..Observed::default() };
+        (RunResult { seen: collected, ..result }, recorded)
     }
 
     fn states_observer(&self, environment: &Environment) -> CoverageObserver {

@@ -116,7 +116,8 @@ impl Observer for Investigator {
 
     fn on_call(&mut self, node: NodeId, mut call: Call) {
         if let Some((length, _)) = call.subject.char_indices().nth(MAX_SUBJECT_LENGTH) {
-            call.subject = call.subject[..length].to_owned();
+            call.subject.truncate(length);
+            call.subject.shrink_to_fit();
         }
         self.result.calls.push(TracedCall { at: self.now, step: self.step, node, call });
     }

@@ -168,15 +168,15 @@ impl Campaign {
         } else {
             String::new()
         };
-        let cause = run.cause(&input, experiment, false, style).map(|mut cause| {
-            cause.cite_sources(&input, &run.investigate(experiment, None, &AtomicBool::new(false)), style);
-            cause.text(style)
+        let cited_cause = run.cause(&input, experiment, false, style).map(|mut chain| {
+            chain.cite_sources(&input, &run.investigate(experiment, None, &AtomicBool::new(false)), style);
+            chain.text(style)
         });
         vec![
             summary,
             diagram,
             evidence(&input, &result, style),
-            cause.unwrap_or_default(),
+            cited_cause.unwrap_or_default(),
             steps,
             files.join("\n"),
         ]

@@ -201,7 +201,7 @@ impl Evaluator<'_> {
         }
 
         let totals =
-            sweep.results().keeping_rows(&Vec::from_iter(0..tested.len()), &[]).map_err(sweep_error)?;
+            sweep.results().keeping_rows(&(0..tested.len()).collect::<Vec<_>>(), &[]).map_err(sweep_error)?;
         let is_complete = !self.is_interrupted() && !totals.is_interrupted();
         Ok(CampaignResults { modes: tested, options: options.clone(), is_complete, totals: Some(totals) })
     }

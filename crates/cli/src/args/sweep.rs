@@ -32,6 +32,7 @@ failure";
 
 /// Arguments of `sweep`.
 #[derive(Args, Debug)]
+#[allow(clippy::struct_excessive_bools)] // each is a flag
 pub(crate) struct SweepArgs {
     /// Built-in scenario (see `anachron list`) or scenario file; optional with --strategy, --bin or --resume
     #[arg(value_name = "SCENARIO", required_unless_present_any = ["strategy", "bin", "resume"])]

@@ -165,28 +165,22 @@ impl Explained {
             "last progress",
             says("applies no further update").map(|()| !self.trace.iter().enumerate().any(advances)),
         );
-        if let Some(repeats) =
-            prose.split_once(" similar event").and_then(|(lead, _)| lead.rsplit(' ').next())
-        {
-            let repeats: usize = repeats.replace(',', "").parse().unwrap();
-            let input = if event["message"].is_null() {
-                vec!["timer", "operator"]
-            } else {
-                vec!["delivered", "lost"]
-            };
-            state(
-                "repeats",
-                Some(
-                    later().filter(|other| input.iter().any(|what| other["what"] == *what)).count()
-                        >= repeats,
-                ),
-            );
-        }
+        state("repeats", repeats(&prose, event, later()));
         for call in event["calls"].as_array().unwrap() {
             state("call", Some(is_in_source(call)));
         }
         statements
     }
+}
+
+/// Returns whether at least as many inputs of an event's type follow it as its remark claims, if it has one.
+fn repeats<'a>(prose: &str, event: &Json, later: impl Iterator<Item = &'a Json>) -> Option<bool> {
+    let claimed = prose.split_once(" similar event")?.0.rsplit(' ').next()?.replace(',', "");
+    let inputs = if event["message"].is_null() { ["timer", "operator"] } else { ["delivered", "lost"] };
+    Some(
+        later.filter(|other| inputs.iter().any(|what| other["what"] == *what)).count()
+            >= claimed.parse().unwrap(),
+    )
 }
 
 /// Returns whether `quote` is `original`, or its truncated start.

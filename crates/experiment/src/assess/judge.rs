@@ -138,8 +138,13 @@ impl<'a> Judge<'a> {
             }
             None => (None, experiment.classify(&result)),
         };
-        let (Checked { mut result, level, .. }, mut assessment) =
-            experiment.assess_classified(result, anomaly, requirements, self.limits, self.interrupted);
+        let (Checked { mut result, level, .. }, mut assessment) = experiment.assess_classified(
+            result,
+            anomaly,
+            requirements.as_ref(),
+            self.limits,
+            self.interrupted,
+        );
 
         let unanswered = if is_whole { self.find_unanswered(&result) } else { Unanswered::default() };
         if !unanswered.is_told {

@@ -79,7 +79,7 @@ impl Experiment {
         interrupted: &AtomicBool,
     ) -> (Checked, Assessment) {
         let anomaly = self.classify(&result);
-        self.assess_classified(result, anomaly, requirements, limits, interrupted)
+        self.assess_classified(result, anomaly, requirements.as_ref(), limits, interrupted)
     }
 
     pub(super) fn classify(&self, result: &RunResult) -> Option<AnomalyKind> {
@@ -91,11 +91,12 @@ impl Experiment {
         &self,
         result: RunResult,
         anomaly: Option<AnomalyKind>,
-        requirements: Option<Requirements>,
+        requirements: Option<&Requirements>,
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> (Checked, Assessment) {
-        let subject = Simulation { experiment: self, requirements, limits, interrupted };
+        let subject =
+            Simulation { experiment: self, requirements: requirements.copied(), limits, interrupted };
         let Ok((mut checked, assessment)) = assess_with_retry(&subject, subject.check(result, anomaly, None));
         if requirements.is_some() {
             let result = &mut checked.result;

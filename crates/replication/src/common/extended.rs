@@ -89,6 +89,10 @@ impl<R: Extensible> Replica for Extended<R> {
         Self { inner, deadline: None }
     }
 
+    fn journal_with_log(term: u64, entry_terms: &[u64]) -> Option<Vec<R::Record>> {
+        R::journal_with_log(term, entry_terms)
+    }
+
     fn on_client(&mut self, request: Request, cx: &mut Context<'_, Self>) {
         self.step(cx, |inner, cx| inner.on_client(request, cx));
     }

@@ -141,16 +141,15 @@ impl<'a> Slice<'a> {
             return Some(released);
         }
         let has_sent = |step: &Step<'_>| {
-            self.investigation.calls_in(node, step.number).any(|call| match message.receiving_peer() {
-                Some(peer) => {
-                    (call.receiver == Some(peer) || call.method == "multicast")
-                        && message.label.contains(&call.subject)
-                }
-                None => {
-                    let request = self.trace.delivered_in(step);
-                    call.method == "reply_after_sync"
-                        && request.is_some_and(|request| request.operations == message.operations)
-                }
+            let mut calls = self.investigation.calls_in(node, step.number);
+            let Some(peer) = message.receiving_peer() else {
+                let request = self.trace.delivered_in(step);
+                return request.is_some_and(|request| request.operations == message.operations)
+                    && calls.any(|call| call.method == "reply_after_sync");
+            };
+            calls.any(|call| {
+                (call.receiver == Some(peer) || call.method == "multicast")
+                    && message.label.contains(&call.subject)
             })
         };
         let has_appended = |step: &Step<'_>| step.has(|event| matches!(event, EventKind::Appended { .. }));

@@ -65,13 +65,13 @@ impl<'a> Derivation<'a> {
         anachron_sorted::by_key(&mut stuck, |&node| !is_asked(node));
         let start = self.add_last_progress(&stuck).or(call).unwrap_or(0);
 
-        let calm = self.calm_since().max(trace.steps.get(start).map_or(VirtualTime::ZERO, |step| step.at));
-        let midpoint = VirtualTime(calm.0.midpoint(self.end.0));
+        let quiet = self.calm_since().max(trace.steps.get(start).map_or(VirtualTime::ZERO, |step| step.at));
+        let midpoint = VirtualTime(quiet.0.midpoint(self.end.0));
         let is_current =
             |activity: &Activity| activity.is_for_request || trace.steps[activity.last()].at >= midpoint;
         let (cycle, ceased): (Vec<_>, Vec<_>) =
             self.activities(&stuck, request, start).into_iter().partition(is_current);
-        self.add_cycle(cycle, calm);
+        self.add_cycle(cycle, quiet);
         self.add_ceased(ceased);
         self.add_present_state(&stuck);
         self.mention_losses(midpoint);

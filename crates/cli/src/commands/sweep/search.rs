@@ -176,7 +176,7 @@ impl Search<'_> {
                 }
                 Err(ShrinkError::Interrupted) => break,
                 Err(error) => {
-                    note(&format!("warning: seed {seed} of {} was not saved: {error}", row.label()))
+                    note(&format!("warning: seed {seed} of {} was not saved: {error}", row.label()));
                 }
             }
         }

@@ -88,7 +88,7 @@ fn confounded_runs(page: &str) -> Vec<&str> {
     let mut earlier: BTreeMap<String, Vec<Settings>> = BTreeMap::new();
     let commands = page.lines().filter_map(|line| line.strip_prefix("$ anachron run "));
     // A script has no variants to compare.
-    let commands = commands.filter(|command| !command.ends_with(".steps"));
+    let commands = commands.filter(|command| command.strip_suffix(".steps").is_none());
     let is_confounded = |command: &&str| {
         let arguments: Vec<&str> = command.split_whitespace().collect();
         let runs = earlier.entry(arguments[0].to_owned()).or_insert_with(|| vec![settings(&arguments[..1])]);

@@ -219,7 +219,7 @@ impl<'a> Commands<'a> {
         }
         let is_invariant = |failure: &&Json| failure["invariant"].is_string();
         let troubles = self.run["troubles"].as_array().unwrap();
-        let others = Json::from_iter(troubles.iter().filter(|failure| !is_invariant(failure)).cloned());
+        let others: Json = troubles.iter().filter(|failure| !is_invariant(failure)).cloned().collect();
         let mut warnings = failures(&result["warnings"]);
         warnings.remove("broken-invariant");
         assert_eq!(warnings, failures(&others), "{label}");
