@@ -67,6 +67,8 @@ const SWARM_TEXT_FORMAT: u32 = 5;
 const FAITHFUL_TEXT_FORMAT: u32 = 7;
 /// The first [`TEXT_FORMAT`] in which shrinking keeps the cause of a violation.
 const SAME_CAUSE_TEXT_FORMAT: u32 = 9;
+/// The first [`TEXT_FORMAT`] in which `--chaos` means version 2, and a sweep prints the details of its rows only with `--verbose`.
+const CHAOS_2_TEXT_FORMAT: u32 = 10;
 
 /// An error from creating or reproducing an artefact.
 #[derive(Debug, thiserror::Error)]

@@ -92,12 +92,17 @@ impl Command {
                 crate::sweeps::released_comparison_modes()
             }
             "shrink" if text_format < super::SAME_CAUSE_TEXT_FORMAT => vec!["--any-cause"],
+            "sweep" if text_format < super::CHAOS_2_TEXT_FORMAT => vec!["--verbose"],
             _ => Vec::new(),
         };
         if self.approved.subcommand == "compare" && text_format < super::FAITHFUL_TEXT_FORMAT {
             arguments.push("--rewrite-scenario");
         }
         let end = self.arguments.iter().position(|argument| argument == "--").unwrap_or(self.arguments.len());
+        if text_format < super::CHAOS_2_TEXT_FORMAT {
+            let flags = self.arguments[..end].iter_mut().filter(|argument| *argument == "--chaos");
+            flags.for_each(|flag| flag.push_str("=1"));
+        }
         self.arguments.splice(end..end, arguments.into_iter().map(str::to_owned));
         self
     }
@@ -193,6 +198,17 @@ mod tests {
             assert!(parse(change).is_err_and(|message| message.contains("file of delays")), "{change}");
         }
         assert!(parse(r#"latency.empirical=["1ms"]"#).is_ok());
+    }
+
+    #[test]
+    fn an_earlier_sweep_keeps_its_chaos_and_its_details() {
+        let executable =
+            Executable::new("anachron".into(), |words| Ok(ParsedCommand::new(&words[1], Vec::new())));
+        let arguments = |format| {
+            Command::parse("anachron sweep --chaos", &executable).unwrap().with_defaults_of(format).arguments
+        };
+        assert_eq!(arguments(9), ["sweep", "--chaos=1", "--verbose"]);
+        assert_eq!(arguments(10), ["sweep", "--chaos"]);
     }
 
     #[test]

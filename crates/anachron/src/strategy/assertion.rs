@@ -11,7 +11,7 @@ use anachron_experiment::shrink::{Settings, Shrinker, Shrunk};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_page::{Page, ScenarioRun, node_names};
 use anachron_report::number::count;
-use anachron_report::{FailureTrace, ReportInput, Style, Window, timeline};
+use anachron_report::{Cause, FailureTrace, ReportInput, Style, Window, timeline};
 
 use super::campaign::Plan;
 use super::{Campaign, Failure, FailureKind, Findings, Generator, Scenario};
@@ -168,15 +168,20 @@ impl Campaign {
         } else {
             String::new()
         };
-        let cited_cause = run.cause(&input, experiment, false, style).map(|mut chain| {
-            chain.cite_sources(&input, &run.investigate(experiment, None, &AtomicBool::new(false)), style);
-            chain.text(style)
-        });
+        let mut cited_cause = Cause::default();
+        if explanation.is_some() {
+            cited_cause.lines = input.brief_cause(style);
+            cited_cause.cite_sources(
+                &input,
+                &run.investigate(experiment, None, &AtomicBool::new(false)),
+                style,
+            );
+        }
         vec![
             summary,
             diagram,
             evidence(&input, &result, style),
-            cited_cause.unwrap_or_default(),
+            cited_cause.text(style),
             steps,
             files.join("\n"),
         ]

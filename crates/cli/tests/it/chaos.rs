@@ -129,7 +129,7 @@ fn a_final_read_must_succeed() {
 
 #[test]
 fn weak_strategies_fail_as_expected_and_replay() {
-    let command = "sweep --strategy single-leader,lamport,version-vectors,raft --chaos --seed-count 20";
+    let command = "sweep --strategy single-leader,lamport,version-vectors,raft --chaos --seed-count 20 -v";
     let output = anachron(command).run().assert_code(1);
     assert_eq!(output.stdout.matches("not linearizable, as expected").count(), 3, "{}", output.stdout);
     assert!(output.find_line("raft ").ends_with("passed"));

@@ -17,7 +17,7 @@ fn run(dir: &TestDir, arguments: &str) -> Json {
 
 #[test]
 fn weak_strategies_are_caught_and_raft_passes() {
-    let command = "sweep --strategy single-leader,lamport,version-vectors,raft --seed-count 100";
+    let command = "sweep --strategy single-leader,lamport,version-vectors,raft --seed-count 100 -v";
     let output = anachron(command).run().assert_code(1);
     let replays: Vec<&str> =
         output.stdout.lines().filter_map(|line| line.strip_prefix("Replay: anachron ")).collect();

@@ -27,7 +27,7 @@ use anachron_trace::Investigation;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use anachron_world::Environment;
 
-use crate::failure::sources::{Citation, citations};
+use crate::failure::sources::{Citation, citations_at};
 use crate::phrases::Phrases;
 use crate::text::paragraph;
 use crate::timeline::TimelineInput;
@@ -148,17 +148,13 @@ impl Cause {
     /// Cites the calls that the nodes made at the time of each line.
     #[doc(hidden)]
     pub fn cite_sources(&mut self, input: &ReportInput<'_>, investigation: &Investigation, style: Style) {
-        let trace = TraceIndex::new(input.history, &[], input.nodes, Vec::new(), VirtualTime::ZERO);
+        let trace = TraceIndex::new(input.history, input.events, input.nodes, Vec::new(), VirtualTime::MAX);
         let phrases = Phrases::new(&trace, style);
-        self.calls = vec![Vec::new(); self.lines.len()];
-        for steps in investigation.calls.chunk_by(|a, b| (a.step, a.node) == (b.step, b.node)) {
-            let Some(line) = self.lines.iter().rposition(|line| line.at == steps[0].at) else { continue };
-            for mut citation in citations(steps.iter().map(|traced| &traced.call), &phrases) {
-                citation.text =
-                    format!("{}, step {}: {}", phrases.node(steps[0].node), steps[0].step, citation.text);
-                self.calls[line].push(citation);
-            }
-        }
+        let cite = |(index, line): (usize, &CauseLine)| match self.lines.get(index + 1) {
+            Some(next) if next.at == line.at => Vec::new(),
+            _ => citations_at(line.at, investigation, &phrases),
+        };
+        self.calls = self.lines.iter().enumerate().map(cite).collect();
     }
 
     /// Renders the cause for a terminal. Empty if it has no lines.

@@ -1,11 +1,17 @@
 //! Cites the lines of a replica's source code that made the calls of a step.
 
-use anachron_node::Call;
+use std::collections::BTreeSet;
 
+use anachron_node::Call;
+use anachron_trace::Investigation;
+use anachron_vocabulary::VirtualTime;
+
+use super::slice::Slice;
 use crate::Style;
 use crate::phrases::Phrases;
 use crate::style::Ink;
 use crate::text::{paragraph, sanitize};
+use crate::trace_index::Step;
 
 /// The maximum number of citations for one step.
 const MAX_CITATIONS: usize = 10;
@@ -36,6 +42,30 @@ impl Citation {
         };
         text.replacen(&location, &style.paint(Ink::Dim, &location), 1)
     }
+}
+
+/// Describes the calls of all steps at an instant, and of the earlier steps whose messages a sync releases then.
+pub(crate) fn citations_at(
+    at: VirtualTime,
+    investigation: &Investigation,
+    phrases: &Phrases<'_>,
+) -> Vec<Citation> {
+    let (trace, steps) = (phrases.trace, &phrases.trace.steps);
+    let slice = Slice::new(trace, investigation);
+    let now = steps.partition_point(|step| step.at < at)..steps.partition_point(|step| step.at <= at);
+    let sent = steps[now.clone()].iter().flat_map(Step::sent).filter_map(|id| trace.messages.get(id));
+    let cited = sent.filter_map(|message| slice.sender_of(message)).chain(now);
+    let cited: BTreeSet<_> =
+        cited.filter_map(|index| Some((steps[index].number, steps[index].node()?))).collect();
+
+    let mut all = Vec::new();
+    for (step, node) in cited {
+        for citation in citations(investigation.calls_in(node, step), phrases) {
+            let text = format!("{}, step {step}: {}", phrases.node(node), citation.text);
+            all.push(Citation { text, ..citation });
+        }
+    }
+    all
 }
 
 /// Describes calls in order.
