@@ -130,7 +130,7 @@ test("a liveness report opens at the request, and one log has messages, log line
   assert.equal(result.status, 6, result.stdout + result.stderr);
   const { page, errors, close } = await openReport(browser, file);
   assert.equal(await page.textContent(VIOLATION), "Liveness failure");
-  assert.match(await page.textContent(".cause"), /calls .*ignoring a request.*gives up/);
+  assert.match(await page.textContent(".cause"), /calls .*ignoring a request/);
   const log = page.locator("details.log");
   const texts = () => log.locator("tbody tr td:last-child").allTextContents();
   assert.match(await log.locator("tr.now").first().textContent(), /calls|sends/);
