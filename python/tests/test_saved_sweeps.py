@@ -93,9 +93,11 @@ def test_old_definitions_are_marked_and_never_mixed(root):
     ):
         with pytest.raises(an.InputError, match="other definitions of these metrics: available, latency\n"):
             cli(command)
-    assert rows("sweep old.json --seeds 0..3 --resume unchanged.jsonl") == rows(
-        "sweep old.json --seeds 0..3 --metric messages"
-    )
+    [resumed] = rows("sweep old.json --seeds 0..3 --resume unchanged.jsonl")
+    [fresh] = rows("sweep old.json --seeds 0..3 --metric messages")
+    # The old file does not record the criterion that `result` depends on.
+    assert fresh.pop("result") == "pass"
+    assert resumed == fresh
 
 
 @pytest.mark.parametrize(
@@ -103,7 +105,7 @@ def test_old_definitions_are_marked_and_never_mixed(root):
     [
         """stale.json --latency 40ms --set "title=it's" --vary loss=1%,2% --extra-nodes default=1""",
         "--strategy multi-leader --operations 10 --latency 50ms --vary nodes=4,5",
-        "stale.json --chaos",
+        "stale.json --chaos=1",
     ],
 )
 def test_merge_prints_a_complete_replay_command(arguments):

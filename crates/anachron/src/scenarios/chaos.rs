@@ -142,7 +142,6 @@ impl Source {
         })
     }
 
-    #[cfg(feature = "programs")]
     pub(crate) fn is_from_flags(&self) -> bool {
         self.named.ignores_text
     }
