@@ -45,6 +45,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::ENGINE;
+use anachron_sorted::SortedMap;
 use serde::{Deserialize, Serialize};
 
 use crate::output::{self, display_path};
@@ -203,7 +204,7 @@ impl Artefact {
     /// Returns the inputs and results that are missing or no longer match their checksum in the manifest.
     pub fn changed_files(&self) -> Vec<&str> {
         // A later command may overwrite a file, so the last checksum counts.
-        let mut latest = BTreeMap::new();
+        let mut latest = SortedMap::new();
         latest.extend(
             self.manifest.inputs.iter().chain(self.figures().iter().flat_map(|figure| &figure.files)),
         );

@@ -5,6 +5,8 @@ use std::ffi::{OsStr, OsString};
 use std::path::PathBuf;
 use std::process::Command;
 
+use anachron_sorted::SortedSet;
+
 /// The variables whose values do not depend on the machine.
 pub const CONSTANTS: [(&str, &str); 5] =
     [("LANG", "C.UTF-8"), ("TZ", "UTC"), ("USER", "anachron"), ("JAVA_TOOL_OPTIONS", ""), ("ERL_AFLAGS", "")];
@@ -20,7 +22,7 @@ const INHERITED: [&str; 4] = ["LD_LIBRARY_PATH", "PYTHONPATH", "JAVA_HOME", "NOD
 fn padded_path() -> OsString {
     const UNIT: usize = 2_048;
     let inherited = env::var_os("PATH").unwrap_or("/usr/local/bin:/usr/bin:/bin".into());
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = SortedSet::new();
     let is_useful = |directory: &PathBuf| {
         directory.is_relative() || directory.canonicalize().is_ok_and(|real| seen.insert(real))
     };

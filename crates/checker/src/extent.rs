@@ -145,7 +145,7 @@ fn count_stale_reads(history: &History, options: &CheckOptions, anomalies: &[Ope
         return 0;
     }
     let mut anomalies = anomalies.to_vec();
-    anomalies.sort_unstable();
+    anachron_sorted::ascending(&mut anomalies);
     let is_anomalous = |id: OperationId| anomalies.binary_search(&id).is_ok();
     let relevant = history.iter().filter(|(id, record)| !record.operation.is_read() || is_anomalous(*id));
     let records: Vec<Record> = relevant.map(|(_, record)| record.clone()).collect();

@@ -21,6 +21,8 @@
 //! `inject_*` functions then corrupt or duplicate one operation. Generation is deterministic, so the seed
 //! reproduces a failing case.
 
+// The generators are `#[inline]` so that only the crates that call them compile them. The command calls none.
+
 mod events;
 mod jepsen;
 mod mvcc;
@@ -124,6 +126,7 @@ struct InFlight {
 }
 
 /// Generates a linearizable history by simulating an atomic object.
+#[inline]
 pub fn linearizable(shape: &Shape) -> History {
     let mut rng = TestRng::new(shape.seed);
     let object = Object { model: shape.model, initial: initial(shape.model) };
@@ -225,6 +228,7 @@ pub fn initial(model: Model) -> Value {
 /// operation. Returns the modified operation's ID, or `None` if no suitable pair is found.
 ///
 /// The history may remain linearizable, because concurrent operations can explain the new result.
+#[inline]
 pub fn inject_violation(history: &mut History, seed: u64) -> Option<OperationId> {
     let mut rng = TestRng::new(seed);
     let middle = history.records.len() / 4..history.records.len() * 3 / 4;
@@ -256,6 +260,7 @@ pub fn inject_violation(history: &mut History, seed: u64) -> Option<OperationId>
 }
 
 /// Picks a random successful update in the middle half of the history whose reply satisfies `predicate`.
+#[inline]
 fn pick_update(history: &History, seed: u64, predicate: fn(&Reply) -> bool) -> Option<usize> {
     let updates: Vec<usize> = (history.records.len() / 4..history.records.len() * 3 / 4)
         .filter(|&index| {
@@ -270,6 +275,7 @@ fn pick_update(history: &History, seed: u64, predicate: fn(&Reply) -> bool) -> O
 /// observe an update that supposedly had no effect.
 ///
 /// Returns the update's ID, or `None` if there is no suitable update. The history may remain linearizable.
+#[inline]
 pub fn inject_false_failure(history: &mut History, seed: u64) -> Option<OperationId> {
     let target = pick_update(history, seed, |reply| matches!(reply, Reply::Done | Reply::Answer(true)))?;
     history.records[target].outcome = Outcome::Failed;
@@ -281,6 +287,7 @@ pub fn inject_false_failure(history: &mut History, seed: u64) -> Option<Operatio
 ///
 /// This simulates a store that grants a lock, or delivers an element, twice. The history may remain
 /// linearizable.
+#[inline]
 pub fn inject_duplicate(history: &mut History, seed: u64) -> Option<OperationId> {
     let has_effect = |reply: &Reply| !matches!(reply, Reply::Answer(false) | Reply::Value(Value::Null));
     let target = pick_update(history, seed, has_effect)?;
@@ -291,6 +298,7 @@ pub fn inject_duplicate(history: &mut History, seed: u64) -> Option<OperationId>
 
 /// Generates a small history with random operations and results, for comparing optimized algorithms with
 /// naive ones.
+#[inline]
 pub fn random_history(model: Model, rng: &mut TestRng) -> History {
     let operations = 1 + rng.index(8);
     // The number of distinct values. 100 is a special case, which mixes unique values with repeated ones.
@@ -333,6 +341,7 @@ pub fn random_history(model: Model, rng: &mut TestRng) -> History {
 }
 
 /// Formats a history with one operation per line, for test failure messages.
+#[inline]
 pub fn format_history(history: &History) -> String {
     let line = |(id, record): (OperationId, &Record)| {
         let end = record.returned().map_or("?".into(), |end| end.0.to_string());

@@ -13,10 +13,11 @@
 mod budget;
 mod features;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anachron_node::Random;
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
 use crate::Outcome;
@@ -120,10 +121,10 @@ struct State {
     family_indexes: HashMap<u64, usize>,
     /// The number of runs whose observations the features include, and the observations of later ones.
     learned: u64,
-    observations: BTreeMap<u64, Option<Observation>>,
+    observations: SortedMap<u64, Option<Observation>>,
     /// The number of runs that have been chosen, and the choices for those that have not run yet.
     chosen: u64,
-    choices: BTreeMap<u64, Choice>,
+    choices: SortedMap<u64, Choice>,
     budget: Budget,
 }
 

@@ -183,7 +183,7 @@ impl Finding {
     #[must_use]
     pub fn shown_by(mut self, history: &History, operations: impl IntoIterator<Item = OperationId>) -> Self {
         let mut indices: Vec<usize> = operations.into_iter().map(OperationId::index).collect();
-        indices.sort_unstable();
+        anachron_sorted::ascending(&mut indices);
         let mut counts: Vec<usize> = Vec::new();
         let length = indices.last().map_or(0, |last| last + 1);
         for (index, record) in history.records.iter().enumerate().take(length) {
@@ -305,7 +305,7 @@ impl Assessment {
     /// Returns the distinct labels of the findings that a retry excused.
     pub fn excused(&self) -> Vec<String> {
         let mut labels: Vec<String> = self.excused.iter().map(Excused::label).collect();
-        labels.sort_unstable();
+        anachron_sorted::ascending(&mut labels);
         labels.dedup();
         labels
     }

@@ -3,7 +3,6 @@
 //! The checker itself has no threads and no clock. This module adds both, but they affect only scheduling
 //! and when a search stops. Verdicts are combined in key order, regardless of which thread finishes first.
 
-use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{LazyLock, Mutex};
@@ -16,6 +15,7 @@ use anachron_checker::{
     SubhistoryVerdict, Verdict, VerdictKind, combine, partition,
 };
 use anachron_history::History;
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::Key;
 
 use crate::clock::Instant;
@@ -116,7 +116,7 @@ pub fn check_history(
     let mut verdicts =
         check_in_parallel(threads, &subhistories, |subhistory| check(subhistory, FIRST_PASS_BUDGET));
     if !found_violation.load(Ordering::Relaxed) && !stop() {
-        let undecided_keys: BTreeSet<Key> = verdicts
+        let undecided_keys: SortedSet<Key> = verdicts
             .extract_if(.., |verdict| verdict.verdict.kind() == VerdictKind::Undecided)
             .map(|verdict| verdict.key)
             .collect();

@@ -219,7 +219,7 @@ fn read_map<'de, D: Deserializer<'de>, V: Deserialize<'de>>(
 
 /// Leaks each distinct name once, for the totals that are read from a file and require their names to be `'static`.
 pub fn intern(name: String) -> &'static str {
-    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    static NAMES: Mutex<SortedSet<&'static str>> = Mutex::new(SortedSet::new());
     let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
     let name = names.get(name.as_str()).copied().unwrap_or_else(|| name.leak());
     names.insert(name);

@@ -7,9 +7,10 @@
 //! [`free_memory`] returns the memory that is left under the tightest of these limits. Reclaimable page cache
 //! counts as free. On Windows and macOS, only the machine's free memory is known. Elsewhere it returns 4 GiB.
 
+use anachron_sorted::SortedMap;
+
 #[cfg(feature = "simulation")]
 pub use crate::renamed::memory::*;
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -96,7 +97,7 @@ const LIMIT_FILES: [&str; 4] = [LIMITS_FILE, "/proc/self/cgroup", "memory.max", 
 const MEMINFO_LIFETIME: Duration = Duration::from_millis(10);
 
 fn read(path: &str) -> Option<String> {
-    static LIMITS: Mutex<BTreeMap<String, Option<String>>> = Mutex::new(BTreeMap::new());
+    static LIMITS: Mutex<SortedMap<String, Option<String>>> = Mutex::new(SortedMap::new());
     static MEMINFO: Mutex<Option<(Instant, String)>> = Mutex::new(None);
 
     let read_now = || std::fs::read_to_string(path).ok();

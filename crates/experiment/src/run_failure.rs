@@ -170,7 +170,7 @@ impl Unanswered {
             is_declared &= interval.completes == Completes::None;
             clients.extend(operations_in(history, interval).map(|record| record.client));
         }
-        clients.sort_unstable();
+        anachron_sorted::ascending(&mut clients);
         clients.dedup();
         Self {
             clients: clients.iter().map(|&client| history.client_name(client).to_owned()).collect(),

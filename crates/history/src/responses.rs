@@ -59,7 +59,7 @@ pub fn unanswered_clients(records: &[Record], end: Timestamp) -> Vec<ClientId> {
     let longest = records.iter().filter(|record| has_result(record)).map(duration).max().unwrap_or(0);
     let waited = |record: &&Record| record.end.is_some() || duration(record) > 2 * longest;
     let mut clients: Vec<ClientId> = records.iter().filter(waited).map(|record| record.client).collect();
-    clients.sort_unstable();
+    anachron_sorted::ascending(&mut clients);
     clients.dedup();
     clients.retain(|client| !records.iter().any(|record| record.client == *client && has_result(record)));
     clients

@@ -9,11 +9,11 @@ mod clients;
 mod nodes;
 mod view;
 
-use std::collections::BTreeMap;
 use std::io;
 
 use anachron_report::number::count;
 use anachron_report::text::wrap;
+use anachron_sorted::SortedMap;
 use serde::Deserialize as _;
 
 use crate::html::read_data;
@@ -41,7 +41,7 @@ pub fn timeline_svg(report: &[u8]) -> io::Result<String> {
         axis: Axis::new(&view),
         canvas: Canvas::default(),
         y: 8.0,
-        rows: BTreeMap::new(),
+        rows: SortedMap::new(),
     };
     figure.paragraph(&view.status);
     for line in wrap(&headline, HEADLINE_COLUMNS).iter().take(3) {
@@ -69,7 +69,7 @@ struct Figure<'a> {
     /// The bottom of what has been drawn.
     y: f64,
     /// The top of each endpoint's row. Clients count from 0 upwards, and nodes from -1 downwards.
-    rows: BTreeMap<isize, f64>,
+    rows: SortedMap<isize, f64>,
 }
 
 impl Figure<'_> {

@@ -1,9 +1,8 @@
 //! What the hosts of a cluster did besides the history. `web/src/hosts.ts` displays it.
 
-use std::collections::BTreeMap;
-
 use anachron_history::History;
 use anachron_report::{Style, text};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use serde_json::{Value as Json, json};
 
@@ -26,7 +25,7 @@ pub struct HostActivity {
     end: VirtualTime,
     /// The duration of a bin, in nanoseconds.
     bin_width: u64,
-    links: BTreeMap<(NodeId, NodeId), Link>,
+    links: SortedMap<(NodeId, NodeId), Link>,
     servers: Vec<(OperationId, NodeId)>,
     errors: Vec<(OperationId, String)>,
     boot_log: Vec<(i64, NodeId, String)>,
@@ -38,7 +37,7 @@ pub struct HostActivity {
 struct Link {
     bytes: u64,
     /// The numbers of delivered and dropped packets in each bin that has any.
-    bins: BTreeMap<u64, [u64; 2]>,
+    bins: SortedMap<u64, [u64; 2]>,
 }
 
 impl HostActivity {

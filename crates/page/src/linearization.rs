@@ -188,7 +188,7 @@ fn format_state(state: &ObjectState, record: &Record, specification: &Object) ->
     let full = match (state, &record.operation) {
         (ObjectState::Registers(values), Operation::Transaction(steps)) => {
             let mut names: Vec<_> = steps.iter().map(Step::register).collect();
-            names.sort_unstable();
+            anachron_sorted::ascending(&mut names);
             names.dedup();
             let entries = names
                 .into_iter()

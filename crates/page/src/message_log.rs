@@ -1,9 +1,9 @@
 //! The messages of a node program's run, with their bodies and causes.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use anachron_report::{NodeName, Style, text};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::Value as Json;
@@ -47,7 +47,7 @@ pub struct LoggedMessage {
 pub(crate) type MessageKey<'a> = (Endpoint, Endpoint, VirtualTime, &'a str);
 
 /// Returns the keys of the relevant messages between nodes.
-pub(crate) fn relevant_keys<'a>(log: &'a [LoggedMessage], nodes: &[NodeName]) -> BTreeSet<MessageKey<'a>> {
+pub(crate) fn relevant_keys<'a>(log: &'a [LoggedMessage], nodes: &[NodeName]) -> SortedSet<MessageKey<'a>> {
     let node = |name: &str| {
         nodes.iter().position(|node| node.name == name).map(NodeId::from_index).map(Endpoint::Node)
     };
@@ -80,8 +80,8 @@ pub(crate) fn log_json(log: &[LoggedMessage], timebase: Timebase) -> Json {
     let mut kept: Vec<usize> = (0..log.len()).collect();
     anachron_sorted::by_cached_key(&mut kept, |&index| distance(index));
     kept.truncate(if relevant.is_empty() { MAX_MESSAGES } else { MAX_MESSAGES_WITH_VIOLATION });
-    kept.sort_unstable();
-    let indices: BTreeMap<usize, usize> = kept.iter().copied().zip(0..).collect();
+    anachron_sorted::ascending(&mut kept);
+    let indices: SortedMap<usize, usize> = kept.iter().copied().zip(0..).collect();
     let column =
         |field: &dyn Fn(&LoggedMessage) -> Json| kept.iter().map(|&index| field(&log[index])).collect();
     object([

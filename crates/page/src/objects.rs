@@ -1,10 +1,9 @@
 //! The verdict on each object of a history, and its anomalous results.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use anachron_checker::{Budget, OperationForm, SubhistoryVerdict, Verdict, VerdictKind, first_anomalies};
 use anachron_history::History;
 use anachron_report::ReportInput;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Key, OperationId};
 use serde_json::{Value as Json, json};
 
@@ -32,7 +31,7 @@ impl Anomalies {
             // The limit ends this search no later than the one that counted, which had a deadline.
             first_anomalies(history, input.options, input.judgement, extent.wrong, &mut Budget::default()).0
         });
-        let counted: BTreeSet<Key> = operations.iter().map(|&id| history.record(id).key).collect();
+        let counted: SortedSet<Key> = operations.iter().map(|&id| history.record(id).key).collect();
         let others = input.judgement.parts.iter().filter(|part| !counted.contains(&part.key));
         operations.extend(others.filter_map(|part| last_required(input.history, part)));
         anachron_sorted::by_key(&mut operations, |&id| history.record(id).returned());
@@ -63,7 +62,7 @@ pub(crate) fn objects_json(
     shown: &Operations<'_>,
     timebase: Timebase,
 ) -> Json {
-    let mut by_key: BTreeMap<Key, Vec<OperationId>> =
+    let mut by_key: SortedMap<Key, Vec<OperationId>> =
         shown.records().map(|record| (record.key, Vec::new())).collect();
     for &id in &anomalies.operations {
         if let Some(list) = by_key.get_mut(&input.history.record(id).key) {

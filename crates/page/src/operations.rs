@@ -1,9 +1,10 @@
 //! The operations that a view shows, and their data in columnar form.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use anachron_history::format::EventTimes;
 use anachron_history::{History, Names, Record};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{OperationId, Outcome};
 use serde_json::{Value as Json, json};
 
@@ -14,7 +15,7 @@ use crate::label::Label;
 pub(crate) struct Operations<'a> {
     history: &'a History,
     /// The shown operations in order of call, and the index of each. `None` if the view shows the entire history.
-    subset: Option<(Vec<OperationId>, BTreeMap<OperationId, usize>)>,
+    subset: Option<(Vec<OperationId>, SortedMap<OperationId, usize>)>,
 }
 
 impl<'a> Operations<'a> {
@@ -61,7 +62,7 @@ impl<'a> Operations<'a> {
         if self.subset.is_none() {
             return names.iter().map(escape_name).collect();
         }
-        let used: BTreeSet<u32> = self.records().map(used_by).collect();
+        let used: SortedSet<u32> = self.records().map(used_by).collect();
         let name = |(index, name)| if used.contains(&index) { escape_name(name) } else { String::new() };
         (0..).zip(names.iter()).map(name).collect()
     }
@@ -70,7 +71,7 @@ impl<'a> Operations<'a> {
     pub(crate) fn clock(&self, times: &EventTimes, timebase: Timebase) -> Json {
         let mut events: Vec<_> =
             self.records().flat_map(|record| [Some(record.call), record.end]).flatten().collect();
-        events.sort_unstable();
+        anachron_sorted::ascending(&mut events);
         events.dedup();
         events
             .into_iter()

@@ -8,11 +8,10 @@
 //! A [`Sampler`] sees each operation once, in any order, and its memory use does not grow with the history.
 //! It therefore also works on a file that is too large to load.
 
-use std::collections::BTreeMap;
-
 use anachron_checker::Verdict;
 use anachron_history::Timestamp;
 use anachron_report::{ReportInput, Style, text};
+use anachron_sorted::SortedMap;
 use anachron_trace::EventKind;
 use anachron_vocabulary::{OperationId, Outcome};
 use serde_json::{Value as Json, json};
@@ -82,7 +81,7 @@ impl Sampler {
         let records = numbered.iter().rev().take(MAX_NUMBERED_WINDOWS).map(|&id| input.history.record(id));
         let times = records.flat_map(|record| [record.call.0, record.returned().unwrap_or(record.call).0]);
         let mut anchors: Vec<i64> = times.chain(violations.iter().map(|&(at, _)| at)).collect();
-        anchors.sort_unstable();
+        anachron_sorted::ascending(&mut anchors);
         anchors.dedup();
         let limit = WINDOW_OPERATIONS / anchors.len().max(1);
         Self {
@@ -129,7 +128,7 @@ impl Sampler {
                 next.map_or(to, |next| to.min(window.anchor.midpoint(next))),
             ]);
         }
-        complete.sort_unstable();
+        anachron_sorted::ascending(&mut complete);
         let mut reached = i64::MIN;
         for [from, to] in complete {
             if from > reached.saturating_add(1) {
@@ -140,7 +139,7 @@ impl Sampler {
         let selected = self.ends.iter().chain(&self.windows).flat_map(|selection| &selection.operations);
         let mut positions: Vec<u64> = selected.map(|&(_, position)| position).collect();
         positions.extend(self.first_by_outcome.into_iter().flatten());
-        positions.sort_unstable();
+        anachron_sorted::ascending(&mut positions);
         positions.dedup();
         (positions, self.overview)
     }
@@ -176,7 +175,7 @@ pub(crate) fn sample(
     let (positions, overview) = sampler.finish();
     let selected = positions.into_iter().filter_map(|position| u32::try_from(position).ok()).map(OperationId);
     let mut operations: Vec<OperationId> = selected.chain(numbered.iter().copied()).collect();
-    operations.sort_unstable();
+    anachron_sorted::ascending(&mut operations);
     operations.dedup();
     Some((operations, overview))
 }
@@ -297,7 +296,7 @@ impl Nearest {
 struct Histogram {
     /// The base-2 logarithm of a bin's width.
     shift: u32,
-    bins: BTreeMap<i64, [u64; 3]>,
+    bins: SortedMap<i64, [u64; 3]>,
 }
 
 impl Histogram {

@@ -1,12 +1,13 @@
 //! Converts a trace into report data: the nodes' state bars, messages, faults and events.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use anachron_node::{Clock as LogicalClock, Command, Datum, Naming, Property, State, Version};
 use anachron_report::script::without_dot;
 use anachron_report::walkthrough::{Walkthrough, summary};
 use anachron_report::{Contradiction, FailureTrace, ReportInput, Terms, with_node_names};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Endpoint, Event, EventKind, EventView, MessageId};
 use anachron_vocabulary::{
     ClientId, Key, NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime,
@@ -135,11 +136,11 @@ struct Builder<'a> {
     text_indices: BTreeMap<String, usize>,
     data: TraceData,
     /// The index in `data.faults` of each fault that has not ended, by fault number.
-    open_faults: BTreeMap<usize, usize>,
+    open_faults: SortedMap<usize, usize>,
     /// Whether the current event is outside the interval in which all events are shown.
     is_outside_detail: bool,
     /// For a node program, the messages between nodes that lead to the counterexample.
-    causal_keys: Option<BTreeSet<MessageKey<'a>>>,
+    causal_keys: Option<SortedSet<MessageKey<'a>>>,
     /// The messages that explain an invariant, liveness or convergence failure, if there is one.
     failure_messages: Option<&'a [MessageId]>,
     /// The category of the current event in the event log.
@@ -171,7 +172,7 @@ impl<'a> Builder<'a> {
             texts: Vec::new(),
             text_indices: BTreeMap::new(),
             data: TraceData::default(),
-            open_faults: BTreeMap::new(),
+            open_faults: SortedMap::new(),
             is_outside_detail: false,
             causal_keys: None,
             failure_messages: None,
@@ -184,8 +185,8 @@ impl<'a> Builder<'a> {
         let Some((from, until)) = selection.detail_interval else {
             return events.iter().for_each(|event| self.add_event(event));
         };
-        let numbered: BTreeSet<OperationId> = numbered.iter().copied().collect();
-        let drawn: BTreeSet<MessageId> = self.walkthrough.drawn.iter().map(|drawn| drawn.message).collect();
+        let numbered: SortedSet<OperationId> = numbered.iter().copied().collect();
+        let drawn: SortedSet<MessageId> = self.walkthrough.drawn.iter().map(|drawn| drawn.message).collect();
         let add_outside = |builder: &mut Self, index: usize| {
             let event = &events[index];
             match &event.what {
@@ -556,7 +557,7 @@ impl<'a> Builder<'a> {
             Datum::Versions(versions) => {
                 let mut values: Vec<Option<&Value>> =
                     versions.iter().map(|version| version.value.as_ref()).collect();
-                values.sort_unstable();
+                anachron_sorted::ascending(&mut values);
                 let texts: Vec<String> = values
                     .into_iter()
                     .map(|value| value.map_or("deleted".to_owned(), format_value))
@@ -726,7 +727,7 @@ fn registers(input: &ReportInput<'_>, contradiction: &Contradiction<'_>) -> Vec<
         Operation::Transaction(steps) => &**steps,
         _ => &[],
     });
-    let names: BTreeSet<&str> = steps.map(|step| &**step.register()).collect();
+    let names: SortedSet<&str> = steps.map(|step| &**step.register()).collect();
     let keys = history.keys.iter().enumerate().filter(|(_, name)| names.contains(name));
     keys.map(|(index, _)| Key::from_index(index)).collect()
 }

@@ -13,6 +13,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::OperationId;
 
 use crate::JournalEntry;
@@ -30,7 +31,7 @@ pub fn awaited_messages(journal: &[JournalEntry], operation: OperationId) -> Vec
     let response = journal.iter().rposition(|entry| belongs(entry) && entry.dest == journal[request].src);
     let last = response.unwrap_or((request + MAX_UNANSWERED_SPAN).min(journal.len() - 1));
     let flow = Flow::new(journal, request, last);
-    let mut links = BTreeSet::new();
+    let mut links = SortedSet::new();
     let mut selected: BTreeSet<usize> = flow.effects.clone();
     selected.retain(|&index| {
         let JournalEntry { sender, dest, kind, loss, .. } = &journal[index];
@@ -103,7 +104,7 @@ impl<'a> Flow<'a> {
         // For a retransmission, the quorum was complete when the original was sent.
         let is_direct = journal[output].causes.contains(&trigger);
         let deadline = if is_direct { journal[output].steps.0 } else { journal[trigger].steps.1 };
-        let mut senders = BTreeSet::from([&journal[trigger].sender]);
+        let mut senders = SortedSet::from([&journal[trigger].sender]);
         let is_member = |&index: &usize| {
             let entry = &journal[index];
             let is_in_time = entry.received.is_some() && entry.steps.1 <= deadline;

@@ -20,9 +20,10 @@ mod set_stats;
 mod sums;
 mod write_order;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use anachron_history::{History, Record, Timestamp};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{ClientId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 
 use crate::Workload;
@@ -189,7 +190,7 @@ impl Checker<'_> {
                 });
                 continue;
             };
-            let present: BTreeSet<&Value> = elements.iter().collect();
+            let present: SortedSet<&Value> = elements.iter().collect();
             for value in present.iter().filter(|value| !added.contains_key(*value)) {
                 findings.push(Finding {
                     rule: INTEGRITY,

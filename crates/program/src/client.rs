@@ -8,6 +8,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_node::{Answer, Request, RequestId};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, NodeId, Operation, VirtualDuration};
 
 use crate::consumer::Consumers;
@@ -51,11 +52,11 @@ pub(crate) struct Malformed {
 /// The state of all clients in a run.
 #[derive(Default)]
 pub(crate) struct Clients {
-    pending: BTreeMap<ClientId, Pending>,
+    pending: SortedMap<ClientId, Pending>,
     consumers: Consumers,
     /// The number of follow-up requests that each client has sent. It is added to a request's serial number
     /// to get a unique `msg_id`.
-    follow_ups: BTreeMap<ClientId, u64>,
+    follow_ups: SortedMap<ClientId, u64>,
     /// The malformed responses, by request type.
     malformed: BTreeMap<String, Malformed>,
     /// The request types that have had a valid response other than an error.

@@ -13,6 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use anachron_node::{Answer, Refusal};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{ClientId, Operation, Reply, Value, VirtualDuration};
 use serde_json::{Map, Value as Json, json};
 
@@ -51,7 +52,7 @@ pub(crate) struct Consumers {
     next_log: u64,
     /// The highest offset of each log that a client has committed.
     committed: BTreeMap<String, i64>,
-    clients: BTreeMap<ClientId, Consumer>,
+    clients: SortedMap<ClientId, Consumer>,
 }
 
 /// The state of one client.
@@ -61,7 +62,7 @@ struct Consumer {
     positions: BTreeMap<String, i64>,
     /// The start offset and entries polled from each log during the current operation. `None` until a poll
     /// succeeds.
-    polled: Option<BTreeMap<String, (i64, Vec<Value>)>>,
+    polled: Option<SortedMap<String, (i64, Vec<Value>)>>,
     /// The logs named in the last request.
     requested: Vec<String>,
     /// Whether the last poll succeeded and returned nothing new.
@@ -213,7 +214,7 @@ impl Consumer {
     /// client's position in them.
     fn record_poll(&mut self, msgs: Raw<'_>) -> BTreeSet<String> {
         let (polled, mut advanced) = (self.polled.get_or_insert_default(), BTreeSet::new());
-        let requested: BTreeSet<&str> = self.requested.iter().map(String::as_str).collect();
+        let requested: SortedSet<&str> = self.requested.iter().map(String::as_str).collect();
         for (log, entries) in msgs.fields().filter(|(log, _)| requested.contains(&**log)) {
             let position = self.positions.entry(log.to_string()).or_default();
             let start = *position;
@@ -231,7 +232,7 @@ impl Consumer {
 
     /// Returns the last offset of each log that returned entries during the current operation.
     fn last_offsets(&self) -> impl Iterator<Item = (&String, i64)> {
-        self.polled.iter().flat_map(BTreeMap::keys).map(|log| (log, self.positions[log] - 1))
+        self.polled.iter().flat_map(SortedMap::keys).map(|log| (log, self.positions[log] - 1))
     }
 
     /// Takes the entries polled during the current operation, as its result.

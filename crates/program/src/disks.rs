@@ -11,12 +11,12 @@
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "disks/unsupported.rs")]
 mod simulated;
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::{fs, io};
 
 use anachron_scenario::{Model, Scenario};
 use anachron_sim::{DiskEvent, Environment, Fault, FaultView, UnsyncedTail};
+use anachron_sorted::SortedMap;
 use anachron_trace::{Activity, Idle, Limitation};
 use anachron_vocabulary::NodeId;
 pub(crate) use simulated::SimulatedDisk;
@@ -40,10 +40,10 @@ pub(crate) struct Disks {
     is_simulated: bool,
     /// The seed of the next choice of the data that a fault destroys.
     seed: u64,
-    nodes: BTreeMap<NodeId, NodeDisk>,
+    nodes: SortedMap<NodeId, NodeDisk>,
     root: Option<tempfile::TempDir>,
     /// The latest event of each node that has not started yet, if it concerns the first write.
-    early_events: BTreeMap<NodeId, DiskEvent>,
+    early_events: SortedMap<NodeId, DiskEvent>,
     has_missed_power_loss: bool,
     /// Whether the program seems to keep its files elsewhere, once a fault has given a reason to ask.
     has_outside_files: Option<bool>,

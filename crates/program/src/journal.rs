@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use anachron_history::History;
 use anachron_node::{RequestId, Summary};
+use anachron_sorted::SortedMap;
 use anachron_trace::{Endpoint, Event, EventKind, Loss, MessageId};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
@@ -102,7 +103,7 @@ pub fn with_service_messages(
             ranked.push((0, Event { time, step: entry.steps.1, what: EventKind::Delivered { message } }));
         }
     }
-    ranked.sort_by_key(|(rank, event)| (event.time, event.step, *rank));
+    anachron_sorted::by_key(&mut ranked, |(rank, event)| (event.time, event.step, *rank));
     (ranked.into_iter().map(|(_, event)| event).collect(), services)
 }
 
@@ -168,7 +169,7 @@ pub(crate) struct Journal {
     /// The index of each message that is in flight between nodes.
     in_flight: BTreeMap<MessageId, usize>,
     /// The last state that each running node reported.
-    states: BTreeMap<NodeId, Arc<str>>,
+    states: SortedMap<NodeId, Arc<str>>,
     state_changes: Vec<StateChange>,
 }
 
@@ -193,7 +194,7 @@ impl SharedState {
 
 /// Returns the parts in which a field is displayed. An element of an array has its position from 1, a field of an object has
 /// its name, and an undivided value has neither.
-fn state_parts(field: Raw<'_>) -> BTreeMap<(usize, Option<Cow<'_, str>>), Raw<'_>> {
+fn state_parts(field: Raw<'_>) -> SortedMap<(usize, Option<Cow<'_, str>>), Raw<'_>> {
     let is_nested = field.is_array()
         && field.elements().next().is_some_and(|first| first.is_array() || first.is_object());
     if is_nested {
@@ -201,7 +202,7 @@ fn state_parts(field: Raw<'_>) -> BTreeMap<(usize, Option<Cow<'_, str>>), Raw<'_
     } else if field.is_object() && field.0 != "{}" {
         field.fields().map(|(name, value)| ((0, Some(name)), value)).collect()
     } else {
-        BTreeMap::from([((0, None), field)])
+        SortedMap::from([((0, None), field)])
     }
 }
 
@@ -268,7 +269,7 @@ impl Journal {
             return;
         }
         let previous = self.states.insert(node, state.into());
-        let mut old: BTreeMap<_, _> = Raw(previous.as_deref().unwrap_or("{}")).fields().collect();
+        let mut old: SortedMap<_, _> = Raw(previous.as_deref().unwrap_or("{}")).fields().collect();
         let mut fields: Vec<_> =
             Raw(state).fields().map(|(name, value)| (old.remove(&name), Some(value), name)).collect();
         fields.extend(old.into_iter().map(|(name, value)| (Some(value), None, name)));

@@ -4,8 +4,8 @@
 //! nested values need no allocations.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::Value;
 use serde::de::IgnoredAny;
 use serde_json::Value as Json;
@@ -140,7 +140,7 @@ impl<'a> Raw<'a> {
         if self.is_array() {
             format!("[{}]", self.elements().map(Raw::canonical).collect::<Vec<_>>().join(","))
         } else if self.is_object() {
-            let fields: BTreeMap<_, _> = self.fields().collect();
+            let fields: SortedMap<_, _> = self.fields().collect();
             let fields = fields.iter().map(|(key, value)| format!("{}:{}", quote(key), value.canonical()));
             format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
         } else if self.0 == "-0" {

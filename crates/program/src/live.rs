@@ -8,7 +8,6 @@
 //!
 //! A run can be replayed for as long as its recording exists, but the programs cannot be made to repeat it.
 
-use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::process::Command;
 use std::sync::mpsc::{Receiver, sync_channel};
@@ -17,6 +16,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anachron_cell::RunStatus;
+use anachron_sorted::SortedMap;
 
 use crate::child::{MAX_BUFFERED_LINES, PipedChild, lines, spawn_thread};
 use crate::process::RunOutput;
@@ -42,7 +42,7 @@ pub struct Recording(Arc<Mutex<Inner>>);
 struct Inner {
     is_recorded: bool,
     /// The output of each incarnation, by node name and number of earlier starts.
-    chunks: BTreeMap<(String, usize), Vec<Chunk>>,
+    chunks: SortedMap<(String, usize), Vec<Chunk>>,
 }
 
 /// A program's output and status at one poll.

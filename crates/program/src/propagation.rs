@@ -11,6 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Endpoint, Event, EventKind, Loss};
 use anachron_vocabulary::{Value, VirtualTime};
 use serde_json::Value as Json;
@@ -97,7 +98,7 @@ impl Hop<'_> {
 pub(crate) fn carriers(journal: &[JournalEntry], value: &Value) -> Vec<usize> {
     let hops: Vec<Hop<'_>> = journal.iter().map(Hop::from).collect();
     // A node may have a name like a client's, but only nodes receive `init`.
-    let nodes: BTreeSet<&str> = hops.iter().filter(|hop| hop.kind == "init").map(|hop| hop.to).collect();
+    let nodes: SortedSet<&str> = hops.iter().filter(|hop| hop.kind == "init").map(|hop| hop.to).collect();
     let is_client = |name: &str| name.starts_with('c') && !nodes.contains(name);
     let generated = generated_fields(&hops, &is_client);
     let mut carriers = find_carriers(&hops, value, &generated, &is_client);
@@ -142,7 +143,7 @@ fn find_carriers(
     // The time at which each endpoint first received the value.
     let mut first_known: BTreeMap<&str, VirtualTime> = BTreeMap::new();
     // The time at which each endpoint learned the value since its last restart, and the hop that delivered it.
-    let mut informed: BTreeMap<&str, (VirtualTime, Option<usize>)> = BTreeMap::new();
+    let mut informed: SortedMap<&str, (VirtualTime, Option<usize>)> = SortedMap::new();
     let mut selected = BTreeSet::new();
     for (index, hop) in hops.iter().enumerate().skip(origin.unwrap_or(0)) {
         if hop.kind == "init" {
@@ -171,7 +172,7 @@ fn find_carriers(
 ///
 /// A trace lacks the bodies of client requests, so [`causal_messages`](crate::causal_messages) is more precise.
 pub fn trace_propagation(events: &[Event], value: &Value, name: &dyn Fn(Endpoint) -> String) -> Vec<String> {
-    let mut names: BTreeMap<Endpoint, String> = BTreeMap::new();
+    let mut names: SortedMap<Endpoint, String> = SortedMap::new();
     for event in events {
         if let EventKind::Sent { from, to, .. } = event.what {
             for endpoint in [from, to] {

@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use anachron_node::Random;
+use anachron_sorted::SortedMap;
 use serde_json::json;
 
 use crate::json::Raw;
@@ -73,7 +74,7 @@ struct Request<'a> {
 
 impl<'a> Request<'a> {
     fn parse(body: &'a Body) -> Self {
-        let fields: BTreeMap<_, _> = body.raw().fields().collect();
+        let fields: SortedMap<_, _> = body.raw().fields().collect();
         let field = |name: &str| fields.get(name).copied().unwrap_or(Raw::NULL);
         Self {
             kind: field("type").as_str().unwrap_or_default().into_owned(),

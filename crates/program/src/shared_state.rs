@@ -3,13 +3,14 @@
 //!
 //! The simulator steps one node at a time, so the seed determines the order of all accesses.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use anachron_cell::PolicyViolation;
 use anachron_sim::Distribution;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Key, NodeId, OperationId, Value, VirtualDuration, VirtualTime};
 use serde_json::Value as Json;
 
@@ -73,7 +74,7 @@ pub(crate) struct Inner {
     pub(crate) startup: Startup,
     pub(crate) disruptions: Disruptions,
     /// The nodes that are up, but not ready for client requests.
-    pub(crate) starting_nodes: BTreeSet<NodeId>,
+    pub(crate) starting_nodes: SortedSet<NodeId>,
     /// The operations that were sent to a node while it was in `starting_nodes`.
     pub(crate) held_operations: BTreeSet<OperationId>,
     /// The time that the setup needs, if the run was aborted because clients or faults started before the setup
@@ -87,7 +88,7 @@ pub(crate) struct Inner {
     pub(crate) lockstep: Option<Interrupt>,
     pub(crate) is_aborted: bool,
     /// The policy violations that have been reported.
-    pub(crate) violations: BTreeSet<(NodeId, PolicyViolation)>,
+    pub(crate) violations: SortedSet<(NodeId, PolicyViolation)>,
     pub(crate) warnings: Vec<String>,
     /// The `id` of the last message written to a node.
     pub(crate) last_message_id: u64,
@@ -107,7 +108,7 @@ pub(crate) struct Inner {
     /// get a lower CPU limit.
     pub(crate) is_cpu_limit_reduced: bool,
     /// The number of times each node has started.
-    starts: BTreeMap<NodeId, usize>,
+    starts: SortedMap<NodeId, usize>,
     /// The keys whose values some node has reported in an `@state` line.
     pub(crate) reported_keys: BTreeSet<Key>,
     pub(crate) disks: Disks,

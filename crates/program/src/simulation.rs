@@ -1,11 +1,12 @@
 //! Simulates a cluster of node programs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use anachron_node::{Datum, Property};
 use anachron_sim::{Environment, Run, SimulationSettings, Workload as ClientWorkload, simulate_with_files};
+use anachron_sorted::SortedMap;
 use anachron_trace::{Activity, Event, EventKind, NoopObserver, Observer, TraceLevel};
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, VirtualDuration, VirtualTime};
 
@@ -145,7 +146,7 @@ fn run_once(
         progress,
         needs_messages,
         events: 0,
-        skipped_roles: BTreeMap::new(),
+        skipped_roles: SortedMap::new(),
     };
     let on_disk_event = |node, event| shared.lock().disks.apply(node, event);
     let mut run = || {
@@ -245,7 +246,7 @@ struct Tracker<'a> {
     needs_messages: bool,
     events: u64,
     /// Each node's latest role event from before `inner` starts observing. They are forwarded when it starts.
-    skipped_roles: BTreeMap<NodeId, EventKind>,
+    skipped_roles: SortedMap<NodeId, EventKind>,
 }
 
 impl Observer for Tracker<'_> {

@@ -1,9 +1,9 @@
 //! The lines that nodes write to standard error, and the crash and race reports among them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anachron_cell::diagnostics::{ReportKind, find_reports};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 /// The prefix of a line in which a node reports its state.
@@ -66,7 +66,7 @@ pub struct Diagnostic {
 
 /// Returns the reports that start at `start` or later, in the order written.
 pub(crate) fn diagnostics(log: &[LogLine], start: usize) -> impl Iterator<Item = Diagnostic> {
-    let mut by_process: BTreeMap<(NodeId, usize), Vec<usize>> = BTreeMap::new();
+    let mut by_process: SortedMap<(NodeId, usize), Vec<usize>> = SortedMap::new();
     for (position, line) in log.iter().enumerate().skip(start).filter(|(_, line)| line.state().is_none()) {
         by_process.entry((line.node, line.incarnation)).or_default().push(position);
     }
@@ -86,7 +86,7 @@ pub(crate) fn diagnostics(log: &[LogLine], start: usize) -> impl Iterator<Item =
             Diagnostic { kind, node, time, lines, position }
         }));
     }
-    found.sort_by_key(|diagnostic| diagnostic.position);
+    anachron_sorted::by_key(&mut found, |diagnostic| diagnostic.position);
     found.into_iter()
 }
 

@@ -9,8 +9,7 @@
 //! Both limits grow with the number of client requests. During a fault, a loop may be waiting for the fault to
 //! end, as when it spins on a lock whose holder is paused. Chains then have a separate, larger budget.
 
-use std::collections::BTreeMap;
-
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 
 use crate::disruption::Disruptions;
@@ -49,7 +48,7 @@ pub(crate) struct Window {
     messages: u64,
     /// The number of messages of each type that this node has sent in the window, counted only after the cluster
     /// has exceeded half of its limit.
-    kinds: BTreeMap<String, u64>,
+    kinds: SortedMap<String, u64>,
 }
 
 impl StormDetector {

@@ -125,7 +125,7 @@ fn stored_values(input: &TimelineInput<'_>, trace: &TraceIndex<'_>, node: NodeId
     let keys = &input.history.keys;
     let describe_key = |key: Key| {
         let mut values = trace.value(node, key, at).filter(|_| !trace.status(node, at).down)?.values();
-        values.sort_unstable();
+        anachron_sorted::ascending(&mut values);
         let values: Vec<String> =
             values.into_iter().map(|stored| format_value(stored, input.style)).collect();
         let text = match values.as_slice() {

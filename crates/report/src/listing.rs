@@ -4,9 +4,8 @@
 //! produced a value. A reader needs only those that the explanation refers to, so the heading counts these. Any
 //! that the steps leave out are listed in a table.
 
-use std::collections::BTreeSet;
-
 use anachron_checker::explain::{AnomalyKind, Fact};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::OperationId;
 
 use crate::verdict::{
@@ -39,7 +38,7 @@ impl ReportInput<'_> {
             numbered => numbered.to_vec(),
         };
         let steps = format_steps(sentences, style);
-        let words: BTreeSet<&str> =
+        let words: SortedSet<&str> =
             steps.iter().flat_map(|line| line.split(|c: char| !c.is_alphanumeric())).collect();
         let is_named = |number: &usize| words.contains(style.mark(*number).as_str());
         let has_bare_labels = self.has_bare_labels();

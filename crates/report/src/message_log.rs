@@ -1,9 +1,9 @@
 //! Lists the messages of an interval, and each node's log at its end.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use anachron_node::{Datum, Property};
+use anachron_sorted::SortedMap;
 use anachron_trace::{Endpoint, EventKind};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
@@ -59,7 +59,7 @@ fn messages(phrases: &Phrases<'_>, interval: &RangeInclusive<VirtualTime>, is_ov
     let mut listed = 0;
     let mut omitted = 0;
     // For each link, the message that later ones may be waiting for.
-    let mut heads: BTreeMap<(Endpoint, Endpoint), &Message<'_>> = BTreeMap::new();
+    let mut heads: SortedMap<(Endpoint, Endpoint), &Message<'_>> = SortedMap::new();
     for message in &phrases.trace.messages.all {
         let link = (message.from, message.to);
         let blocker = heads.get(&link).copied().filter(|head| is_queued_behind(message, head));
@@ -139,8 +139,8 @@ fn log(phrases: &Phrases<'_>, node: NodeId, at: VirtualTime, is_overview: bool) 
     paragraph(&format!("  {}  ", phrases.node(node)), &format!("{down}{listing}"), phrases.style)
 }
 
-fn entries_at<'a>(trace: &TraceIndex<'a>, node: NodeId, at: VirtualTime) -> BTreeMap<u64, &'a Datum> {
-    let mut entries = BTreeMap::new();
+fn entries_at<'a>(trace: &TraceIndex<'a>, node: NodeId, at: VirtualTime) -> SortedMap<u64, &'a Datum> {
+    let mut entries = SortedMap::new();
     for event in trace.events.iter().take_while(|event| event.time <= at) {
         match &event.what {
             // After a restart, a node publishes everything that it recovered.

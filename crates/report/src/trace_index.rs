@@ -19,10 +19,11 @@ mod steps;
 mod terms;
 mod writes;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use anachron_history::History;
 use anachron_node::{Datum, Naming, Property, RequestId};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Endpoint, Event, EventKind};
 use anachron_vocabulary::{Key, NodeId, OperationId, VirtualTime};
 
@@ -47,7 +48,7 @@ struct NodeHistory<'a> {
     /// The node's steps, as indices into [`TraceIndex::steps`].
     steps: Vec<usize>,
     /// The latest published state.
-    facts: BTreeMap<Property, &'a Datum>,
+    facts: SortedMap<Property, &'a Datum>,
     /// The stored values. An entry without a key clears all of them, and marks a restart.
     values: Vec<(VirtualTime, Option<Key>, Option<&'a Datum>)>,
     log: Log,
@@ -98,12 +99,12 @@ pub(crate) struct TraceIndex<'a> {
     pub(crate) faults: Vec<FaultSpan<'a>>,
     pub(crate) restarts: Vec<(VirtualTime, NodeId)>,
     /// When each node received an operator's command.
-    pub(crate) operator_commands: BTreeSet<(VirtualTime, NodeId)>,
+    pub(crate) operator_commands: SortedSet<(VirtualTime, NodeId)>,
     pub(crate) requests: Requests,
     nodes: Vec<NodeHistory<'a>>,
     names: &'a [NodeName],
     /// The nodes that store or are sent client writes, as opposed to proxies and observers.
-    replicas: BTreeSet<NodeId>,
+    replicas: SortedSet<NodeId>,
     /// Whether any node publishes its state to the trace. A node program does so only through `@state` lines.
     pub(crate) has_state: bool,
     /// Whether the nodes replicate a log. If not, the commit index that they publish only counts updates.
@@ -148,12 +149,12 @@ impl<'a> TraceIndex<'a> {
             candidates: Vec::new(),
             faults: Vec::new(),
             restarts: Vec::new(),
-            operator_commands: BTreeSet::new(),
+            operator_commands: SortedSet::new(),
             requests: requests(history, events),
             nodes: names.iter().map(|_| NodeHistory::default()).collect(),
             names,
             steps: Vec::new(),
-            replicas: BTreeSet::new(),
+            replicas: SortedSet::new(),
             has_log: false,
             has_payloads: false,
             terms: Terms::new(events),

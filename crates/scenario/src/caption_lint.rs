@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{CaptionSegment, Value};
 use anachron_world::Workload;
 
@@ -57,7 +58,7 @@ pub(crate) fn lint(text: &str, scenario: &Scenario) -> Vec<ScenarioError> {
 struct Linter {
     durations: BTreeSet<u64>,
     keys: Vec<String>,
-    strings: BTreeSet<String>,
+    strings: SortedSet<String>,
 }
 
 impl Linter {

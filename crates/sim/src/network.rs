@@ -197,7 +197,7 @@ impl Network {
             self.conditions[self.links[index].base as usize].link.latency.mean()
         };
         let mut nodes: Vec<NodeId> = (0..self.nodes).map(NodeId::from_index).collect();
-        nodes.sort_by(|a, b| mean(a).total_cmp(&mean(b)));
+        anachron_sorted::by(&mut nodes, |a, b| mean(a).total_cmp(&mean(b)));
         nodes
     }
 

@@ -20,5 +20,5 @@ mod order;
 mod set;
 
 pub use map::{Entry, SortedMap};
-pub use order::{by, by_cached_key, by_key};
+pub use order::{ascending, by, by_cached_key, by_key};
 pub use set::SortedSet;

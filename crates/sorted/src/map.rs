@@ -265,7 +265,14 @@ impl<K: Ord, V> Extend<(K, V)> for SortedMap<K, V> {
 /// If a key is repeated, the last value wins.
 impl<K: Ord, V> FromIterator<(K, V)> for SortedMap<K, V> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
-        let mut entries: Vec<(K, V)> = entries.into_iter().collect();
+        Self::from_unsorted(entries.into_iter().collect())
+    }
+}
+
+impl<K: Ord, V> SortedMap<K, V> {
+    /// Builds a map. Unlike its caller, this is not compiled again for each type of iterator.
+    #[inline(never)]
+    fn from_unsorted(mut entries: Vec<(K, V)>) -> Self {
         order::by(&mut entries, |(left, _), (right, _)| left.cmp(right));
         entries.dedup_by(|later, earlier| {
             let is_same = later.0 == earlier.0;

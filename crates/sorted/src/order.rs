@@ -20,6 +20,12 @@ pub fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
     by(items, |left, right| key(left).cmp(&key(right)));
 }
 
+/// Sorts a slice in ascending order. The sort is stable, and compiled only once, like [`by_key`].
+#[inline(never)]
+pub fn ascending<T: Ord>(items: &mut [T]) {
+    by(items, T::cmp);
+}
+
 /// Sorts a slice with a comparator. The sort is stable, and compiled only once, like [`by_key`].
 pub fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
     if items.len() <= MAX_INSERTION_SORT {
@@ -54,6 +60,7 @@ fn insertion_sort<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
 }
 
 /// Moves each item to its position. An empty vector leaves the items in place.
+#[inline(never)]
 fn permute<T>(items: &mut [T], mut positions: Vec<usize>) {
     for index in 0..positions.len() {
         while positions[index] != index {

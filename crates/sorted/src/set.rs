@@ -119,7 +119,7 @@ impl<T: Ord> Extend<T> for SortedSet<T> {
 impl<T: Ord> FromIterator<T> for SortedSet<T> {
     fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
         let mut items: Vec<T> = items.into_iter().collect();
-        order::by(&mut items, T::cmp);
+        order::ascending(&mut items);
         items.dedup();
         Self { items }
     }

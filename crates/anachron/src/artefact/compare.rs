@@ -112,7 +112,7 @@ fn table_values(text: &str) -> Vec<Vec<String>> {
     };
     let mut rows: Vec<Vec<String>> =
         text.lines().map(|line| line.split([',', '\t']).map(value).collect()).collect();
-    rows.sort_unstable();
+    anachron_sorted::ascending(&mut rows);
     rows
 }
 

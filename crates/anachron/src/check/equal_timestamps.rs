@@ -4,11 +4,10 @@
 //! returned, the two count as concurrent. If the linearization reverses such a pair on one object, the history is checked
 //! again with finer timestamps, which is fast but can be inconclusive, and then by a search that keeps each client's order.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use anachron_checker::levels::State;
 use anachron_checker::{CheckOptions, HistoryVerdict, Model, Verdict, VerdictKind, partition};
 use anachron_history::{History, Record, Timestamp};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{ClientId, Key, OperationId, Outcome};
 
 use super::analysis::{Deadline, OptionalChecks};
@@ -45,11 +44,11 @@ pub(super) fn note(
         return None;
     }
     let client_of = |pair: &Pair| history.record(pair[0]).client;
-    let clients: BTreeSet<ClientId> = reversed.iter().map(client_of).collect();
+    let clients: SortedSet<ClientId> = reversed.iter().map(client_of).collect();
     let confirmed = clients.into_iter().take(MAX_CLIENTS_TESTED).find_map(|client| {
         let exact = check(Some(client))?;
         let (_, counterexample) = exact.first_violation(history)?;
-        let involved: BTreeSet<OperationId> =
+        let involved: SortedSet<OperationId> =
             counterexample.operations.iter().map(|operation| operation.id).collect();
         let pairs = reversed.iter().filter(|pair| client_of(pair) == client);
         pairs.min_by_key(|pair| pair.iter().filter(|id| !involved.contains(id)).count())
@@ -90,7 +89,7 @@ fn search_objects(
     reversed: &[Pair],
     checks: &OptionalChecks<'_>,
 ) -> Option<(Pair, State)> {
-    let examples: BTreeMap<Key, Pair> =
+    let examples: SortedMap<Key, Pair> =
         reversed.iter().rev().map(|&pair| (history.record(pair[0]).key, pair)).collect();
     let mut undecided = None;
     for object in partition(history, options).ok()? {
@@ -158,7 +157,7 @@ fn refine_timestamps(history: &History, only_client: Option<ClientId>) -> Histor
     const TICKS: i64 = 1 << 31;
     let times = history.records.iter().flat_map(|record| [Some(record.call), record.end]);
     let mut times: Vec<Timestamp> = times.flatten().collect();
-    times.sort_unstable();
+    anachron_sorted::ascending(&mut times);
     times.dedup();
     let at = |time: Timestamp, tick: i64| {
         let rank = i64::try_from(times.partition_point(|&other| other < time)).expect("a length fits in i64");
@@ -176,7 +175,7 @@ fn refine_timestamps(history: &History, only_client: Option<ClientId>) -> Histor
     let mut ids: Vec<OperationId> =
         history.iter().filter(|(_, record)| is_ordered(record)).map(|(id, _)| id).collect();
     let session = |id: OperationId| (history.record(id).key, history.record(id).client);
-    ids.sort_unstable_by_key(|&id| (session(id), issue_order(history, id)));
+    anachron_sorted::by_key(&mut ids, |&id| (session(id), issue_order(history, id)));
     // The last operation that returned, and the earliest tick that its return can be moved to.
     let mut previous: Option<(OperationId, i64)> = None;
     for id in ids {

@@ -4,14 +4,14 @@
 //! [:isolated {"n1" #{"n2" "n3"}, "n2" #{"n1"}, "n3" #{"n1"}}]   ─▶   partition n1 | n2 n3
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
+type Grudge<'a> = SortedMap<&'a str, SortedSet<&'a str>>;
 
-type Grudge<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
+use anachron_sorted::{SortedMap, SortedSet};
 
 /// Describes the partition in the value of a nemesis event, if it has one.
 pub(super) fn describe_partition(value: &str) -> Option<String> {
     let grudge = parse(value)?;
-    let mut sides: Vec<(&BTreeSet<&str>, Vec<&str>)> = Vec::new();
+    let mut sides: Vec<(&SortedSet<&str>, Vec<&str>)> = Vec::new();
     for (node, dropped) in grudge.iter().filter(|(_, dropped)| !dropped.is_empty()) {
         match sides.iter_mut().find(|(other, _)| *other == dropped) {
             Some((_, side)) => side.push(node),

@@ -14,11 +14,11 @@
 mod fields;
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_checker::{CheckOptions, HistoryVerdict, Model, VerdictKind, normalize};
 use anachron_history::{History, Record};
 use anachron_report::jsonl::json_value;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
@@ -299,7 +299,7 @@ impl Hints<'_> {
         let (subhistory, counterexample) = self.verdict.first_violation(self.history)?;
         self.checks.remaining()?;
         let object_records = || self.history.records.iter().filter(|record| record.key == subhistory.key);
-        let written: BTreeSet<Value> = object_records()
+        let written: SortedSet<Value> = object_records()
             .filter(|record| !record.operation.is_read())
             .flat_map(|record| written_values(&record.operation))
             .collect();
@@ -314,7 +314,8 @@ impl Hints<'_> {
             Some((observed, similar.clone()))
         })?;
         let mut converted = self.checks.copyable(self.history)?.clone();
-        let by_text: BTreeMap<String, &Value> = written.iter().map(|value| (untyped(value), value)).collect();
+        let by_text: SortedMap<String, &Value> =
+            written.iter().map(|value| (untyped(value), value)).collect();
         let convert = |value: &Value| {
             by_text
                 .get(&untyped(value))

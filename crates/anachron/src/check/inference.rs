@@ -17,6 +17,7 @@ use std::mem::discriminant;
 
 use anachron_checker::{Model, queue_or_stack, writes_add_elements};
 use anachron_history::{History, Parsed, Record};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
@@ -84,7 +85,7 @@ pub(crate) fn infer_model(parsed: &Parsed, has_initial: bool, syntax: Syntax) ->
         return Ok(Model::Multiset);
     }
     candidates.first().copied().ok_or_else(|| {
-        let names: BTreeSet<&str> = operations().map(Operation::name).collect();
+        let names: SortedSet<&str> = operations().map(Operation::name).collect();
         let names: Vec<&str> = names.into_iter().collect();
         format!(
             "no model supports all of the operations ({})\nhint: pass {} to see which operation that model rejects",
@@ -298,9 +299,9 @@ fn has_duplicates(elements: &[Value]) -> bool {
     }
     let as_integer = |value: &Value| if let Value::Integer(number) = value { Some(*number) } else { None };
     let Some(mut integers) = elements.iter().map(as_integer).collect::<Option<Vec<i64>>>() else {
-        return elements.iter().collect::<BTreeSet<_>>().len() < elements.len();
+        return elements.iter().collect::<SortedSet<_>>().len() < elements.len();
     };
-    integers.sort_unstable();
+    anachron_sorted::ascending(&mut integers);
     integers.windows(2).any(|pair| pair[0] == pair[1])
 }
 

@@ -3,12 +3,13 @@
 //! The entry `*` applies to all other keys. If several keys form one object, as in transactions, their values are
 //! written by an operation that precedes all others.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anachron_checker::CheckOptions;
 use anachron_history::format::members;
 use anachron_history::{History, Parsed, Record, Timestamp};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
 
@@ -43,7 +44,7 @@ impl Checker {
         let (Some(Initial::Value(map)), Some(mut entries)) = (&self.initial, self.initial_entries()) else {
             return None;
         };
-        let in_objects: BTreeSet<Arc<str>> =
+        let in_objects: SortedSet<Arc<str>> =
             history.records.iter().flat_map(|record| registers(&record.operation)).collect();
         let is_key =
             |name: &str| name == OTHER_KEYS || history.keys.find(name).is_some() || in_objects.contains(name);
@@ -73,7 +74,7 @@ impl Checker {
         let own = entries
             .iter()
             .filter_map(|(name, value)| Some((Key(parsed.history.keys.find(name)?), value.clone())));
-        let own_initial: std::collections::BTreeMap<Key, Value> = own.collect();
+        let own_initial: BTreeMap<Key, Value> = own.collect();
         // A semaphore has no default, and needs none if every key has a value.
         if model != Model::Semaphore || own_initial.len() < parsed.history.keys.len() {
             checker.initial = others.map(Initial::Value);
@@ -110,7 +111,7 @@ fn write_first(history: &mut History, entries: &[(String, Value)], model: Model)
     let client = ClientId(history.clients.intern("initial state"));
     let call =
         Timestamp(history.records.iter().map(|record| record.call.0).min().unwrap_or(0).saturating_sub(1));
-    let objects: BTreeSet<Key> = history.records.iter().map(|record| record.key).collect();
+    let objects: SortedSet<Key> = history.records.iter().map(|record| record.key).collect();
     for key in objects {
         // Distinct times spare the search from ordering the writes.
         for (operation, earlier) in operations.iter().cloned().zip(0..) {

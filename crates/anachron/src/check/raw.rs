@@ -17,6 +17,7 @@ use anachron_history::format::raw::{InvalidRaw, RawModel};
 use anachron_history::format::strict_hint;
 use anachron_history::format::watch::WatchHistory;
 use anachron_history::{Note, Parsed};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, Outcome};
 
 use super::analysis::Deadline;
@@ -70,7 +71,7 @@ impl Checker {
                 return Err(Error::Model("this history needs a model file".to_owned()));
             }
         };
-        let mut explanations = BTreeMap::new();
+        let mut explanations = SortedMap::new();
         let parts = objects.into_iter().map(|(part, explanation)| {
             explanations.insert(part.key, explanation);
             part
@@ -186,7 +187,7 @@ fn check_object<S: Specification + Diagnose>(
     budget: &mut Budget<'_>,
 ) -> Checked {
     let include = |counterexample: &mut Counterexample, mut added: Vec<OperationId>| {
-        added.sort_unstable();
+        anachron_sorted::ascending(&mut added);
         let operations = &mut counterexample.operations;
         operations.retain(|operation| added.binary_search(&operation.id).is_err());
         operations.extend(added.into_iter().map(|id| {
@@ -196,7 +197,7 @@ fn check_object<S: Specification + Diagnose>(
                 kept: if has_result { OperationForm::AsItWas } else { OperationForm::AsUnknown },
             }
         }));
-        operations.sort_by_key(|operation| (history.record(operation.id).call, operation.id));
+        anachron_sorted::by_key(operations, |operation| (history.record(operation.id).call, operation.id));
     };
     let operations = ids.len();
     if let Some(anomaly) = specification.contradiction() {

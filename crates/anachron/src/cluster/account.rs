@@ -1,11 +1,10 @@
 //! Accounts for the faults that a cluster file lists, and collects the warnings of a run for its sweep.
 
-use std::collections::BTreeSet;
-
 use anachron_cluster::Effect;
 use anachron_experiment::{Coverage, Miss};
 use anachron_history::format::raw::RawOperation;
 use anachron_report::number::count;
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Outcome, VirtualDuration};
 use anachron_world::Fault;
 
@@ -84,7 +83,7 @@ impl ClusterRun {
     fn recovery_warning(&self) -> Option<String> {
         let finish =
             self.outcome.finish.filter(|_| self.outcome.termination.is_none() && self.until.is_none())?;
-        let mut exits = BTreeSet::new();
+        let mut exits = SortedSet::new();
         let looping = log_lines(&self.outcome).find(|(time, node, line)| {
             *time > finish && line.ends_with("and will be started again]") && !exits.insert(*node)
         });

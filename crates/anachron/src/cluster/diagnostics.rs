@@ -1,11 +1,10 @@
 //! Finds what the hosts' logs say about a failure: sanitizer reports, stack traces and the last lines.
 
-use std::collections::BTreeMap;
-
 use anachron_cluster::diagnostics::{Report, ReportKind, find_reports};
 use anachron_cluster::{ACTION_PREFIX, Outcome};
 use anachron_report::Style;
 use anachron_report::text::{sanitize, truncate};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::assertions::is_sdk_record;
@@ -31,7 +30,7 @@ pub(super) struct SanitizerReport {
 impl SanitizerReport {
     /// Returns all reports.
     pub(super) fn find(outcome: &Outcome) -> Vec<Self> {
-        let mut logs: BTreeMap<_, (Vec<VirtualTime>, Vec<&str>)> = BTreeMap::new();
+        let mut logs: SortedMap<_, (Vec<VirtualTime>, Vec<&str>)> = SortedMap::new();
         for (time, node, line) in log_lines(outcome).filter(|(.., line)| !is_sdk_record(line)) {
             let of_action = line.strip_prefix(ACTION_PREFIX);
             logs.entry((node, of_action.is_some())).or_default().extend([(time, of_action.unwrap_or(line))]);

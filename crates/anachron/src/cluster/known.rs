@@ -1,8 +1,7 @@
 //! Sets aside the failures of a run that its cluster file marks as known. Its other failures still count.
 
-use std::collections::BTreeMap;
-
 use anachron_cluster::{Command, Termination};
+use anachron_sorted::SortedMap;
 use anachron_trace::EventKind;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
@@ -74,7 +73,7 @@ impl ClusterRun {
     }
 
     fn take_known_assertions(&mut self) -> Vec<Found> {
-        let (mut failed, mut logs) = (std::mem::take(&mut self.assertions.failed), BTreeMap::new());
+        let (mut failed, mut logs) = (std::mem::take(&mut self.assertions.failed), SortedMap::new());
         let found = take_known(&mut failed, |failed| {
             let lines =
                 logs.entry(failed.node).or_insert_with(|| self.lines(Some(failed.node), VirtualTime::ZERO));

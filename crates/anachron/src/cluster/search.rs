@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use anachron_cluster::description::Plan;
 use anachron_cluster::guide::{Case, Guide, lookahead};
+use anachron_sorted::SortedMap;
 
 use super::{Cluster, ClusterRun, Error, RunOptions};
 use crate::artefact::sha256;
@@ -50,7 +51,7 @@ impl Cluster {
             (self.empty_sweep(&self.name(), &self.digest(), options)?, None)
         };
         let (cluster, is_saved) = (self.for_one_thread(options), options.storage.path().is_some());
-        let (directory, first_seeds) = (directory.map(Path::to_owned), Mutex::new(BTreeMap::new()));
+        let (directory, first_seeds) = (directory.map(Path::to_owned), Mutex::new(SortedMap::new()));
         let run = move |number, repeat: Repeat, interrupted: &AtomicBool| {
             let case = guide.as_ref().map(|guide| guide.case(number));
             let plan = case.as_ref().map_or_else(|| cluster.file.plan(number), |case| case.plan.clone());

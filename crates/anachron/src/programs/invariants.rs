@@ -11,8 +11,6 @@ mod primary_backup;
 mod replicas;
 mod reports;
 
-use std::collections::BTreeMap;
-
 use anachron_experiment::watch::{INVARIANTS, InvariantMonitor, InvariantViolation, invariant_title};
 use anachron_history::History;
 use anachron_node::{AuditedLog, Voters};
@@ -20,6 +18,7 @@ use anachron_program::{JournalEntry, LogLine, ProgramConfig, SharedState};
 use anachron_report::Style;
 use anachron_report::text::truncate;
 use anachron_sim::{Environment, Run};
+use anachron_sorted::SortedMap;
 use anachron_trace::{Audit, Event, EventKind};
 use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::Value as Json;
@@ -201,9 +200,9 @@ struct Checker<'a> {
     monitor: InvariantMonitor,
     names: &'a [String],
     /// Each node's last report that had a log.
-    previous: BTreeMap<NodeId, &'a Report<'a>>,
+    previous: SortedMap<NodeId, &'a Report<'a>>,
     /// Each committed entry, with the first report of its commit.
-    committed: BTreeMap<u64, (Entry, &'a Report<'a>)>,
+    committed: SortedMap<u64, (Entry, &'a Report<'a>)>,
     /// The first report of a node that restarted without an entry that it had committed, and the entry's index.
     /// That is legal if a majority has stored the entry, so it only explains a later violation.
     forgotten: Option<(&'a Report<'a>, u64)>,
@@ -213,8 +212,8 @@ fn first_violation(reports: &[Report<'_>], names: &[String]) -> Option<Invariant
     let mut checker = Checker {
         monitor: InvariantMonitor::with_names(names.to_vec()),
         names,
-        previous: BTreeMap::new(),
-        committed: BTreeMap::new(),
+        previous: SortedMap::new(),
+        committed: SortedMap::new(),
         forgotten: None,
     };
     let has_logs = reports.iter().any(|report| report.log.is_some());
@@ -358,7 +357,9 @@ fn describe_inputs<'a>(node: &str, inputs: impl ExactSizeIterator<Item = (&'a st
 pub(super) fn summarize_state(text: &str) -> Option<String> {
     let Json::Object(state) = serde_json::from_str(text).ok()? else { return None };
     let mut fields: Vec<(&String, &Json)> = state.iter().filter(|(name, _)| *name != "protocol").collect();
-    fields.sort_by_key(|(name, _)| MAIN_FIELDS.iter().position(|main| main == name).unwrap_or(usize::MAX));
+    anachron_sorted::by_key(&mut fields, |(name, _)| {
+        MAIN_FIELDS.iter().position(|main| main == name).unwrap_or(usize::MAX)
+    });
     let describe = |(name, value): &(&String, &Json)| {
         let terms = value.as_array().filter(|_| *name == "log").and_then(|entries| summarize_terms(entries));
         let text = || value.as_str().map_or_else(|| value.to_string(), str::to_owned);

@@ -1,6 +1,5 @@
 //! A node program, and the command that starts it.
 
-use std::collections::BTreeMap;
 use std::env;
 use std::ffi::OsString;
 use std::path::{self, Path, PathBuf};
@@ -12,6 +11,7 @@ use anachron_program::{
 };
 use anachron_report::Style;
 use anachron_scenario::{Change, Scenario};
+use anachron_sorted::SortedMap;
 use serde_json::Value as Json;
 
 use super::timing::StartupTime;
@@ -20,7 +20,7 @@ use crate::runs::Report;
 use crate::scenarios::quote;
 
 /// The results of trial runs, by workload and command line.
-type StartupTimes = BTreeMap<(&'static str, [String; 2]), StartupTime>;
+type StartupTimes = SortedMap<(&'static str, [String; 2]), StartupTime>;
 
 /// A node program and its arguments.
 #[derive(Clone, Debug)]

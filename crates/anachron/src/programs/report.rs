@@ -1,6 +1,5 @@
 //! Renders a test's verdict and its messages as text.
 
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -13,6 +12,7 @@ use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{ReportInput, Style, Window, timeline, verdict};
 use anachron_scenario::NodeChoice;
+use anachron_sorted::SortedSet;
 use anachron_trace::Loss;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Value, VirtualTime};
 
@@ -242,7 +242,7 @@ impl TestRun<'_> {
                 _ => None,
             });
         // A client without a fixed node is not counted above, but it has read from at least one node.
-        nodes.flatten().collect::<BTreeSet<_>>().len().max(1)
+        nodes.flatten().collect::<SortedSet<_>>().len().max(1)
     }
 
     pub(super) fn required_models(&self) -> String {

@@ -49,7 +49,7 @@ impl TestRun<'_> {
             self.history().records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_)));
         let mut latencies: Vec<u64> =
             successful.filter_map(|record| u64::try_from(record.end?.0 - record.call.0).ok()).collect();
-        latencies.sort_unstable();
+        anachron_sorted::ascending(&mut latencies);
         let last = latencies.len().checked_sub(1)?;
         Some(PERCENTILES.map(|percent| VirtualDuration(latencies[last.min(latencies.len() * percent / 100)])))
     }

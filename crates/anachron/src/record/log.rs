@@ -1,12 +1,12 @@
 //! Timestamps operations and stores them in per-thread buffers.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering, fence};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use anachron_history::{History, Record, TimeUnit, Timestamp};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply};
 
 use super::{BuiltIn, Specification};
@@ -127,7 +127,7 @@ impl<S: Semantics> Log<S> {
         let buffers: Vec<_> = self.buffers.iter().map(|buffer| buffer.lock()).collect();
         let mut entries: Entries<S> = buffers.iter().flat_map(|entries| entries.iter().cloned()).collect();
         drop(buffers);
-        entries.sort_by_key(|entry| entry.call);
+        anachron_sorted::by_key(&mut entries, |entry| entry.call);
         entries
     }
 }
@@ -139,7 +139,7 @@ pub(super) fn history<O, R>(
     reply: impl Fn(&R) -> Reply,
 ) -> History {
     let mut history = History { time_unit: TimeUnit::Nanoseconds, ..History::default() };
-    let mut threads = BTreeMap::new();
+    let mut threads = SortedMap::new();
     for entry in entries {
         let client = match entry.client {
             Client::Thread(number) => {

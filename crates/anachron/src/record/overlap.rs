@@ -78,7 +78,7 @@ pub(super) fn warning(report: &Report) -> Option<String> {
 fn has_overlap(history: &History) -> bool {
     let records = history.records.iter();
     let mut intervals: Vec<_> = records.map(|record| (record.call, record.end, record.client)).collect();
-    intervals.sort_unstable();
+    anachron_sorted::ascending(&mut intervals);
     intervals.windows(2).any(|pair| {
         let ((_, end, client), (next_call, _, next_client)) = (pair[0], pair[1]);
         client != next_client && end.is_none_or(|end| next_call < end)

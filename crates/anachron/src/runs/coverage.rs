@@ -1,12 +1,12 @@
 //! Completes and renders the account of what a run has exercised.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::{Coverage, CoverageWarning, Ending, RunResult};
 use anachron_report::Style;
 use anachron_report::text::{paragraph, sanitize};
 use anachron_scenario::Variant;
+use anachron_sorted::SortedMap;
 
 use super::advice::MAX_STEPS;
 use super::{Report, Status};
@@ -71,7 +71,7 @@ impl Report<'_> {
 #[doc(hidden)]
 pub fn without_repetitions(mut warnings: Vec<CoverageWarning>) -> Vec<CoverageWarning> {
     let key = |warning: &CoverageWarning| (warning.name.clone(), warning.hint.clone());
-    let mut counts: BTreeMap<_, usize> = BTreeMap::new();
+    let mut counts: SortedMap<_, usize> = SortedMap::new();
     for warning in warnings.iter().filter(|warning| warning.is_about_idle_fault()) {
         *counts.entry(key(warning)).or_default() += 1;
     }

@@ -42,7 +42,7 @@ impl Report<'_> {
         if called.is_empty() {
             return uncalled;
         }
-        called.sort_unstable();
+        anachron_sorted::ascending(&mut called);
         [self.report_input().describe_unsuccessful(&called, style), uncalled].concat()
     }
 

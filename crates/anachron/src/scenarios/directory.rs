@@ -6,6 +6,7 @@ use std::{fs, io};
 
 use anachron_report::{Style, text};
 use anachron_scenario::strip_comments;
+use anachron_sorted::SortedSet;
 use serde_json::{Deserializer, Value as Json};
 
 use super::{Error, built_in};
@@ -88,7 +89,7 @@ fn collect_json_files(
         return Ok(());
     }
     let names = fs::read_dir(directory).map_err(error)?.map(|entry| Ok(entry?.file_name()));
-    for name in names.collect::<io::Result<BTreeSet<_>>>().map_err(error)? {
+    for name in names.collect::<io::Result<SortedSet<_>>>().map_err(error)? {
         if name.as_encoded_bytes().starts_with(b".") {
             continue;
         }

@@ -1,6 +1,5 @@
 //! Renders the runs and histories that a page mentions as interactive figures.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::explain::explain_first;
@@ -9,6 +8,7 @@ use anachron_experiment::check::{Limits, check_history};
 use anachron_history::{Format, parse};
 use anachron_page::{Page, View};
 use anachron_report::ReportInput;
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::Value;
 
 use super::markdown::{escape, escape_attribute};
@@ -19,12 +19,12 @@ use crate::scenarios::{Change, Source};
 pub(super) struct Figures<'a> {
     site: &'a Site,
     interrupted: &'a AtomicBool,
-    cache: BTreeMap<(String, Option<String>), String>,
+    cache: SortedMap<(String, Option<String>), String>,
 }
 
 impl<'a> Figures<'a> {
     pub(super) fn new(site: &'a Site, interrupted: &'a AtomicBool) -> Self {
-        Self { site, interrupted, cache: BTreeMap::new() }
+        Self { site, interrupted, cache: SortedMap::new() }
     }
 
     /// Returns the figures for a console block's commands, followed by the block's text in a collapsed section.

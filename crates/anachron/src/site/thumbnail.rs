@@ -3,10 +3,9 @@
 //! A thumbnail has a few operations around the anomaly, their messages, each node's status and the network
 //! faults. It preserves the order of events but not their durations. Its colours come from the site's stylesheet.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use anachron_history::Record;
 use anachron_report::{Contradiction, ReportInput, Style, Tone, text};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{ClientId, Endpoint, OperationId, Outcome};
 
@@ -55,7 +54,7 @@ struct Message {
 /// Returns an `<svg>` element that summarizes the run.
 pub(super) fn thumbnail(input: &ReportInput<'_>) -> String {
     let operations = select_operations(input);
-    let clients: BTreeSet<ClientId> = operations.iter().map(|operation| operation.record.client).collect();
+    let clients: SortedSet<ClientId> = operations.iter().map(|operation| operation.record.client).collect();
     let lanes = Lanes { clients: clients.into_iter().collect(), nodes: input.nodes.len().min(MAX_NODES) };
     let messages: Vec<Message> =
         operations.iter().flat_map(|operation| messages_of(operation, input.events)).collect();
@@ -100,7 +99,7 @@ fn select_operations<'a>(input: &ReportInput<'a>) -> Vec<Operation<'a>> {
     anachron_sorted::by_key(&mut candidates, |&(id, record)| {
         (tone(id) == Tone::Plain, !counterexample.contains(&id), record.call.0.abs_diff(focus_time))
     });
-    let mut clients = BTreeSet::new();
+    let mut clients = SortedSet::new();
     candidates.retain(|(_, record)| {
         clients.contains(&record.client) || clients.len() < MAX_CLIENTS && clients.insert(record.client)
     });
@@ -134,7 +133,7 @@ fn messages_of(operation: &Operation<'_>, events: &[Event]) -> Vec<Message> {
     if operation.tone == Tone::Plain {
         return Vec::new();
     }
-    let (mut in_flight, mut messages) = (BTreeMap::new(), Vec::new());
+    let (mut in_flight, mut messages) = (SortedMap::new(), Vec::new());
     let (mut node_links, mut client_links) = (Vec::new(), Vec::new());
     for event in events {
         match &event.what {
@@ -194,11 +193,11 @@ impl Lanes {
 }
 
 /// The x coordinate of each time at which something is drawn. The times are evenly spaced, except where a label needs room.
-struct Axis(BTreeMap<i64, usize>);
+struct Axis(SortedMap<i64, usize>);
 
 impl Axis {
     fn new(operations: &[Operation<'_>], messages: &[Message], events: &[Event]) -> Self {
-        let mut times: BTreeSet<i64> =
+        let mut times: SortedSet<i64> =
             operations.iter().flat_map(|operation| [operation.record.call.0, operation.end()]).collect();
         let (first, last) = (times.first().copied().unwrap_or(0), times.last().copied().unwrap_or(i64::MAX));
         times.extend(messages.iter().flat_map(|message| [message.sent, message.arrival]));
@@ -215,7 +214,7 @@ impl Axis {
         times.extend(changes.filter(|time| (first..last).contains(time)).take(MAX_CHANGES));
 
         let lay_out = |step: usize| {
-            let (mut positions, mut x) = (BTreeMap::new(), 0);
+            let (mut positions, mut x) = (SortedMap::new(), 0);
             for &time in &times {
                 let ending = operations.iter().filter(|operation| operation.end() == time);
                 let label_ends = ending.filter_map(|operation| {
@@ -252,7 +251,7 @@ fn lane_name(name: &str, y: usize) -> String {
 /// Draws a node's lane as one bar for each interval in which it is a leader, a follower, or not running.
 fn status_bars(index: usize, events: &[Event], axis: &Axis, y: usize) -> Vec<String> {
     // Of several changes at one position, only the last is kept.
-    let mut changes = BTreeMap::from([(LEFT, "t-node")]);
+    let mut changes = SortedMap::from([(LEFT, "t-node")]);
     let mut role = "t-node";
     for event in events {
         let class = match event.what {
@@ -282,7 +281,7 @@ fn status_bars(index: usize, events: &[Event], axis: &Axis, y: usize) -> Vec<Str
 
 /// Draws a line between adjacent lanes for as long as a fault disconnects their nodes.
 fn network_faults(events: &[Event], lanes: &Lanes, axis: &Axis) -> Vec<String> {
-    let mut segments = BTreeSet::new();
+    let mut segments = SortedSet::new();
     for (position, event) in events.iter().enumerate() {
         let EventKind::FaultBegins { fault, cuts, .. } = &event.what else { continue };
         let end = events[position..].iter().find(|end| end.what == EventKind::FaultEnds { fault: *fault });

@@ -4,6 +4,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_report::Style;
 use anachron_report::text::paragraph;
+use anachron_sorted::SortedSet;
 
 use super::{Limits, Results, Row};
 use crate::runs::{Report, Runner};
@@ -66,7 +67,7 @@ impl Results {
         let mut failures: Vec<_> = self.rows().filter_map(|row| Some((row, example_seed(row)?))).collect();
         // A broken guarantee matters more than an expected anomaly.
         anachron_sorted::by_key(&mut failures, |(row, _)| row.causes().is_empty());
-        let mut seen = std::collections::BTreeSet::new();
+        let mut seen = SortedSet::new();
         failures.retain(|(row, _)| seen.insert(row.variant()));
         let examples = failures.into_iter().take(variants).filter_map(|(row, seed)| {
             let mut source = row.case().source(source, self.injected_bugs()).ok()?;

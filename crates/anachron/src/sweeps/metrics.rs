@@ -18,6 +18,7 @@ pub use anachron_experiment::metrics::{CustomMetric, METRICS, Statistic, Unit, b
 use anachron_experiment::metrics::{Metrics, Selection, Sums, expand_groups, statistic_names};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_report::number::significant_digits;
+use anachron_sorted::SortedSet;
 pub use anachron_statistics::Estimate;
 use anachron_vocabulary::VirtualDuration;
 use serde_json::Value as Json;
@@ -73,7 +74,7 @@ pub(super) fn select_for_rows(rows: &[&Experiment], requested: &[String]) -> Res
 /// Returns the names of the first row, followed by those that only later rows have, such as the metrics of further nodes.
 pub(super) fn union(rows: &[&Experiment], names_of: impl Fn(&Experiment) -> Vec<String>) -> Vec<String> {
     let mut names = names_of(rows[0]);
-    let mut seen: std::collections::BTreeSet<String> = names.iter().cloned().collect();
+    let mut seen: SortedSet<String> = names.iter().cloned().collect();
     names.extend(rows[1..].iter().flat_map(|row| names_of(row)).filter(|name| seen.insert(name.clone())));
     names
 }

@@ -22,6 +22,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
 use anachron_experiment::ENGINE;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
 
@@ -60,7 +61,7 @@ struct Origin {
 impl RunIdentity {
     pub(crate) fn new(files: &FileHashes, fingerprint: Fingerprint) -> Self {
         // The paths may differ between machines.
-        let hashes: BTreeSet<&str> = files.0.values().map(String::as_str).collect();
+        let hashes: SortedSet<&str> = files.0.values().map(String::as_str).collect();
         let programs = sha256(String::from_iter(hashes).as_bytes())[..HASH_DIGITS].to_owned();
         Self { origin: Some(Origin { engine: ENGINE, host: HOST_SIMULATION, programs }), fingerprint }
     }
@@ -235,7 +236,7 @@ fn named_scripts(text: &str, directory: &Path, extension: &str) -> BTreeSet<Path
 pub(crate) fn hash_file(path: &Path) -> Option<String> {
     const LARGE: u64 = 100_000;
     type Key = (PathBuf, u64, SystemTime);
-    static CACHE: Mutex<BTreeMap<Key, String>> = Mutex::new(BTreeMap::new());
+    static CACHE: Mutex<SortedMap<Key, String>> = Mutex::new(SortedMap::new());
     let cache = || CACHE.lock().unwrap_or_else(PoisonError::into_inner);
     let metadata = fs::metadata(path).ok().filter(fs::Metadata::is_file)?;
     let modified = metadata.modified().ok().filter(|_| metadata.len() >= LARGE);

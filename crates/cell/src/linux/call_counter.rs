@@ -18,10 +18,10 @@
 //! otherwise the executable. It does not cover other libraries, inlined functions or code that is generated
 //! at run time.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
 
+use anachron_sorted::{SortedMap, SortedSet};
 use nix::errno::Errno;
 
 use crate::Supervisor;
@@ -172,7 +172,7 @@ impl<'a> Image<'a> {
             Text { code: &code, address, functions: &functions }.find_sites()
         };
         calls.retain(|call| prologues.binary_search_by_key(&call.target, start).is_err());
-        let targets: BTreeSet<u64> = calls.iter().map(|call| call.target).collect();
+        let targets: SortedSet<u64> = calls.iter().map(|call| call.target).collect();
         let count = (prologues.len() + targets.len()) as u64;
         let area_length = (2 * PAGE + count * TRAMPOLINE_BYTES).next_multiple_of(PAGE);
         let area = find_gap(&mappings[..=first], area_length)?;
@@ -236,7 +236,7 @@ impl Patch {
             out.emit_relative(&[0xe9], function + length as u64); // jmp
             redirect(&mut self.code, self.code_address, offset + JUMP_LENGTH, &[0xe9], trampoline); // jmp
         }
-        let mut trampolines = BTreeMap::new();
+        let mut trampolines = SortedMap::new();
         for &Call { end, target, is_indirect } in &self.calls {
             // jmp [target] and nop; call, or else jmp target and call
             let (jump, call): (&[u8], &[u8]) =

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use anachron_sorted::SortedSet;
 use memchr::memmem;
 
 /// The top-level directories of Go's standard library, except `go`, with which domain names also start.
@@ -79,7 +80,7 @@ pub(crate) fn from_unwind_tables(file: &[u8]) -> Option<Vec<Function>> {
 /// The table's addresses are relative to a base that not every version records. It is derived from `known`, the addresses of
 /// some of the functions.
 pub(crate) fn from_go_table(segment: &[u8], known: &[u64]) -> Option<Vec<Function>> {
-    let library: BTreeSet<&[u8]> = GO_LIBRARY.split(' ').map(str::as_bytes).collect();
+    let library: SortedSet<&[u8]> = GO_LIBRARY.split(' ').map(str::as_bytes).collect();
     let parse = |table: &[u8]| {
         let field = |index: usize| u64_at(table, 8 * index).map(|value| value as usize);
         let (count, names, entries) = (field(1)?, table.get(field(4)?..)?, table.get(field(8)?..)?);

@@ -175,7 +175,7 @@ impl Supervisor {
             (is_same && bits & mask != 0).then_some((sequence, index))
         };
         let mut waiters: Vec<_> = self.threads.all.iter().enumerate().filter_map(matching).collect();
-        waiters.sort_unstable();
+        anachron_sorted::ascending(&mut waiters);
         waiters.into_iter().map(|(_, index)| index).collect()
     }
 

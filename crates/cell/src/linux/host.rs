@@ -74,6 +74,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use anachron_sorted::{SortedMap, SortedSet};
 use nix::errno::Errno;
 
 use crate::{Clocks, LostChange};
@@ -143,7 +144,7 @@ pub(crate) struct HostState {
     system_directories: PathBuf,
     unix_names: UnixNames,
     /// The virtual inodes of files without a name, by real device and inode.
-    anonymous_inodes: BTreeMap<(u64, u64), u64>,
+    anonymous_inodes: SortedMap<(u64, u64), u64>,
     /// Determines the order of directory entries. The first boot sets it.
     listing_salt: Option<u64>,
     /// Whether a program has created a symbolic link, after which paths take longer to resolve.
@@ -176,13 +177,13 @@ impl Host {
                 name,
                 address,
                 hosts: hosts.to_vec(),
-                network: Network::new(address, BTreeSet::new(), 0)?,
+                network: Network::new(address, SortedSet::new(), 0)?,
                 disk: Disk::new(disk.canonicalize()?, backups),
                 root: None,
                 private_files: private_files.canonicalize()?,
                 system_directories: scratch.canonicalize()?.join("system"),
                 unix_names: UnixNames::default(),
-                anonymous_inodes: BTreeMap::new(),
+                anonymous_inodes: SortedMap::new(),
                 old_pages: BTreeMap::new(),
                 listing_salt: None,
                 has_symlinks: false,
@@ -218,7 +219,7 @@ impl Host {
         host.network =
             Network::new(host.address, host.hosts.iter().map(|(_, address)| *address).collect(), seed)?;
         host.listing_salt.get_or_insert(seed);
-        (host.unix_names, host.anonymous_inodes) = (UnixNames::default(), BTreeMap::new());
+        (host.unix_names, host.anonymous_inodes) = (UnixNames::default(), SortedMap::new());
         host.root.iter_mut().try_for_each(Root::unmount)?;
         fs::remove_dir_all(&host.private_files)?;
         create_private_directory(&host.private_files)

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use anachron_sorted::SortedSet;
 use iced_x86::{Decoder, DecoderOptions, FlowControl, InstructionInfoFactory, Mnemonic, OpAccess, Register};
 
 use crate::linux::kernel::vector_registers;
@@ -186,7 +187,7 @@ impl Trace {
 
     /// Returns whether the trace has several iterations of a loop that touches a few variables.
     pub(crate) fn is_tight(&self) -> bool {
-        let instructions: BTreeSet<u64> = self.states.iter().map(|(address, _)| *address).collect();
+        let instructions: SortedSet<u64> = self.states.iter().map(|(address, _)| *address).collect();
         (1..=TIGHT_RANGES).contains(&self.ranges.len()) && 4 * instructions.len() <= self.states.len()
     }
 }

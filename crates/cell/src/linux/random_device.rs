@@ -3,13 +3,14 @@
 //! libstdc++ uses those only if `cpuid` names Intel or AMD as the vendor. The function that checks this is found by its
 //! reference to `/dev/urandom`, and the vendor names that it compares with are overwritten in memory.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::ops::RangeInclusive;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
+
+use anachron_sorted::SortedMap;
 
 use crate::linux::cycles::find_all;
 use crate::linux::proc::{Mapping, mappings, open_memory};
@@ -31,7 +32,7 @@ pub(crate) const HEADER_READ_BYTES: RangeInclusive<u64> = 800..=1_000;
 type CodeKey = (u64, u64, [i64; 2], u64);
 
 /// The offsets of the vendor names in the code that has been searched.
-static SITES: Mutex<BTreeMap<CodeKey, Vec<u64>>> = Mutex::new(BTreeMap::new());
+static SITES: Mutex<SortedMap<CodeKey, Vec<u64>>> = Mutex::new(SortedMap::new());
 
 /// Patches a segment of code, if it contains `std::random_device`.
 pub(crate) fn patch(process: u32, memory: &File, code: &Mapping) -> std::io::Result<()> {

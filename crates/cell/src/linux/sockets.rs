@@ -9,10 +9,10 @@
 //! | `listen` | Succeeds, but no connection reaches the socket |
 //! | `connect` on a TCP socket, or sending to an address | Fails. This is a policy violation unless it is a DNS query |
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::os::fd::AsFd as _;
 
+use anachron_sorted::SortedMap;
 use nix::errno::Errno;
 use nix::sys::stat::fstat;
 
@@ -29,7 +29,7 @@ const FIRST_EPHEMERAL_PORT: u16 = 49_152;
 #[derive(Default)]
 pub(crate) struct Sockets {
     /// A `sockaddr_in` or `sockaddr_in6` for each inode.
-    addresses: BTreeMap<u64, Vec<u8>>,
+    addresses: SortedMap<u64, Vec<u8>>,
     ports_assigned: u16,
 }
 

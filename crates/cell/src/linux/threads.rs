@@ -1,10 +1,10 @@
 //! The threads of a program, in order of registration. Unlike the kernel's thread IDs, this order is the same
 //! in every run.
 
-use std::collections::BTreeMap;
 use std::os::fd::{AsFd as _, OwnedFd};
 use std::path::{Path, PathBuf};
 
+use anachron_sorted::SortedMap;
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, WaitOptions, pidfd_getfd, pidfd_open, waitpid};
@@ -170,7 +170,7 @@ pub(crate) struct Threads {
     /// On a host, the process that the last `vfork` has created.
     pub(crate) vfork_child: Option<u32>,
     /// The virtual ID for each real one, including those of threads that have exited.
-    pub(crate) virtual_ids: BTreeMap<u32, u32>,
+    pub(crate) virtual_ids: SortedMap<u32, u32>,
     /// A counter that orders blocked threads.
     sequence: u64,
 }

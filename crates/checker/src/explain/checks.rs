@@ -212,7 +212,7 @@ pub(super) fn are_conflicting_updates(
         subject.includes(*id) && subject.state_before(*id).is(value) && subject.state_after(*id).is_not(value)
     };
     let mut distinct = winners.to_vec();
-    distinct.sort_unstable();
+    anachron_sorted::ascending(&mut distinct);
     distinct.dedup();
     distinct.len() == winners.len()
         && winners.iter().all(changes_value)
@@ -234,7 +234,7 @@ pub(super) fn is_missing_append(subject: &Subject<'_>, append: OperationId, read
 /// Returns whether the operations are distinct, all succeeded and are of the same kind.
 pub(super) fn all_ok_and_same_kind(subject: &Subject<'_>, ids: &[OperationId]) -> bool {
     let mut distinct = ids.to_vec();
-    distinct.sort_unstable();
+    anachron_sorted::ascending(&mut distinct);
     distinct.dedup();
     let first = ids.first().map(|&id| subject.record(id).operation.name());
     let is_match = |&id: &OperationId| {

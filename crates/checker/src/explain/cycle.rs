@@ -214,7 +214,7 @@ impl PrecedenceGraph {
             let mut next = Vec::new();
             for node in frontier {
                 let mut targets: Vec<NodeIndex> = self.graph.edges(node).map(|e| e.target()).collect();
-                targets.sort_unstable();
+                anachron_sorted::ascending(&mut targets);
                 for target in targets {
                     if came_from.contains_key(&target) {
                         continue;

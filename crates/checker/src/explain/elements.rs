@@ -193,7 +193,7 @@ impl ElementFact {
             }
             Self::TooOften { element, takers: observers, times, inserts } => {
                 let mut distinct = observers.clone();
-                distinct.sort_unstable();
+                anachron_sorted::ascending(&mut distinct);
                 distinct.dedup();
                 let is_removal = |id: &OperationId| removed_element(subject, *id) == Some(element);
                 let actual: usize = observers.iter().map(|&id| observed_count(subject, id, element)).sum();
@@ -212,7 +212,7 @@ impl ElementFact {
             }
             Self::AllTaken { element, inserts, takers: removals } => {
                 let mut distinct = removals.clone();
-                distinct.sort_unstable();
+                anachron_sorted::ascending(&mut distinct);
                 distinct.dedup();
                 subject.model() != Model::List
                     && distinct.len() == inserts.len()

@@ -61,7 +61,7 @@ impl<'s> TimeBounds<'s> {
     pub(super) fn new(subject: &'s Subject<'s>) -> Self {
         let mut tokens: Vec<((i64, bool), OperationId)> =
             subject.non_failed().filter_map(|id| Some((token(subject, id)?, id))).collect();
-        tokens.sort_unstable();
+        anachron_sorted::ascending(&mut tokens);
         let mut by_token = BTreeMap::new();
         let mut call = None;
         for &(_, id) in &tokens {

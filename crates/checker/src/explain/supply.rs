@@ -45,7 +45,7 @@ pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperati
     };
     let (reads, separators): (Vec<_>, Vec<_>) = readers.into_iter().unzip();
     let mut separators: Vec<OperationId> = separators.into_iter().flatten().collect();
-    separators.sort_unstable();
+    anachron_sorted::ascending(&mut separators);
     separators.dedup();
     let needed = count_of(reads.len() - usize::from(is_initial), "write");
     let possible = if writers.is_empty() { "none".to_owned() } else { format!("at most {}", writers.len()) };

@@ -1,9 +1,10 @@
 //! Checks one guarantee, and no other.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anachron_history::History;
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply};
 
 use super::{Guarantee, Property, delivery, eventual};
@@ -216,7 +217,7 @@ fn with_known_initial_values(history: &History, options: &CheckOptions) -> Optio
         }
     }
     // The first of several such values remains in the map.
-    let initial: BTreeMap<_, _> = reads.into_iter().rev().filter(|read| !written.contains(read)).collect();
+    let initial: SortedMap<_, _> = reads.into_iter().rev().filter(|read| !written.contains(read)).collect();
     let mut renamed = history.clone();
     for record in &mut renamed.records {
         if let Some(&actual) = initial.get(&record.key)

@@ -116,7 +116,7 @@ fn stalest_read(registers: &Registers, operations: &[u32], clusters: &[Cluster])
         .iter()
         .flat_map(|cluster| cluster.reads.iter().map(|&read| (registers.op(read).call, read, cluster.write)))
         .collect();
-    reads.sort_unstable();
+    anachron_sorted::ascending(&mut reads);
     let mut upcoming_returns = returns.iter().peekable();
     let mut total: u64 = 0;
     for (call, read, write) in reads {

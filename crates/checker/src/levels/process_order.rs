@@ -14,8 +14,6 @@
 //! the client moved on, and the request may take effect later. Each such operation forms a separate chain.
 //! Otherwise a linearizable history like the one above would not be sequentially consistent.
 
-use std::collections::BTreeMap;
-
 use anachron_history::History;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, OperationId, Outcome};
@@ -59,7 +57,7 @@ impl Sessions {
 
     fn by_client(history: &History, ids: &[OperationId], caller: impl Fn(ClientId) -> ClientId) -> Self {
         let mut clients: Vec<ClientId> = ids.iter().map(|&id| caller(history.record(id).client)).collect();
-        clients.sort_unstable();
+        anachron_sorted::ascending(&mut clients);
         clients.dedup();
         let mut by_client: Vec<u32> = (0..to_u32(ids.len())).collect();
         anachron_sorted::by_key(&mut by_client, |&index| {
@@ -98,7 +96,7 @@ impl Sessions {
 /// separate client: `c, take 2` for one of the dequeues that make up a drain, and `c, answer` for the
 /// response to a put that may have succeeded. The synthetic clients of Kafka-style polls (`c, poll 2`) are
 /// not mapped.
-fn callers(history: &History) -> BTreeMap<ClientId, ClientId> {
+fn callers(history: &History) -> SortedMap<ClientId, ClientId> {
     let clients: SortedMap<&str, ClientId> = history.clients.iter().zip((0..).map(ClientId)).collect();
     let caller = |name: &str| {
         let (caller, part) = name.rsplit_once(", ")?;

@@ -54,7 +54,7 @@ impl Timeline {
         let writes = || operations.iter().copied().filter(|&index| registers.op(index).is_write());
         let mut by_return: Vec<(i64, u32)> =
             writes().filter_map(|index| Some((registers.op(index).returned?, index))).collect();
-        by_return.sort_unstable();
+        anachron_sorted::ascending(&mut by_return);
         for position in 1..by_return.len() {
             let (before, current) = (by_return[position - 1].1, by_return[position].1);
             if registers.op(before).call >= registers.op(current).call {

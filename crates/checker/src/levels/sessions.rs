@@ -261,7 +261,7 @@ impl VersionGraph {
     fn new(registers: &Registers, order: &Closure<'_>, guarantee: Guarantee, key: usize) -> Self {
         let groups = &registers.writes[key];
         let mut writes: Vec<u32> = groups.iter().flat_map(|group| &group.operations).copied().collect();
-        writes.sort_unstable();
+        anachron_sorted::ascending(&mut writes);
         let mut graph = Self { writes, edges: Vec::new(), respects_call_order: true };
         for version in 1..=to_u32(graph.writes.len()) {
             graph.edges.push((0, version, LinkReason::Initial));

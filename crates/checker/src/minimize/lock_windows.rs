@@ -130,7 +130,7 @@ fn smallest_window(excess: &[(i64, &TimedOperation)], opposite: &[TimedOperation
     let mut surplus = SegmentTree::new(excess.iter().map(|&(end, _)| -signed(called_by(end)) - DISABLED));
     let mut by_call: Vec<(i64, usize)> =
         excess.iter().enumerate().map(|(index, (_, op))| (op.call, index)).collect();
-    by_call.sort_unstable_by(|a, b| b.cmp(a));
+    anachron_sorted::by(&mut by_call, |a, b| b.cmp(a));
     let mut best: Option<Window> = None;
     for (position, &(start, index)) in by_call.iter().enumerate() {
         surplus.add_to_suffix(index, 1 + DISABLED);

@@ -211,10 +211,10 @@ fn scan_list(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Vec<Counte
     let mut acknowledged: Vec<(i64, &Value, usize)> = Vec::new();
     for (element, ids) in &appends {
         let mut ends: Vec<i64> = ids.iter().map(|id| return_time(subhistory.history.record(*id))).collect();
-        ends.sort_unstable();
+        anachron_sorted::ascending(&mut ends);
         acknowledged.extend(ends.into_iter().zip(1..).map(|(end, copies)| (end, *element, copies)));
     }
-    acknowledged.sort_unstable();
+    anachron_sorted::ascending(&mut acknowledged);
     for read in &reads {
         let before = acknowledged.partition_point(|&(end, ..)| end < read.record.call.0);
         if before + initial.len() <= read.elements.len() && suspects.len() > MAX_CANDIDATES {

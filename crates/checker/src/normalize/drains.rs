@@ -139,7 +139,7 @@ fn shift_timestamps(history: &mut History, drains: &[Drain]) {
     if shifts.is_empty() {
         return;
     }
-    shifts.sort_unstable();
+    anachron_sorted::ascending(&mut shifts);
     let mut sum = 0;
     for (_, shift) in &mut shifts {
         sum += *shift;

@@ -12,9 +12,8 @@
 //! Suppose that only appends change the string until the read returns. In a linearization, the read then returns the initial value
 //! and the suffixes of some appends. They include each one that precedes the read, and none that failed or that follows it.
 
-use std::collections::BTreeMap;
-
 use anachron_history::Record;
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::records::ObjectRecords;
@@ -34,12 +33,12 @@ pub(crate) fn miscounted_characters(
     object: &ObjectRecords<'_>,
     initial: &Value,
     read: &Record,
-) -> Option<BTreeMap<char, Copies>> {
+) -> Option<SortedMap<char, Copies>> {
     let (Operation::Read, Outcome::Ok(Reply::Value(Value::Text(text)))) = (&read.operation, &read.outcome)
     else {
         return None;
     };
-    let mut counts: BTreeMap<char, Copies> = BTreeMap::new();
+    let mut counts: SortedMap<char, Copies> = SortedMap::new();
     let mut add = |piece: &str, is_certain: bool| {
         for character in piece.chars() {
             let copies = counts.entry(character).or_default();

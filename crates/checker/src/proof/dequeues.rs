@@ -53,7 +53,7 @@ impl<'h> Dequeues<'h> {
             }
         }
         anachron_sorted::by_key(&mut dequeues.required, |dequeue| dequeue.returned);
-        dequeues.optional.sort_unstable();
+        anachron_sorted::ascending(&mut dequeues.optional);
         dequeues
     }
 

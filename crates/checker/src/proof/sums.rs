@@ -106,7 +106,7 @@ fn has_subset_sum(steps: &[Step<'_>], effort: usize) -> bool {
         highest -= amount.max(0);
         remainders = remainders.iter().flat_map(|&rest| [rest, rest - amount]).collect();
         remainders.retain(|rest| (lowest..=highest).contains(rest));
-        remainders.sort_unstable();
+        anachron_sorted::ascending(&mut remainders);
         remainders.dedup();
     }
     remainders.contains(&0)

@@ -14,7 +14,7 @@ use std::ops::RangeInclusive;
 
 use anachron_history::History;
 use anachron_history::format::watch::{Access, Change, Watch, WatchHistory};
-use anachron_sorted::SortedSet;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{OperationId, Value};
 
 use super::shared_map::SharedMap;
@@ -52,7 +52,7 @@ pub struct WatchedStore<'h> {
     decoded: &'h WatchHistory,
     initial: Value,
     keys: Vec<&'h str>,
-    actions: BTreeMap<OperationId, Action>,
+    actions: SortedMap<OperationId, Action>,
     /// The operations that may make each update.
     writers: BTreeMap<Update<'h>, Vec<OperationId>>,
     /// The changes that certainly happened.
@@ -105,7 +105,7 @@ impl<'h> WatchedStore<'h> {
             decoded,
             initial,
             keys: keys.into_iter().collect(),
-            actions: BTreeMap::new(),
+            actions: SortedMap::new(),
             writers: BTreeMap::new(),
             acknowledged: Vec::new(),
             log: BTreeMap::new(),
@@ -268,7 +268,7 @@ impl<'h> WatchedStore<'h> {
             .iter()
             .flat_map(|&at| self.next_revisions(at, update, access.revision))
             .collect();
-        state.revisions.sort_unstable();
+        anachron_sorted::ascending(&mut state.revisions);
         state.revisions.dedup();
         for (watch, positions) in
             before.positions.iter().filter(|(watch, _)| self.decoded.watches[*watch].covers(update.0))

@@ -164,7 +164,7 @@ fn balanced_intervals(lifetimes: &[Lifetime], cutoff: i64) -> Vec<(i64, i64)> {
     times.sort_unstable();
     times.dedup();
     presences.retain(|(from, until)| from < until);
-    presences.sort_unstable();
+    anachron_sorted::ascending(&mut presences);
 
     // For each time, the number of elements that are certainly present, and the first call that may remove
     // one of them.

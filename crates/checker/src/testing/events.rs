@@ -12,6 +12,7 @@
 ///
 /// # Panics
 /// Panics if a line has fewer than five fields, or a time that is not a `u32`.
+#[inline]
 pub fn events(transactions: &str) -> String {
     let mut events: Vec<(u32, String)> = Vec::new();
     for line in transactions.lines().map(str::trim).filter(|line| !line.is_empty()) {
@@ -21,6 +22,6 @@ pub fn events(transactions: &str) -> String {
         events.push((call.parse().expect("the call time is a u32"), event(":invoke")));
         events.push((end.parse().expect("the end time is a u32"), event(kind)));
     }
-    events.sort_by_key(|&(time, _)| time);
+    anachron_sorted::by_key(&mut events, |&(time, _)| time);
     events.into_iter().map(|(_, event)| event).collect()
 }

@@ -21,6 +21,7 @@ fn delay(rng: &mut TestRng) -> i64 {
     (((560 + rng.below_i64(140)) * [100, 126, 159][exponent as usize % 3]) << (exponent / 3)) / 10_000
 }
 
+#[inline]
 fn operation(shape: &Shape, client: usize, names: &[Arc<str>], rng: &mut TestRng) -> Operation {
     let value = |rng: &mut TestRng| Value::Integer(rng.below_i64(shape.values));
     if shape.model == Model::CasRegister {
@@ -43,6 +44,7 @@ fn operation(shape: &Shape, client: usize, names: &[Arc<str>], rng: &mut TestRng
 /// With `has_bursts`, all timeouts happen during four partitions. With `has_stale_replica`, two clients in five read
 /// from an isolated replica between 60% and 80% of the history, which other operations may hide. Otherwise the history
 /// is linearizable.
+#[inline]
 pub fn jepsen(shape: &Shape, has_bursts: bool, has_stale_replica: bool) -> History {
     let rng = &mut TestRng::new(shape.seed);
     let names = ["x", "y", "z"].map(Arc::from);

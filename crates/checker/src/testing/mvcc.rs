@@ -57,6 +57,7 @@ impl Mvcc {
     }
 
     /// Runs the workload and returns its history.
+    #[inline]
     pub fn history(&self, seed: u64) -> History {
         let mut rng = TestRng::new(seed);
         let names: Vec<Arc<str>> = (0..self.keys).map(|key| key.to_string().into()).collect();
@@ -123,7 +124,7 @@ impl Mvcc {
             sessions[client] += if is_unknown { self.clients } else { 0 };
             events.push(Reverse((now + 8 + rng.below_i64(13), client)));
         }
-        history.records.sort_by_key(|record| (record.call, record.client));
+        anachron_sorted::by_key(&mut history.records, |record| (record.call, record.client));
         history
     }
 }

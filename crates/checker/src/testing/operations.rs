@@ -38,6 +38,7 @@ pub fn has_small_counterexamples(model: Model) -> bool {
 const REGISTERS: [&str; 4] = ["a", "b", "c", "d"];
 
 /// Returns one or two distinct register names.
+#[inline]
 fn random_registers(rng: &mut TestRng) -> Vec<Arc<str>> {
     let start = rng.index(REGISTERS.len());
     let count = 1 + rng.index(2);
@@ -45,6 +46,7 @@ fn random_registers(rng: &mut TestRng) -> Vec<Arc<str>> {
 }
 
 /// Generates a plausible next operation for an object in `state`.
+#[inline]
 pub(super) fn next_operation(shape: &Shape, rng: &mut TestRng, state: &ObjectState) -> Operation {
     let fresh = i64::try_from(rng.next_u64() >> 8).expect("56 bits fit in i64");
     let mut value = || {
@@ -130,6 +132,7 @@ pub(super) fn next_operation(shape: &Shape, rng: &mut TestRng, state: &ObjectSta
 
 /// Executes an operation and returns the new state and the reply, or `None` if the operation cannot take
 /// effect in `state`, for example because it would block.
+#[inline]
 pub fn execute(object: &Object, state: &ObjectState, operation: &Operation) -> Option<(ObjectState, Reply)> {
     let element = |element: Option<&Value>| Reply::Value(element.cloned().unwrap_or_default());
     let reply = match (operation, state) {
@@ -185,6 +188,7 @@ pub fn execute(object: &Object, state: &ObjectState, operation: &Operation) -> O
 
 /// Executes a transaction step by step and returns its reply: the value of each read, and null for each write
 /// or append. Returns `None` if a step cannot be applied.
+#[inline]
 fn transaction_reply(object: &Object, values: &BTreeMap<Arc<str>, Value>, steps: &[Step]) -> Option<Reply> {
     let mut state = ObjectState::Registers(values.clone());
     let mut results = Vec::new();
@@ -200,6 +204,7 @@ fn transaction_reply(object: &Object, values: &BTreeMap<Arc<str>, Value>, steps:
 }
 
 /// Generates a push, pop or peek at either end of a deque.
+#[inline]
 fn deque_operation(rng: &mut TestRng, element: Value) -> Operation {
     let end = if rng.permille(500) { End::Front } else { End::Back };
     match rng.below(5) {
@@ -210,12 +215,14 @@ fn deque_operation(rng: &mut TestRng, element: Value) -> Operation {
 }
 
 /// Generates a string of up to two letters.
+#[inline]
 pub fn random_text(rng: &mut TestRng) -> Value {
     let text: String = (0..rng.below(3)).map(|_| if rng.permille(500) { 'a' } else { 'b' }).collect();
     Value::Text(text.into())
 }
 
 /// Generates an operation that the model supports. Most arguments come from `value`.
+#[inline]
 pub fn arbitrary_operation(
     model: Model,
     rng: &mut TestRng,
@@ -279,6 +286,7 @@ pub fn arbitrary_operation(
 }
 
 /// Generates a reply of the right type for the operation. It need not be correct.
+#[inline]
 pub fn arbitrary_reply(
     model: Model,
     operation: &Operation,

@@ -1,8 +1,7 @@
 //! The fault plan of one run: a scenario, and the effects that replace some of its faults.
 
-use std::collections::BTreeSet;
-
 use anachron_scenario::{Scenario, ScheduledFault};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Fault;
 
@@ -84,7 +83,7 @@ impl PlannedFault {
         };
         let own = self.outages();
         let others: Vec<_> = faults.iter().filter(overlaps).flat_map(Self::outages).collect();
-        let down: BTreeSet<NodeId> = own.iter().chain(&others).map(|(node, _)| *node).collect();
+        let down: SortedSet<NodeId> = own.iter().chain(&others).map(|(node, _)| *node).collect();
         own.is_empty()
             || !own.iter().any(|outage| outage.1 && others.contains(outage))
                 && max_down.is_none_or(|limit| down.len() <= limit.into())

@@ -410,7 +410,7 @@ impl HostFaults {
             Fault::AtLeader(_) => Fault::Together(Vec::new()),
             fault => fault.clone(),
         };
-        self.power_losses.sort_by_key(|(time, node, _)| (*time, *node));
+        anachron_sorted::by_key(&mut self.power_losses, |(time, node, _)| (*time, *node));
         (self.schedule.iter().map(resolved).collect(), std::mem::take(&mut self.power_losses))
     }
 }

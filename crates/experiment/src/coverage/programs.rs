@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anachron_sorted::SortedMap;
 use anachron_trace::Idle;
 use serde::{Deserialize, Serialize};
 
@@ -117,7 +118,7 @@ impl Coverage {
     #[doc(hidden)]
     pub fn of_programs(requests: Vec<Request>, operations: &mut dyn Iterator<Item = (&str, bool)>) -> Self {
         let mut coverage = Self { programs: Some(RunWarnings::default()), ..Self::of_one_run() };
-        let mut sums: BTreeMap<&str, [u64; 2]> = BTreeMap::new();
+        let mut sums: SortedMap<&str, [u64; 2]> = SortedMap::new();
         for (name, is_success) in operations {
             add_pair(sums.entry(name).or_default(), [1, is_success.into()]);
         }

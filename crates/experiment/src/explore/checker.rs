@@ -13,32 +13,33 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_checker::{CheckOptions, Object, ObjectState, Specification as _};
 use anachron_node::{Answer, Refusal};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Key, Operation, Reply};
 
 /// The checker for one search. Its states are interned and identified by index.
 pub(super) struct IncrementalChecker {
     object: Object,
     /// The index in `values` of the initial value of each object that overrides the default.
-    initial_values: BTreeMap<Key, u32>,
+    initial_values: SortedMap<Key, u32>,
     calls: Vec<(Key, Operation)>,
     /// The calls that have returned a result on some path.
-    pub(super) completed: BTreeSet<u16>,
+    pub(super) completed: SortedSet<u16>,
     /// The interned object states.
     values: Vec<ObjectState>,
     /// Maps a call and a bit mask of its possible results to one representative of all values that give those
     /// results. Used only for calls that return nothing or a boolean.
-    representatives: BTreeMap<(u16, u8), u32>,
+    representatives: SortedMap<(u16, u8), u32>,
     states: Vec<State>,
     state_ids: BTreeMap<State, u32>,
 }
 
 /// The possible linearizations of each object on which an operation has been called.
-type State = BTreeMap<Key, Frontier>;
+type State = SortedMap<Key, Frontier>;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Frontier {
     /// The calls that may still take effect.
-    pending: BTreeSet<u16>,
+    pending: SortedSet<u16>,
     linearizations: BTreeSet<Linearization>,
 }
 
@@ -47,7 +48,7 @@ struct Linearization {
     /// The object's current value.
     value: u32,
     /// The pending calls that have taken effect, each with the value that it observed.
-    applied: BTreeMap<u16, u32>,
+    applied: SortedMap<u16, u32>,
 }
 
 impl IncrementalChecker {
@@ -55,12 +56,12 @@ impl IncrementalChecker {
         let object = options.object();
         let values = vec![object.initial()];
         let (states, state_ids) = (vec![State::new()], BTreeMap::from([(State::new(), 0)]));
-        let (initial_values, representatives) = (BTreeMap::new(), BTreeMap::new());
+        let (initial_values, representatives) = (SortedMap::new(), SortedMap::new());
         let mut checker = Self {
             object,
             initial_values,
             calls,
-            completed: BTreeSet::new(),
+            completed: SortedSet::new(),
             values,
             representatives,
             states,
@@ -144,8 +145,8 @@ impl anachron_explore::ResponseChecker for IncrementalChecker {
         let key = self.calls[usize::from(call)].0;
         let frontier = state.entry(key).or_insert_with(|| {
             let value = self.initial_values.get(&key).copied().unwrap_or(0);
-            let initial = Linearization { value, applied: BTreeMap::new() };
-            Frontier { pending: BTreeSet::new(), linearizations: BTreeSet::from([initial]) }
+            let initial = Linearization { value, applied: SortedMap::new() };
+            Frontier { pending: SortedSet::new(), linearizations: BTreeSet::from([initial]) }
         });
         frontier.pending.insert(call);
         self.linearize_pending(frontier);

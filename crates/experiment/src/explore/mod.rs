@@ -14,13 +14,13 @@ mod schedule;
 mod scope;
 mod simplify;
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use anachron_explore::{Bounds, Call, Input, Nodes, Plan, Search, Setup};
 use anachron_node::{Answer, Request, RequestId};
 use anachron_scenario::{NodeChoice, Scenario, Variant};
 use anachron_sim::Workload;
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{ClientId, NodeId, Operation, OperatorCommand, Reply, Value};
 
 use crate::campaign::options;
@@ -184,7 +184,7 @@ pub fn explore_with_scope(
 ) -> Result<(Exploration, Scope), ExploreError> {
     let mut scope =
         Scope { incomplete: Vec::new(), ignored: scope::ignored(scenario), clock_offsets: Vec::new() };
-    let mut completed = BTreeSet::new();
+    let mut completed = SortedSet::new();
     let mut total: Option<Exploration> = None;
     for offsets in scope::clock_offsets(scenario) {
         let mut next = explore_within(
@@ -231,7 +231,7 @@ fn explore_within(
     variant: &Variant,
     settings: Settings,
     clock_offsets: &[i64],
-    completed: &mut BTreeSet<u16>,
+    completed: &mut SortedSet<u16>,
     should_continue: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Exploration, ExploreError> {
     let timeouts = settings.timeouts.unwrap_or(0);
@@ -277,7 +277,7 @@ fn explore_within(
         report.outcome = Outcome::Wrong(Vec::new(), panic);
     }
     let operations = calls.len();
-    completed.append(&mut checker.completed);
+    completed.extend(checker.completed.iter().copied());
     let Outcome::Wrong(path_steps, violation) = &report.outcome else {
         return Ok(Exploration {
             operations,

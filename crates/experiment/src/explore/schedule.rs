@@ -7,14 +7,13 @@
 //! - Clocks are frozen, except while the path waits for a timer. Timeouts can be random, so the steps up to
 //!   that point are simulated to find out when the timer fires.
 
-use std::collections::BTreeMap;
-
 use anachron_explore::{Clocks, Input, MessageId, Nodes, PathStep};
 use anachron_scenario::{Recovery, Regions, Scenario, Variant};
 use anachron_sim::{
     AfterTimeout, ClientPlan, DiskSettings, Distribution, Fault, Link, NodeChoice, OperatorAction, Retry,
     ScheduledFault, ScriptedOperation, UnsyncedTail, Workload,
 };
+use anachron_sorted::SortedMap;
 use anachron_trace::EventKind;
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
@@ -141,7 +140,7 @@ impl Path<'_> {
         for fault in &mut scenario.faults {
             fault.label = fault.fault.label(&name);
         }
-        scenario.faults.sort_by_key(|fault| fault.at);
+        anachron_sorted::by_key(&mut scenario.faults, |fault| fault.at);
         scenario.variants = vec![expecting_success(&Variant {
             node_choices: Vec::new(),
             operator: None,
@@ -209,7 +208,7 @@ impl Path<'_> {
     fn faults(&self, end: usize, times: &[VirtualTime], intervals: &[ClockInterval]) -> Vec<ScheduledFault> {
         let mut faults = self.slow_links(&self.transits(end, times));
         // The start times of the syncs in progress.
-        let mut syncing: BTreeMap<NodeId, Vec<VirtualTime>> = BTreeMap::new();
+        let mut syncing: SortedMap<NodeId, Vec<VirtualTime>> = SortedMap::new();
         let slow_disk = |node: NodeId, start: VirtualTime, duration: VirtualDuration| {
             fault_at_instant(start, Fault::SlowDisk { node, extra: Distribution::Constant(duration) })
         };
@@ -278,7 +277,7 @@ impl Path<'_> {
     ///
     /// On a FIFO link, a skipped message would otherwise block those behind it. Delivering it has no effect.
     fn deliver_skipped(&self, transits: &mut [Transit]) {
-        let mut next_arrival: BTreeMap<_, VirtualTime> = BTreeMap::new();
+        let mut next_arrival: SortedMap<_, VirtualTime> = SortedMap::new();
         for transit in transits.iter_mut().rev() {
             let link = self.nodes.ends(transit.message);
             if transit.latency == FOREVER
@@ -294,7 +293,7 @@ impl Path<'_> {
     /// Returns the faults that give each message its latency. Messages sent on the same link at the same time
     /// can have different latencies only if they are of different kinds.
     fn slow_links(&self, transits: &[Transit]) -> Vec<ScheduledFault> {
-        let mut slow: BTreeMap<_, Vec<Endpoint>> = BTreeMap::new();
+        let mut slow: SortedMap<_, Vec<Endpoint>> = SortedMap::new();
         for &Transit { message, sent_at, latency } in
             transits.iter().filter(|transit| transit.latency != LATENCY)
         {

@@ -28,10 +28,11 @@ mod table;
 mod threshold;
 mod waits;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
 use anachron_sim::{OperationKind, Workload};
+use anachron_sorted::SortedSet;
 
 pub use anachron_watch::metrics::TraceMetrics;
 pub use custom::CustomMetric;
@@ -186,7 +187,7 @@ impl Metrics {
     /// The run is simulated again if `wanted` names the traffic of a node, or a metric that `from_run` leaves out.
     pub fn with_groups(experiment: &Experiment, result: &RunResult, wanted: &[String]) -> Self {
         let mut names = wanted.to_vec();
-        let prefixes: BTreeSet<&str> =
+        let prefixes: SortedSet<&str> =
             wanted.iter().map(|name| split_prefix(name).0).filter(|prefix| !prefix.is_empty()).collect();
         for prefix in prefixes {
             let docs = built_in_metrics().iter().filter(|doc| doc.of_clients);

@@ -289,7 +289,7 @@ pub(super) fn times(scenario: &Scenario) -> Vec<VirtualTime> {
     let faults = scenario.faults.iter().flat_map(|fault| std::iter::once(fault.at).chain(fault.until));
     let mut times: Vec<VirtualTime> =
         operations.chain(faults).chain(scenario.operator.iter().map(|action| action.at)).collect();
-    times.sort_unstable();
+    anachron_sorted::ascending(&mut times);
     times.dedup();
     times
 }

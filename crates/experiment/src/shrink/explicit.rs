@@ -89,7 +89,7 @@ pub(crate) fn effective_faults(faults: Vec<ScheduledFault>, scenario: &Scenario)
         let until = until.filter(|until| *until <= end);
         if let Fault::Partition { groups } = &mut fault {
             for group in groups {
-                group.sort_unstable();
+                anachron_sorted::ascending(group);
             }
         }
         // Split the fault by node: each node may have its own parameters, but a fault in a scenario file has

@@ -362,7 +362,7 @@ fn without_operations(
         operations_by_time
             .extend(operations.iter().enumerate().map(|(index, operation)| (operation.at, client, index)));
     }
-    operations_by_time.sort_unstable();
+    anachron_sorted::ascending(&mut operations_by_time);
     let mut removed: Vec<(usize, usize)> =
         operations_by_time.get(removed)?.iter().map(|&(_, client, index)| (client, index)).collect();
     removed.retain(|operation| !kept.contains(operation));

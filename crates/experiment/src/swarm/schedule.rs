@@ -36,7 +36,7 @@ impl<'a> Schedule<'a> {
         let mut crashable: Vec<NodeId> = (0..swarm.targets).map(NodeId).collect();
         rng.shuffle(&mut crashable);
         crashable.truncate(swarm.max_crashed.into());
-        crashable.sort_unstable();
+        anachron_sorted::ascending(&mut crashable);
         Self { rng, swarm, scenario, crashable, partitions: Vec::new() }
     }
 

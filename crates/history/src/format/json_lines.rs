@@ -339,7 +339,7 @@ impl Reader {
         out.history.set_time_scale(scale);
         out.has_tokens = dialect.has_tokens;
         if !transfers.is_empty() {
-            transfers.sort_unstable();
+            anachron_sorted::ascending(&mut transfers);
             for (time, is_return) in transfers {
                 out.transfers.push(time, is_return);
             }

@@ -9,8 +9,7 @@
 //!
 //! A nemesis logs each action twice: once when it starts, and once with its result.
 
-use std::collections::BTreeMap;
-
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::Value;
 
 use super::order::Order;
@@ -82,7 +81,7 @@ pub fn fault_bands(events: &[FaultEvent]) -> Vec<FaultBand> {
     let has_kills = events.iter().any(|event| event.name == "kill");
     let mut bands: Vec<FaultBand> = Vec::new();
     // The index in `bands` of each active fault, by name.
-    let mut active: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut active: SortedMap<&str, usize> = SortedMap::new();
     // The name of the previous event, if it was the first of the two events of a one-off fault.
     let mut pending_one_shot: Option<&str> = None;
     for event in events {
@@ -153,7 +152,7 @@ impl<'a> EventPositions<'a> {
                 .zip(ranks)
                 .filter_map(|(event, rank)| Some((sort_key(event)?, *rank)))
                 .collect();
-            keys.sort_unstable();
+            anachron_sorted::ascending(&mut keys);
             keys
         };
         let ranked_keys = match order {

@@ -6,7 +6,7 @@
 //!
 //! Such a field is listed as ignored. It is an error unless the file shows that it serves other operations than reads.
 
-use std::collections::BTreeMap;
+use anachron_sorted::SortedMap;
 
 use super::Note;
 use super::details::is_zero_value;
@@ -25,7 +25,7 @@ struct Uses {
 
 /// The uses of the fields that are named like a result, by path.
 #[derive(Default, Debug)]
-pub(super) struct SecondResults(BTreeMap<String, Uses>);
+pub(super) struct SecondResults(SortedMap<String, Uses>);
 
 impl SecondResults {
     /// Records a field, and the member that was taken for the operation's result. The caller leaves out writes, whose

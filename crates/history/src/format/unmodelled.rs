@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_sorted::SortedSet;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use super::Note;
@@ -62,7 +62,7 @@ pub(super) fn check_versions<'a>(
 
 /// Returns the history with each update as an increment of the version, and each read as a read of it.
 fn version_counters(history: &History, sorted: &Versions<'_>) -> Option<Vec<Record>> {
-    let versions: BTreeMap<usize, i64> =
+    let versions: SortedMap<usize, i64> =
         sorted.keys().map(|&(_, version, .., index)| (index, version)).collect();
     let convert = |(index, record): (usize, &Record)| {
         let version = versions
@@ -106,7 +106,7 @@ fn find_skipped(history: &History, sorted: &Versions<'_>) -> Option<usize> {
             (written(record).is_some() && !versioned.contains(&index)).then_some((record.key, record.call)),
         );
     }
-    others.sort_unstable();
+    anachron_sorted::ascending(&mut others);
     let absent: SortedSet<Key> =
         history.records.iter().filter(|record| finds_nothing(record)).map(|record| record.key).collect();
     let mut updates: BTreeMap<Key, i64> = BTreeMap::new();

@@ -14,8 +14,9 @@ mod meaning;
 mod store;
 
 use std::cell::LazyCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Value};
 
@@ -146,7 +147,7 @@ impl Updates {
         let is_answer = |detail: &&Detail| {
             matches!(detail.role, Role::Flag(Flag::Applied | Flag::Swapped | Flag::Existed | Flag::Removed))
         };
-        let mut flags: BTreeMap<(Verb, bool), Option<Detail>> = BTreeMap::new();
+        let mut flags: SortedMap<(Verb, bool), Option<Detail>> = SortedMap::new();
         for entry in
             self.entries.values().filter(|entry| entry.verb == Verb::Delete || entry.is_conditional())
         {
@@ -156,7 +157,7 @@ impl Updates {
             }
         }
         flags.values().flatten().next()?;
-        let has_result: BTreeSet<usize> = self
+        let has_result: SortedSet<usize> = self
             .acks
             .iter()
             .filter(|(.., ack)| !ack.as_deref().is_none_or(is_zero_value))
@@ -201,7 +202,7 @@ impl Updates {
     /// A store whose deletes never find their key may write the same bytes, so a note names the field if deletes have no
     /// other result.
     fn drop_unset_fields(&mut self, history: &History) -> Option<Note> {
-        let (mut set, mut on_writes) = (BTreeSet::new(), BTreeSet::new());
+        let (mut set, mut on_writes) = (SortedSet::new(), SortedSet::new());
         for entry in self.entries.values() {
             for detail in &entry.details.fields {
                 if !is_zero_value(&detail.value) {

@@ -160,7 +160,7 @@ fn candidate_versions(
         let attempted = written.get(&(key, value.clone())).into_iter().flatten();
         versions.extend(attempted.filter(|version| !confirmed.contains_key(&(key, **version))));
     }
-    versions.sort_unstable();
+    anachron_sorted::ascending(&mut versions);
     versions.dedup();
     versions
 }

@@ -23,11 +23,11 @@ impl Axis {
         let shortest = lengths.fold(f64::INFINITY, f64::min);
         let mut times: Vec<f64> =
             spans.flatten().filter(|&time| axis.contains(time)).chain(axis.window).collect();
-        times.sort_by(f64::total_cmp);
+        anachron_sorted::by(&mut times, f64::total_cmp);
         let margin = 3.0 * shortest;
         let mut gaps: Vec<[f64; 2]> =
             times.windows(2).map(|pair| [pair[0] + margin, pair[1] - margin]).collect();
-        gaps.sort_by(|a, b| (b[1] - b[0]).total_cmp(&(a[1] - a[0])));
+        anachron_sorted::by(&mut gaps, |a, b| (b[1] - b[0]).total_cmp(&(a[1] - a[0])));
         for gap in gaps.into_iter().take(MAX_BREAKS) {
             if shortest * axis.scale() < MIN_OPERATION_WIDTH && (gap[1] - gap[0]) * axis.scale() > BREAK_WIDTH
             {
@@ -110,7 +110,7 @@ impl Axis {
             step *= factor;
         }
         let mut ends: Vec<f64> = self.breaks.iter().flatten().copied().chain(self.window).collect();
-        ends.sort_by(f64::total_cmp);
+        anachron_sorted::by(&mut ends, f64::total_cmp);
         let ticks = ends.chunks(2).flat_map(|part| {
             let first = (part[0] / step).ceil();
             (0..20).map(move |index| (first + f64::from(index)) * step).take_while(|&tick| tick <= part[1])

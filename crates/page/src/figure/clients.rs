@@ -1,8 +1,7 @@
 //! Draws the rows of a figure's clients.
 
-use std::collections::BTreeMap;
-
 use anachron_report::number::count;
+use anachron_sorted::SortedMap;
 
 use super::Figure;
 use super::canvas::{
@@ -26,7 +25,7 @@ struct Callout {
 impl Figure<'_> {
     pub(super) fn draw_clients(&mut self) {
         let view = self.view;
-        let mut rows: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        let mut rows: SortedMap<usize, Vec<usize>> = SortedMap::new();
         for (index, &client) in view.operations.client.iter().enumerate() {
             let span = view.operations.span(index);
             if self.rank(index).is_some() || self.axis.overlaps(span) && !self.axis.is_collapsed(span) {

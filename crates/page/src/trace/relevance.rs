@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_report::walkthrough::MissingReason;
+use anachron_sorted::SortedSet;
 use anachron_trace::Endpoint;
 use anachron_vocabulary::OperationId;
 
@@ -53,7 +54,7 @@ impl Builder<'_> {
             Some(MissingReason::Replaced(by)) => Some(by),
             _ => None,
         });
-        let essential: BTreeSet<OperationId> =
+        let essential: SortedSet<OperationId> =
             self.contradiction.numbered.iter().copied().chain(overwriting).collect();
         let relevant: Vec<OperationId> = match self.contradiction.wrong {
             _ if history.records.len() <= FEW_OPERATIONS => history.iter().map(|(id, _)| id).collect(),

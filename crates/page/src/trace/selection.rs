@@ -6,9 +6,10 @@
 //! context           ░░░░░░░░░░░░░░            ░░░░░░░░░░░     faults, crashes, pauses and role changes
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
+use anachron_sorted::SortedMap;
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
@@ -78,7 +79,7 @@ impl Selection {
         self.context_from = earlier.last().map(|&index| events[index].time);
         self.context_until = later.first().map(|&index| events[index].time);
         // Keep the earlier events that are still in effect when the context starts.
-        let (mut statuses, mut faults) = (BTreeMap::new(), BTreeMap::new());
+        let (mut statuses, mut faults) = (SortedMap::new(), SortedMap::new());
         for &index in earlier {
             match events[index].what {
                 EventKind::Role { node, .. } => statuses.insert((node, Status::Role), index),
@@ -100,7 +101,7 @@ impl Selection {
                 EventKind::Role { node, .. } => Some((node, index)),
                 _ => None,
             });
-        self.context.extend(roles.collect::<BTreeMap<NodeId, usize>>().into_values());
+        self.context.extend(roles.collect::<SortedMap<NodeId, usize>>().into_values());
         self.context.extend(statuses.into_values().chain(faults.into_values()));
         self.context.extend(before.iter().chain(after));
     }
@@ -137,7 +138,7 @@ enum Status {
 /// Returns the indices of the events that provide context: faults, operator commands, invariant violations
 /// and changes of a node's status.
 fn major_events(events: &[Event]) -> Vec<usize> {
-    let mut roles = BTreeMap::new();
+    let mut roles = SortedMap::new();
     let is_major = |&index: &usize| match events[index].what {
         // Most role events only advance the commit index.
         EventKind::Role { node, role, term, .. } => roles.insert(node, (role, term)) != Some((role, term)),

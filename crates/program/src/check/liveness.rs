@@ -6,10 +6,11 @@
 //! | Maelstrom's `echo` checker | An echo gets no response, although its node is up |
 //! | Responsiveness | A node responds to none of its clients while the rest of the cluster works |
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anachron_history::{History, Record, Timestamp};
 use anachron_sim::{Environment, Fault, FaultView, NodeChoice, Run, ScheduledFault};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{
     ClientId, Endpoint, NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime,
 };
@@ -47,7 +48,7 @@ pub struct OperationStats {
 
 /// Counts the outcomes of each kind of operation. The result is sorted by name.
 pub fn operation_stats(workload: Workload, history: &History) -> Vec<OperationStats> {
-    let mut kinds: BTreeMap<&str, OperationStats> = BTreeMap::new();
+    let mut kinds: SortedMap<&str, OperationStats> = SortedMap::new();
     for record in &history.records {
         let name = workload.operation_name(&record.operation);
         // Maelstrom's final `assign` sends no request, so it always succeeds.

@@ -16,6 +16,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_history::Record;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Value};
 
 use super::{Checker, DURABILITY, Finding, INTEGRITY, is_complete_read, returned_value};
@@ -306,7 +307,7 @@ impl<'c, 'h> Logs<'c, 'h> {
         else {
             return Vec::new();
         };
-        let present: BTreeSet<(&str, &Value)> = self
+        let present: SortedSet<(&str, &Value)> = self
             .polls
             .iter()
             .flat_map(|poll| poll.entries.iter().map(|(_, message)| (&*poll.log, *message)))
@@ -354,7 +355,7 @@ impl<'c, 'h> Logs<'c, 'h> {
                 latest.insert((poll.record.client.0, &poll.log), (poll, offset));
             }
             let Some(listed) = returned_value(record) else { continue };
-            let listed: BTreeMap<String, Option<i64>> = list(listed)
+            let listed: SortedMap<String, Option<i64>> = list(listed)
                 .iter()
                 .filter_map(pair)
                 .map(|(log, offset)| (log_name(log), integer(offset)))

@@ -78,7 +78,7 @@ pub fn set_stats(workload: Workload, history: &History) -> Option<SetStats> {
 }
 
 fn quantiles(mut samples: Vec<u64>) -> Vec<(f64, u64)> {
-    samples.sort_unstable();
+    anachron_sorted::ascending(&mut samples);
     let quantile = |percent: u8| {
         let index = (samples.len() * usize::from(percent) / 100).min(samples.len().checked_sub(1)?);
         Some((f64::from(percent) / 100.0, samples[index]))

@@ -26,7 +26,7 @@ impl Sums {
     fn add_optional(&mut self, delta: i128) {
         let shifted: Vec<_> = self.ranges.iter().map(|(first, last)| (first + delta, last + delta)).collect();
         self.ranges.extend(shifted);
-        self.ranges.sort_unstable();
+        anachron_sorted::ascending(&mut self.ranges);
         self.ranges.dedup_by(|(first, last), (_, end)| {
             let touches = *first <= *end + 1;
             if touches {

@@ -1,8 +1,7 @@
 //! Adapts a program to a scenario that was written for the built-in strategies.
 
-use std::collections::BTreeMap;
-
 use anachron_node::{Answer, Refusal};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, NodeId};
 
 use crate::json::Raw;
@@ -17,7 +16,7 @@ pub(crate) struct Adaptation {
     pub(crate) clock_speed: u16,
     pub(crate) retry_unavailable: bool,
     /// The node that has received each client's latest request.
-    pub(super) contacted: BTreeMap<ClientId, NodeId>,
+    pub(super) contacted: SortedMap<ClientId, NodeId>,
 }
 
 impl Adaptation {

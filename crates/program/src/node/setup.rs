@@ -8,12 +8,12 @@
 //! the setup has a healthy network and precedes all gossip. To keep those assumptions true, time under a fault
 //! does not count towards the timeouts, and messages from other nodes are held until the node has its topology.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use anachron_cell::StartError;
 use anachron_node::Context;
 use anachron_sim::{Environment, Workload as ClientWorkload};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use serde_json::json;
 
@@ -100,9 +100,9 @@ pub(crate) struct Startup {
     /// block one of them.
     has_barriers: bool,
     /// The nodes that start with the run and have not booted yet.
-    unbooted: BTreeSet<NodeId>,
+    unbooted: SortedSet<NodeId>,
     /// The phase of each node that has yet to answer `init` or `topology`.
-    unfinished: BTreeMap<NodeId, Phase>,
+    unfinished: SortedMap<NodeId, Phase>,
     /// Whether the run was aborted under [`SetupMode::StopIfLate`].
     pub(crate) is_late: bool,
     /// The time at which the last node finished.
@@ -116,7 +116,7 @@ impl Startup {
             ClientWorkload::Generated(generated) => Some(generated.start),
         });
         let first_fault = environment.faults.iter().map(|fault| fault.at).min();
-        let mut unbooted: BTreeSet<NodeId> = (0..environment.nodes).map(NodeId).collect();
+        let mut unbooted: SortedSet<NodeId> = (0..environment.nodes).map(NodeId).collect();
         let initial_faults = environment.faults.iter().filter(|fault| fault.at == VirtualTime::ZERO);
         for node in initial_faults.flat_map(|fault| fault.fault.views()).filter_map(stopped_node) {
             unbooted.remove(&node);

@@ -25,7 +25,7 @@ pub(super) fn thin_slow_clients(
         let called = || history.records.iter().filter(|record| record.client.index() == index);
         let mut latencies: Vec<u64> =
             called().filter_map(|record| Some(record.returned()?.0.abs_diff(record.call.0))).collect();
-        latencies.sort_unstable();
+        anachron_sorted::ascending(&mut latencies);
         let Some(&median) = latencies.get(latencies.len() / 2) else { continue };
         let gap = (time.0 / script.len().max(1) as u64).max(1);
         if called().count() < script.len() && median > gap {

@@ -1,7 +1,6 @@
 //! Collects the lines that explain what caused a verdict, and keeps the most important ones.
 
-use std::collections::BTreeSet;
-
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{NodeId, OperationId, Value, VirtualTime};
 use anachron_world::Environment;
 
@@ -85,7 +84,7 @@ pub(super) struct Chain<'a> {
     /// The updates that have been followed, each with a node and its fate there.
     pub(super) followed: Vec<(OperationId, NodeId, Fate)>,
     /// What became of a lock's grant, as noun phrases.
-    pub(super) lock_effects: BTreeSet<&'static str>,
+    pub(super) lock_effects: SortedSet<&'static str>,
     /// The steps of the elections that have a line.
     pub(super) elections: Vec<usize>,
     /// The reads whose choice between two versions has a line.
@@ -105,7 +104,7 @@ impl<'a> Chain<'a> {
             lines: Vec::new(),
             reserve: Vec::new(),
             followed: Vec::new(),
-            lock_effects: BTreeSet::new(),
+            lock_effects: SortedSet::new(),
             elections: Vec::new(),
             choices: Vec::new(),
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use anachron_sorted::SortedSet;
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{ClientId, NodeId, OperationId, VirtualTime};
 use anachron_world::{Fault, FaultView};
@@ -238,7 +239,7 @@ impl<'a> Chain<'a> {
         let mut messages = if dropped.is_empty() { delayed } else { dropped };
         let from = messages.first()?.from;
         messages.retain(|message| message.from == from);
-        let receivers: BTreeSet<Endpoint> = messages.iter().map(|message| message.to).collect();
+        let receivers: SortedSet<Endpoint> = messages.iter().map(|message| message.to).collect();
         let to = crate::phrases::list(
             &receivers.into_iter().map(|to| self.phrases.endpoint(to)).collect::<Vec<_>>(),
         );

@@ -359,13 +359,13 @@ impl<'a> Chain<'a> {
                 self.clock_rate(node, &period, true).or_else(|| self.clock_rate(first.worker, &period, true));
             self.add(Priority::Replication, step, Clause::from(text).and(clock));
         }
-        punctual.sort_unstable();
+        anachron_sorted::ascending(&mut punctual);
         // A node of Redlock notices an expiry only when it is next asked for the lock.
         let groups = punctual.chunk_by(|a, b| trace.steps[b.0].at.since(trace.steps[a.0].at).0 < a.3 / 10);
         for (rank, group) in groups.enumerate() {
             let (step, _, renewed, ttl) = group[group.len() - 1];
             let mut nodes: Vec<NodeId> = group.iter().map(|&(_, node, ..)| node).collect();
-            nodes.sort_unstable();
+            anachron_sorted::ascending(&mut nodes);
             let text = format!(
                 "{} considered {worker}'s lease of {} expired",
                 self.phrases.nodes(&nodes),

@@ -1,8 +1,8 @@
 //! Reduces a cause to what a smaller run must share with it to show the same thing.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
+use anachron_sorted::SortedSet;
 use anachron_world::{Fault, FaultView};
 
 use super::chain::Chain;
@@ -15,16 +15,16 @@ use crate::trace_index::Fate;
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Mechanism {
     /// What became of an update or a grant.
-    effects: BTreeSet<&'static str>,
+    effects: SortedSet<&'static str>,
     /// The kinds of cited fault that brought that about.
-    faults: BTreeSet<&'static str>,
+    faults: SortedSet<&'static str>,
 }
 
 impl Mechanism {
     pub(super) fn new(chain: &Chain<'_>, cited: &Faults) -> Self {
         let mut effects = chain.lock_effects.clone();
         effects.extend(chain.followed.iter().filter_map(|&(_, _, fate)| effect(fate)));
-        let mut faults = BTreeSet::new();
+        let mut faults = SortedSet::new();
         for &index in cited.intersection(&chain.faults_on_path()) {
             if let Some(setting) = chain.setting(index) {
                 faults.insert(setting.noun());
@@ -47,8 +47,8 @@ impl Mechanism {
     }
 }
 
-fn is_part(part: &BTreeSet<&str>, whole: &BTreeSet<&str>) -> bool {
-    part.is_subset(whole) && part.is_empty() == whole.is_empty()
+fn is_part(part: &SortedSet<&str>, whole: &SortedSet<&str>) -> bool {
+    part.iter().all(|name| whole.contains(name)) && part.is_empty() == whole.is_empty()
 }
 
 fn effect(fate: Fate) -> Option<&'static str> {

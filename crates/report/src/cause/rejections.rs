@@ -1,10 +1,11 @@
 //! Lists what the nodes did to keep a run correct: rejected and unanswered requests, forwarded reads and
 //! discarded log entries. Lost responses, late writes and leader changes are listed too.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use anachron_node::{Datum, Property};
+use anachron_sorted::SortedSet;
 use anachron_trace::Loss;
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, VirtualTime};
 
@@ -79,7 +80,7 @@ impl Chain<'_> {
                 format!("{}'s response to {} was lost", self.name(node), self.operation(id)),
             );
         }
-        let mut silent = BTreeSet::new();
+        let mut silent = SortedSet::new();
         for (node, received_at) in
             messages.requests(record.client, id).filter(|&(_, received_at)| received_at <= ended)
         {
@@ -204,7 +205,7 @@ impl Chain<'_> {
 
     fn add_discarded_entries(&mut self) {
         for (node, log) in self.trace.logs() {
-            let mut seen = BTreeSet::new();
+            let mut seen = SortedSet::new();
             for &(at, id, index) in &log.discarded {
                 if !self.trace.history.record(id).operation.is_read() && seen.insert(id) {
                     let text = format!(

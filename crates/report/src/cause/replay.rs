@@ -4,10 +4,9 @@
 //! tested. Otherwise removing any fault shifts all that follows, and a violation may vanish by chance. Only the faults on the
 //! data's path are then candidates, and a replay can only acquit one.
 
-use std::collections::BTreeMap;
-
 use anachron_checker::{HistoryVerdict, VerdictKind};
 use anachron_history::{History, Record};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{OperationId, Outcome, Reply};
 use anachron_world::{Distribution, Environment, Fault, Link, Workload};
 
@@ -56,7 +55,7 @@ struct Replays<'c, 'r> {
     /// The number of faults in the environment, including those that start after the violation.
     total: usize,
     /// The finding for each list of removed faults.
-    findings: BTreeMap<Vec<usize>, Option<Finding>>,
+    findings: SortedMap<Vec<usize>, Option<Finding>>,
 }
 
 /// Returns whether a fault can change a run only through its own effects.
@@ -77,7 +76,7 @@ pub(super) fn test(
 ) -> (Faults, Vec<String>) {
     let spans = &chain.trace.faults;
     let started: Faults = (0..spans.len()).filter(|&fault| spans[fault].number.is_some()).collect();
-    let mut replays = Replays { chain, rerun, total: environment.faults.len(), findings: BTreeMap::new() };
+    let mut replays = Replays { chain, rerun, total: environment.faults.len(), findings: SortedMap::new() };
     let mut sentences = Vec::new();
     let cited_bugs = replays.test_bugs(bugs, &mut sentences);
     let is_rigid = is_rigid(environment);
@@ -175,7 +174,7 @@ impl Replays<'_, '_> {
         if removed.is_empty() {
             return Some(Finding::Remains);
         }
-        removed.sort_unstable();
+        anachron_sorted::ascending(&mut removed);
         if !self.findings.contains_key(&removed) && self.findings.len() < MAX_REPLAYS {
             let finding = self.replay(&|environment| {
                 for &index in &removed {
@@ -268,7 +267,7 @@ impl Replays<'_, '_> {
     /// Compares a replay with the run. Returns `None` if its verdict is undecided.
     fn compare(&self, history: &History, verdict: &HistoryVerdict) -> Option<Finding> {
         let (original, marks) = (self.chain.trace.history, self.chain.input.marks);
-        let twins: BTreeMap<_, _> =
+        let twins: SortedMap<_, _> =
             marks.numbered.iter().filter_map(|&id| Some((id, counterpart(original, id, history)?))).collect();
         let twin = |id| twins.get(&id).copied();
         let is_unchanged = |&id: &OperationId| {

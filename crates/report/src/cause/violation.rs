@@ -444,7 +444,7 @@ impl Chain<'_> {
                 index <= trace.steps[step].after.commit_index
                     && !log.discarded.iter().any(|gone| (gone.1, gone.2) == (id, index))
             });
-            entries.sort_unstable();
+            anachron_sorted::ascending(&mut entries);
             entries.dedup_by_key(|(index, _)| *index);
             (entries.len() > 1).then_some((id, entries))
         };

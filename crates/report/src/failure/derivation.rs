@@ -1,8 +1,7 @@
 //! Derives the events that explain a failure from its evidence, and puts them into words.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use anachron_node::Property;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Clue, Endpoint, EventKind, Investigation};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
@@ -48,9 +47,9 @@ pub(super) struct Derivation<'a> {
     /// The instant at which the failure is evident. The trace ends there.
     pub(super) end: VirtualTime,
     pub(super) slice: Slice<'a>,
-    pub(super) chosen: BTreeSet<usize>,
+    pub(super) chosen: SortedSet<usize>,
     /// What to add in brackets to the description of a step.
-    pub(super) remarks: BTreeMap<usize, String>,
+    pub(super) remarks: SortedMap<usize, String>,
     /// Sentences that state the evidence.
     pub(super) summary: Vec<String>,
     /// The nodes that the failure concerns, most important first. If it is empty, those of the chosen steps are used.
@@ -83,8 +82,8 @@ pub(super) fn derive<'a>(
         investigation,
         end,
         slice: Slice::new(trace, investigation),
-        chosen: BTreeSet::new(),
-        remarks: BTreeMap::new(),
+        chosen: SortedSet::new(),
+        remarks: SortedMap::new(),
         summary: Vec::new(),
         nodes: Vec::new(),
         focus: Vec::new(),
@@ -214,7 +213,7 @@ impl<'a> Derivation<'a> {
                 .push(format!("Most steps before {since} are not traced. To see them, shrink the run."));
         }
         if self.nodes.is_empty() {
-            let involved: BTreeSet<NodeId> = lines.iter().filter_map(|line| line.node).collect();
+            let involved: SortedSet<NodeId> = lines.iter().filter_map(|line| line.node).collect();
             self.nodes =
                 if involved.is_empty() { self.trace.nodes().collect() } else { Vec::from_iter(involved) };
         }

@@ -1,8 +1,7 @@
 //! Finds where replicas differ: the first log entry, or else a stored value.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use anachron_node::{Datum, Property};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Key, NodeId, Value};
 
 use super::Derivation;
@@ -18,8 +17,8 @@ pub(super) struct LogAt {
 
 impl<'a> Derivation<'a> {
     /// Returns the entries of a log that its node considers committed, or all of them if it reports no commit index.
-    fn committed_entries(&self, LogAt { node, step }: LogAt) -> BTreeMap<u64, &'a Datum> {
-        let mut entries = BTreeMap::new();
+    fn committed_entries(&self, LogAt { node, step }: LogAt) -> SortedMap<u64, &'a Datum> {
+        let mut entries = SortedMap::new();
         for &(property, _, after) in self.trace.steps_of(node, ..=step).flat_map(|(_, step)| &step.changes) {
             match (property, after) {
                 (Property::Entry(index), Some(entry)) => _ = entries.insert(index, entry),
@@ -72,8 +71,8 @@ impl<'a> Derivation<'a> {
         };
         let replicas: Vec<_> =
             trace.nodes().filter(|&node| trace.is_replica(node) && !has_left(node)).collect();
-        let values = |key| replicas.iter().map(|&node| value_at(node, key)).collect::<BTreeSet<_>>();
-        let keys: BTreeSet<Key> = contents.iter().flatten().map(|&(key, _)| key).collect();
+        let values = |key| replicas.iter().map(|&node| value_at(node, key)).collect::<SortedSet<_>>();
+        let keys: SortedSet<Key> = contents.iter().flatten().map(|&(key, _)| key).collect();
         // A node may lack a key because it is not one of the key's replicas.
         let differing = keys.into_iter().filter(|&key| values(key).len() > 1);
         let Some(key) = differing.min_by_key(|&key| values(key).iter().flatten().count() < 2) else { return };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use anachron_node::{Datum, Property};
+use anachron_sorted::SortedSet;
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, VirtualTime};
 
@@ -74,7 +75,7 @@ fn held_locks(phrases: &Phrases<'_>, since: VirtualTime) -> Vec<(VirtualTime, St
                 && virtual_time(record.call.0) <= trace.until
                 && record.end.is_none_or(|end| virtual_time(end.0) > at)
         });
-        let clients: std::collections::BTreeSet<_> = attempts.map(|record| record.client).collect();
+        let clients: SortedSet<_> = attempts.map(|record| record.client).collect();
         let names = clients.into_iter().map(|client| phrases.endpoint(Endpoint::Client(client)));
         let waiting = match list(&names.filter(|name| *name != holder).collect::<Vec<_>>()) {
             names if names.is_empty() => names,

@@ -8,6 +8,7 @@ use std::collections::{BTreeSet, BinaryHeap};
 use std::panic::Location;
 
 use anachron_node::Property;
+use anachron_sorted::SortedSet;
 use anachron_trace::{Clue, EventKind, Investigation};
 use anachron_vocabulary::NodeId;
 
@@ -114,7 +115,7 @@ impl<'a> Slice<'a> {
     }
 
     /// Adds the nearest steps to `chosen`, until it has `limit` of them.
-    pub(super) fn fill(mut self, chosen: &mut BTreeSet<usize>, limit: usize) {
+    pub(super) fn fill(mut self, chosen: &mut SortedSet<usize>, limit: usize) {
         while let Some(Visit { distance: Reverse(distance), step: index, property }) = self.queue.pop() {
             if distance > MAX_DISTANCE || chosen.len() >= limit {
                 break;
@@ -249,7 +250,7 @@ impl<'a> Slice<'a> {
 
     /// Adds the last step before `index` that wrote each kind of record. They stand for the state that a node does not report.
     fn add_records(&mut self, node: NodeId, index: usize, distance: Distance) {
-        let mut kinds: BTreeSet<&Location<'_>> = BTreeSet::new();
+        let mut kinds: SortedSet<&Location<'_>> = SortedSet::new();
         let mut writers = Vec::new();
         for (earlier, step) in self.trace.steps_of(node, ..index).rev() {
             let appends =
@@ -279,7 +280,7 @@ impl<'a> Slice<'a> {
         else {
             return;
         };
-        let mut peers = BTreeSet::new();
+        let mut peers = SortedSet::new();
         let is_counted = |(_, step): &(usize, &Step<'a>)| {
             let message = trace.delivered_in(step);
             message.is_some_and(|other| other.summary.kind == last.summary.kind && peers.insert(other.from))

@@ -3,9 +3,10 @@
 //! Steps are alike if they handle the same type of input in the same role, and react in the same way. A kind of step that still
 //! occurs in the second half of the stall belongs to the cycle. Any other kind has ceased, and its last step shows how.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anachron_node::Property;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Endpoint, EventKind, Loss};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
@@ -25,9 +26,9 @@ const MAX_TRACED: usize = 3;
 struct Behaviour<'a> {
     input: String,
     roles: [&'a str; 2],
-    sent: BTreeSet<&'a str>,
+    sent: SortedSet<&'a str>,
     /// The lines of code that the step's calls are on.
-    lines: BTreeSet<u32>,
+    lines: SortedSet<u32>,
     is_for_request: bool,
 }
 
@@ -95,7 +96,7 @@ impl<'a> Derivation<'a> {
     /// Adds the earliest and the latest of the stuck nodes' last progress, and returns the earliest.
     fn add_last_progress(&mut self, stuck: &[NodeId]) -> Option<usize> {
         let steps = &self.trace.steps;
-        let progress: BTreeSet<usize> = stuck.iter().filter_map(|&node| self.last_progress(node)).collect();
+        let progress: SortedSet<usize> = stuck.iter().filter_map(|&node| self.last_progress(node)).collect();
         let (Some(&earliest), Some(&latest)) = (progress.first(), progress.last()) else {
             return (!stuck.is_empty()).then_some(0);
         };
@@ -150,7 +151,7 @@ impl<'a> Derivation<'a> {
         let is_stuck = |endpoint| matches!(endpoint, Endpoint::Node(node) if stuck.contains(&node));
         let mut descendants = BTreeSet::new();
         let mut earlier = BTreeSet::new();
-        let mut activities: BTreeMap<Behaviour<'_>, Activity> = BTreeMap::new();
+        let mut activities: SortedMap<Behaviour<'_>, Activity> = SortedMap::new();
         for (index, step) in self.trace.steps.iter().enumerate() {
             let message = self.trace.arriving_in(step);
             let is_own = |message: &Message<'_>| request.is_some_and(|id| message.operations.contains(&id));
@@ -234,7 +235,8 @@ impl<'a> Derivation<'a> {
                 self.slice.add_step([shown[0]], INDIRECT);
             }
             if let [first, later @ .., last] = shown {
-                let nodes: BTreeSet<_> = shown[1..].iter().filter_map(|&index| steps[index].node()).collect();
+                let nodes: SortedSet<_> =
+                    shown[1..].iter().filter_map(|&index| steps[index].node()).collect();
                 let nodes = self.phrases.nodes(&Vec::from_iter(nodes));
                 let place = if nodes.is_empty() { nodes } else { format!(" on {nodes}") };
                 let similar = count(later.len() as u64 + 1, "similar event");

@@ -63,7 +63,7 @@ impl Phrases<'_> {
         };
         let endpoints = |select: fn(&(NodeId, NodeId)) -> NodeId| {
             let mut endpoints: Vec<NodeId> = links.iter().map(select).collect();
-            endpoints.sort_unstable();
+            anachron_sorted::ascending(&mut endpoints);
             endpoints.dedup();
             endpoints
         };

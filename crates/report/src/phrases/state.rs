@@ -1,8 +1,7 @@
 //! Phrases for what a node stores: values with their clocks, log entries, and its entire state.
 
-use std::collections::BTreeSet;
-
 use anachron_node::{Clock, Command, Datum, Naming as _, Property, Version};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
 
 use super::{Phrases, list};
@@ -76,7 +75,7 @@ impl Phrases<'_> {
         parts.extend((status.commit_index > 0).then(|| format!("commit index {}", status.commit_index)));
         let mut parts = vec![parts.join(", ")];
         let fact = |(property, datum)| format!("{} = {}", self.property(property), self.datum(datum));
-        let focus: BTreeSet<Property> = focus.iter().copied().collect();
+        let focus: SortedSet<Property> = focus.iter().copied().collect();
         for &property in
             focus.iter().filter(|property| !matches!(property, Property::Matched(_) | Property::Term))
         {

@@ -1,8 +1,7 @@
 //! Says how a step changed the nodes and the network.
 
-use std::collections::BTreeMap;
-
 use anachron_node::{Datum, Property};
+use anachron_sorted::SortedMap;
 use anachron_trace::{Endpoint, EventKind, Loss};
 use anachron_vocabulary::NodeId;
 use anachron_world::script::StepAction;
@@ -145,7 +144,7 @@ impl<'a> Interval<'a> {
 
     /// Describes the changes to a node's log or, without logs, to its values.
     fn data_changes(&self, node: NodeId) -> Vec<String> {
-        let mut changes: BTreeMap<Property, (Option<&Datum>, Option<&Datum>)> = BTreeMap::new();
+        let mut changes: SortedMap<Property, (Option<&Datum>, Option<&Datum>)> = SortedMap::new();
         let inputs = self.inputs().iter().filter(|input| input.node() == Some(node));
         for &(property, before, after) in inputs.flat_map(|input| &input.changes) {
             changes.entry(property).or_insert((before, after)).1 = after;

@@ -1,8 +1,7 @@
 //! Says how an election went, and why each node voted as it did.
 
-use std::collections::BTreeMap;
-
 use anachron_node::{Datum, Property, StepFact};
+use anachron_sorted::SortedMap;
 use anachron_trace::EventKind;
 use anachron_vocabulary::NodeId;
 
@@ -79,8 +78,8 @@ impl Interval<'_> {
     }
 
     /// Returns each node's last answer to each candidate, by candidate and voter. A vote replaces the pre-vote before it.
-    fn ballot(&self) -> BTreeMap<(NodeId, NodeId), Vote> {
-        let mut ballot = BTreeMap::new();
+    fn ballot(&self) -> SortedMap<(NodeId, NodeId), Vote> {
+        let mut ballot = SortedMap::new();
         for input in self.inputs() {
             let Some(voter) = input.node() else { continue };
             let request = input.delivered().and_then(|id| self.trace.messages.get(id));

@@ -1,8 +1,7 @@
 //! Draws faults and operator commands as labelled bands that span their duration. The band layout is also
 //! used for protocol state and for node values that do not fit on a node's bar.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, OperatorCommand};
 
@@ -43,9 +42,9 @@ pub(crate) fn fault_bands(events: &[Event], node_rows: usize) -> [Vec<Band>; 2] 
         }
         _ => None,
     });
-    let stopped_nodes: BTreeSet<_> = stopped_nodes.collect();
+    let stopped_nodes: SortedSet<_> = stopped_nodes.collect();
     let mut bands = [Vec::new(), Vec::new()];
-    let mut open: BTreeMap<usize, Vec<(usize, usize)>> = BTreeMap::new();
+    let mut open: SortedMap<usize, Vec<(usize, usize)>> = SortedMap::new();
     for event in events {
         match &event.what {
             EventKind::FaultBegins { fault, label, nodes, separates, cuts } => {

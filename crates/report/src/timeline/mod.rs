@@ -24,10 +24,8 @@ mod protocol_state;
 mod scale;
 mod window;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use anachron_history::{History, Timestamp};
-use anachron_sorted::SortedSet;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::Event;
 use anachron_vocabulary::{ClientId, Key, NodeId, OperationId, Outcome};
 
@@ -189,7 +187,7 @@ fn draw(input: &TimelineInput<'_>, is_detailed: bool, failure: Option<FailureMar
 }
 
 /// The *marked* operations: those that are labelled `opN` on the timeline, each with its number.
-type Marked = BTreeMap<OperationId, usize>;
+type Marked = SortedMap<OperationId, usize>;
 
 fn marked_operations(input: &TimelineInput<'_>) -> Marked {
     let numbered = input.marks.numbered.iter().enumerate();
@@ -215,7 +213,7 @@ fn select_operations(
     (from, to): (i64, i64),
     is_focused: bool,
     notes: &mut Vec<String>,
-) -> BTreeMap<ClientId, Vec<OperationId>> {
+) -> SortedMap<ClientId, Vec<OperationId>> {
     let history = input.history;
     let visible = history
         .iter()
@@ -226,7 +224,7 @@ fn select_operations(
     if is_focused {
         // Only an update to the same key can offer another explanation. Those closest to the anomaly matter
         // most.
-        let keys: BTreeSet<Key> = marked.keys().map(|&id| history.record(id).key).collect();
+        let keys: SortedSet<Key> = marked.keys().map(|&id| history.record(id).key).collect();
         others.retain(|&id| {
             let record = history.record(id);
             keys.contains(&record.key) && !record.operation.is_read() && record.outcome != Outcome::Failed
@@ -236,7 +234,7 @@ fn select_operations(
         others.truncate(MAX_NEARBY_UPDATES);
     }
     ids.extend(others);
-    let mut clients: BTreeMap<ClientId, Vec<OperationId>> = BTreeMap::new();
+    let mut clients: SortedMap<ClientId, Vec<OperationId>> = SortedMap::new();
     for id in ids {
         let client = history.record(id).client;
         if clients.len() < MAX_CLIENTS || clients.contains_key(&client) {
@@ -283,7 +281,7 @@ impl TimelineBuilder<'_> {
         }
     }
 
-    fn add_clients(&mut self, clients: &BTreeMap<ClientId, Vec<OperationId>>, names: &[String]) {
+    fn add_clients(&mut self, clients: &SortedMap<ClientId, Vec<OperationId>>, names: &[String]) {
         let mut unlabelled = 0;
         for (ids, name) in clients.values().zip(names) {
             let drawn = operations::client_rows(self.input, &self.marked, self.scale, ids);

@@ -4,7 +4,6 @@
 //! another node, as in hinted handoff, is shown as `hint x=1`.
 
 use std::cell::LazyCell;
-use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_node::{Datum, Property, StepFact, Summary};
 use anachron_sorted::{SortedMap, SortedSet};
@@ -37,7 +36,7 @@ pub(super) fn visible_objects(input: &TimelineInput<'_>, marked: &Marked) -> Sor
     if keys <= FEW_OBJECTS {
         return (0..keys).map(Key::from_index).collect();
     }
-    let mut names = BTreeSet::new();
+    let mut names = SortedSet::new();
     for record in marked.keys().map(|&id| input.history.record(id)) {
         names.insert(input.history.key_name(record.key));
         if let Operation::Transaction(steps) = &record.operation {
@@ -182,9 +181,9 @@ fn hint_label(input: &TimelineInput<'_>, index: usize, objects: &SortedSet<Key>)
 }
 
 /// Returns the client for which each record of a lock was requested.
-fn grantees(input: &TimelineInput<'_>) -> BTreeMap<Value, ClientId> {
+fn grantees(input: &TimelineInput<'_>) -> SortedMap<Value, ClientId> {
     let requests = requests(input.history, input.events).into_iter();
-    let clients: BTreeMap<_, _> =
+    let clients: SortedMap<_, _> =
         requests.map(|(request, id)| (request.client, input.history.record(id).client)).collect();
     let grantee = |fact| match fact {
         StepFact::LockRequested(session, record) => {
@@ -205,7 +204,7 @@ fn holder_label(input: &TimelineInput<'_>, client: ClientId) -> Option<String> {
 /// a tombstone.
 fn format_datum(datum: &Datum, style: Style) -> String {
     let mut values = datum.values();
-    values.sort_unstable();
+    anachron_sorted::ascending(&mut values);
     let values: Vec<String> = values.into_iter().map(|value| format_value(value, style)).collect();
     let text = match values.as_slice() {
         [] => "deleted".to_owned(),

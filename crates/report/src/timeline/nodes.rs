@@ -84,7 +84,7 @@ impl TermLabels {
             .filter(|interval| interval.state.is_leader() && scale.overlaps(interval.from, interval.to));
         let mut leading: Vec<(usize, usize)> =
             leading.map(|interval| (scale.column(interval.from), scale.column(interval.to))).collect();
-        leading.sort_unstable();
+        anachron_sorted::ascending(&mut leading);
         let mut latest_end = 0;
         for (from, to) in leading {
             if from + MAX_HANDOVER < to.min(latest_end) {

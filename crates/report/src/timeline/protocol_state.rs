@@ -3,8 +3,6 @@
 //! A log entry or a clock appears where a node first records it. A lock holder is drawn for as long as some
 //! node considers it the holder, so two simultaneous holders take two rows.
 
-use std::collections::BTreeSet;
-
 use anachron_node::{Clock, Command, Datum, Holder, Naming, Property, Request, RequestId, Version};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Endpoint, EventKind};
@@ -91,7 +89,7 @@ impl<'a> BandBuilder<'a> {
     /// Returns a zero-length band for each distinct label, at the time that a node first publishes it.
     fn first_seen(&self, labels_for: LabelFn<'a>) -> Vec<Band> {
         // A long run has many labels in arbitrary order, so a sorted vector would be slow.
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let mut bands = Vec::new();
         for event in self.input.events {
             let EventKind::Facts { changed, .. } = &event.what else { continue };

@@ -68,7 +68,7 @@ pub(crate) fn choose(input: &TimelineInput<'_>, marked: &Marked, full: (i64, i64
         Window::Auto if is_violation_in_large_history(input) => marked_range(input, marked),
         Window::Auto if records.len() > MAX_UNZOOMED => {
             let mut calls: Vec<i64> = records.iter().map(|record| record.call.0).collect();
-            calls.sort_unstable();
+            anachron_sorted::ascending(&mut calls);
             Some((full.0, calls[SMALL_HISTORY]))
         }
         Window::Auto | Window::Whole => None,

@@ -1,8 +1,7 @@
 //! Follows events back to the messages that caused them.
 
-use std::collections::BTreeSet;
-
 use anachron_node::{Datum, Property};
+use anachron_sorted::SortedSet;
 use anachron_trace::{Endpoint, EventKind};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
@@ -103,7 +102,7 @@ impl<'a> TraceIndex<'a> {
     pub(crate) fn voters(&self, leader: &RoleChange) -> Vec<NodeId> {
         let votes = self.votes(leader);
         let senders = votes.iter().filter_map(|&vote| self.messages.all[vote].sender());
-        let nodes: BTreeSet<NodeId> = senders.chain(votes.first().map(|_| leader.node)).collect();
+        let nodes: SortedSet<NodeId> = senders.chain(votes.first().map(|_| leader.node)).collect();
         nodes.into_iter().collect()
     }
 

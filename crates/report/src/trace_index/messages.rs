@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use anachron_history::History;
 use anachron_node::{Property, Summary};
+use anachron_sorted::SortedMap;
 use anachron_trace::{Endpoint, Event, EventKind, Loss, MessageId};
 use anachron_vocabulary::{ClientId, NodeId, OperationId, Value, VirtualTime};
 
@@ -105,7 +106,7 @@ pub(crate) struct Messages<'a> {
     /// In the order in which they were sent.
     pub(crate) all: Vec<Message<'a>>,
     /// The index of each message in `all`.
-    indices: BTreeMap<MessageId, usize>,
+    indices: SortedMap<MessageId, usize>,
     /// The step in which each operation returned.
     returns: BTreeMap<OperationId, u64>,
 }
@@ -113,7 +114,7 @@ pub(crate) struct Messages<'a> {
 impl<'a> Messages<'a> {
     pub(crate) fn new(events: &'a [Event]) -> Self {
         let mut all: Vec<Message<'a>> = Vec::new();
-        let (mut indices, mut returns) = (BTreeMap::new(), BTreeMap::new());
+        let (mut indices, mut returns) = (SortedMap::new(), BTreeMap::new());
         for (position, event) in events.iter().enumerate() {
             let (at, step) = (event.time, event.step);
             let (id, delivery) = match event.what {

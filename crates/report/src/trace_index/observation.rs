@@ -85,7 +85,7 @@ impl<'a> TraceIndex<'a> {
                 _ => None,
             });
         if let Some(mut nodes) = quorum {
-            nodes.sort_unstable();
+            anachron_sorted::ascending(&mut nodes);
             let answer = |other| attempt().find(|(_, message)| message.sender() == Some(other));
             return nodes
                 .into_iter()

@@ -135,7 +135,7 @@ impl Narrator<'_> {
     fn initial_values(&self) -> String {
         let history = self.trace.history;
         let mut keys: Vec<_> = self.trace.operations.iter().map(|&id| history.record(id).key).collect();
-        keys.sort_unstable();
+        anachron_sorted::ascending(&mut keys);
         keys.dedup();
         let options = self.input.options;
         let initial_text = |key: Key| match &options.object_of(key).initial() {

@@ -1,9 +1,8 @@
 //! Describes the protocol state that the walkthrough shows for a node besides its values and log, such as
 //! tokens, votes, leases and unsynced entries.
 
-use std::collections::BTreeMap;
-
 use anachron_node::{Change, Datum, Naming, Property, State};
+use anachron_sorted::SortedMap;
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{Key, NodeId, VirtualDuration, VirtualTime};
 
@@ -98,7 +97,7 @@ pub(super) struct Disk {
     /// The simulation step of the last append.
     last_step: Option<u64>,
     /// The journal position that must be synced for each waiting entry, by log index.
-    waiting: BTreeMap<u64, u64>,
+    waiting: SortedMap<u64, u64>,
 }
 
 impl Disk {

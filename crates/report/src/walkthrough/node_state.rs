@@ -78,7 +78,7 @@ pub fn node_snapshots(
 ) -> Vec<Vec<NodeSnapshot>> {
     let history = input.history;
     let mut keys: Vec<Key> = walkthrough.operations.iter().map(|&id| history.record(id).key).collect();
-    keys.sort_unstable();
+    anachron_sorted::ascending(&mut keys);
     keys.dedup();
     // A transaction names its registers in its steps. Its own key represents the entire database.
     if input.options.model == Model::Transactions {

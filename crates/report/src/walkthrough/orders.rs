@@ -180,7 +180,7 @@ fn invalid_orders(
         let is_write = |&&index: &&usize| !is_observer(&object, &entries[index]);
         let mut orders: Vec<Vec<usize>> =
             all.iter().map(|order| order.iter().filter(is_write).copied().collect()).collect();
-        orders.sort_unstable();
+        anachron_sorted::ascending(&mut orders);
         orders.dedup();
         orders.len()
     });

@@ -65,6 +65,12 @@ impl DecodeError {
         Self { needs_found_suffix: true, ..Self::new(format!("expected {expected}")) }
     }
 
+    fn not_a_struct(node: &Node, fields: &[&'static str]) -> Self {
+        let fields = join_or(fields.iter().map(|field| documented_name(field)));
+        Self::new(format!("expected an object, found {}\nhint: its fields can be {fields}", node.describe()))
+            .at(node)
+    }
+
     /// Sets the position to that of `node`, unless a nested value has already set it. Also appends
     /// ", found …" to the message if it is still needed.
     fn at(mut self, node: &Node) -> Self {
@@ -166,20 +172,17 @@ impl<'de> de::Deserializer<'de> for &Node {
         visitor: V,
     ) -> Result<V::Value, DecodeError> {
         if matches!(self.kind, Kind::Object(_)) {
-            return self.deserialize_any(visitor);
+            return self.deserialize_map(visitor);
         }
-        let fields = join_or(fields.iter().map(|field| documented_name(field)));
-        let message =
-            format!("expected an object, found {}\nhint: its fields can be {fields}", self.describe());
-        Err(DecodeError::new(message).at(self))
+        Err(DecodeError::not_a_struct(self, fields))
     }
 
     /// Accepts only an object. `serde_json::Map` would otherwise accept `null` as an empty map.
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DecodeError> {
-        if matches!(self.kind, Kind::Object(_)) {
-            return self.deserialize_any(visitor);
-        }
-        Err(DecodeError::mismatch(&"an object").at(self))
+        let Kind::Object(members) = &self.kind else {
+            return Err(DecodeError::mismatch(&"an object").at(self));
+        };
+        visitor.visit_map(Members { members: members.iter(), current: None }).map_err(|error| error.at(self))
     }
 
     fn deserialize_enum<V: Visitor<'de>>(

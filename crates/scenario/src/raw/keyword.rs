@@ -45,7 +45,7 @@ pub(crate) type NamedModel = (Model, Option<&'static str>);
 impl Keywords for NamedModel {
     fn keywords() -> Vec<(&'static str, Self)> {
         let mut models = MODELS;
-        models.sort_unstable();
+        anachron_sorted::ascending(&mut models);
         let fencing_lock = (FENCING_LOCK, (Model::Mutex, Some(FENCING_LOCK)));
         models.into_iter().map(|model| (model.name(), (model, None))).chain([fencing_lock]).collect()
     }

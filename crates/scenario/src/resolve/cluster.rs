@@ -165,7 +165,7 @@ fn link_pairs(from: &[Endpoint], to: &[Endpoint], both_ways: bool) -> Vec<(Endpo
             }
         }
     }
-    pairs.sort_unstable();
+    anachron_sorted::ascending(&mut pairs);
     pairs.dedup();
     pairs
 }

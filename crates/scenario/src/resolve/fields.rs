@@ -74,7 +74,7 @@ impl<'a, 'c> FieldReader<'a, 'c> {
             return self.end_field; // The value was decoded as a whole, not by field.
         }
         let mut known = self.requested;
-        known.sort_unstable();
+        anachron_sorted::ascending(&mut known);
         known.dedup();
         for member in members.iter().filter(|member| !known.contains(&&*member.key)) {
             self.cx.unknown_field(&self.path, member, &known);

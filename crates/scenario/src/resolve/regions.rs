@@ -1,7 +1,8 @@
 //! Resolves regions and the round-trip times between them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::VirtualDuration;
 
 use super::context::Context;
@@ -18,7 +19,7 @@ pub(crate) fn resolve(cx: &mut Context<'_>, path: &Path, names: &mut Names, raw:
     let mut regions = Regions::default();
     let initial_errors = cx.error_count();
     let regions_path = path.field("regions");
-    let mut assigned = BTreeSet::new();
+    let mut assigned = SortedSet::new();
     for (name, member_names) in &raw.regions {
         let region_path = regions_path.field(name);
         let mut members = names.endpoints(cx, &region_path, with_paths(&region_path, member_names));
@@ -26,7 +27,7 @@ pub(crate) fn resolve(cx: &mut Context<'_>, path: &Path, names: &mut Names, raw:
             cx.error(&region_path, format!("`{}` is already in another region", names.name(*duplicate)));
         }
         assigned.extend(members.iter().copied());
-        members.sort_unstable();
+        anachron_sorted::ascending(&mut members);
         regions.members.insert(name.clone(), members);
     }
     for (name, members) in &regions.members {

@@ -1,7 +1,6 @@
 //! Resolves variants, their expectations and operator actions.
 
-use std::collections::BTreeSet;
-
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 use anachron_world::OperatorAction;
 
@@ -35,7 +34,7 @@ pub(crate) fn resolve(
         let problem = format!("expected at most {MAX_VARIANTS} variants, found {}", raw.len());
         cx.error(path, format!("{problem}\nhint: split the file, or use `sweep --vary`"));
     }
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let mut variants = Vec::with_capacity(raw.len());
     for (index, raw) in raw.into_iter().enumerate() {
         let path = path.index(index);
@@ -63,7 +62,7 @@ fn resolve_variant(
 ) -> Variant {
     let strategy_path = path.field("strategy");
     cx.check_kebab_case(&strategy_path.field("name"), &raw.strategy.name);
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for (index, bug) in raw.strategy.weakenings.iter().enumerate() {
         let path = strategy_path.field("weakenings").index(index);
         cx.check_kebab_case(&path, bug);

@@ -1,7 +1,6 @@
 //! Serializes nodes, regions, links, clocks and disks, omitting defaults.
 
-use std::collections::BTreeMap;
-
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Endpoint, Ratio};
 use anachron_world::{ClockSettings, DiskSettings, Link, RandomFaults};
 use serde_json::{Value as Json, json};
@@ -83,7 +82,7 @@ fn link_diff(link: &Link, base: &Link) -> Object {
 /// Serializes the link overrides, merging those with the same sender and settings.
 fn link_overrides(network: &Network, names: &Names<'_>) -> Vec<Json> {
     let base = network.without_overrides();
-    let changes: BTreeMap<(Endpoint, Endpoint), Json> = network
+    let changes: SortedMap<(Endpoint, Endpoint), Json> = network
         .exceptions
         .iter()
         .filter(|(pair, link)| base.exceptions.get(pair) != Some(link))

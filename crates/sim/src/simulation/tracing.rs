@@ -78,7 +78,7 @@ impl TraceState {
     fn operations(&self, requests: &[RequestId]) -> Vec<OperationId> {
         let mut operations: Vec<OperationId> =
             requests.iter().filter_map(|id| Some(self.operations.get(id)?.0)).collect();
-        operations.sort_unstable();
+        anachron_sorted::ascending(&mut operations);
         operations.dedup();
         operations
     }

@@ -3,10 +3,9 @@
 //! Any history passes if each operation has its own key or an unknown outcome. A reading therefore counts only if the
 //! history supports it, and still has something to check.
 
-use std::collections::BTreeSet;
-
 use anachron_history::format::{Alternative, AlternativeKind, alternatives, names_option};
 use anachron_history::{History, Parsed, Record, parse_with};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::{Hints, written_values};
@@ -75,7 +74,7 @@ fn reads_unwritten_zero(history: &History) -> bool {
 /// Returns whether several keys are updated, and an update is seen.
 fn has_objects(history: &History) -> bool {
     let is_update = |record: &&Record| !record.operation.is_read();
-    let updaters: BTreeSet<_> = history.records.iter().filter(is_update).map(|record| record.key).collect();
+    let updaters: SortedSet<_> = history.records.iter().filter(is_update).map(|record| record.key).collect();
     let is_seen = |record: &Record| {
         updaters.contains(&record.key) && observed(record).is_some_and(|value| !is_zero(value))
     };
@@ -84,7 +83,7 @@ fn has_objects(history: &History) -> bool {
 
 /// Returns whether the keys are more than other names for the clients.
 fn has_shared_key(history: &History) -> bool {
-    let uses: BTreeSet<_> = history.records.iter().map(|record| (record.client, record.key)).collect();
+    let uses: SortedSet<_> = history.records.iter().map(|record| (record.client, record.key)).collect();
     uses.len() > history.keys.len().min(history.clients.len())
 }
 

@@ -11,6 +11,7 @@ use anachron_history::format::option;
 use anachron_history::format::raw::{
     RawModel, RawOperation, declaration_hint, is_metadata, null_means_absent, to_json,
 };
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, Outcome};
 use serde_json::{Value as Json, json};
 
@@ -49,7 +50,7 @@ struct PythonModel<'a> {
     connection: &'a Connection<'a>,
     history: &'a History,
     /// The index of each record among the distinct operations.
-    operations: BTreeMap<OperationId, usize>,
+    operations: SortedMap<OperationId, usize>,
     /// For each distinct operation, its partition, whether it is read-only, and whether it can be part of a batch.
     properties: Json,
 }
@@ -118,7 +119,7 @@ impl Diagnose for PythonModel<'_> {
 struct Operations {
     /// The distinct operations, as JSON text.
     distinct: Vec<String>,
-    indices: BTreeMap<OperationId, usize>,
+    indices: SortedMap<OperationId, usize>,
     /// The extra fields that have a value.
     fields: BTreeSet<String>,
 }

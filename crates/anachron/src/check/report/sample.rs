@@ -1,6 +1,5 @@
 //! Reads the operations that the HTML report shows from a file that was not held in memory.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 
@@ -10,6 +9,7 @@ use anachron_experiment::large_file::LineIndex;
 use anachron_history::{CompactEffect, History, Record, Timestamp, parse_with};
 use anachron_page::{OutcomeKind, Overview, Sampler};
 use anachron_report::ReportInput;
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{ClientId, Key};
 
 use super::Report;
@@ -78,7 +78,7 @@ impl FileSample {
     fn append(&mut self, other: History) {
         let history = &mut self.history;
         let identity = |record: &Record| (record.client, record.key, record.call, record.end);
-        let present: BTreeSet<_> = history.records.iter().map(identity).collect();
+        let present: SortedSet<_> = history.records.iter().map(identity).collect();
         let excerpt_len = history.records.len();
         history.time_unit = other.time_unit;
         for record in other.records {

@@ -286,7 +286,7 @@ impl Report {
 /// Lists the algorithms that checked the objects, and the number of configurations that they searched.
 fn algorithms(verdict: &HistoryVerdict) -> String {
     let mut names: Vec<&str> = verdict.parts.iter().map(|subhistory| subhistory.road.name()).collect();
-    names.sort_unstable();
+    anachron_sorted::ascending(&mut names);
     names.dedup();
     let configurations = match verdict.configurations() {
         0 => String::new(),

@@ -3,8 +3,7 @@
 //! A strict JSON parser would hide failures. The Python SDK writes the caller's values as they are, which may include `NaN`,
 //! lone surrogates, huge integers and deep nesting, and a crash can cut a record short.
 
-use std::collections::BTreeMap;
-
+use anachron_sorted::SortedMap;
 use serde_json::Value as Json;
 
 /// The key under which a line holds an assertion.
@@ -42,7 +41,7 @@ pub(super) enum Parsed {
 /// The fields of a JSON object, as text.
 #[derive(Default)]
 struct Object<'a> {
-    fields: BTreeMap<&'a str, &'a str>,
+    fields: SortedMap<&'a str, &'a str>,
     /// The field in whose value the text ends.
     unfinished: Option<(&'a str, &'a str)>,
     /// Whether the text ends with the object.

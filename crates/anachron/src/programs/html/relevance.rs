@@ -1,10 +1,11 @@
 //! Selects the messages that explain a counterexample.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anachron_history::History;
 use anachron_program::{JournalEntry, causal_messages};
 use anachron_report::jsonl::json_value;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 use serde_json::Value as Json;
 
@@ -29,7 +30,7 @@ pub(super) fn relevant_messages(
         }
         _ => None,
     });
-    for (key, value) in values.collect::<BTreeSet<_>>() {
+    for (key, value) in values.collect::<SortedSet<_>>() {
         selected.extend(copies(journal, key, &json_value(value), VirtualTime(end.unsigned_abs())));
     }
     selected
@@ -39,7 +40,7 @@ pub(super) fn relevant_messages(
 /// the first copies, and a later one may overwrite something else.
 fn copies(journal: &[JournalEntry], key: &str, value: &Json, until: VirtualTime) -> Vec<usize> {
     let text = value.to_string();
-    let mut links: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+    let mut links: SortedMap<_, Vec<usize>> = SortedMap::new();
     for (index, entry) in journal.iter().enumerate().take_while(|(_, entry)| entry.sent <= until) {
         let is_copy = || serde_json::from_str(&entry.body).is_ok_and(|body| holds(&body, key, value));
         if entry.trace_id.is_some() && entry.body.contains(&text) && entry.body.contains(key) && is_copy() {

@@ -12,6 +12,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use anachron_program::LogLine;
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::Value as Json;
 
@@ -67,13 +68,14 @@ pub(super) fn check(observations: &Observations<'_>) -> Result<Option<Breach>, &
 /// Returns the changes to each key's registers.
 fn read_changes<'a>(
     observations: &'a Observations<'_>,
-) -> Result<BTreeMap<&'a str, Vec<Change<'a>>>, &'static str> {
-    let mut written: BTreeMap<&str, Vec<&Json>> = BTreeMap::new();
+) -> Result<SortedMap<&'a str, Vec<Change<'a>>>, &'static str> {
+    let mut written: SortedMap<&str, Vec<&Json>> = SortedMap::new();
     for access in &observations.accesses {
         written.entry(access.key).or_default().extend(access.is_write.then_some(&access.value));
     }
-    let mut changes: BTreeMap<&str, Vec<Change<'_>>> = written.keys().map(|key| (*key, Vec::new())).collect();
-    let mut current: BTreeMap<(NodeId, &str), Option<Register<'_>>> = BTreeMap::new();
+    let mut changes: SortedMap<&str, Vec<Change<'_>>> =
+        written.keys().map(|key| (*key, Vec::new())).collect();
+    let mut current: SortedMap<(NodeId, &str), Option<Register<'_>>> = SortedMap::new();
     for snapshot in &observations.snapshots {
         let registers = snapshot.state["registers"].as_object().ok_or("`registers` must be an object")?;
         if registers.keys().any(|key| !observations.run.config.keys.contains(key)) {
@@ -171,7 +173,7 @@ impl<'a> Checker<'a> {
     /// Returns the register with the stable timestamp after the first `count` changes.
     fn stable(&self, count: usize) -> Option<Register<'a>> {
         let mut registers = self.registers(count);
-        registers.sort_by(|a, b| self.compare(*b, *a));
+        anachron_sorted::by(&mut registers, |a, b| self.compare(*b, *a));
         registers[registers.len() / 2]
     }
 
@@ -220,7 +222,7 @@ impl<'a> Checker<'a> {
         let mut candidates: Vec<_> =
             with_value.filter(|register| *register.value == access.value).map(Some).collect();
         candidates.extend(access.value.is_null().then_some(None));
-        candidates.sort_by(|a, b| self.compare(*a, *b));
+        anachron_sorted::by(&mut candidates, |a, b| self.compare(*a, *b));
         candidates.dedup();
         let fresh = candidates.iter().copied().find(|candidate| self.compare(*candidate, floor).is_ge());
         let is_same_write =

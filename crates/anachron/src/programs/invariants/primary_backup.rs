@@ -4,8 +4,7 @@
 //! @state {"protocol":"primary-backup","primary":"n1","store":{"x":5}}
 //! ```
 
-use std::collections::BTreeMap;
-
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Endpoint, NodeId, VirtualTime};
 use anachron_world::{Fault, FaultView, ScheduledFault};
 use serde_json::Value as Json;
@@ -56,7 +55,7 @@ fn is_up(observations: &Observations<'_>, node: NodeId, time: VirtualTime) -> bo
 
 fn check_primaries(observations: &Observations<'_>) -> Option<Breach> {
     // The nodes that regard themselves as the primary, and since when.
-    let mut primaries: BTreeMap<NodeId, VirtualTime> = BTreeMap::new();
+    let mut primaries: SortedMap<NodeId, VirtualTime> = SortedMap::new();
     for Snapshot { line, state } in &observations.snapshots {
         let name = observations.name(line.node);
         if state["primary"] != name {
@@ -79,7 +78,7 @@ fn check_primaries(observations: &Observations<'_>) -> Option<Breach> {
 
 fn check_responses(observations: &Observations<'_>) -> Option<Breach> {
     let mut snapshots = observations.snapshots.iter().peekable();
-    let mut latest: BTreeMap<NodeId, &Json> = BTreeMap::new();
+    let mut latest: SortedMap<NodeId, &Json> = SortedMap::new();
     for (end, access) in observations.responses() {
         while let Some(snapshot) = snapshots.next_if(|snapshot| snapshot.line.time <= end) {
             latest.insert(snapshot.line.node, &snapshot.state);

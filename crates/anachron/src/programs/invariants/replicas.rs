@@ -103,7 +103,7 @@ impl<'a> Observations<'a> {
     pub(super) fn responses(&self) -> Vec<(VirtualTime, &Access<'a>)> {
         let mut responses: Vec<_> =
             self.accesses.iter().filter_map(|access| Some((access.end?, access))).collect();
-        responses.sort_by_key(|(end, _)| *end);
+        anachron_sorted::by_key(&mut responses, |(end, _)| *end);
         responses
     }
 

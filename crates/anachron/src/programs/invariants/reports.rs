@@ -3,10 +3,10 @@
 //! Programs number their logs in different ways, and other protocols use the same field names. The decision therefore takes
 //! the entire run into account. Where two readings are possible, the one with fewer committed entries applies.
 
-use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use anachron_program::LogLine;
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::NodeId;
 use serde_json::Value as Json;
 
@@ -196,7 +196,7 @@ fn renumber(logs: &mut [Option<RawLog>]) -> Result<(), &'static str> {
         -1
     };
     // The highest term that each node has reported as committed.
-    let mut committed_terms = BTreeMap::new();
+    let mut committed_terms = SortedMap::new();
     for log in &mut logs {
         log.commit += shift;
         let committed_term = committed_terms.entry(log.node).or_insert(0);

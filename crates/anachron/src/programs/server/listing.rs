@@ -28,7 +28,7 @@ pub(super) fn runs(store: &Path) -> String {
     if runs.is_empty() {
         return page("Test runs", "<p>No runs have been saved yet. Run <code>anachron test</code>.</p>");
     }
-    runs.sort_unstable();
+    anachron_sorted::ascending(&mut runs);
     let row = |(time, workload): &(String, String)| {
         let path = format!("{workload}/{time}/");
         let verdict = read_verdict(&store.join(&path).join(RESULTS_FILE)).unwrap_or("incomplete");
@@ -60,7 +60,7 @@ fn visible_entries(directory: &Path) -> Vec<String> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
     names.retain(|name| !name.starts_with('.'));
-    names.sort_unstable();
+    anachron_sorted::ascending(&mut names);
     names
 }
 

@@ -6,10 +6,10 @@
 //! {:index 1, :time 100412000, :type :ok, :process 1, :f :write, :value [0 3]}
 //! ```
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use anachron_history::{History, Record};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
 use super::edn::{Edn, map};
@@ -23,9 +23,9 @@ pub(super) fn write(run: &TestRun<'_>, out: &mut impl Write) -> io::Result<()> {
         events.extend(record.end.map(|end| (end, true, record)));
     }
     // Operations that share an instant are concurrent, so at equal timestamps invocations precede completions.
-    events.sort_by_key(|&(time, is_completion, _)| (time, is_completion));
+    anachron_sorted::by_key(&mut events, |&(time, is_completion, _)| (time, is_completion));
     let clients = history.records.iter().map(|record| record.client.index() + 1).max().unwrap_or(0);
-    let mut processes = BTreeMap::new();
+    let mut processes = SortedMap::new();
     for (index, (time, is_completion, record)) in events.into_iter().enumerate() {
         let process = processes.entry(record.client).or_insert(record.client.index());
         // A `kafka` client that seeks becomes a new process, because its polls need not resume at the previous offset.

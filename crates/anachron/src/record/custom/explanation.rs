@@ -10,7 +10,7 @@
 //! The checker cannot omit an update of a custom type from a counterexample. It can only show that the update's outcome is
 //! irrelevant. The explanation therefore shows the last few updates, and summarizes the earlier ones as a state.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anachron_checker::explain::{AnomalyKind, Explanation, Sentence};
 use anachron_checker::stores::{Anomaly, Diagnose};
@@ -18,6 +18,7 @@ use anachron_checker::{Counterexample, Event, OperationForm, Specification};
 use anachron_history::History;
 use anachron_report::number::count;
 use anachron_report::{Style, custom, text};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{OperationId, Outcome, Reply};
 
 /// The minimum number of state changes that are shown, if there are that many.
@@ -40,7 +41,7 @@ pub(crate) struct Explained {
 /// A valid order of some of a counterexample's operations.
 struct Prefix<'a, S: Specification> {
     specification: &'a S,
-    events: &'a BTreeMap<OperationId, Event<S>>,
+    events: &'a SortedMap<OperationId, Event<S>>,
     /// The successful operations that must still be placed, ordered by call time.
     by_call: BTreeSet<(i64, OperationId)>,
     /// The same operations, ordered by return time.
@@ -103,7 +104,7 @@ pub(crate) fn explain<S: Specification>(
     history: &History,
     counterexample: &Counterexample,
 ) -> Option<Explained> {
-    let events: BTreeMap<_, _> = counterexample
+    let events: SortedMap<_, _> = counterexample
         .operations
         .iter()
         .map(|operation| (operation.id, details.event(operation.id)))

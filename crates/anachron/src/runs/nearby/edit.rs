@@ -90,7 +90,7 @@ impl Edit {
     pub(super) fn key(&self) -> String {
         let mut changes: Vec<String> =
             self.changes.iter().map(|change| format!("{}={}", change.path, change.value)).collect();
-        changes.sort_unstable();
+        anachron_sorted::ascending(&mut changes);
         changes.join("\n")
     }
 }
@@ -187,7 +187,7 @@ impl Script {
         for edit in &mut edits {
             edit.kind = kind;
         }
-        edits.sort_by_key(|edit| edit.rank);
+        anachron_sorted::by_key(&mut edits, |edit| edit.rank);
         edits
     }
 
@@ -211,7 +211,7 @@ impl Script {
         events.extend(faults.chain(commands).map(|time| time.0));
         events.extend(self.strategy.elections.iter().filter(|&&time| time < scenario.duration.0));
         events.extend([0, scenario.duration.0]);
-        events.sort_unstable();
+        anachron_sorted::ascending(&mut events);
         events.dedup();
         let mut times = Vec::new();
         for gap in events.windows(2) {
@@ -224,7 +224,7 @@ impl Script {
         }
         let mut times: Vec<u64> = times.into_iter().map(|millis| millis * MILLISECOND).collect();
         times.retain(|&time| time != current && time < scenario.duration.0);
-        times.sort_unstable_by_key(|&time| (time.abs_diff(current), time));
+        anachron_sorted::by_key(&mut times, |&time| (time.abs_diff(current), time));
         times.dedup();
         times.truncate(MAX_TIMES);
         times

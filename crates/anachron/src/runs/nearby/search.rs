@@ -1,12 +1,12 @@
 //! Tries single edits and then pairs, within a budget of steps.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
 use anachron_experiment::{Coverage, CoverageWarning, RunResult};
 use anachron_scenario::{Scenario, Variant, canonical_json};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_world::Workload;
 use serde_json::Value as Json;
 
@@ -82,13 +82,13 @@ struct Observed {
     has_run_failure: bool,
     /// The number of the scenario's own operations that succeeded, in all and by name.
     successes: u64,
-    successes_by_name: BTreeMap<&'static str, u64>,
+    successes_by_name: SortedMap<&'static str, u64>,
     warnings: Vec<CoverageWarning>,
 }
 
 impl Observed {
     fn new(result: &RunResult, coverage: &Coverage) -> Self {
-        let successes_by_name: BTreeMap<_, _> =
+        let successes_by_name: SortedMap<_, _> =
             coverage.operations().map(|(name, _, succeeded)| (name, succeeded)).collect();
         Self {
             is_anomalous: result.verdict_kind() == VerdictKind::NotLinearizable,
@@ -152,7 +152,7 @@ pub(super) struct Search<'r, 'a> {
     report: &'r Report<'a>,
     origin: Rc<Neighbour>,
     /// The result of each edit so far, by its changes. An edit that is invalid or too long has none.
-    tried: BTreeMap<String, Option<Rc<Neighbour>>>,
+    tried: SortedMap<String, Option<Rc<Neighbour>>>,
     steps_per_script: u64,
     steps_left: u64,
     /// The steps that the current search must leave for later ones.
@@ -192,7 +192,7 @@ impl<'r, 'a> Search<'r, 'a> {
         Some(Self {
             report,
             origin: Rc::new(origin),
-            tried: BTreeMap::new(),
+            tried: SortedMap::new(),
             steps_per_script,
             steps_left: MAX_STEPS,
             reserve: 0,
@@ -232,7 +232,7 @@ impl<'r, 'a> Search<'r, 'a> {
             singles.extend(origin.script.edits(kind));
         }
         // Each subject's most promising edits come before anyone's remote ones.
-        singles.sort_by_key(Edit::is_remote);
+        anachron_sorted::by_key(&mut singles, Edit::is_remote);
         for edit in singles {
             let Some(neighbour) = self.run(edit) else { continue };
             if let Some(found) = self.confirm(&neighbour, goal) {
@@ -246,12 +246,12 @@ impl<'r, 'a> Search<'r, 'a> {
         let mut pairs = Vec::new();
         for (position, first) in self.most_promising(examined).iter().enumerate() {
             let mut seconds: Vec<Edit> = order.iter().flat_map(|&kind| first.script.edits(kind)).collect();
-            seconds.sort_by_key(|second| second.rank);
+            anachron_sorted::by_key(&mut seconds, |second| second.rank);
             let combined = seconds.iter().filter_map(|second| first.edit.then(second));
             // A first edit's share of the budget falls with its position.
             pairs.extend(combined.enumerate().map(|(index, pair)| ((position + 1) * (index + 1), pair)));
         }
-        pairs.sort_by_key(|(priority, _)| *priority);
+        anachron_sorted::by_key(&mut pairs, |(priority, _)| *priority);
         pairs
             .into_iter()
             .find_map(|(_, pair)| self.run(pair).and_then(|neighbour| self.confirm(&neighbour, goal)))
@@ -259,7 +259,7 @@ impl<'r, 'a> Search<'r, 'a> {
 
     /// Selects the edits to build on: first those that test more than the original, and of the others one of each sort.
     fn most_promising(&self, mut singles: Vec<Rc<Neighbour>>) -> Vec<Rc<Neighbour>> {
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         singles.retain(|single| {
             let Observed { successes, warnings, .. } = &single.observed;
             seen.insert((
@@ -269,7 +269,7 @@ impl<'r, 'a> Search<'r, 'a> {
             ))
         });
         let original = &self.origin.observed;
-        singles.sort_by_key(|single| {
+        anachron_sorted::by_key(&mut singles, |single| {
             let observed = &single.observed;
             let is_better =
                 observed.successes > original.successes || observed.warnings.len() < original.warnings.len();
@@ -285,7 +285,7 @@ impl<'r, 'a> Search<'r, 'a> {
         });
         // Lag rarely helps by itself, so it must not be crowded out by the edits that do.
         if let Some(rest) = singles.get_mut(2..) {
-            rest.sort_by_key(|single| {
+            anachron_sorted::by_key(rest, |single| {
                 single.edit.kind != Kind::Lag || single.observed.successes < original.successes
             });
         }

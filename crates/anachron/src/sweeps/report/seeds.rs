@@ -3,10 +3,9 @@
 //! A bucket starts as one seed. Whenever a row would have too many, ten neighbours become one, so neither memory nor the
 //! report grows with the number of seeds, which need not be known in advance.
 
-use std::collections::BTreeMap;
-
 use anachron_page::grid::{Cell, Run, Status};
 use anachron_report::number::thousands;
+use anachron_sorted::SortedMap;
 
 use super::result::{Rules, RunResult};
 use crate::sweeps::file::{Format, StoredSweep};
@@ -39,9 +38,9 @@ pub(crate) struct SeedMap {
 
 #[derive(Clone, Debug, Default)]
 struct RowMap {
-    buckets: BTreeMap<u64, Bucket>,
+    buckets: SortedMap<u64, Bucket>,
     /// The first runs of each label, apart for the runs that have a cause.
-    examples: BTreeMap<(String, bool), Vec<Run>>,
+    examples: SortedMap<(String, bool), Vec<Run>>,
     last_seed: Option<u64>,
     runs_with_cause: u64,
     empty_runs: u64,
@@ -56,7 +55,7 @@ struct Bucket {
 }
 
 /// Adds a bucket whose seeds follow those already at `index`.
-fn insert(buckets: &mut BTreeMap<u64, Bucket>, index: u64, later: Bucket) {
+fn insert(buckets: &mut SortedMap<u64, Bucket>, index: u64, later: Bucket) {
     match buckets.get_mut(&index) {
         Some(bucket) if bucket.status == later.status => bucket.runs += later.runs,
         Some(bucket) if bucket.status > later.status => {}
@@ -64,8 +63,8 @@ fn insert(buckets: &mut BTreeMap<u64, Bucket>, index: u64, later: Bucket) {
     }
 }
 
-fn coarsen(buckets: &BTreeMap<u64, Bucket>, factor: u64) -> BTreeMap<u64, Bucket> {
-    let mut merged = BTreeMap::new();
+fn coarsen(buckets: &SortedMap<u64, Bucket>, factor: u64) -> SortedMap<u64, Bucket> {
+    let mut merged = SortedMap::new();
     for (index, bucket) in buckets {
         insert(&mut merged, index / factor, bucket.clone());
     }

@@ -2,11 +2,12 @@
 //!
 //! A request reads or writes when it is submitted. It completes at once, unless it must wait for a sync.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::Write as _;
 use std::os::unix::fs::FileExt as _;
 
+use anachron_sorted::SortedMap;
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use nix::sys::stat::fstat;
@@ -45,7 +46,7 @@ type QueueKey = (u32, u64);
 #[derive(Default)]
 pub(crate) struct Aio {
     /// The `io_event` of each completed request that has not been collected.
-    queues: BTreeMap<QueueKey, VecDeque<[u64; 4]>>,
+    queues: SortedMap<QueueKey, VecDeque<[u64; 4]>>,
     syncing: Vec<(Request, PendingSync, Deadline)>,
     /// Whether a request has completed since the waiting threads were last checked.
     has_completions: bool,

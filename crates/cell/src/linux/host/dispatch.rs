@@ -1,11 +1,13 @@
 //! The state and the helpers that the handlers of a host share.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, PipeWriter};
 use std::ops::Range;
 use std::os::fd::AsFd;
 
+use anachron_sorted::{SortedMap, SortedSet};
 use nix::errno::Errno;
 use nix::poll::{PollFlags, PollTimeout};
 
@@ -38,10 +40,10 @@ pub(crate) struct Guest {
     /// The files with a shared mapping that `mprotect` could make writable, by real inode.
     pub(super) protected_files: BTreeMap<u64, File>,
     /// The recent directory listings, by number.
-    pub(super) listings: BTreeMap<u64, Listing>,
+    pub(super) listings: SortedMap<u64, Listing>,
     pub(super) last_listing: u64,
     /// The listings that have not been read to the end, whose numbers are reused last.
-    pub(super) unfinished_listings: BTreeSet<u64>,
+    pub(super) unfinished_listings: SortedSet<u64>,
     /// The new and the old group for each time that a process has changed its process group.
     pub(super) group_origins: Vec<(u32, u32)>,
     pub(super) child_events: Vec<ChildEvent>,
@@ -73,7 +75,7 @@ impl Supervisor {
     /// continue runnable. Returns whether there were any.
     pub(crate) fn retry_blocked_calls(&mut self, is_affected: impl Fn(&Condition) -> bool) -> bool {
         let waits = self.threads.waits().filter(|wait| is_affected(&wait.condition));
-        let calls: BTreeMap<u64, Syscall> = waits.map(|wait| (wait.sequence, wait.call)).collect();
+        let calls: SortedMap<u64, Syscall> = waits.map(|wait| (wait.sequence, wait.call)).collect();
         let mut has_woken = false;
         for call in calls.into_values() {
             let Some(index) = self.threads.position(call.thread) else { continue };

@@ -105,7 +105,7 @@ fn save(root: &Path, disk: &mut Disk) -> io::Result<Vec<Entry>> {
             let names = fs::read_dir(&real)?.map(|entry| Ok(path.join(entry?.file_name())));
             let mut children = names.collect::<io::Result<Vec<_>>>()?;
             // The order determines the virtual inode numbers of the copy.
-            children.sort();
+            anachron_sorted::ascending(&mut children);
             pending.extend(children);
             Contents::Directory { is_opaque: is_opaque(&real) }
         } else if metadata.is_symlink() {

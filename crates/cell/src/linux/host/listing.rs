@@ -110,7 +110,9 @@ impl Context<'_> {
             let entry = entry?;
             entries.push((entry.file_name().into_vec(), dirent_type(entry.file_type()?), entry.ino()));
         }
-        entries[2..].sort_by_cached_key(|(name, ..)| hash_name(self.host.listing_salt.unwrap_or(0), name));
+        anachron_sorted::by_cached_key(&mut entries[2..], |(name, ..)| {
+            hash_name(self.host.listing_salt.unwrap_or(0), name)
+        });
         let (disk, root) = (&mut self.host.disk, self.host.root.as_ref());
         let inside = root.and_then(|root| Some((root, root.path_of(path)?)));
         entries.retain_mut(|(name, _, inode)| {

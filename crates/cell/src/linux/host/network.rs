@@ -1,10 +1,11 @@
 //! A host's IPv4 stack: its sockets, their ports, and the packets that they exchange with other hosts.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::OwnedFd;
 
+use anachron_sorted::{SortedMap, SortedSet};
 use nix::errno::Errno;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags};
 use nix::sys::stat::fstat;
@@ -75,14 +76,14 @@ pub(super) type SocketId = usize;
 /// The network state of a host from boot to power loss.
 pub(super) struct Network {
     address: Ipv4Addr,
-    peers: BTreeSet<Ipv4Addr>,
+    peers: SortedSet<Ipv4Addr>,
     /// The host's monotonic clock.
     pub(super) now: u64,
     pub(super) sockets: Vec<Socket>,
-    by_inode: BTreeMap<u64, SocketId>,
-    by_key: BTreeMap<u64, SocketId>,
+    by_inode: SortedMap<u64, SocketId>,
+    by_key: SortedMap<u64, SocketId>,
     /// The sockets that are open, or that still have segments to retransmit.
-    active: BTreeSet<SocketId>,
+    active: SortedSet<SocketId>,
     /// Reports the channels whose other end has been shut down or closed.
     hangups: Epoll,
     pub(super) outbox: Vec<Packet>,
@@ -94,16 +95,16 @@ pub(super) struct Network {
 }
 
 impl Network {
-    pub(super) fn new(address: Ipv4Addr, peers: BTreeSet<Ipv4Addr>, seed: u64) -> Result<Self, Errno> {
+    pub(super) fn new(address: Ipv4Addr, peers: SortedSet<Ipv4Addr>, seed: u64) -> Result<Self, Errno> {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         Ok(Self {
             address,
             peers,
             now: 0,
             sockets: Vec::new(),
-            by_inode: BTreeMap::new(),
-            by_key: BTreeMap::new(),
-            active: BTreeSet::new(),
+            by_inode: SortedMap::new(),
+            by_key: SortedMap::new(),
+            active: SortedSet::new(),
             hangups: Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?,
             outbox: Vec::new(),
             loopback: VecDeque::new(),
@@ -184,7 +185,7 @@ impl Network {
         // The previous owner of the port may have closed it since the last check.
         self.update();
         if address.port() == 0 {
-            let used: BTreeSet<u16> = self.open_sockets().map(|socket| socket.local.port()).collect();
+            let used: SortedSet<u16> = self.open_sockets().map(|socket| socket.local.port()).collect();
             let mut ports = (self.next_port..EPHEMERAL_PORTS.end).chain(EPHEMERAL_PORTS);
             address.set_port(ports.find(|port| !used.contains(port)).ok_or(Errno::EADDRINUSE)?);
             self.next_port = address.port() + 1;
@@ -397,7 +398,7 @@ impl Network {
     /// Handles the sockets that the program has closed, and delivers pending data to those that it has read from.
     pub(super) fn update(&mut self) {
         // Sorted, because the kernel's order depends on how a dying process releases its files.
-        let mut closed = BTreeMap::new();
+        let mut closed = SortedMap::new();
         let mut events = [EpollEvent::empty(); 32];
         loop {
             let count = self.hangups.wait(&mut events, 0_u8).unwrap_or(0);

@@ -1,11 +1,12 @@
 //! A simulated TCP or UDP socket, and how its state appears to the program.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
 
+use anachron_sorted::SortedMap;
 use nix::errno::Errno;
 use nix::sys::socket::{getsockopt, sockopt};
 
@@ -55,7 +56,7 @@ pub(super) struct Socket {
     /// The program's end of the channel, until `accept` returns it.
     pub(super) unaccepted_end: Option<OwnedFd>,
     /// The socket options that the program has set, by level and name.
-    pub(super) options: BTreeMap<(i32, i32), Vec<u8>>,
+    pub(super) options: SortedMap<(i32, i32), Vec<u8>>,
     /// The error that the next call reports.
     pub(super) error: Option<Errno>,
     /// Whether `connect` has yet to report the result of the handshake.
@@ -77,7 +78,7 @@ impl Socket {
             remote: None,
             channel: Some(channel),
             unaccepted_end: None,
-            options: BTreeMap::new(),
+            options: SortedMap::new(),
             error: None,
             is_connecting: false,
             owner: 0,

@@ -1,9 +1,10 @@
 //! The simulated `/proc` and `/sys`, and the files in `/etc` that describe a host. They report no resource usage.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
+
+use anachron_sorted::SortedSet;
 
 use super::dispatch::Context;
 use super::file_calls::is_reserved;
@@ -167,7 +168,7 @@ impl Context<'_> {
             None => {
                 let child =
                     |name| Some(Path::new(name).strip_prefix(path).ok()?.iter().next()?.to_str()?.to_owned());
-                let mut names: BTreeSet<String> =
+                let mut names: SortedSet<String> =
                     KERNEL_FILES.iter().filter_map(|(name, _)| child(name)).collect();
                 if path == Path::new("/proc") {
                     names.extend(threads.processes.iter().map(|process| process.virtual_pid.to_string()));

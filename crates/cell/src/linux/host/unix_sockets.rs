@@ -4,7 +4,6 @@
 //! private to the host, so that hosts neither collide nor reach the real machine's services. A path also gets a
 //! [private file](Place::Private), on which calls such as `chmod` and `unlink` act.
 
-use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::{self, File, Permissions};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
@@ -13,6 +12,7 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use anachron_sorted::SortedMap;
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sys::socket::{UnixAddr, bind};
@@ -33,9 +33,9 @@ use crate::linux::syscalls::succeed;
 #[derive(Default)]
 pub(super) struct UnixNames {
     /// The private file of each path.
-    files: BTreeMap<PathBuf, PathBuf>,
+    files: SortedMap<PathBuf, PathBuf>,
     /// The `sun_path` that each real abstract name stands for.
-    originals: BTreeMap<Vec<u8>, Vec<u8>>,
+    originals: SortedMap<Vec<u8>, Vec<u8>>,
 }
 
 impl UnixNames {

@@ -8,13 +8,14 @@
 
 use std::cmp::Ordering;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::Path;
 
+use anachron_sorted::SortedSet;
 use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
@@ -65,7 +66,7 @@ pub(super) struct UnsyncedFile {
     /// The durable contents of the pages that a failed sync has marked clean, by offset.
     abandoned: BTreeMap<u64, Vec<u8>>,
     /// The descriptors that have written since the file last had no unsynced changes.
-    writers: BTreeSet<Descriptor>,
+    writers: SortedSet<Descriptor>,
 }
 
 fn whole_pages(range: &Range<u64>) -> Range<u64> {
@@ -80,7 +81,7 @@ fn forget_pages(pages: &mut BTreeMap<u64, Vec<u8>>, range: Range<u64>) {
 /// Returns the union of `ranges`, in order.
 fn merge(mut ranges: Vec<Range<u64>>) -> Vec<Range<u64>> {
     ranges.retain(|range| !range.is_empty());
-    ranges.sort_by_key(|range| range.start);
+    anachron_sorted::by_key(&mut ranges, |range| range.start);
     ranges.dedup_by(|next, previous| {
         let touches = next.start <= previous.end;
         if touches {
@@ -100,7 +101,7 @@ impl UnsyncedFile {
             changes: VecDeque::new(),
             copy: None,
             abandoned: BTreeMap::new(),
-            writers: BTreeSet::new(),
+            writers: SortedSet::new(),
         })
     }
 

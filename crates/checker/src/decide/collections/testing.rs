@@ -28,6 +28,7 @@ impl Discipline {
     pub const ALL: [Self; 3] = [Self::Queue, Self::Stack, Self::PriorityQueue];
 
     /// Checks a collection with this discipline's algorithm.
+    #[inline]
     pub fn decide(self, collection: &Collection) -> Option<CollectionVerdict> {
         match self {
             Self::Queue => super::queue(collection),
@@ -46,6 +47,7 @@ enum Contents {
 }
 
 impl Contents {
+    #[inline]
     fn insert(&mut self, value: u32, rank: i64) {
         match self {
             Self::Queue(values) => values.push_back(value),
@@ -56,6 +58,7 @@ impl Contents {
         }
     }
 
+    #[inline]
     fn remove(&mut self) -> Option<u32> {
         match self {
             Self::Queue(values) => values.pop_front(),
@@ -84,6 +87,7 @@ pub struct Workload {
 }
 
 /// Generates a linearizable history by running the workload against an atomic collection.
+#[inline]
 pub fn generate(workload: &Workload) -> Vec<Event> {
     let mut rng = TestRng::new(workload.seed);
     let mut contents = match workload.discipline {
@@ -148,6 +152,7 @@ pub enum Corruption {
 /// Injects an anomaly into the middle half of the history. The result may still be linearizable by
 /// coincidence. Returns `false`, and changes nothing, if fewer than two removes in that half returned a
 /// value.
+#[inline]
 pub fn corrupt(events: &mut Vec<Event>, corruption: Corruption, seed: u64) -> bool {
     let mut rng = TestRng::new(seed);
     let removes: Vec<usize> = (events.len() / 4..events.len() * 3 / 4)
@@ -174,6 +179,7 @@ pub fn corrupt(events: &mut Vec<Event>, corruption: Corruption, seed: u64) -> bo
 
 /// Generates up to `max_events` random operations, which need not be linearizable. Each value is inserted
 /// once and removed at most once.
+#[inline]
 pub fn random_events(rng: &mut TestRng, max_events: usize) -> Vec<Event> {
     let span = rng.choose(&[4, 8, 16, 40]);
     let max_duration = rng.choose(&[2, 4, 8, 20]);

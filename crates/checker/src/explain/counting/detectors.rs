@@ -364,7 +364,7 @@ pub(crate) fn excess_operations(
         .filter(|&id| acquires(id) == acquires(representative))
         .chain(definite.iter().copied())
         .collect();
-    group.sort_unstable();
+    anachron_sorted::ascending(&mut group);
     group.dedup();
     group
 }

@@ -197,7 +197,7 @@ fn describe_register_violation(
     definite: &[OperationId],
 ) -> String {
     let mut updates: Vec<OperationId> = interval.operations().chain(definite.iter().copied()).collect();
-    updates.sort_unstable();
+    anachron_sorted::ascending(&mut updates);
     updates.dedup();
     let (action, restored) = if renderer.subject.model() == Model::LeaderRegister {
         (format!("ended {value}'s leadership"), "become leader again")

@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 
 use anachron_history::Timestamp;
 use anachron_history::format::etcd::{Body, Condition, Entry, Range, Request, Rows, Step};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::Value;
 
 use super::Etcd;
@@ -221,12 +222,12 @@ fn gaps<'h>(etcd: &Etcd<'h>, candidates: &[Candidate<'h>]) -> Option<Vec<Gap<'h>
         .events
         .iter()
         .map(|(&(_, revision), &events)| (revision, (&*events[0].change.key, &events[0].change.value)));
-    let shown: BTreeMap<_, _> = sighted.chain(watched).collect();
+    let shown: SortedMap<_, _> = sighted.chain(watched).collect();
     let responses = etcd.history.records.iter().zip(&etcd.decoded.operations);
     let mut reports: Vec<(i64, i64)> = responses
         .filter_map(|(record, (_, response))| Some((record.returned()?.0, response.as_ref()?.revision?)))
         .collect();
-    reports.sort_unstable();
+    anachron_sorted::ascending(&mut reports);
     let mut gaps = Vec::new();
     let mut revision = 1;
     for (time, reported) in reports {

@@ -338,7 +338,7 @@ fn change_members(scenario: &mut Scenario, node: NodeId, at: VirtualTime, rng: &
     let mut voters: Vec<NodeId> = scenario.node_ids().collect();
     rng.shuffle(&mut voters);
     voters.truncate(voters.len() / 2 + 1 + rng.index(voters.len().div_ceil(2)));
-    voters.sort_unstable();
+    anachron_sorted::ascending(&mut voters);
 
     let command = match rng.index(3) {
         0 => OperatorCommand::RemoveNode { node },

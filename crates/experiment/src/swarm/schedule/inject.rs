@@ -244,7 +244,7 @@ impl Schedule<'_> {
 
     pub(super) fn partition(&mut self, sides: [Vec<NodeId>; 2], span: Span) {
         let groups = sides.map(|mut side| {
-            side.sort_unstable();
+            anachron_sorted::ascending(&mut side);
             endpoints(side)
         });
         self.partitions.push(span);
@@ -308,7 +308,7 @@ impl Schedule<'_> {
             let everyone =
                 OperatorCommand::SetVoters { voters: (0..self.swarm.targets).map(NodeId).collect() };
             nodes.truncate(nodes.len() / 2 + 1);
-            nodes.sort_unstable();
+            anachron_sorted::ascending(&mut nodes);
             self.broadcast_command(start, &OperatorCommand::SetVoters { voters: nodes });
             return self.broadcast_command(end, &everyone);
         }

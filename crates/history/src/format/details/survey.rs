@@ -15,6 +15,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Div, Sub};
 
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::resemblance::{Occurrence, Resemblance, Suggestion, advice, is_observer};
@@ -155,7 +156,7 @@ struct Profile {
     repeats: usize,
     /// The fingerprints of the first distinct values that another operation may have stored.
     candidates: BTreeSet<u64>,
-    matches: BTreeMap<Resemblance, Matches>,
+    matches: SortedMap<Resemblance, Matches>,
 }
 
 /// The evidence on a history's unfamiliar fields.

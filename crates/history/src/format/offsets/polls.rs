@@ -102,7 +102,7 @@ pub(super) fn find_jumps(
         }
     }
     let mut jumps = BTreeMap::new();
-    let mut positions: BTreeMap<ClientId, Positions<'_>> = BTreeMap::new();
+    let mut positions: SortedMap<ClientId, Positions<'_>> = SortedMap::new();
     let mut accesses = accesses.iter().enumerate().peekable();
     for &(index, verb) in operations {
         let position = positions.entry(history.records[index].client).or_default();

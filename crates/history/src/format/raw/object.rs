@@ -79,31 +79,43 @@ pub(in crate::format) struct Object<'a> {
 impl<'a> Object<'a> {
     /// Decodes an object or `null`.
     pub(in crate::format) fn read<T>(
-        mut node: Node<'a>,
+        node: Node<'a>,
         names: Option<&'a Naming>,
         decode: impl FnOnce(&mut Self) -> ParseResult<T>,
     ) -> ParseResult<T> {
+        let mut object = Self::open(node, names)?;
+        let decoded = decode(&mut object)?;
+        object.reject_unread()?;
+        Ok(decoded)
+    }
+
+    fn open(mut node: Node<'a>, names: Option<&'a Naming>) -> ParseResult<Self> {
         node.open(1)?;
         let mut members = match node.data {
             Data::Null => Vec::new(),
             Data::Map(members) => members,
             _ => return Err(invalid(&node, "an object")),
         };
-        members.sort_by(|left, right| left.name.cmp(&right.name));
+        anachron_sorted::by(&mut members, |left, right| left.name.cmp(&right.name));
         if let Some(pair) = members.windows(2).find(|pair| pair[0].name == pair[1].name) {
             return Err(RawError::expected(pair[1].at, "unique field names"));
         }
-        let mut object = Self { at: node.at, members, names, lacks_revision: false };
-        let decoded = decode(&mut object)?;
-        object.members.retain(|value| !value.is_null() || null_means_absent(&value.name));
-        match object.members.iter().find(|Node { name, .. }| names.is_some_and(|names| !names.ignores(name)))
+        Ok(Self { at: node.at, members, names, lacks_revision: false })
+    }
+
+    fn reject_unread(mut self) -> ParseResult<()> {
+        self.members.retain(|value| !value.is_null() || null_means_absent(&value.name));
+        match self
+            .members
+            .iter()
+            .find(|Node { name, .. }| self.names.is_some_and(|names| !names.ignores(name)))
         {
-            None => Ok(decoded),
+            None => Ok(()),
             Some(value @ Node { name, .. }) => {
                 let option = |role: &str| option(role, name);
                 let ignore =
                     format!("if this field is neither a condition nor a result, pass {}", option("ignore"));
-                let may_be_revision = object.lacks_revision && value.is_number();
+                let may_be_revision = self.lacks_revision && value.is_number();
                 Err(RawError::expected(value.at, "only fields that the model checks")
                     .found(format!("the field {}", quoted(name)))
                     .note(if may_be_revision {

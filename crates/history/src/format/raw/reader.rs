@@ -56,7 +56,7 @@ fn parse(source: Source<'_>, names: &Naming, model: RawModel, has_watch: &mut bo
     let mut lines = Vec::new();
     let notes = source.for_each(&mut |row| {
         let mut members: Vec<&Node<'_>> = row.members.iter().collect();
-        members.sort_by(|left, right| left.name.cmp(&right.name));
+        anachron_sorted::by(&mut members, |left, right| left.name.cmp(&right.name));
         if let Some(pair) = members.windows(2).find(|pair| pair[0].name == pair[1].name) {
             return Err(row.duplicate(pair[1]));
         }

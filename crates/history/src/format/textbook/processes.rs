@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use anachron_sorted::SortedMap;
+
 use super::call::{self, Call, Terms, read_values};
 use super::cursor::{Cursor, Word};
 use super::drawing::{self, Span};
@@ -188,7 +190,7 @@ fn read_interval<'a>(cursor: &mut Cursor<'a>) -> ParseResult<Option<Interval<'a>
 
 /// Rejects a line such as `H: w1(x,1) r2(x,0)`, in which the subscripts rather than the label may name the processes.
 fn require_one_subscript_each(entries: &[Entry<'_>], cursor: Cursor<'_>) -> ParseResult<()> {
-    let mut subscripts = BTreeMap::new();
+    let mut subscripts = SortedMap::new();
     for Entry { process, call, .. } in entries {
         // The digits of `Wx1` are a value.
         let Some(name) = cursor.moved_to(call.at).word_before(&["("]) else { continue };

@@ -5,7 +5,7 @@
 //! mw . a 1 b 1    mr . a 1 b 2    txn . a:x:1 r:y:1,2        the dot stands for no object
 //! ```
 
-use std::collections::BTreeSet;
+use anachron_sorted::SortedSet;
 
 use super::Entry;
 use super::call::{self, Call, Terms};
@@ -217,7 +217,7 @@ pub(super) fn unwrap_register_reads(entries: &mut [Entry<'_>]) {
         .filter(|call| call.verb == Verb::Transaction)
         .collect();
     let steps = calls.iter().flat_map(|call| &call.argument).flat_map(Node::children).map(Node::children);
-    let lists: BTreeSet<String> = steps
+    let lists: SortedSet<String> = steps
         .filter(|step| step[0].text() == Some("append"))
         .map(|step| step[1].word().into_owned())
         .collect();

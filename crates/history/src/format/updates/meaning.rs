@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_sorted::SortedSet;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::command::Returns;
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
@@ -49,7 +49,7 @@ pub(super) fn infer_all(
     has_batches: bool,
     has_strings: bool,
     notes: &mut Vec<Note>,
-) -> ParseResult<BTreeMap<Group, Meaning>> {
+) -> ParseResult<SortedMap<Group, Meaning>> {
     let written: SortedSet<Value> =
         history.records.iter().filter_map(|record| record.operation.arguments().pop()).collect();
     for (&index, entry) in entries.iter_mut() {
@@ -62,7 +62,7 @@ pub(super) fn infer_all(
     apply_statuses(history, entries, &written, notes)?;
     let tags = entries.values().filter_map(|entry| entry.find(Role::IfMatch));
     let tags: SortedSet<&Value> = tags.map(|detail| super::build::header_value(&detail.value)).collect();
-    let mut groups: BTreeMap<Group, Vec<(&Record, &Value)>> = BTreeMap::new();
+    let mut groups: SortedMap<Group, Vec<(&Record, &Value)>> = SortedMap::new();
     for (&index, entry) in entries.iter().filter(|(index, _)| is_ok(&history.records[**index])) {
         groups
             .entry(group(entry))
@@ -78,7 +78,7 @@ pub(super) fn infer_all(
         && [boolean(true), Value::Integer(0)]
             .iter()
             .any(|ack| groups.values().flatten().all(|(_, result)| *result == ack));
-    let mut meanings = BTreeMap::new();
+    let mut meanings = SortedMap::new();
     for (&(verb, is_conditional), results) in &groups {
         let mut members = entries.values().filter(|entry| group(entry) == (verb, is_conditional));
         let example = members.find_map(|entry| entry.find(Role::Result));

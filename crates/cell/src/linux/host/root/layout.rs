@@ -3,13 +3,14 @@
 //! An unprivileged user cannot make an overlay of a directory that has mounts below it. Such a directory, and the top of every
 //! root, is therefore an ordinary directory among the host's changes, and each of its subdirectories is treated separately.
 
-use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::{self, Metadata};
 use std::io;
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+
+use anachron_sorted::SortedSet;
 
 use super::namespace::Step;
 use super::{DATA_MOUNT, under};
@@ -47,11 +48,11 @@ pub(super) fn directory_mode(original: &Metadata) -> u32 {
 }
 
 /// Returns the entries of a directory in order, or none if it cannot be read.
-pub(super) fn sorted_entries(directory: &Path) -> BTreeSet<OsString> {
+pub(super) fn sorted_entries(directory: &Path) -> SortedSet<OsString> {
     fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.file_name()).collect()
 }
 
-fn mount_points() -> io::Result<BTreeSet<PathBuf>> {
+fn mount_points() -> io::Result<SortedSet<PathBuf>> {
     // A backslash and three octal digits stand for a space, a tab, a newline or a backslash.
     let unescape = |field: &[u8]| {
         let mut parts = field.split(|byte| *byte == b'\\');
@@ -91,7 +92,7 @@ impl Layout {
         Ok(layout)
     }
 
-    fn add(&mut self, path: PathBuf, mounts: &BTreeSet<PathBuf>) -> io::Result<()> {
+    fn add(&mut self, path: PathBuf, mounts: &SortedSet<PathBuf>) -> io::Result<()> {
         let real = self.source_of(&path);
         let Ok(metadata) = fs::symlink_metadata(&real) else { return Ok(()) };
         if metadata.is_symlink() {
