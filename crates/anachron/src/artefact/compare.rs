@@ -95,7 +95,8 @@ fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option
             };
             let old = extract(old);
             // `shrink --out` prints no results. Anywhere else, finding none means that the format is unknown.
-            (!old.is_empty() || (is_stdout && subcommand == "shrink")) && old == extract(new)
+            (!old.is_empty() || (is_stdout && subcommand == "shrink"))
+                && results::are_same(&old, &extract(new))
         }),
     }
 }

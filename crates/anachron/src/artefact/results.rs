@@ -39,7 +39,7 @@ const IGNORED_FIELDS: [&str; 16] = [
 /// The symbols that represent a verdict, in Unicode and ASCII.
 const MARKS: [&str; 10] = ["✓", "✗", "◐", "?", "!", "ok", "OK", "X", "+", "~"];
 /// Words in table cells that are neither labels nor numbers.
-const UNITS: [&str; 7] = ["ms", "%", "point", "points", "to", "–", "-"];
+const UNITS: [&str; 9] = ["ms", "%", "point", "points", "(?", "to", "?)", "–", "-"];
 /// The headings of the first column of each table.
 const HEADINGS: [&str; 5] = ["variant", "measure", "metric", "mode", "strategy"];
 
@@ -166,6 +166,18 @@ pub(super) fn extract_from_stdout(subcommand: &str, text: &str) -> Vec<String> {
     results.into_iter().chain(fingerprints).map(round_decimals).collect()
 }
 
+/// Compares extracted results. A recorded interval may be absent, because earlier releases printed one for a constant.
+pub(super) fn are_same(mut recorded: &[String], mut reproduced: &[String]) -> bool {
+    loop {
+        (recorded, reproduced) = match (recorded, reproduced) {
+            ([old, rest @ ..], [new, others @ ..]) if old == new => (rest, others),
+            ([range, rest @ ..], _) if range.starts_with('(') && range.ends_with(')') => (rest, reproduced),
+            ([low, high, rest @ ..], _) if low.starts_with('(') && high.ends_with(')') => (rest, reproduced),
+            _ => return recorded.is_empty() && reproduced.is_empty(),
+        };
+    }
+}
+
 /// Rounds the decimal numbers in a cell to three digits, which is all that earlier releases printed for a narrow interval.
 fn round_decimals(cell: &str) -> String {
     let is_separator = |c: char| !c.is_ascii_digit() && c != '.';
@@ -246,7 +258,10 @@ fn parse_row(block: &str, has_marks: bool) -> Vec<&str> {
     let is_row = if block.contains('\n') {
         labels == 0
     } else {
-        labels <= 1 && (block.contains("  ") || values.len() > 3)
+        let is_metric = anachron_experiment::metrics::distribution_name(name).is_some()
+            || block.contains(" %")
+            || block.contains('=');
+        labels <= 1 && (is_metric || block.contains("  ") || values.len() > 3)
     };
     if !is_row || values.is_empty() {
         return Vec::new();
@@ -298,6 +313,22 @@ fn is_fingerprint(word: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn metrics_match_in_the_tables_of_earlier_releases() {
+        let constant = "stale-reads  b  20 % (0.622–90.9)  0 points (-73 to 73)\n";
+        let list = "election.p99\n  variant a t=2   value (95% CI) 353 ms (331–?)\n  difference from a t=1 -291 ms (? to ?)\n";
+        for (old, new, is_same) in [
+            (constant, "stale-reads b 20 % 0 points\n", true),
+            (constant, "stale-reads  b  21 %  0 points\n", false),
+            (constant, "stale-reads  b  20 % (1–90.9)  0 points\n", false),
+            (list, "election.p99 t=2 353 ms (331–?) -291 ms (? to ?)\n", true),
+            (list, "election.p99 t=2 354 ms (331–?) -291 ms (? to ?)\n", false),
+        ] {
+            let [old, new] = [old, new].map(|text| extract_from_stdout("sweep", text));
+            assert_eq!(are_same(&old, &new), is_same, "{new:?}");
+        }
+    }
 
     #[test]
     fn numbers_ignore_wording_but_keep_signs_and_order() {
