@@ -76,14 +76,20 @@ pub(super) fn value_labels(
     let grantees = LazyCell::new(|| grantees(input));
     // The values that a crash has removed for good, which the next boot does not mention.
     let mut lost = Vec::new();
-    for (index, event) in input.events.iter().enumerate() {
+    let last_reports = LazyCell::new(|| last_reports(input.events, node));
+    // A truncated trace goes on with crashes and boots, but without values or messages.
+    let last_detail = input
+        .events
+        .iter()
+        .rposition(|event| matches!(event.what, EventKind::Facts { .. } | EventKind::Sent { .. }));
+    for (index, event) in input.events.iter().enumerate().take(last_detail.map_or(0, |last| last + 1)) {
         let changed = match &event.what {
             EventKind::Facts { node: source, changed } if *source == node => &changed[..],
             EventKind::Booted { node: source, .. } if *source == node => &std::mem::take(&mut lost),
             EventKind::Crashed { node: source, .. } if *source == node => {
                 let is_lost = |property: &Property| {
                     matches!(property, Property::Value(_))
-                        && !is_reported(&input.events[index..], node, *property)
+                        && last_reports.get(property).is_none_or(|&last| last < index)
                 };
                 lost.extend(current.keys().copied().filter(is_lost).map(|property| (property, None)));
                 current.clear();
@@ -132,11 +138,19 @@ pub(super) fn value_labels(
     labels
 }
 
-fn is_reported(events: &[Event], node: NodeId, property: Property) -> bool {
-    events.iter().any(|event| {
-        matches!(&event.what, EventKind::Facts { node: source, changed }
-            if *source == node && changed.iter().any(|change| change.0 == property))
-    })
+/// Returns the index of the last event in which a node reports each property.
+fn last_reports(events: &[Event], node: NodeId) -> SortedMap<Property, usize> {
+    let mut last = SortedMap::new();
+    for (index, event) in events.iter().enumerate() {
+        if let EventKind::Facts { node: source, changed } = &event.what
+            && *source == node
+        {
+            for (property, _) in changed {
+                last.insert(*property, index);
+            }
+        }
+    }
+    last
 }
 
 /// Formats a key and its value: `x=5`.
