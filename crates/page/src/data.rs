@@ -224,6 +224,11 @@ impl<'a> ViewData<'a> {
             content.proof.clone_from(&property.sentences);
         }
         content.proof.extend(failure.iter().flat_map(|failure| failure.summary.iter().cloned()));
+        if input.violation().is_none()
+            && let Some(read) = hidden_final_reads(input, &[]).next()
+        {
+            content.causes.retain(|line| line.at.0.cast_signed() < read.call.0);
+        }
         content.causes.extend(failure.iter().flat_map(FailureTrace::cited_cause));
         anachron_sorted::by_key(&mut content.causes, |line| line.at);
         let signals = match coverage.captions.as_ref().filter(|_| !content.moments.all.is_empty()) {
@@ -441,7 +446,7 @@ impl<'a> ViewData<'a> {
 /// Returns a view's verdict, the heading of its explanation unless that follows from the verdict, and its footnote.
 fn verdict_fields(view: &View<'_>, content: &ReportContent) -> (&'static str, Option<&'static str>, String) {
     let input = &view.telling;
-    match &view.ruling {
+    let (verdict, heading, mut footnote) = match &view.ruling {
         None => (verdict(input), None, footnote(input, content)),
         Some(property) => {
             let (verdict, heading) = match property.is_right {
@@ -452,7 +457,12 @@ fn verdict_fields(view: &View<'_>, content: &ReportContent) -> (&'static str, Op
             let footnote = response_summary(input).map(|summary| format!("{summary}."));
             (verdict, Some(heading), footnote.unwrap_or_default())
         }
+    };
+    let has_counts = footnote.contains(|c: char| c.is_ascii_digit());
+    if has_counts && hidden_final_reads(input, numbered(view)).next().is_some() {
+        footnote += " Counts include the final reads, which follow the workload.";
     }
+    (verdict, heading, footnote)
 }
 
 /// States the verdict and names the anomaly, for a view that has no text from the terminal.
@@ -520,6 +530,10 @@ fn cause(input: &ReportInput<'_>, content: &ReportContent, coverage: &Coverage) 
         content.causes.iter().map(|line| json!({ "at": line.at.0, "text": line.text })).collect();
     if input.explanation.is_some() {
         let replays = coverage.cause.iter().flat_map(|cause| &cause.replays);
+        // The timeline draws an operator's command as a fault.
+        let has_command =
+            input.events.iter().any(|event| matches!(event.what, anachron_trace::EventKind::Operator { .. }));
+        let replays = replays.filter(|text| !(has_command && text.starts_with("No fault is needed")));
         lines.extend(replays.chain(input.run_failures()).map(|text| json!({ "at": null, "text": text })));
     }
     lines
@@ -539,6 +553,20 @@ pub(crate) fn spans_json(spans: &[Span]) -> Json {
     spans.iter().map(|span| json!({ "text": span.text, "tone": span.tone.name() })).collect()
 }
 
+fn is_final_read(input: &ReportInput<'_>, record: &Record) -> bool {
+    !input.events.is_empty() && input.history.client_name(record.client) == "final"
+}
+
+/// Returns the final reads that the initial window omits. They come much later, and matter only in a counterexample.
+fn hidden_final_reads<'a>(
+    input: &'a ReportInput<'_>,
+    numbered: &[OperationId],
+) -> impl Iterator<Item = &'a Record> {
+    let is_needed = input.violation().is_some()
+        && numbered.iter().any(|&id| is_final_read(input, input.history.record(id)));
+    input.history.records.iter().filter(move |record| !is_needed && is_final_read(input, record))
+}
+
 /// Returns the initial time window. It covers the numbered operations or, if there are none or the history is
 /// small, the first 200 operations.
 fn window(
@@ -555,12 +583,10 @@ fn window(
     } else {
         numbered.iter().map(|&id| history.record(id)).collect()
     };
-    // The final reads of a simulated run come much later, and matter only in a counterexample.
-    let is_final =
-        |record: &Record| !input.events.is_empty() && history.client_name(record.client) == "final";
-    let is_needed = input.violation().is_some() && numbered.iter().any(|&id| is_final(history.record(id)));
-    if !is_needed && !visible.iter().all(|record| is_final(record)) {
-        visible.retain(|record| !is_final(record));
+    if hidden_final_reads(input, numbered).next().is_some()
+        && !visible.iter().all(|record| is_final_read(input, record))
+    {
+        visible.retain(|record| !is_final_read(input, record));
     }
 
     let from = visible.iter().map(|record| timebase.offset(record.call.0)).min().unwrap_or(0);

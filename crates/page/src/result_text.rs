@@ -9,6 +9,7 @@ use serde_json::Value as Json;
 const VERDICT_SIGNS: [&str; 7] = ["✓ ", "✗ ", "? ", "○ ", "OK ", "X ", "o "];
 const VIOLATION_SIGNS: [&str; 2] = ["✗ ", "X "];
 const REMARK_PREFIXES: [&str; 6] = ["hint: ", "note: ", "Note: ", "warning: ", "! ", "Excused: "];
+const CAVEAT_LABELS: [&str; 3] = ["  Unsuccessful: ", "  Nearby: ", "  Run: "];
 /// The phrases that start a wall-clock time, which would make two reports of one run differ.
 const TIMINGS: [&str; 2] = ["checking took ", "computed in "];
 
@@ -28,7 +29,25 @@ pub(crate) fn add_result_text(data: &mut Json, result: &str) {
         data["status"] = parts.join(" · ").into();
     }
     data["remarks"] = paragraphs(&lines, &REMARK_PREFIXES).map(unwrap_lines).collect();
+    let caveats = caveats(&lines);
+    if !caveats.is_empty() {
+        data["caveats"] = caveats.into();
+    }
     data["text"] = lines.join("\n").trim_end().into();
+}
+
+/// Returns the indented sentences below a run's verdict that qualify a pass.
+fn caveats(lines: &[String]) -> Vec<String> {
+    let is_labelled = |line: &str| CAVEAT_LABELS.iter().any(|label| line.starts_with(label));
+    let sentences = lines.chunk_by(|line, next| {
+        line.starts_with(' ') && !line.ends_with('.') && next.starts_with(' ') && !is_labelled(next)
+    });
+    let caveats = sentences.filter_map(|lines| {
+        let text = unwrap_lines(lines);
+        (is_labelled(&lines[0]) || lines[0].starts_with(' ') && text.contains("does not promise it"))
+            .then_some(text)
+    });
+    caveats.collect()
 }
 
 fn is_violation(line: &str) -> bool {

@@ -14,7 +14,7 @@ use anachron_checker::{CheckOptions, VerdictKind};
 use anachron_experiment::campaign::incomplete_after_healing;
 use anachron_experiment::run_failure::{RunFailure, Unanswered};
 use anachron_experiment::watch::{InvariantViolation, invariant_title};
-use anachron_experiment::{Experiment, RunResult};
+use anachron_experiment::{CoverageWarning, Experiment, RunResult};
 use anachron_history::Record;
 use anachron_report::text::sanitize;
 use anachron_report::{BugReplay, Cause, Failure, NodeName, ReportInput, Style};
@@ -242,10 +242,20 @@ impl<'a> ScenarioRun<'a> {
     /// Returns the sentences that say what a passing run has exercised, and the warnings of any run.
     #[doc(hidden)]
     pub fn coverage_note(&self, account: &anachron_experiment::Coverage) -> String {
+        self.note_with_warnings(account, &account.warnings())
+    }
+
+    /// Like [`Self::coverage_note`], with only the given warnings.
+    #[doc(hidden)]
+    pub fn note_with_warnings(
+        &self,
+        account: &anachron_experiment::Coverage,
+        warnings: &[CoverageWarning],
+    ) -> String {
         let has_passed =
             self.trial.verdict_kind() == VerdictKind::Linearizable && self.trial.failures().is_empty();
         let summary = has_passed.then(|| format!("Exercised: {}.", account.summary()));
-        let warnings = account.warnings().into_iter().map(|warning| format!("Warning: {warning}."));
+        let warnings = warnings.iter().map(|warning| format!("Warning: {warning}."));
         let sentences: Vec<String> = summary.into_iter().chain(warnings).collect();
         sanitize(&sentences.join(" ").replace(" `", " “").replace('`', "”"), Style::default())
     }

@@ -112,7 +112,6 @@ impl Html<'_> {
         let coverage = reports.iter().map(|report| {
             let mut coverage = report.scenario_run().coverage(&source.text);
             coverage.cause = report.tested_cause(anachron_report::Style::default());
-            coverage.note = report.scenario_run().coverage_note(&report.coverage);
             coverage.text = match &self.printed {
                 Some(text) if report.variant().name == self.selected.variant().name => text.clone(),
                 _ if has_text => {
@@ -121,6 +120,9 @@ impl Html<'_> {
                 }
                 _ => String::new(),
             };
+            // The page takes the warnings from the text, if there is one.
+            let warnings = if coverage.text.is_empty() { report.warnings() } else { Vec::new() };
+            coverage.note = report.scenario_run().note_with_warnings(&report.coverage, &warnings);
             coverage.traced = report.traced_interval();
             coverage.failure =
                 report.explained_failure(false).map(|failure| report.with_evidence(failure, false));

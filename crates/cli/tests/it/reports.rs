@@ -84,6 +84,18 @@ fn large_history_keeps_the_counterexample_and_counts_every_operation() {
 }
 
 #[test]
+fn promotion_counts_as_a_fault_and_a_rejected_write_is_not_discarded() {
+    let dir = TestDir::new();
+    dir.anachron("shrink --strategy single-leader --chaos=2 --seed 33 --any-cause -o s.json")
+        .run()
+        .assert_code(0);
+    dir.anachron("run s.json --small --report report.html").run().assert_code(1);
+    let view = &report_data(&dir).0["views"][0];
+    assert!(!view["cause"].to_string().contains("No fault"), "{}", view["cause"]);
+    assert!(view["deck"].to_string().contains("did not store"), "{}", view["deck"]);
+}
+
+#[test]
 fn small_history_is_complete_and_editable() {
     let dir = TestDir::new();
     dir.write("history.jsonl", write(1, 0, 5) + &write(2, 10, 15) + &read(1, 20, 25));

@@ -319,6 +319,8 @@ export interface View {
   text?: string;
   status?: string;
   remarks?: string[];
+  /** The sentences that qualify a pass, such as the nearest edit that fails. */
+  caveats?: string[];
   /** The objects that have an operation in the report, failing ones first, and the number of all objects. */
   objects?: ObjectResult[];
   objectCount?: number;

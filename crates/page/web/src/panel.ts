@@ -137,10 +137,11 @@ export function renderCause(view: View): HTMLElement | undefined {
       ),
     ),
   );
+  const heading = `${view.verdict === "linearizable" ? "Key events" : "Cause"} (from the trace)`;
   return htmlEl(
     "section",
-    { class: "cause", "aria-label": "Cause (from the trace)" },
-    htmlEl("h2", {}, "Cause (from the trace)"),
+    { class: "cause", "aria-label": heading },
+    htmlEl("h2", {}, heading),
     htmlEl("ol", {}, ...rows),
   );
 }

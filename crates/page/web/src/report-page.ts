@@ -88,8 +88,9 @@ export class ReportPage {
     this.state = parseFragment(report, this.ownsUrl ? location.hash : "");
     const initial = at(report.views, this.state.view);
     this.eventLog = new EventLog(initial);
-    // Beside a violation and its cause, the terminal's text would repeat the page.
-    this.resultText = new ResultText(root.id === "page" && initial.cited === undefined);
+    // Beside a violation and its cause, or a run's remarks, the terminal's text would repeat the page.
+    const hasRemarks = initial.seed !== null && renderRemarks(initial).length > 0;
+    this.resultText = new ResultText(root.id === "page" && initial.cited === undefined && !hasRemarks);
     this.isForDebugging = standalone && isForDebugging(initial);
     // The report of a cluster has a single view.
     this.hostCharts = initial.hosts === undefined ? undefined : new HostCharts(initial, initial.hosts);
@@ -385,6 +386,9 @@ export class ReportPage {
       command === ""
         ? undefined
         : htmlEl("p", { class: "dim small" }, "Command line: ", htmlEl("code", {}, command)),
+      this.report.isExample === true
+        ? htmlEl("button", { type: "button", class: "box", "data-do": "save" }, "Save scenario")
+        : undefined,
     ];
     const focusedTime = this.below.contains(document.activeElement)
       ? document.activeElement?.getAttribute("data-time")

@@ -129,6 +129,7 @@ test("30 cells of a chaos sweep open small examples and full runs, without overl
 
       if (await page.getByRole("link", { name: "Full run" }).isVisible()) {
         examples++;
+        await Promise.all([page.waitForEvent("download"), page.click('.below [data-do="save"]')]);
         const verdict = await page.locator(".verdict-line").textContent();
         assert.ok((await page.locator(".timeline .op").count()) <= 16, id);
         await openCell(page, ".grid-bar [data-run]", VIOLATION);

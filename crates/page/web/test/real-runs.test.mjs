@@ -219,6 +219,19 @@ test("the page has every hint, note and level of the terminal", async () => {
   }
 });
 
+test("a passing run shows its warning, hint and caveats once", async () => {
+  const scenario = `{
+    "engine": 4, "strategy": {"name": "raft", "options": {"initial_leader": "n1", "reads": "leader-memory"}},
+    "clients": [{"name": "A", "operations": [{"at": "50ms", "f": "write", "arg": 1}, {"at": "800ms", "f": "write", "arg": 2}]},
+                {"name": "B", "node": "n1", "operations": [{"at": "1200ms", "f": "read"}]}],
+    "faults": [{"at": "100ms", "partition": [["n1", "B"], ["n2", "n3", "A"]]}]}`;
+  const { page, close } = await openReport(browser, report("run ./history", scenario).file);
+  const shown = await page.innerText("main");
+  for (const part of ["every call was rejected", "hint:", "does not promise it", "Nearby:", "Key events"])
+    assert.equal(shown.split(part).length, 2, part);
+  await close();
+});
+
 /** Opens an SVG file, asserts that it is well-formed, inert and legible, and returns its text. */
 async function figureText(file) {
   const page = await browser.newPage();

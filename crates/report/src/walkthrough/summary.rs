@@ -102,6 +102,8 @@ impl Summarizer<'_> {
             return source.lack.map(|reason| match reason {
                 MissingReason::Lost => "had lost",
                 MissingReason::Replaced(_) => "had overwritten",
+                // The node may have rejected the write, or preferred another version.
+                MissingReason::NotKept => "did not store",
                 other => other.past_tense(),
             });
         }

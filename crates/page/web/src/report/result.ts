@@ -4,11 +4,10 @@ import type { View } from "../data";
 import { htmlEl } from "../dom";
 
 /** Renders the hints, notes and warnings. */
-export function renderRemarks({ remarks = [], omitted }: View): HTMLElement[] {
-  // A run's warnings are in its note too, which an edited run also has.
-  const note = omitted.replaceAll(/[“”]/g, "`");
-  const items = remarks
-    .filter((remark) => !note.includes(remark.replace(/^warning: /, "")))
+export function renderRemarks({ caveats = [], remarks = [], omitted }: View): HTMLElement[] {
+  // The note of a check may already have its warning about ignored records.
+  const items = [...caveats, ...remarks]
+    .filter((remark) => !omitted.includes(remark.replace(/^warning: /, "")))
     .map((remark) =>
       remark.split(/`([^`]*)`/).map((part, index) => (index % 2 === 1 ? htmlEl("code", {}, part) : part)),
     )
