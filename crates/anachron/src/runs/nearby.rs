@@ -129,10 +129,24 @@ impl Report<'_> {
     /// Returns the warnings for a person to read: with what became of their operations, and with remedies that have been replayed.
     #[doc(hidden)]
     pub fn warnings_with_remedies(&self, style: Style) -> Vec<CoverageWarning> {
+        self.warnings_after_text(false, style)
+    }
+
+    /// Like [`Self::warnings_with_remedies`], but does not repeat the edit of a text whose layout `has_nearby`.
+    #[doc(hidden)]
+    pub fn warnings_after_text(&self, has_nearby: bool, style: Style) -> Vec<CoverageWarning> {
+        let is_printed = |found: &Found| {
+            let command = self.edited_command(&found.edit, style);
+            has_nearby
+                && !self.source().scenario.has_steps()
+                && self.nearby_text(false, style).trim_end().ends_with(&command)
+        };
         let mut warnings = self.warnings();
         for warning in warnings.iter_mut().filter(|warning| needs_remedy(warning)) {
             let examined = self.neighbourhood().remedies.iter().find(|(examined, _)| examined == warning);
-            warning.hint = if let Some((_, Some(found))) = examined {
+            warning.hint = if matches!(examined, Some((_, Some(found))) if is_printed(found)) {
+                "the edit under `Nearby` removes this warning".to_owned()
+            } else if let Some((_, Some(found))) = examined {
                 let effect =
                     found.effect(if warning.is_about_operations() { "that is fixed" } else { "it acts" });
                 format!("if {}, {effect}: add `{}`", found.edit.clause, options(&found.edit, style))

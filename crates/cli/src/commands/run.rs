@@ -99,9 +99,10 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     print_result(&report, &format_elapsed(start.elapsed()), args, output)?;
     metrics::print_for_run(report.experiment(), &report.run().trial, &metrics, output)?;
     output.flush()?;
+    let with_remedies = || report.warnings_after_text(args.expect.is_none(), style);
     let warnings = match output.format {
-        Format::Human if args.verbose => report.warnings_with_remedies(style),
-        Format::Human => without_repetitions(report.warnings_with_remedies(style)),
+        Format::Human if args.verbose => with_remedies(),
+        Format::Human => without_repetitions(with_remedies()),
         Format::Jsonl => report.warnings(),
     };
     warnings_text("", &warnings).lines().for_each(note);
@@ -111,7 +112,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     let written = write_files(&report, files, html.zip(transcript), args);
     // The advice costs further runs, and is not part of the JSON output.
     if !matches!(output.format, Format::Jsonl) {
-        output.text(&format!("\n{}", text::next_steps(&report, args, style)))?;
+        output.text(&text::next_steps(&report, args, style))?;
     }
     output.flush()?;
     written?;

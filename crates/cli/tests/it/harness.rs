@@ -161,6 +161,12 @@ pub(crate) struct TestOutput {
 }
 
 impl TestOutput {
+    /// Returns the number of rows that both streams take in a terminal with 80 columns.
+    pub(crate) fn rows(&self) -> usize {
+        let lines = self.stdout.lines().chain(self.stderr.lines().filter(|line| !is_progress(line)));
+        lines.map(|line| line.chars().count().div_ceil(80).max(1)).sum()
+    }
+
     fn new(command_line: String, output: Output) -> Self {
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("the output is UTF-8");
         let (stdout, stderr) = (text(output.stdout), text(output.stderr));

@@ -194,7 +194,13 @@ fn spoil(mut file: Json, nodes: &[String], dice: &mut Dice) -> Option<Json> {
 /// Follows each remedy, and returns their number.
 pub(crate) fn follow_remedies(dir: &TestDir, output: &TestOutput) -> usize {
     let warnings = |output: &TestOutput| output.stderr.matches("warning: ").count();
-    let remedies: Vec<_> = output.stderr.lines().filter_map(|line| line.split_once(": add `--set")).collect();
+    // One hint may refer to the command under `Nearby`.
+    let nearby = output.stdout.split_once("Nearby:").and_then(|(_, rest)| rest.split_once(" --set"));
+    let nearby = nearby.map(|(promise, rest)| {
+        format!("{}: add `--set{}\n", unwrapped(promise), rest.lines().next().unwrap())
+    });
+    let hints = output.stderr.replace("the edit under `Nearby`", &nearby.unwrap_or_default());
+    let remedies: Vec<_> = hints.lines().filter_map(|line| line.split_once(": add `--set")).collect();
     for (promise, options) in &remedies {
         let after = follow(dir, &format!("run s.json --output jsonl --set{}", options.trim_end_matches('`')));
         assert!(warnings(&after) < warnings(output), "{promise}: {}", after.stderr);

@@ -3,6 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use crate::harness::TestDir;
+use crate::reports::report_data;
 
 /// Returns the output of a run on one line.
 fn run(scenario: &Json, options: &str) -> String {
@@ -53,16 +54,49 @@ fn leader_that_steps_down_is_explained() {
     assert!(!run(&scenario, "--set strategy.options.reads=read-index").contains("does not promise"));
 }
 
-#[test]
-fn nearby_search_turns_off_safeguards_only_without_a_promise() {
-    let scenario = json!({
+fn deposed_leader() -> Json {
+    json!({
         "engine": 4, "strategy": {"name": "raft", "options": {"initial_leader": "n1", "reads": "leader-memory"}},
         "clients": [
             {"name": "A", "operations": [{"at": "50ms", "f": "write", "arg": 1}, {"at": "800ms", "f": "write", "arg": 2}]},
             {"name": "B", "node": "n1", "operations": [{"at": "1200ms", "f": "read"}]},
         ],
         "faults": [{"at": "100ms", "partition": [["n1", "B"], ["n2", "n3", "A"]]}],
+    })
+}
+
+#[test]
+fn remedy_and_warning_appear_once_and_final_reads_stay_hidden() {
+    let dir = TestDir::new();
+    dir.write("s.json", deposed_leader().to_string());
+    dir.anachron("run s.json --expect linearizable").run().assert_stderr_has("after_timeout");
+    let output = dir.anachron("run s.json --small --report report.html").run();
+    assert_eq!((output.stdout + &output.stderr).matches("after_timeout").count(), 1);
+
+    let view = &report_data(&dir).0["views"][0];
+    let header = ["omitted", "caveats", "remarks"].map(|field| view[field].to_string()).concat();
+    for part in ["every call was rejected", "hint: ", "raft does not promise it", "Nearby: ", "Exercised"] {
+        assert_eq!(header.matches(part).count(), 1, "{part}: {header}");
+    }
+    let events = view["cause"].to_string();
+    assert!(events.contains("n1 rejected") && !events.contains("op2"), "{events}");
+    assert!(view["footnote"].to_string().contains("include the final reads"));
+}
+
+#[test]
+fn truncated_trace_does_not_suggest_lost_values() {
+    let scenario = json!({
+        "engine": 4, "strategy": "abd", "cluster": {"nodes": 5}, "duration": "32000s",
+        "clients": [{"name": "c", "count": 2, "workload": {"operations": 100, "think_time": "320s"}}],
+        "fault_plan": {"per_node": {"crash": {"uptime": "4s", "lasting": "1s"}}},
     });
+    let output = run(&scenario, "-v --full");
+    assert!(output.contains("The trace was truncated") && !output.contains("unset"), "{output}");
+}
+
+#[test]
+fn nearby_search_turns_off_safeguards_only_without_a_promise() {
+    let scenario = deposed_leader();
     assert!(
         run(&scenario, "").contains("if `check_quorum` is off and A retries, the run fails (stale read)")
     );
@@ -71,15 +105,14 @@ fn nearby_search_turns_off_safeguards_only_without_a_promise() {
 
 #[test]
 fn first_run_of_the_readme_leaves_the_evidence_to_verbose() {
-    let output = |options| {
-        TestDir::new().anachron(&format!("run lost-acked-write-on-failover {options}")).run().stdout
-    };
+    let output =
+        |options| TestDir::new().anachron(&format!("run lost-acked-write-on-failover {options}")).run();
     let brief = output("--width 80");
-    assert!(brief.lines().count() <= 28, "{brief}");
+    assert!(brief.rows() <= 28, "{}", brief.stdout);
 
     let verbose = output("-v");
     for part in ["Counterexample", "Replayed without", "n1 removed op2"] {
-        assert!(verbose.contains(part) && !brief.contains(part), "{part}");
+        assert!(verbose.stdout.contains(part) && !brief.stdout.contains(part), "{part}");
     }
 }
 

@@ -90,6 +90,14 @@ fn lecture_scripts_give_the_lectures_results() {
 }
 
 #[test]
+fn passing_scripts_with_logs_fit_in_twenty_rows() {
+    for name in ["paxos", "raft-figure-7"] {
+        let output = run(shipped(name), "--width 80").assert_code(0);
+        assert!(output.rows() <= 20, "{}", output.stdout);
+    }
+}
+
+#[test]
 fn another_strategy_names_the_step_and_the_rule() {
     let output = run(FAILOVER, "--strategy raft --width 80").assert_code(0);
     assert_has(

@@ -46,7 +46,7 @@ pub(super) fn header(
             None => lines.push(format!("Variant: {part}")),
         }
     }
-    paragraph("", title, style) + &lines.join(",\n") + "\n\n"
+    paragraph("", title, style) + &lines.join(",\n") + "\n"
 }
 
 /// Returns the title of a script, and its strategy as a `strategy` line would give it.
@@ -58,7 +58,7 @@ fn script_header(title: &str, variant: &Variant, style: Style) -> String {
         .map(|(name, value)| format!(" {name}={}", value.to_string().replace('"', "")));
     let bugs = strategy.weakenings.iter().map(|bug| format!(", injected bug {bug}"));
     let description = strategy.name.clone() + &options.chain(bugs).collect::<String>();
-    paragraph("", title, style) + &paragraph("Strategy: ", &description, style) + "\n"
+    paragraph("", title, style) + &paragraph("Strategy: ", &description, style)
 }
 
 /// Returns a `(resource, limit, note)` tuple for each limit that a run reached.
@@ -123,7 +123,9 @@ pub(super) fn next_steps(report: &Report<'_>, args: &RunArgs, style: Style) -> S
         suggestion(report, args, style)
     };
     let example = if args.expect.is_none() { report.small_example(style) } else { String::new() };
-    advice + &example + &lines.join("\n") + "\n"
+    let is_one_line = advice.is_empty() && example.is_empty() && lines.len() == 1;
+    let gap = if is_one_line { "" } else { "\n" };
+    format!("{gap}{advice}{example}{}\n", lines.join("\n"))
 }
 
 /// Suggests a strategy that has been seen to prevent a script's violation, without refusing a read. Notes an unmet `expect`.
