@@ -147,7 +147,7 @@ impl Comparison {
 
     /// Plots the results of this comparison's sweep.
     pub fn to_svg(&self, results: &Results) -> String {
-        let statistics: Vec<_> = results.rows().map(Row::statistics).collect();
+        let statistics: Vec<_> = results.rows().map(Row::displayed_statistics).collect();
         let columns = Self::METRICS.into_iter().zip(TITLES).map(|(name, title)| {
             let values = statistics
                 .iter()

@@ -238,11 +238,11 @@ impl PlotFiles {
 
 pub(super) fn svg(results: &Results, style: &PlotStyle) -> String {
     let statistics = |row: Row<'_>| {
-        let mut statistics = plotted_statistics(row);
-        for statistic in statistics.iter_mut().filter(|it| row.tally().metrics.is_constant_share(&it.name)) {
-            statistic.estimate = statistic.estimate.without_interval();
+        if results.statistic_names().is_empty() {
+            plotted_statistics(row)
+        } else {
+            row.displayed_statistics()
         }
-        statistics
     };
     let rows = results.rows().map(|row| (row, statistics(row))).collect();
     Plotter { results, rows, style: &style.with_titles(results) }.svg()
@@ -308,9 +308,11 @@ impl Plotter<'_> {
         } else {
             ""
         };
+        let has_medians = panels.iter().any(|panel| matches!(panel.chart, Chart::Distribution { .. }));
+        let medians = if has_medians { " A marker on a distribution shows its median." } else { "" };
         // A sweep that stops early, or runs for a fixed time, covers fewer seeds than its range.
         let seeds = self.results.rows().map(|row| row.summary().seeds).min().unwrap_or(0);
-        let subtitle = format!("{} per variant.{remark}{shading}", count(seeds, "seed"));
+        let subtitle = format!("{} per variant.{remark}{medians}{shading}", count(seeds, "seed"));
         let title = self.style.title.as_deref().unwrap_or(self.results.scenario()).to_owned();
         let threshold = self
             .results

@@ -400,6 +400,15 @@ impl<'a> Row<'a> {
         statistics
     }
 
+    /// Returns the statistics for tables and plots, in which a constant share has no interval.
+    pub(super) fn displayed_statistics(self) -> Vec<Statistic> {
+        let mut statistics = self.statistics();
+        for statistic in statistics.iter_mut().filter(|it| self.tally().metrics.is_constant_share(&it.name)) {
+            statistic.estimate = statistic.estimate.without_interval();
+        }
+        statistics
+    }
+
     /// Returns a sentence for each reason why the statistics could mislead, such as overload or an unfinished election.
     pub fn caveats(self) -> Vec<String> {
         let header = self.header();

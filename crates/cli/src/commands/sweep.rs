@@ -6,6 +6,7 @@ pub(super) mod report;
 pub(super) mod saved;
 pub(super) mod search;
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::ops::ControlFlow;
 use std::path::{PathBuf, absolute};
@@ -63,12 +64,12 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         style: &args.style,
         is_strict: args.strict,
     };
-    let examples = if is_measurement(args) || args.expect.is_some() {
-        Examples::None
-    } else if args.verbose || args.program.bin.is_some() {
-        Examples::All
-    } else {
+    let examples = if !args.verbose && args.program.bin.is_none() && args.expect.is_none() {
         Examples::First
+    } else if is_measurement(args) || args.expect.is_some() {
+        Examples::None
+    } else {
+        Examples::All
     };
     Search {
         target: Target::Scenario(Box::new(source)),
@@ -178,8 +179,11 @@ pub(crate) fn ensure_distinct_values(
             .filter(|_| !is_text || program.bin.is_none())
     };
     for changes in vary.iter().map(|varied| &varied.changes) {
-        for (index, change) in changes.iter().enumerate().filter(|(_, change)| number(change).is_some()) {
-            if let Some(earlier) = changes[..index].iter().find(|earlier| number(earlier) == number(change)) {
+        let mut seen = BTreeMap::new();
+        for change in changes {
+            let Some(number) = number(change) else { continue };
+            // Adding zero gives -0 the bits of 0.
+            if let Some(earlier) = seen.insert(((number.value + 0.0).to_bits(), number.is_duration), change) {
                 let [earlier, change] =
                     [earlier, change].map(|change| source::backticked(change.to_string().as_ref()));
                 return Err(CliError::usage(format!("duplicate value: {change} is the same as {earlier}")));

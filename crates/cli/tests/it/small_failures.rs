@@ -92,11 +92,20 @@ fn the_commands_after_a_sweep_save_its_example() {
 #[test]
 fn a_sweep_prints_its_table_one_example_and_one_command() {
     let sweep =
-        "sweep --strategy single-leader,lamport,version-vectors,raft --chaos=1 --seed-count 2 --width 80";
-    let brief = anachron(sweep).run().assert_code(1).assert_stdout_has("Example: single-leader").stdout;
-    assert!(brief.lines().count() <= 16 && brief.matches("anachron run").count() == 1, "{brief}");
+        "sweep --strategy single-leader,lamport,version-vectors,raft --chaos=2 --seed-count 2 --width 80";
+    let output = anachron(sweep).run().assert_code(1).assert_stdout_has("Example: single-leader");
+    let brief = &output.stdout;
+    assert!(output.rows() <= 16 && brief.matches("anachron run").count() == 1, "{brief}");
+    assert_eq!(&TestDir::new().anachron(&format!("{sweep} --plot p.svg")).run().stdout, brief);
     let verbose = anachron(&format!("{sweep} -v")).run().assert_stdout_has("Anomalies in lamport");
     assert!(brief.contains(verbose.find_line("Replay: ")), "{brief}");
+}
+
+#[test]
+fn a_sweep_names_anomalies_as_a_run_does() {
+    anachron("sweep --strategy single-leader --chaos=2 --seed 10 -v")
+        .run()
+        .assert_stdout_has("spurious-failure 1");
 }
 
 #[test]

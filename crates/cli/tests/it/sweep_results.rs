@@ -357,7 +357,9 @@ fn resumed_sweep_matches_uninterrupted_sweep() {
         // Resuming a complete sweep runs nothing.
         let again = dir.anachron(&format!("sweep rough.json --resume {partial}")).run().assert_code(1);
         assert_eq!(again.stdout, resumed.stdout);
-        again.assert_stderr_has("0 runs in ");
+        dir.anachron(&format!("sweep rough.json --resume {partial} -v"))
+            .run()
+            .assert_stderr_has("0 runs in ");
     }
 }
 

@@ -173,10 +173,10 @@ impl Sums {
         }
     }
 
-    /// Returns whether a share is the same in every run, and neither 0% nor 100%. For those, the interval bounds the rate of rare runs.
+    /// Returns whether a share is the same in every run. A share of runs is excluded, because its interval bounds the rate of rare runs.
     #[doc(hidden)]
     pub fn is_constant_share(&self, name: &str) -> bool {
-        matches!(self.0.get(name), Some(Sum::Share(ratio)) if ratio.is_constant() && (1..ratio.of).contains(&ratio.total))
+        matches!(self.0.get(name), Some(Sum::Share(ratio)) if ratio.is_constant() && ratio.of > u128::from(ratio.runs))
     }
 
     /// Returns the statistics whose names equal or start with an entry of `wanted`, such as `latency`,

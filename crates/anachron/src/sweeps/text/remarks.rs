@@ -25,7 +25,8 @@ pub fn describe_group(cause: &str, runs: u64, seed: u64) -> String {
 /// Lists the kinds of anomaly in a row, unless its failures are grouped by cause.
 fn anomalies(row: Row<'_>) -> Option<String> {
     let kinds = row.summary().kinds.iter().map(|(kind, (runs, seed))| {
-        let name = if *kind == AnomalyKind::Phantom { "sibling-read or garbage-read" } else { kind.name() };
+        let title = kind.title().to_lowercase().replace(' ', "-");
+        let name = if *kind == AnomalyKind::Phantom { "sibling-read or garbage-read" } else { &title };
         format!("{name} {} (first at seed {seed})", thousands(*runs))
     });
     let kinds: Vec<String> = kinds.collect();

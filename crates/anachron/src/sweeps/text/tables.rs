@@ -54,9 +54,7 @@ fn guarantee_table(results: &Results, style: Style) -> Table {
             [seeds, row.not_linearizable(), row.undecided(), row.broken()].map(thousands);
         cells.push([row.label(), seeds, violations, undecided, broken, result.to_owned()]);
     }
-    let legend = format!(
-        "({cross}: runs that are not linearizable; ?: undecided runs; broken: runs that break a guarantee of their own configuration)"
-    );
+    let legend = format!("({cross}: not linearizable; ?: undecided; broken: violates its own guarantee)");
     Table::new(&cells, vec![legend], style)
 }
 
@@ -133,9 +131,17 @@ pub fn metrics_table(results: &Results, style: Style) -> Table {
     if names.is_empty() {
         return Table::default();
     }
-    let rows: Vec<_> = results.rows().map(|row| (row, row.statistics())).collect();
+    let rows: Vec<_> = results.rows().map(|row| (row, row.displayed_statistics())).collect();
+    // The name of the only variant would just widen the table.
+    let has_one_variant = results.variants().len() == 1;
+    let label = |row: Row<'_>| match row.label().split_once(' ') {
+        Some((_, fields)) if has_one_variant && fields.split(' ').all(|field| field.contains('=')) => {
+            fields.to_owned()
+        }
+        _ => row.label(),
+    };
     let baseline = match results.baseline() {
-        [] => rows[0].0.label(),
+        [] => label(rows[0].0),
         parts => parts.iter().map(|part| without_path_prefix(part)).collect::<Vec<_>>().join(" "),
     };
     let difference = text::sanitize(&format!("difference from {baseline}"), style);
@@ -146,11 +152,14 @@ pub fn metrics_table(results: &Results, style: Style) -> Table {
             let Some(statistic) = statistics.iter().find(|statistic| statistic.name == *name) else {
                 continue;
             };
+            let is_constant = |row: Row<'_>| row.tally().metrics.is_constant_share(name);
+            let is_exact = is_constant(*row) && row.baseline().is_some_and(is_constant);
             let difference = row
                 .difference(name)
+                .map(|delta| if is_exact { delta.without_interval() } else { delta })
                 .map(|delta| metrics::format_difference(statistic.unit, delta, dash(style)));
             let value = metrics::format(statistic.unit, statistic.estimate, dash(style));
-            cells.push([text::sanitize(name, style), row.label(), value, difference.unwrap_or_default()]);
+            cells.push([text::sanitize(name, style), label(*row), value, difference.unwrap_or_default()]);
         }
     }
     let has_violations_metric = names.iter().any(|name| name.ends_with("violations"));

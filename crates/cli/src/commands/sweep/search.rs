@@ -46,7 +46,7 @@ impl View {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Examples {
     None,
-    /// The most important one, in place of the details of each row.
+    /// The most important one, in place of the details of each row and the throughput.
     First,
     All,
 }
@@ -114,7 +114,9 @@ impl Search<'_> {
         if let Some(directory) = self.cases {
             self.save_cases(&sweep, &all, campaign.as_ref(), directory, output)?;
         }
-        status(&format_throughput(results.runs().saturating_sub(planned.runs()), elapsed));
+        if self.examples != Examples::First {
+            status(&format_throughput(results.runs().saturating_sub(planned.runs()), elapsed));
+        }
 
         if let Some(campaign) = campaign {
             if campaign.status() == studies::Status::Interrupted {
@@ -153,7 +155,8 @@ impl Search<'_> {
         let examples = if is_whole_text { self.examples } else { Examples::None };
         let is_brief = examples == Examples::First && results.severity() >= Severity::Failure;
         output.text(&text::totals(results, is_brief, output.style))?;
-        if is_brief {
+        // Unlike the first table, that of the metrics has no legend to end it.
+        if is_brief && !results.statistic_names().is_empty() {
             output.text("\n")?;
         }
         render::print_warnings(results, output)?;

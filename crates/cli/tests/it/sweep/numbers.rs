@@ -107,7 +107,7 @@ fn advice_about_a_metric_is_printed_once() {
     // A read of siblings is a violation, but is not stale.
     dir.write("s.json", dir.read("s.json").replace("wall-clock", "dotted"));
     let sweep =
-        "sweep s.json --variant abd --variant clocks --seed-count 20 --metric stale-reads --width 400";
+        "sweep s.json --variant abd --variant clocks --seed-count 20 --metric stale-reads --width 400 -v";
     let options = r#"--set clients.c.workload={"operations":20} --vary cluster.network.latency=1ms,2ms,3ms"#;
     let output = dir.anachron(&format!("{sweep} {options}")).run();
     assert_eq!(output.stdout.matches("`--metric").count(), 1, "{}", output.stdout);
@@ -200,10 +200,32 @@ fn a_share_that_is_the_same_in_every_run_has_no_interval() {
     let dir = TestDir::new();
     dir.write("s.json", r#"{"strategy": "abd", "cluster": {"network": {"latency": {"uniform": {"low": "1ms", "high": "3ms"}}}},
         "clients": [{"name": "c", "operations": [{"f": "write", "arg": 1}, {"f": "read"}]}]}"#);
-    for (metric, has_interval) in [("reads=f=read", false), ("slow=took>1s", true)] {
+    for metric in ["reads=f=read", "slow=took>1s"] {
         dir.anachron(&format!("sweep s.json --seed-count 3 --plot p.svg --define {metric}"))
             .run()
             .assert_code(0);
-        assert_eq!(dir.read("p.svg").contains("class=\"span"), has_interval, "{metric}");
+        assert!(!dir.read("p.svg").contains("class=\"span"), "{metric}");
     }
+}
+
+#[test]
+fn constant_share_of_operations_has_no_interval() {
+    let dir = fixture();
+    let sweep = "sweep s.json --variant abd --seed-count 3 --vary latency=1ms,2ms --plot p.svg --metric";
+    for (metric, has_interval) in [("stale-reads", false), ("violations", true)] {
+        let output = dir.anachron(&format!("{sweep} {metric}")).run().stdout;
+        let row = output.lines().rfind(|line| line.starts_with(metric)).unwrap();
+        assert_eq!(row.contains('('), has_interval, "{row}");
+        assert_eq!(dir.read("p.svg").contains("Intervals"), has_interval);
+        assert!(!row.contains("abd"), "{row}");
+    }
+}
+
+#[test]
+fn distribution_explains_its_markers() {
+    let dir = fixture();
+    dir.anachron("sweep s.json --variant abd --seed 1 --metric latency.read.ok --plot p.svg")
+        .run()
+        .assert_code(0);
+    assert!(dir.read("p.svg").contains("median."));
 }
