@@ -11,6 +11,8 @@
 //!
 //! Results go to stdout. Progress, warnings and errors go to stderr.
 
+#[cfg(unix)]
+mod allocator;
 mod args;
 mod caveats;
 mod ci;
@@ -81,7 +83,7 @@ pub fn main() -> ExitCode {
 /// Call this once, from `main`: it handles signals, and may re-execute or terminate the process.
 pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
     #[cfg(unix)]
-    limit_malloc_arenas();
+    allocator::configure();
     match register_strategies(custom).and_then(|()| parse_and_run()).unwrap_or_else(CliError::report) {
         Exit::Interrupted => interrupt::terminate(),
         exit => exit.into(),
@@ -146,26 +148,6 @@ fn suggested_command() -> Option<String> {
     let arguments: Option<Vec<String>> =
         std::env::args_os().skip(1).map(|word| word.into_string().ok()).collect();
     args::suggest(&arguments?)
-}
-
-/// Re-executes the process with a single malloc arena if its address space is too small for one per thread.
-#[cfg(unix)]
-fn limit_malloc_arenas() {
-    use anachron::memory::{ARENA_MAX_VAR, should_share_arena};
-    use std::os::unix::process::CommandExt as _;
-
-    /// The number of non-worker threads: the main thread, and one each for signals, progress, input and analysis.
-    const AUXILIARY_THREADS: usize = 5;
-
-    let cores = anachron::check::Limits::default().threads.get();
-    if std::env::var_os(ARENA_MAX_VAR).is_some() || !should_share_arena(cores + AUXILIARY_THREADS) {
-        return;
-    }
-    let mut arguments = std::env::args_os();
-    if let (Ok(program), Some(name)) = (std::env::current_exe(), arguments.next()) {
-        // If this fails, continue with the default number of arenas.
-        let _ = std::process::Command::new(program).arg0(name).args(arguments).env(ARENA_MAX_VAR, "1").exec();
-    }
 }
 
 /// Returns the free memory that a command needs in order to start.
