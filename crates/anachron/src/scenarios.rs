@@ -29,6 +29,7 @@ mod overrides;
 mod program;
 mod shell;
 mod source;
+mod text_cache;
 
 use anachron_scenario::{Scenario, ScenarioErrors};
 

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
+use std::sync::Arc;
 
 use anachron_experiment::campaign::{CHAOS_VERSION, Generator, Runner, find_mode, is_case_id};
 use anachron_scenario::{Change, Variant, canonical_json};
+use anachron_sorted::SortedMap;
 use anachron_world::Workload;
 use serde_json::Value as Json;
 
+use super::text_cache::TextCache;
 use super::{Error, Flags, Source};
 
 /// The fields that flags and overrides have named.
@@ -18,11 +21,28 @@ pub(super) struct Named {
     ignores_text: bool,
     /// The version of `--chaos`, if the user has named one.
     version: Option<u32>,
+    in_text: TextCache<Arc<PathsByVariant>>,
+}
+
+/// The paths of a file's fields, by the selector of their variant. Those that apply to every variant have an empty one.
+type PathsByVariant = SortedMap<String, Vec<String>>;
+
+fn paths_in(text: &str) -> Arc<PathsByVariant> {
+    let mut named = Named::default();
+    if let Ok(Json::Object(fields)) = serde_json::from_str(&canonical_json(text)) {
+        for (name, value) in fields {
+            named.add_value(name, &value);
+        }
+    }
+    let selector = |path: &str| Some(path.strip_prefix("variants.")?.split_once('.')?.0.to_owned());
+    Arc::new(SortedMap::grouped(
+        named.paths.into_iter().map(|path| (selector(&path).unwrap_or_default(), path)),
+    ))
 }
 
 impl Named {
     pub(super) fn only_flags(flags: &Flags) -> Self {
-        let mut named = Self { paths: BTreeSet::new(), ignores_text: true, version: None };
+        let mut named = Self { ignores_text: true, ..Self::default() };
         named.add_flags(flags);
         named
     }
@@ -152,16 +172,15 @@ impl Source {
 
     /// Returns the named fields that apply to a variant, without the selectors of variants and clients.
     pub(super) fn named_paths(&self, variant: &Variant) -> Vec<String> {
-        let mut named = self.named.clone();
-        if !named.ignores_text
-            && let Ok(Json::Object(fields)) = serde_json::from_str(&canonical_json(&self.text))
-        {
-            for (name, value) in fields {
-                named.add_value(name, &value);
+        let index = self.variant_index(variant).to_string();
+        let mut named = self.named.paths.clone();
+        if !self.named.ignores_text {
+            let in_text = self.named.in_text.get(&self.text, paths_in);
+            for selector in ["", &index, &variant.name] {
+                named.extend(in_text.get(selector).into_iter().flatten().cloned());
             }
         }
-        let index = self.variant_index(variant).to_string();
-        let paths = named.paths.iter().filter_map(|path| match path.splitn(3, '.').collect::<Vec<_>>()[..] {
+        let paths = named.iter().filter_map(|path| match path.splitn(3, '.').collect::<Vec<_>>()[..] {
             ["variants", selector, rest] => {
                 ["*", &index, &variant.name].contains(&selector).then(|| rest.to_owned())
             }

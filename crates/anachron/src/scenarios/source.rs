@@ -17,6 +17,7 @@ use anachron_scenario::{
 use anachron_trace::{Fingerprint, FingerprintHasher};
 
 use super::error::format_error;
+use super::text_cache::TextCache;
 use super::{
     Error, PROGRAM_STRATEGY, ProgramInfo, Suggestion, built_in, catalogue_ids, closest, delays, quote,
     quote_path, related,
@@ -53,6 +54,7 @@ pub struct Source {
     /// The strategy of the first variant before any change, with which other runs of a script are compared.
     pub(crate) first_strategy: Strategy,
     injected_bugs: Vec<String>,
+    has_duration: TextCache<bool>,
 }
 
 impl Source {
@@ -141,6 +143,7 @@ impl Source {
             options: String::new(),
             program: None,
             named: super::chaos::Named::default(),
+            has_duration: TextCache::default(),
             injected_bugs: Vec::new(),
         }
     }
@@ -284,8 +287,10 @@ impl Source {
         struct File {
             duration: Option<serde::de::IgnoredAny>,
         }
-        let text = anachron_scenario::strip_comments(self.text.trim_start_matches('\u{feff}'));
-        !matches!(serde_json::from_str(&text), Ok(File { duration: None }))
+        self.has_duration.get(&self.text, |text| {
+            let text = anachron_scenario::strip_comments(text.trim_start_matches('\u{feff}'));
+            !matches!(serde_json::from_str(&text), Ok(File { duration: None }))
+        })
     }
 
     /// Returns whether a variant's strategy has every injected bug, so that the variant can run.

@@ -15,9 +15,15 @@ use clap::{Arg, CommandFactory as _};
 use super::Cli;
 use readings::{Reading, readings};
 
+/// A longer command line was generated rather than guessed, and each trial of it could plan thousands of rows.
+const MAX_TYPED_BYTES: usize = 1_000;
+
 /// Returns a hint with the command that `arguments`, which follow the program name, probably mean.
 pub(crate) fn suggest(arguments: &[String]) -> Option<String> {
     let (first, rest) = arguments.split_first()?;
+    if rest.iter().map(String::len).sum::<usize>() > MAX_TYPED_BYTES {
+        return None;
+    }
     // If the command passes the trial, then so would a suggestion that has the same error.
     if trial::succeeds(arguments) {
         return None;

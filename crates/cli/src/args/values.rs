@@ -170,8 +170,9 @@ pub(super) fn parse_vary(text: &str) -> Result<VariedParameter, String> {
         return Err(format!("value {} of `{path}` is empty", empty + 1));
     }
     let changes: Vec<Change> = parts.iter().map(|value| Change::new(path, value.trim())).collect();
-    match (1..changes.len()).find(|&index| changes[..index].contains(&changes[index])) {
-        Some(duplicate) => Err(format!("duplicate value `{}`", changes[duplicate])),
+    let mut seen = std::collections::HashSet::new();
+    match changes.iter().find(|change| !seen.insert(&change.value)) {
+        Some(duplicate) => Err(format!("duplicate value `{duplicate}`")),
         None => Ok(VariedParameter { path: path.to_owned(), changes }),
     }
 }
