@@ -181,24 +181,44 @@ impl<R: Replica + 'static> TypedFactory<R> {
         }));
         let intern = |message| self.messages.borrow_mut().intern(message);
         for effect in effects {
-            match effect {
-                Effect::Send { to, message } => cx.send(to, intern(message)),
-                Effect::Multicast { message } => cx.multicast(intern(message)),
-                Effect::Reply { to, answer } => cx.reply(to, answer),
+            let erased = match effect {
+                Effect::Send { to, message } => Effect::Send { to, message: intern(message) },
+                Effect::Multicast { message } => Effect::Multicast { message: intern(message) },
+                Effect::Reply { to, answer } => Effect::Reply { to, answer },
                 Effect::SendAfterSync { position, to, message } => {
-                    cx.send_after_sync(position, to, intern(message));
+                    Effect::SendAfterSync { position, to, message: intern(message) }
                 }
-                Effect::ReplyAfterSync { position, to, answer } => cx.reply_after_sync(position, to, answer),
-                Effect::SetTimer { timer, after } => cx.set_timer(self.intern_timer(timer), after),
-                Effect::CancelTimer { timer } => cx.cancel_timer(self.intern_timer(timer)),
-                Effect::Append(record) => {
-                    cx.append(self.records.borrow_mut().intern(record));
+                Effect::ReplyAfterSync { position, to, answer } => {
+                    Effect::ReplyAfterSync { position, to, answer }
                 }
-                Effect::Sync => cx.sync(),
-                Effect::Note(text) => cx.note(|| text),
-                Effect::Broken { invariant, text } => cx.report_violation(invariant, text),
-            }
+                Effect::SetTimer { timer, after } => {
+                    Effect::SetTimer { timer: self.intern_timer(timer), after }
+                }
+                Effect::CancelTimer { timer } => Effect::CancelTimer { timer: self.intern_timer(timer) },
+                Effect::Append(record) => Effect::Append(self.records.borrow_mut().intern(record)),
+                Effect::Sync => Effect::Sync,
+                Effect::Note(text) => Effect::Note(text),
+                Effect::Broken { invariant, text } => Effect::Broken { invariant, text },
+            };
+            forward(erased, cx);
         }
+    }
+}
+
+/// Repeats the call that produced an effect. This is not generic, so all strategies share its code.
+fn forward(effect: Effect<AnyReplica>, cx: &mut Context<'_, AnyReplica>) {
+    match effect {
+        Effect::Send { to, message } => cx.send(to, message),
+        Effect::Multicast { message } => cx.multicast(message),
+        Effect::Reply { to, answer } => cx.reply(to, answer),
+        Effect::SendAfterSync { position, to, message } => cx.send_after_sync(position, to, message),
+        Effect::ReplyAfterSync { position, to, answer } => cx.reply_after_sync(position, to, answer),
+        Effect::SetTimer { timer, after } => cx.set_timer(timer, after),
+        Effect::CancelTimer { timer } => cx.cancel_timer(timer),
+        Effect::Append(record) => _ = cx.append(record),
+        Effect::Sync => cx.sync(),
+        Effect::Note(text) => cx.note(|| text),
+        Effect::Broken { invariant, text } => cx.report_violation(invariant, text),
     }
 }
 

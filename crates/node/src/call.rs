@@ -46,17 +46,14 @@ pub struct Call {
 impl Call {
     pub(crate) fn new<R: Replica>(effect: &Effect<R>, location: &'static Location<'static>) -> Self {
         let call = |method, subject| Self { method, receiver: None, delay: None, subject, location };
-        let text = |subject: &dyn Debug| format!("{subject:?}");
         match effect {
             Effect::Send { to, message } => Self { receiver: Some(*to), ..call("send", text(message)) },
             Effect::SendAfterSync { to, message, .. } => {
                 Self { receiver: Some(*to), ..call("send_after_sync", text(message)) }
             }
             Effect::Multicast { message } => call("multicast", text(message)),
-            Effect::Reply { to, answer } => call("reply", format!("{answer:?} for {to:?}")),
-            Effect::ReplyAfterSync { to, answer, .. } => {
-                call("reply_after_sync", format!("{answer:?} for {to:?}"))
-            }
+            Effect::Reply { to, answer } => call("reply", reply_text(answer, to)),
+            Effect::ReplyAfterSync { to, answer, .. } => call("reply_after_sync", reply_text(answer, to)),
             Effect::SetTimer { timer, after } => {
                 Self { delay: Some(*after), ..call("set_timer", text(timer)) }
             }
@@ -67,4 +64,12 @@ impl Call {
             Effect::Broken { invariant, .. } => call("report_violation", (*invariant).to_owned()),
         }
     }
+}
+
+fn text(subject: &dyn Debug) -> String {
+    format!("{subject:?}")
+}
+
+fn reply_text(answer: &dyn Debug, to: &dyn Debug) -> String {
+    format!("{answer:?} for {to:?}")
 }

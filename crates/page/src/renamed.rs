@@ -13,6 +13,7 @@ pub(crate) mod root {
 
     #[deprecated(since = "0.1.0", note = "renamed to `handle_request`")]
     #[doc(hidden)]
+    #[inline]
     pub fn answer(request: &[u8]) -> Result<Vec<u8>, String> {
         crate::handle_request(request)
     }

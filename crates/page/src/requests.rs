@@ -133,6 +133,7 @@ enum Subject {
 ///
 /// # Errors
 /// Returns a message for the user if the request is invalid or too large.
+#[inline] // only the WebAssembly module calls this, so the command need not compile its decoders
 pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
     let request = serde_json::from_slice(request).map_err(|error| error.to_string())?;
     let response = match request {

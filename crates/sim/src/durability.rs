@@ -93,9 +93,12 @@ pub(crate) fn recoverable_index<R: Replica>(
     scratch.written.0 = records.len() as u64;
     // Observing a run must not change it, so only a real boot may end the run with a panic.
     catch_panic(|| scratch.boot(config)).ok()?;
-    let recovered = scratch.replica.as_ref()?.audited_log()?;
+    Some(last_shared_index(log, scratch.replica.as_ref()?.audited_log()?))
+}
+
+fn last_shared_index(log: &dyn AuditedLog, recovered: &dyn AuditedLog) -> u64 {
     let is_recovered = |&index: &u64| index < recovered.base() || recovered.term(index) == log.term(index);
     let last = (log.base()..=log.last().min(recovered.last())).rev().find(is_recovered).unwrap_or(0);
     let precedes_wrong_command = |&index: &u64| recovered.digest(index + 1) != log.digest(index + 1);
-    Some((log.base().max(recovered.base())..last).find(precedes_wrong_command).unwrap_or(last))
+    (log.base().max(recovered.base())..last).find(precedes_wrong_command).unwrap_or(last)
 }

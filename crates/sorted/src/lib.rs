@@ -22,3 +22,15 @@ mod set;
 pub use map::{Entry, SortedMap};
 pub use order::{ascending, by, by_cached_key, by_key};
 pub use set::SortedSet;
+
+/// Builds a collection by inserting each item. Collecting into a B-tree instead compiles a sort and a bulk loader for its type.
+///
+/// ```
+/// let terms: std::collections::BTreeSet<u64> = anachron_sorted::insert_all([3, 1, 3]);
+/// assert!(terms.iter().eq(&[1, 3]));
+/// ```
+pub fn insert_all<C: Default + Extend<T>, T>(items: impl IntoIterator<Item = T>) -> C {
+    let mut collection = C::default();
+    collection.extend(items);
+    collection
+}

@@ -17,17 +17,27 @@ const MAX_INSERTION_SORT: usize = 8;
 /// compiled only once, because it sorts indices through a `dyn` comparator. It takes about twice as long, so
 /// prefer [`by_cached_key`] on hot paths.
 pub fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
-    by(items, |left, right| key(left).cmp(&key(right)));
+    by_any(items, &|left, right| key(left).cmp(&key(right)));
 }
 
 /// Sorts a slice in ascending order. The sort is stable, and compiled only once, like [`by_key`].
 #[inline(never)]
 pub fn ascending<T: Ord>(items: &mut [T]) {
-    by(items, T::cmp);
+    sort(items, T::cmp);
 }
 
 /// Sorts a slice with a comparator. The sort is stable, and compiled only once, like [`by_key`].
 pub fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
+    by_any(items, &compare);
+}
+
+/// Lets all comparators of a type share one copy of [`sort`].
+#[inline(never)]
+fn by_any<T>(items: &mut [T], compare: &dyn Fn(&T, &T) -> Ordering) {
+    sort(items, compare);
+}
+
+fn sort<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
     if items.len() <= MAX_INSERTION_SORT {
         return insertion_sort(items, compare);
     }

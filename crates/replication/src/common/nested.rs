@@ -50,6 +50,16 @@ where
 {
     let nodes = u16::try_from(cx.nodes()).expect("nodes are numbered with 16 bits");
     let (result, effects) = nested(cx, nodes, handler);
+    forward::<I, O>(effects, cx);
+    result
+}
+
+#[inline(never)] // compiled once for all handlers
+fn forward<I, O>(effects: Vec<Effect<I>>, cx: &mut Context<'_, O>)
+where
+    I: Replica,
+    O: Replica<Message = I::Message, Timer: From<I::Timer>, Record = I::Record>,
+{
     for effect in effects {
         cx.forwarding(|cx| match effect {
             Effect::Send { to, message } => cx.send(to, message),
@@ -65,5 +75,4 @@ where
             Effect::Broken { invariant, text } => cx.report_violation(invariant, text),
         });
     }
-    result
 }

@@ -115,7 +115,7 @@ impl<C: CausalClock> Versions for Siblings<C> {
         }
         self.versions.retain(|(stored, _)| !new.iter().any(|(clock, _)| clock.covers(stored)));
         self.versions.extend(new);
-        self.versions.sort_unstable();
+        anachron_sorted::ascending(&mut self.versions);
         if order == VersionOrder::GreatestOnly {
             self.versions.drain(..self.versions.len() - 1);
         }

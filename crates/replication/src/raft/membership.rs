@@ -44,7 +44,7 @@ impl Configuration {
 
     fn joint(voters: Vec<NodeId>, outgoing: Vec<NodeId>, learners: Vec<NodeId>) -> Self {
         let sorted = |mut nodes: Vec<NodeId>| {
-            nodes.sort_unstable();
+            anachron_sorted::ascending(&mut nodes);
             nodes.dedup();
             nodes
         };
@@ -122,7 +122,7 @@ impl Configuration {
                 [a, b, c, d, last] => &mut [a, b, c, d, last].map(&value_of),
                 _ => &mut voters.iter().map(|&voter| value_of(voter)).collect::<Vec<T>>(),
             };
-            values.sort_unstable();
+            anachron_sorted::ascending(values);
             values[values.len() - majority(voters.len(), bugs)]
         };
         let new = reached(&self.voters);
@@ -133,7 +133,7 @@ impl Configuration {
     /// Only for injected bugs.
     fn quorum_value_with_learners<T: Ord + Copy>(&self, value_of: impl Fn(NodeId) -> T) -> T {
         let mut values: Vec<T> = self.members.iter().map(|&member| value_of(member)).collect();
-        values.sort_unstable();
+        anachron_sorted::ascending(&mut values);
         values[values.len() - majority(self.voters.len(), InjectedBugs::NONE)]
     }
 

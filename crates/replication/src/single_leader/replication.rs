@@ -229,7 +229,7 @@ impl SingleLeader {
 
         let mut match_indices: Vec<Index> =
             leader.followers.values().map(|follower| follower.match_index).collect();
-        match_indices.sort_unstable_by(|a, b| b.cmp(a));
+        anachron_sorted::by(&mut match_indices, |a, b| b.cmp(a));
         // At least `required_acks` followers have stored the log up to this index.
         let stored_by_followers =
             if self.required_acks == 0 { end } else { match_indices[self.required_acks - 1] };

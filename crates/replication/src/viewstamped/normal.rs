@@ -101,7 +101,7 @@ impl Viewstamped {
     /// Commits the operations that a majority stores.
     pub(super) fn maybe_commit(&mut self, cx: &mut Context<'_, Self>) {
         let mut acked_ops = self.acked_ops.clone();
-        acked_ops.sort_unstable_by(|a, b| b.cmp(a));
+        anachron_sorted::by(&mut acked_ops, |a, b| b.cmp(a));
         let quorum_op = acked_ops[self.majority() - 1];
         self.commit_up_to(quorum_op, cx);
     }

@@ -232,7 +232,7 @@ impl Member {
         if is_eligible && leader.proposed.is_none() && !self.configuration.is_in_sync(follower) {
             let mut expanded = self.configuration.in_sync.to_vec();
             expanded.push(follower);
-            expanded.sort_unstable();
+            anachron_sorted::ascending(&mut expanded);
             cx.note(|| format!("proposes adding {follower} to the in-sync set because it has caught up"));
             self.propose(expanded.into(), cx);
         }

@@ -210,7 +210,7 @@ impl Sequencer {
         let Role::Leader { acknowledged } = &mut self.role else { return false };
         acknowledged[self.me.index()] = Some(local_durable);
         let mut lengths: Vec<u64> = acknowledged.iter().map(|known| known.unwrap_or(0)).collect();
-        lengths.sort_unstable_by(|a, b| b.cmp(a));
+        anachron_sorted::by(&mut lengths, |a, b| b.cmp(a));
         let stable = lengths[majority(lengths.len()) - 1];
         let advanced = stable > self.stable;
         if advanced {
