@@ -384,7 +384,7 @@ fn replay_linearization(
     }
     if options.model == Model::Transactions {
         // A client's transactions are ordered even if their timestamps are equal.
-        let mut latest = std::collections::BTreeMap::new();
+        let mut latest = SortedMap::new();
         for &id in order {
             let (current, latest) =
                 ((id, object.record(id)), latest.entry(object.record(id).client).or_insert(id));

@@ -194,6 +194,7 @@ pub(crate) mod collections_testing {
 
     #[deprecated(since = "0.1.0", note = "renamed to `corrupt`")]
     #[doc(hidden)]
+    #[inline]
     pub fn plant(
         events: &mut Vec<crate::collections::Event>,
         corruption: crate::collections::testing::Corruption,
@@ -204,12 +205,14 @@ pub(crate) mod collections_testing {
 
     #[deprecated(since = "0.1.0", note = "renamed to `random_events`")]
     #[doc(hidden)]
+    #[inline]
     pub fn scrambled(rng: &mut crate::testing::TestRng, max_events: usize) -> Vec<crate::collections::Event> {
         crate::collections::testing::random_events(rng, max_events)
     }
 
     #[deprecated(since = "0.1.0", note = "renamed to `generate`")]
     #[doc(hidden)]
+    #[inline]
     pub fn served(workload: &crate::collections::testing::Workload) -> Vec<crate::collections::Event> {
         crate::collections::testing::generate(workload)
     }
@@ -361,6 +364,7 @@ pub(crate) mod testing {
 
     #[deprecated(since = "0.1.0", note = "renamed to `arbitrary_operation`")]
     #[doc(hidden)]
+    #[inline]
     pub fn any_operation(
         model: crate::Model,
         rng: &mut crate::testing::TestRng,
@@ -371,6 +375,7 @@ pub(crate) mod testing {
 
     #[deprecated(since = "0.1.0", note = "renamed to `arbitrary_reply`")]
     #[doc(hidden)]
+    #[inline]
     pub fn any_reply(
         model: crate::Model,
         operation: &anachron_vocabulary::Operation,
@@ -382,6 +387,7 @@ pub(crate) mod testing {
 
     #[deprecated(since = "0.1.0", note = "renamed to `inject_duplicate`")]
     #[doc(hidden)]
+    #[inline]
     pub fn do_a_change_twice(
         history: &mut anachron_history::History,
         seed: u64,
@@ -397,6 +403,7 @@ pub(crate) mod testing {
 
     #[deprecated(since = "0.1.0", note = "renamed to `inject_false_failure`")]
     #[doc(hidden)]
+    #[inline]
     pub fn lose_a_change(
         history: &mut anachron_history::History,
         seed: u64,
@@ -406,6 +413,7 @@ pub(crate) mod testing {
 
     #[deprecated(since = "0.1.0", note = "renamed to `inject_violation`")]
     #[doc(hidden)]
+    #[inline]
     pub fn plant_violation(
         history: &mut anachron_history::History,
         seed: u64,
@@ -415,6 +423,7 @@ pub(crate) mod testing {
 
     #[deprecated(since = "0.1.0", note = "renamed to `random_history`")]
     #[doc(hidden)]
+    #[inline]
     pub fn scramble(model: crate::Model, rng: &mut crate::testing::TestRng) -> anachron_history::History {
         crate::testing::random_history(model, rng)
     }
@@ -427,12 +436,14 @@ pub(crate) mod testing {
 
     #[deprecated(since = "0.1.0", note = "renamed to `format_history`")]
     #[doc(hidden)]
+    #[inline]
     pub fn table(history: &anachron_history::History) -> String {
         crate::testing::format_history(history)
     }
 
     #[deprecated(since = "0.1.0", note = "renamed to `execute`")]
     #[doc(hidden)]
+    #[inline]
     pub fn take_effect(
         object: &crate::Object,
         state: &crate::ObjectState,

@@ -14,7 +14,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use anachron_history::{History, Kinds};
+use anachron_history::{History, Kinds, Record};
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
@@ -197,8 +197,11 @@ pub fn partition<'h>(
 ) -> Result<Vec<Subhistory<'h>>, InvalidOperation> {
     let mut subhistories: Vec<Option<Subhistory<'h>>> = Vec::new();
     let mut kinds = Kinds::default();
+    let is_register = matches!(options.model, Model::Register | Model::CasRegister | Model::KeyValue);
     for (id, record) in history.iter() {
-        let problem = if kinds.insert(record) {
+        let problem = if is_register && is_successful_access(record) {
+            None
+        } else if kinds.insert(record) {
             find_problem(options.model, &record.operation, &record.outcome)
         } else {
             find_invalid_value(options.model, &record.operation, &record.outcome)
@@ -231,6 +234,15 @@ pub fn partition<'h>(
         }
     }
     Ok(subhistories.into_iter().flatten().collect())
+}
+
+/// Returns whether a record is a read with a value or an acknowledged write.
+#[allow(clippy::needless_bitwise_bool)] // the two alternate at random, so a branch would be mispredicted
+fn is_successful_access(record: &Record) -> bool {
+    let is_read = matches!(record.operation, Operation::Read);
+    let is_write = matches!(record.operation, Operation::Write(_));
+    let Outcome::Ok(reply) = &record.outcome else { return false };
+    (is_read & matches!(reply, Reply::Value(_))) | (is_write & matches!(reply, Reply::Done))
 }
 
 /// Returns whether `value` is or contains a number that is not an `i64`. Such numbers are stored and ordered

@@ -254,6 +254,7 @@ impl ClientOrder {
     /// Records the next operation. `tag` identifies it in a later [`OrderCheck::Overlaps`].
     ///
     /// Memory use is proportional to the highest client ID, so IDs should be dense.
+    #[inline]
     pub(crate) fn push(&mut self, record: &Record, tag: usize) -> OrderCheck {
         let index = record.client.index();
         if index >= self.latest.len() {

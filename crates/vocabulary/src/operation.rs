@@ -268,6 +268,7 @@ impl Operation {
     }
 
     /// Returns whether the operation is read-only, regardless of its result.
+    #[inline]
     pub fn is_read(&self) -> bool {
         match self {
             Self::Read | Self::MultiRead(_) | Self::Contains(_) | Self::Peek | Self::PeekAt(_) => true,

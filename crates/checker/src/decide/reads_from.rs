@@ -36,7 +36,7 @@ pub(crate) fn find_unexplained(machine: &dyn Machine, operations: &[TimedOperati
         return None;
     }
     let mut by_call: Vec<usize> = (0..operations.len()).collect();
-    by_call.sort_by_key(|&index| operations[index].call);
+    anachron_sorted::by_cached_key(&mut by_call, |&index| operations[index].call);
     let mut writers: Vec<Writers> = Vec::new();
     for &index in &by_call {
         let TimedOperation { class, call, returned, .. } = operations[index];

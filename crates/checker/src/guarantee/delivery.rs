@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_history::History;
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use super::GuaranteeResult;
@@ -16,7 +17,7 @@ use crate::levels::State;
 const MAX_LISTED: usize = 10;
 
 pub(super) fn check(history: &History) -> GuaranteeResult {
-    let mut queues = BTreeMap::<Key, Vec<OperationId>>::new();
+    let mut queues = SortedMap::<Key, Vec<OperationId>>::new();
     for (id, record) in history.iter().filter(|(_, record)| record.outcome != Outcome::Failed) {
         queues.entry(record.key).or_default().push(id);
     }

@@ -15,10 +15,9 @@
 //! because their calls have the same timestamp, and they disagree on a known element, the set is undecided: `set-full` would
 //! accept one order of these calls and reject another.
 
-use std::collections::BTreeMap;
-
 use anachron_history::History;
 use anachron_history::elements::{Element, Elements};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use super::GuaranteeResult;
@@ -51,7 +50,7 @@ struct Findings<'h> {
 }
 
 pub(super) fn check(history: &History) -> GuaranteeResult {
-    let mut sets = BTreeMap::<Key, Vec<OperationId>>::new();
+    let mut sets = SortedMap::<Key, Vec<OperationId>>::new();
     for (id, record) in history.iter() {
         sets.entry(record.key).or_default().push(id);
     }

@@ -156,7 +156,7 @@ impl Registers {
             (record.call, record.returned().is_none(), record.returned(), id)
         });
         let mut keys: Vec<Key> = ids.iter().chain(&unread_writes).map(|&id| history.record(id).key).collect();
-        keys.sort_unstable();
+        anachron_sorted::ascending(&mut keys);
         keys.dedup();
         let key_index = |key: Key| keys.binary_search(&key).expect("every key was collected");
         let mut first_unread_write_calls: Vec<Option<i64>> = vec![None; keys.len()];

@@ -149,7 +149,7 @@ impl Cells {
                 needs.push(Need { reader, assignment, separator, since: since.unwrap_or(0) });
             }
         }
-        needs.sort_by_key(|need| need.reader);
+        anachron_sorted::by_cached_key(&mut needs, |need| need.reader);
         needs
     }
 }

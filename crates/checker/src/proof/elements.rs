@@ -114,7 +114,7 @@ pub(super) fn verify_omissions(
         _ => &[],
     };
     let seen = reads.iter().copied().flatten().chain(initial);
-    let mut relevant: BTreeSet<&Value> = mentioned.iter().copied().chain(seen).collect();
+    let mut relevant: BTreeSet<&Value> = anachron_sorted::insert_all(mentioned.iter().copied().chain(seen));
     let not_failed = || object.iter().filter(|(_, record)| record.outcome != Outcome::Failed);
     // For each element of the counterexample, its possible insertions minus its definite removals.
     let mut balance: BTreeMap<&Value, i64> = BTreeMap::new();

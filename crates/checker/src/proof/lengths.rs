@@ -114,7 +114,7 @@ impl Gap<'_> {
     fn reaches_text(&self, text: &[u8]) -> bool {
         let starts =
             self.starts.iter().filter(|(_, start)| start.is_some_and(|start| text.starts_with(start)));
-        let mut positions: BTreeSet<usize> = starts.map(|(length, _)| *length).collect();
+        let mut positions: BTreeSet<usize> = anachron_sorted::insert_all(starts.map(|(length, _)| *length));
         while let Some(position) = positions.pop_first() {
             if position == text.len() {
                 return true;

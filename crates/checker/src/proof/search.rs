@@ -50,9 +50,11 @@ type Bits = Vec<u64>;
 
 /// The configurations that the search has reached.
 struct Visited {
-    is_required: Vec<bool>,
+    required: Bits,
     /// For the required operations and the state of a configuration, the minimal sets of optional operations.
     optional_sets: BTreeMap<(Bits, ReplayState), Vec<Bits>>,
+    /// Whether any set has been replaced by a subset.
+    has_superseded: bool,
     /// The number of operations per expanded configuration, plus the number of sets that have been compared.
     work: usize,
 }
@@ -61,19 +63,28 @@ fn is_subset(first: &Bits, second: &Bits) -> bool {
     first.iter().zip(second).all(|(first, second)| first & !second == 0)
 }
 
+fn to_bits(flags: &[bool]) -> Bits {
+    flags.chunks(64).map(|word| word.iter().rfold(0, |bits, &flag| bits << 1 | u64::from(flag))).collect()
+}
+
 impl Visited {
     fn new(entries: &[CounterexampleOperation]) -> Self {
-        let is_required = entries.iter().map(|entry| entry.kept != OperationForm::AsUnknown).collect();
-        Self { is_required, optional_sets: BTreeMap::new(), work: 0 }
+        let is_required: Vec<bool> =
+            entries.iter().map(|entry| entry.kept != OperationForm::AsUnknown).collect();
+        Self {
+            required: to_bits(&is_required),
+            optional_sets: BTreeMap::new(),
+            has_superseded: false,
+            work: 0,
+        }
     }
 
     /// Returns the optional and the required operations among the `linearized` ones.
     fn split(&self, linearized: &[bool]) -> [Bits; 2] {
-        let mut sets = [(); 2].map(|()| vec![0; linearized.len().div_ceil(64)]);
-        for (index, (&is_linearized, &is_required)) in linearized.iter().zip(&self.is_required).enumerate() {
-            sets[usize::from(is_required)][index / 64] |= u64::from(is_linearized) << (index % 64);
-        }
-        sets
+        let mut optional = to_bits(linearized);
+        let required = optional.iter().zip(&self.required).map(|(word, mask)| word & mask).collect();
+        optional.iter_mut().zip(&self.required).for_each(|(word, mask)| *word &= !mask);
+        [optional, required]
     }
 
     /// Adds a configuration, and returns `false` instead if an equal or a better one is known.
@@ -84,16 +95,19 @@ impl Visited {
         if sets.iter().any(|known| is_subset(known, &optional)) {
             return false;
         }
+        let count = sets.len();
         sets.retain(|known| !is_subset(&optional, known));
+        self.has_superseded |= sets.len() < count;
         sets.push(optional);
         true
     }
 
     /// Returns whether a better configuration has been added since this one. Otherwise, counts the work of expanding it.
     fn is_superseded(&mut self, linearized: &[bool], state: &ReplayState) -> bool {
-        let [optional, required] = self.split(linearized);
-        let sets = self.optional_sets.get(&(required, state.clone()));
-        let is_superseded = sets.is_some_and(|sets| !sets.contains(&optional));
+        let is_superseded = self.has_superseded && {
+            let [optional, required] = self.split(linearized);
+            self.optional_sets.get(&(required, state.clone())).is_some_and(|sets| !sets.contains(&optional))
+        };
         self.work += if is_superseded { 0 } else { linearized.len() };
         is_superseded
     }

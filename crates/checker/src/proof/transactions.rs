@@ -46,7 +46,7 @@ pub(crate) struct TransactionVerifier<'h> {
     /// any value that no transaction wrote.
     initial: Option<&'h Value>,
     /// Initial values that transactions also write; see [`infer_initial_values`].
-    inferred: BTreeMap<&'h str, &'h Value>,
+    inferred: SortedMap<&'h str, &'h Value>,
     records: SortedMap<OperationId, &'h Record>,
     /// The writers of each (register, value) pair that the counterexample reads or writes. `None` represents
     /// an omitted transaction.
@@ -125,7 +125,7 @@ impl<'h> TransactionVerifier<'h> {
         let is_mixed = |register: &&&str| written.contains(*register) || !starts_as_list;
         let mixed = lists.iter().filter(is_mixed).copied().collect();
         let inferred = match initial {
-            Some(_) => BTreeMap::new(),
+            Some(_) => SortedMap::new(),
             None => infer_initial_values(
                 object.iter().map(|(id, record)| -> (_, &'h Record) { (id, record) }),
                 |register| registers.contains(&register),

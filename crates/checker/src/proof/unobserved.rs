@@ -358,7 +358,7 @@ pub(super) fn verify_omissions(
         .iter()
         .filter_map(|cell| if let Cell::Element(element) = cell { Some(*element) } else { None });
     let returned = reads.iter().flat_map(|(_, returned)| returned.iter());
-    let mut relevant: BTreeSet<&Value> = elements.chain(returned).collect();
+    let mut relevant: BTreeSet<&Value> = anachron_sorted::insert_all(elements.chain(returned));
     for &(record, list) in &reads {
         let list: SortedSet<&Value> = list.iter().collect();
         for &element in &relevant {

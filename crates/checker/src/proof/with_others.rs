@@ -120,7 +120,7 @@ pub(super) fn verify(
         included,
         active: Vec::new(),
         omitted: SortedMap::new(),
-        configs: BTreeMap::from([((0, start.state), vec![0])]),
+        configs: anachron_sorted::insert_all([((0, start.state), vec![0])]),
         effort,
     };
     for (_, has_returned, _, participant) in events {

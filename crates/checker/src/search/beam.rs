@@ -31,7 +31,7 @@ use super::instance::{Instance, TimedOperation};
 use crate::budget::POLL_INTERVAL;
 use crate::machine::Machine;
 use crate::memory::{ALLOCATION_OVERHEAD, bytes};
-use crate::table::{mix, to_u32};
+use crate::table::{Interner, mix, to_u32};
 use crate::{Budget, Limit, Model, Object, Specification, Subhistory};
 
 /// The number of configurations that are expanded per level at the lowest effort.
@@ -280,7 +280,7 @@ fn run<D: Domain>(
         steps: Vec::new(),
     };
     start.admit(instance);
-    let nodes = BTreeMap::from([((start.level(), 0, 0, 0), Box::new(start.clone()))]);
+    let nodes = anachron_sorted::insert_all([((start.level(), 0, 0, 0), Box::new(start.clone()))]);
     let frontier = Frontier { nodes, is_exact: true, links: 0 };
     let mut beam = Beam {
         domain,
@@ -367,7 +367,8 @@ impl<D: Domain> Beam<'_, '_, D> {
     fn expand_level(&mut self, level: u32) {
         let width = self.successors.width();
         let saved: usize = self.checkpoints.iter().map(|(_, saved)| saved.nodes.len()).sum();
-        let mut groups: BTreeMap<u64, Vec<Node<D::State>>> = BTreeMap::new();
+        let mut hashes = Interner::default();
+        let mut groups: Vec<Vec<Node<D::State>>> = Vec::new();
         let mut expanded = 0;
         while self.successors.limit.is_none()
             && let Some(entry) = self.frontier.nodes.first_entry().filter(|entry| entry.key().0 == level)
@@ -380,7 +381,9 @@ impl<D: Domain> Beam<'_, '_, D> {
             }
             let summary = self.domain.summary(&node.state);
             let hash = node.open.iter().fold(mix(1, summary), |hash, &index| mix(hash, index.into()));
-            let group = groups.entry(hash).or_default();
+            let index = hashes.intern(hash) as usize;
+            groups.resize_with(hashes.len(), Vec::new);
+            let group = &mut groups[index];
             let dominates = |other: &Node<D::State>| {
                 other.uses_no_more_than(&node)
                     && other.open == node.open

@@ -69,7 +69,7 @@ pub struct WatchedStore<'h> {
 struct Feed<'h> {
     events: Vec<(OperationId, &'h Change)>,
     /// The index of the last event with each update.
-    indices: BTreeMap<Update<'h>, usize>,
+    indices: SortedMap<Update<'h>, usize>,
 }
 
 impl fmt::Debug for WatchedStore<'_> {
@@ -161,8 +161,9 @@ impl<'h> WatchedStore<'h> {
     fn add_accesses(&mut self) {
         let (history, decoded) = (self.history, self.decoded);
         let key_of = |id| history.key_name(history.record(id).key);
-        let mut seen: BTreeSet<_> =
-            decoded.watches.iter().flat_map(events).map(|(_, change)| update_of(change)).collect();
+        let mut seen: BTreeSet<_> = anachron_sorted::insert_all(
+            decoded.watches.iter().flat_map(events).map(|(_, change)| update_of(change)),
+        );
         let mut tested = BTreeSet::new();
         for (id, access) in &decoded.accesses {
             seen.extend(access.observed.as_ref().map(|(value, _)| (key_of(*id), value)));

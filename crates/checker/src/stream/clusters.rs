@@ -210,7 +210,7 @@ impl UniqueRegister {
             in_flight: BTreeMap::new(),
             open_reads: BTreeSet::new(),
             clusters: vec![Cluster::initial(initial.clone())],
-            values: BTreeMap::from([(initial.clone(), 0)]),
+            values: anachron_sorted::insert_all([(initial.clone(), 0)]),
             by_return: vec![(i64::MIN, 0)],
             base_value: initial,
             discard_horizon: None,
@@ -266,7 +266,7 @@ impl UniqueRegister {
     /// Returns the operations that are still open.
     pub(super) fn into_open(self) -> BTreeMap<u64, StreamOperation> {
         let open = self.in_flight.into_iter().filter(|(_, entry)| entry.status == Status::Open);
-        open.map(|(id, entry)| (id, entry.op)).collect()
+        anachron_sorted::insert_all(open.map(|(id, entry)| (id, entry.op)))
     }
 
     /// Processes an operation's call. Returns `false` if the zone test cannot handle the operation.

@@ -65,7 +65,7 @@ impl PrunedObject {
             .filter(|(position, _)| prunes_counts && !linearized.contains(position))
             .filter_map(|(_, op)| observed_count(op))
             .collect();
-        counts.sort_unstable();
+        anachron_sorted::ascending(&mut counts);
         Self { object, tokens, longest_list, counts }
     }
 }

@@ -157,8 +157,9 @@ impl Window<'_> {
             Model::KeyValue => self.run(TextBuilder::new(), budget),
             _ => {
                 let unknown = self.unknown.iter().map(|group| &group.operation);
-                let linearized =
-                    self.from.iter().flat_map(|entry| entry.linearized.iter().copied()).collect();
+                let linearized = anachron_sorted::insert_all(
+                    self.from.iter().flat_map(|entry| entry.linearized.iter().copied()),
+                );
                 let object = PrunedObject::new(
                     self.options.object(),
                     self.operations,

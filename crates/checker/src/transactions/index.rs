@@ -1,6 +1,5 @@
 //! Numbers the transactions, keys and writes of a history, and finds writes by value.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use anachron_history::{History, Record};
@@ -124,7 +123,7 @@ impl<'h> Index<'h> {
             last_writes: LastWrites::default(),
         };
         // The objects of a history are independent, even if their keys have the same names.
-        let mut objects: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let mut objects: SortedMap<_, Vec<_>> = SortedMap::new();
         for transaction in index.transactions.iter().filter(|_| options.any_initial) {
             let record = history.record(transaction.id);
             objects.entry(record.key).or_default().push((transaction.id, record));

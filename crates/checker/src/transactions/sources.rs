@@ -165,7 +165,7 @@ impl<'h> Sources<'h> {
 
     fn add_candidates(&mut self, index: &Index<'h>, writes: impl Iterator<Item = u32>) -> u32 {
         let mut writes: Vec<u32> = writes.collect();
-        writes.sort_unstable_by_key(|&write| (commit_time(index, write), write));
+        sort_by_commit(index, &mut writes);
         self.candidates.push(writes);
         to_u32(self.candidates.len() - 1)
     }
@@ -174,6 +174,10 @@ impl<'h> Sources<'h> {
         self.choices.push(Choice { reader, candidates, guess: to_u32(guess) });
         Source::Choice(to_u32(self.choices.len() - 1))
     }
+}
+
+fn sort_by_commit(index: &Index<'_>, writes: &mut [u32]) {
+    writes.sort_unstable_by_key(|&write| (commit_time(index, write), write));
 }
 
 /// A timestamp and a transaction number. The number breaks ties, as in a history without timestamps.

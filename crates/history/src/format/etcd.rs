@@ -7,8 +7,7 @@
 mod api;
 mod decode;
 
-use std::collections::BTreeMap;
-
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, Key, OperationId, Outcome, Value};
 
 pub use api::{Body, Condition, Entry, Range, Rejection, Request, Response, Rows, Step, WatchEvent};
@@ -172,7 +171,7 @@ impl EtcdHistory {
     /// # Errors
     /// Fails if an operation did not come from the reader.
     pub fn decode(history: &History) -> Result<Self, InvalidRaw> {
-        let (mut operations, mut watches) = (Vec::new(), BTreeMap::new());
+        let (mut operations, mut watches) = (Vec::new(), SortedMap::new());
         for (id, record) in history.iter() {
             let raw = RawOperation::get(history, id, RawModel::Etcd)?;
             let [arg, ret] = [raw.arg, raw.ret].map(Node::view);

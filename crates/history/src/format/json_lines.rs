@@ -215,7 +215,9 @@ impl Reader {
 
         self.dialect.repeat_aliases(&plan.aliases);
         let Dialect { survey, details, .. } = &mut self.dialect;
-        details.ack.clone_from(&plan.ack);
+        if plan.ack.is_some() || details.ack.is_some() {
+            details.ack.clone_from(&plan.ack);
+        }
         survey.record(key, plan.verb, &operation, &outcome, details);
         let history = &mut self.out.history;
         if plan.has_server {

@@ -101,7 +101,7 @@ impl Log {
 pub(super) fn rewrite_logs(
     history: &mut History,
     operations: &[(usize, Verb)],
-    consumers: &BTreeMap<usize, Consumer>,
+    consumers: &SortedMap<usize, Consumer>,
 ) -> Vec<Note> {
     let unreadable = note_unreadable_polls(history, operations);
     let mut accesses = collect_accesses(history, operations);

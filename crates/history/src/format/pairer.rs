@@ -27,14 +27,23 @@ pub(super) enum Caller<'a> {
 #[derive(Debug)]
 pub(super) struct Pairer<T> {
     interned: Vec<Option<(usize, T)>>,
-    named: BTreeMap<String, (usize, T)>,
+    /// The index in `slots` of each other caller that has a pending call. The map's code is thus shared by all readers.
+    named: BTreeMap<String, usize>,
+    slots: Vec<Option<(usize, T)>>,
+    free_slots: Vec<usize>,
     /// The current line of a stream, whose offsets do not outlast their line.
     pub(super) line: Option<usize>,
 }
 
 impl<T> Default for Pairer<T> {
     fn default() -> Self {
-        Self { interned: Vec::new(), named: BTreeMap::new(), line: None }
+        Self {
+            interned: Vec::new(),
+            named: BTreeMap::new(),
+            slots: Vec::new(),
+            free_slots: Vec::new(),
+            line: None,
+        }
     }
 }
 
@@ -50,7 +59,7 @@ impl<T> Pairer<T> {
                 }
                 self.interned[id.index()].replace(call)
             }
-            Caller::Client(name) | Caller::Id(name) => self.named.insert(name.to_owned(), call),
+            Caller::Client(name) | Caller::Id(name) => self.slot_of(name).replace(call),
         };
         match earlier {
             None => Ok(()),
@@ -61,12 +70,27 @@ impl<T> Pairer<T> {
         }
     }
 
+    fn slot_of(&mut self, name: &str) -> &mut Option<(usize, T)> {
+        let unused = || self.free_slots.pop().unwrap_or(self.slots.len());
+        let index = *self.named.entry(name.to_owned()).or_insert_with(unused);
+        if index == self.slots.len() {
+            self.slots.push(None);
+        }
+        &mut self.slots[index]
+    }
+
+    fn release_slot(&mut self, name: &str) -> Option<(usize, T)> {
+        let index = self.named.remove(name)?;
+        self.free_slots.push(index);
+        self.slots[index].take()
+    }
+
     /// Removes the pending call, if there is one.
     #[inline]
     pub(super) fn take(&mut self, caller: Caller<'_>) -> Option<T> {
         let (_, call) = match caller {
             Caller::Process(id, _) => self.interned.get_mut(id.index())?.take()?,
-            Caller::Client(name) | Caller::Id(name) => self.named.remove(name)?,
+            Caller::Client(name) | Caller::Id(name) => self.release_slot(name)?,
         };
         Some(call)
     }

@@ -31,6 +31,7 @@ use std::fmt;
 use std::mem::take;
 use std::sync::Arc;
 
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, Key, Step, Value};
 
 use super::aliases::{is_operation_field, normalize_name, parse_outcome_word};
@@ -278,6 +279,10 @@ impl Payload {
         }
     }
 
+    fn take(&mut self) -> Self {
+        std::mem::replace(self, Self::Value(None))
+    }
+
     /// Like [`ClientEvent::value`].
     fn into_value(self) -> Option<Value> {
         if let Self::Value(value) = self { value } else { None }
@@ -337,7 +342,7 @@ pub(super) struct EventCollector {
     /// The conditions and additional results of the events that have any, by offset.
     details: BTreeMap<usize, Details>,
     /// The consumer of each process that has been assigned logs, subscribed to them or crashed.
-    consumers: BTreeMap<String, Consumer>,
+    consumers: SortedMap<String, Consumer>,
     has_invocations: bool,
     pub(super) notes: Vec<Note>,
 }
@@ -464,9 +469,9 @@ impl EventCollector {
             consumer: Consumer { was_rebalanced: event.extras.was_rebalanced, ..self.consumer(client) },
         };
         match list.as_ref().and_then(steps::parse) {
-            Some(parsed) => self.push_client_event(event, &parsed),
-            None => self.push_client_event(event, steps),
-        }
+            Some(parsed) => self.push_client_event(&parsed, || event),
+            None => self.push_client_event(steps, || event),
+        };
         Ok(())
     }
 
@@ -481,7 +486,15 @@ impl EventCollector {
     /// Adds an event whose names are interned. Any `raw` steps replace the value of an invocation or a successful completion.
     #[inline(always)]
     #[allow(clippy::inline_always)] // an event is expensive to move
-    pub(super) fn push_client_event<V: Borrow<Value>>(&mut self, mut event: ClientEvent, raw: &[RawStep<V>]) {
+    pub(super) fn push_client_event<V: Borrow<Value>>(
+        &mut self,
+        raw: &[RawStep<V>],
+        event: impl FnOnce() -> ClientEvent,
+    ) -> &mut ClientEvent {
+        // Unlike `push`, this makes room first, so that the event is built in place.
+        self.client_events.extend(std::iter::once_with(event));
+        let event = self.client_events.last_mut().expect("an event was just added");
+
         if self.invoked.len() <= event.client.index() {
             self.invoked.resize(event.client.index() + 1, Invoked::default());
         }
@@ -496,7 +509,7 @@ impl EventCollector {
                 Payload::Steps(Arc::clone(invoked.steps.insert(steps)))
             };
         }
-        self.client_events.push(event);
+        event
     }
 
     /// Returns whether the file deliberately records only completions.

@@ -9,8 +9,7 @@
 //! Rewriting requires the entire history. The existing models then provide checking, explanations and
 //! certificates.
 
-use std::collections::BTreeMap;
-
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::error::{ParseResult, RawError};
@@ -36,7 +35,7 @@ pub(super) struct Rewriter {
     /// [`Self::finish`], because they are parsed as dequeues.
     log_operations: Vec<(usize, Verb)>,
     /// The state of the consumer for each operation that may poll, if the file records it.
-    pub(super) consumers: BTreeMap<usize, Consumer>,
+    pub(super) consumers: SortedMap<usize, Consumer>,
     has_appends: bool,
 }
 

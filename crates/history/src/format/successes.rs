@@ -5,7 +5,7 @@ use anachron_vocabulary::{Operation, Outcome};
 use super::Note;
 use super::details::is_observer;
 use super::raw::RawOperation;
-use crate::History;
+use crate::{History, Record};
 
 /// For each kind of operation: its name, whether it observes the state, and whether one has succeeded.
 #[doc(hidden)]
@@ -14,8 +14,13 @@ pub struct Successes(Vec<(String, bool, bool)>);
 
 impl Successes {
     pub fn of(history: &History) -> Self {
+        Self::of_examples(&history.examples())
+    }
+
+    /// Like [`Self::of`], given [`History::examples`].
+    pub fn of_examples(examples: &[&Record]) -> Self {
         let mut successes = Self::default();
-        for record in history.examples() {
+        for record in examples {
             successes.add(&record.operation, &record.outcome);
         }
         successes

@@ -142,6 +142,16 @@ impl<'a> Captures<'a> {
         }
     }
 
+    /// Like [`Self::value`], but builds the value in its final place. Copying one that was just built stalls the processor.
+    #[inline]
+    pub(super) fn store(&self, operand: &Operand, place: &mut Value) {
+        match *operand {
+            Operand::Integer(index) => *place = Value::Integer(self.slots[index].number),
+            Operand::Constant(Value::Null) => *place = Value::Null,
+            _ => *place = self.other_value(operand),
+        }
+    }
+
     fn other_value(&self, operand: &Operand) -> Value {
         match *operand {
             Operand::Constant(ref value) => value.clone(),

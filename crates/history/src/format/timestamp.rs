@@ -51,6 +51,11 @@ impl TimeFormat {
         {
             return Some(number);
         }
+        self.read_formatted_capture(captures, slot)
+    }
+
+    #[inline(never)]
+    fn read_formatted_capture(self, captures: &Captures<'_>, slot: Slot) -> Option<i64> {
         let mut format = self;
         format.read_slow(&captures.node(slot), "a time").ok().filter(|_| format == self)
     }

@@ -31,7 +31,7 @@ pub(super) fn insert_peeks(subhistory: &Subhistory<'_>, order: &[OperationId]) -
         ends.extend(record(id).returned().map(|end| (end.0, position + 1)));
     }
     ends.sort_unstable();
-    calls.sort_unstable_by_key(|&call| Reverse(call));
+    anachron_sorted::by_key(&mut calls, |&call| Reverse(call));
     let (mut running_max, mut running_min) = (0, order.len());
     for (_, position) in &mut ends {
         running_max = running_max.max(*position);
@@ -48,7 +48,7 @@ pub(super) fn insert_peeks(subhistory: &Subhistory<'_>, order: &[OperationId]) -
             peeks.push((record(id).call.0, end.0, id));
         }
     }
-    peeks.sort_unstable();
+    anachron_sorted::ascending(&mut peeks);
     let mut peeks_at: SortedMap<usize, Vec<OperationId>> = SortedMap::new();
     // `active` holds the placed peeks that may overlap the current one, ordered by return time. `floor` is
     // the last position of any peek that returned before the current one was called.

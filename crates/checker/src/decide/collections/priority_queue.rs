@@ -153,7 +153,7 @@ fn choose_points(
     windows: &[Window],
     empties: &[EmptyPoint],
 ) -> (Vec<i64>, Vec<(i64, usize)>) {
-    let mut larger: BTreeSet<i64> = empties.iter().map(|point| point.chosen).collect();
+    let mut larger: BTreeSet<i64> = anachron_sorted::insert_all(empties.iter().map(|point| point.chosen));
     let mut points = vec![NEVER; lifetimes.len()];
     let mut needs_remove = Vec::new();
     for (first, run) in equal_rank_runs(lifetimes).rev() {

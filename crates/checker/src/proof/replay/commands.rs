@@ -11,7 +11,9 @@ type Slot = (Value, Option<Value>);
 impl ReplayState {
     pub(super) fn apply_command(&mut self, command: &Command, reply: Option<&Reply>) -> bool {
         if let (Self::Registers { written, others }, Some(_)) = (&*self, &command.entry) {
-            let slots = written.iter().map(|(key, value)| (key.clone(), (value.clone(), None))).collect();
+            let slots = anachron_sorted::insert_all(
+                written.iter().map(|(key, value)| (key.clone(), (value.clone(), None))),
+            );
             *self = Self::Map { slots, others: others.clone() };
         }
         let mut slot = match (&mut *self, &command.entry) {

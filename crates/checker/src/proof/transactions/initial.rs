@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_history::Record;
-use anachron_sorted::SortedSet;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{OperationId, Step, Value};
 
 use super::{canonical, precedes_in_session, session_rank, steps};
@@ -47,7 +47,7 @@ struct Accesses<'h> {
 pub(crate) fn infer_initial_values<'h>(
     transactions: impl Iterator<Item = Transaction<'h>>,
     is_selected: impl Fn(&'h str) -> bool,
-) -> BTreeMap<&'h str, &'h Value> {
+) -> SortedMap<&'h str, &'h Value> {
     let mut transactions: Vec<Transaction<'h>> = transactions.collect();
     anachron_sorted::by_key(&mut transactions, |&transaction| session_rank(transaction));
     let mut by_key: BTreeMap<&'h str, Accesses<'h>> = BTreeMap::new();

@@ -73,7 +73,7 @@ impl<'a> Counter<'a> {
         if reach + i128::from(initial).abs() > i64::MAX.into() || instance.slots > MAX_DEPTH {
             return None;
         }
-        pending.sort_unstable_by(|a, b| b.cmp(a));
+        anachron_sorted::by(&mut pending, |a, b| b.cmp(a));
         let only_grows =
             effects.iter().all(|effect| effect.amount >= 0) && pending.iter().all(|&(amount, _)| amount > 0);
         let ceilings = only_grows.then(|| {

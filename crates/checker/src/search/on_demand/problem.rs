@@ -248,7 +248,7 @@ fn schedule_needs(cells: &Cells, instance: &Instance, arrivals: &[(u32, u32)]) -
         (level.max(need.reader.saturating_sub(MAX_LOOKAHEAD)), need)
     };
     let mut needs: Vec<(u32, Need)> = cells.needs(instance).into_iter().map(schedule).collect();
-    needs.sort_by_key(|&(level, _)| level);
+    anachron_sorted::by_cached_key(&mut needs, |&(level, _)| level);
     needs
 }
 

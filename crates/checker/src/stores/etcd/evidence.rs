@@ -8,6 +8,7 @@ use anachron_history::format::etcd::{
     Body, Entry, EtcdHistory, Range, Rejection, Request, Response, Rows, Step, WatchEvent,
 };
 use anachron_history::format::watch::Change;
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{OperationId, Value};
 
 use crate::explain::AnomalyKind;
@@ -34,7 +35,7 @@ pub(super) struct Evidence<'h> {
     /// The span of each watch.
     pub(super) spans: Vec<Option<RangeInclusive<i64>>>,
     /// The events of each watch and revision.
-    pub(super) events: BTreeMap<(usize, i64), &'h [WatchEvent]>,
+    pub(super) events: SortedMap<(usize, i64), &'h [WatchEvent]>,
     /// The latest sighting of each key and revision of its last put.
     pub(super) sightings: BTreeMap<(&'h str, i64), Sighting<'h>>,
     /// The keys of `sightings`, by revision.

@@ -97,7 +97,7 @@ struct Guess<'h> {
 }
 
 /// Returns the operation that creates each gap, or `None` if no consistent choice is found in `tries` attempts.
-pub(super) fn fill(etcd: &Etcd<'_>, tries: u64, budget: &mut Budget<'_>) -> Option<BTreeMap<i64, u32>> {
+pub(super) fn fill(etcd: &Etcd<'_>, tries: u64, budget: &mut Budget<'_>) -> Option<SortedMap<i64, u32>> {
     let candidates = candidates(etcd);
     let gaps = gaps(etcd, &candidates)?;
     let segments = segments(etcd, &gaps);

@@ -130,7 +130,7 @@ struct Profile {
     largest_on_write: u64,
     total: Total,
     /// The fingerprints of the first distinct words, and what each resembles. `None` is a word for success.
-    words: BTreeMap<u64, Option<Resemblance>>,
+    words: SortedMap<u64, Option<Resemblance>>,
     /// Those of the words that an operation which returned a value has had, and which therefore are no failures.
     words_beside_values: BTreeSet<u64>,
     /// The number of successful operations on which it is a word.
@@ -199,13 +199,19 @@ impl Survey {
         self.events += 1;
         self.successes += usize::from(matches!(outcome, Outcome::Ok(_)));
         if self.events <= MAX_WRITTEN {
-            self.written.extend(operation.arguments().last().map(fingerprint));
+            self.add_written(operation);
         }
         if !details.unfamiliar.is_empty() || !details.usage.is_empty() {
             self.add_fields(key, verb, operation, outcome, details);
         }
     }
 
+    #[cold]
+    fn add_written(&mut self, operation: &Operation) {
+        self.written.extend(operation.arguments().last().map(fingerprint));
+    }
+
+    #[inline(never)]
     fn add_fields(
         &mut self,
         key: &str,

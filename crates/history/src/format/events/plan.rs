@@ -130,27 +130,33 @@ impl Plan {
             Some(&[][..])
         };
         let Some(steps) = steps else { return false };
-        let payload = match (&self.tuple_key, &self.value) {
-            (Some(key), Some(value)) if let Value::Integer(key) = captures.value(key) => {
-                Payload::Pair(key, captures.value(value))
-            }
-            (_, value) => Payload::Value(value.as_ref().map(|value| captures.value(value))),
-        };
-
         let client = ClientId(captures.intern(Slot::Client, &mut events.clients));
-        let event = ClientEvent {
+        let key = self.has_key.then(|| Key(captures.intern(Slot::Key, &mut events.keys)));
+        let consumer = events.consumer(client);
+        let tuple_key = match self.tuple_key.as_ref().map(|key| captures.value(key)) {
+            Some(Value::Integer(key)) => Some(key),
+            _ => None,
+        };
+        let event = events.push_client_event(steps, || ClientEvent {
             client,
-            key: self.has_key.then(|| Key(captures.intern(Slot::Key, &mut events.keys))),
+            key,
             kind: self.kind,
             verb: self.verb,
             has_reason: self.has_reason,
-            payload,
+            payload: match tuple_key {
+                Some(key) => Payload::Pair(key, Value::Null),
+                None => Payload::Value(self.value.as_ref().map(|_| Value::Null)),
+            },
             offsets,
             index: self.has_index.then(|| captures.get(Slot::Index).number),
             time,
-            consumer: events.consumer(client),
-        };
-        events.push_client_event(event, steps);
+            consumer,
+        });
+        if let Some(operand) = &self.value
+            && let Payload::Pair(_, place) | Payload::Value(Some(place)) = &mut event.payload
+        {
+            captures.store(operand, place);
+        }
         true
     }
 }

@@ -123,6 +123,7 @@ impl Plan {
         match &self.argument {
             Argument::Constant(Operation::Read) => Operation::Read,
             Argument::Constant(operation) => operation.clone(),
+            Argument::Value(operand) if self.verb == Verb::Write => Operation::Write(captures.value(operand)),
             Argument::Value(operand) => self.verb.unary_operation(captures.value(operand)),
             Argument::Pair(expected, new) => {
                 Operation::CompareAndSet { expected: captures.value(expected), new: captures.value(new) }

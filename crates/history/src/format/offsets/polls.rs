@@ -90,8 +90,8 @@ pub(super) fn find_jumps(
     operations: &[(usize, Verb)],
     accesses: &[(usize, String, LogAccess)],
     logs: &SortedMap<String, Log>,
-    consumers: &BTreeMap<usize, Consumer>,
-) -> BTreeMap<usize, Jump> {
+    consumers: &SortedMap<usize, Consumer>,
+) -> SortedMap<usize, Jump> {
     let is_ok = |index: usize| matches!(history.records[index].outcome, Outcome::Ok(_));
     let may_poll = |verb: Verb| matches!(verb, Verb::Dequeue | Verb::Transaction);
     let all_polls_known = operations.iter().all(|&(index, verb)| !may_poll(verb) || is_ok(index));
@@ -101,7 +101,7 @@ pub(super) fn find_jumps(
             polled.extend(entries.iter().map(|(offset, _)| (&**log, *offset)));
         }
     }
-    let mut jumps = BTreeMap::new();
+    let mut jumps = SortedMap::new();
     let mut positions: SortedMap<ClientId, Positions<'_>> = SortedMap::new();
     let mut accesses = accesses.iter().enumerate().peekable();
     for &(index, verb) in operations {

@@ -80,13 +80,14 @@ impl EventCollector {
         // Each step branches on the type of the event. In one loop, only the first of these branches is mispredicted.
         let mut is_in_order = true;
         swap(&mut builder.out.history.clients, &mut self.clients);
-        for (now, mut event) in (start..).zip(self.client_events.drain(..)) {
-            is_in_order &= timeline.accepts(&event);
-            keys.add(&event);
-            separate_key(&mut event, *has_keys, &mut self.keys)?;
-            workload.add(&event, &builder.out.history.clients);
+        for (now, event) in (start..).zip(&mut self.client_events) {
+            is_in_order &= timeline.accepts(event);
+            keys.add(event);
+            separate_key(event, *has_keys, &mut self.keys)?;
+            workload.add(event, &builder.out.history.clients);
             builder.add_event(event, Timestamp(now), &ObjectNames { names: &self.keys, run: None })?;
         }
+        self.client_events.clear();
         swap(&mut builder.out.history.clients, &mut self.clients);
 
         let is_as_assumed = is_in_order

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use super::{ClientEvent, EventType, FailedCas, Payload, is_rebalance_log, position};
@@ -58,7 +59,7 @@ pub(super) struct HistoryBuilder {
     cas_failures_without_reason: Vec<OperationId>,
     survey: Survey,
     /// The value of each pending delete that was invoked with one, which its completion may echo.
-    delete_arguments: BTreeMap<usize, Value>,
+    delete_arguments: SortedMap<usize, Value>,
     naming: Naming,
     /// The conditions and additional results of the events that have not been added yet, by offset.
     pub(super) details: BTreeMap<usize, Details>,
@@ -115,9 +116,9 @@ impl HistoryBuilder {
         self.objects.clear();
         self.out.history.records.reserve(events.len() / 2);
         let mut next = start_time;
-        let mut add = |event, now| {
+        let mut add = |mut event, now| {
             next = next.max(now + 1);
-            self.add_event(event, Timestamp(now), objects)
+            self.add_event(&mut event, Timestamp(now), objects)
         };
         match order {
             Order::File => {
@@ -134,11 +135,11 @@ impl HistoryBuilder {
 
     pub(super) fn add_event(
         &mut self,
-        event: ClientEvent,
+        event: &mut ClientEvent,
         now: Timestamp,
         objects: &ObjectNames<'_>,
     ) -> ParseResult<()> {
-        let ClientEvent { client, key, kind, verb, has_reason, offsets, consumer, .. } = event;
+        let ClientEvent { client, key, kind, verb, has_reason, offsets, consumer, .. } = *event;
         let caller = Caller::Process(client, &self.out.history.clients);
         if kind == EventType::Invoke {
             self.calls.call(caller, offsets.event, (self.out.history.records.len(), verb))?;
@@ -179,7 +180,7 @@ impl HistoryBuilder {
             .note_line("the invocation is", invoked_at));
         }
         record.end = Some(now);
-        let payload = event.payload;
+        let payload = event.payload.take();
         record.outcome = match kind {
             EventType::Ok => return self.complete(index, verb, payload, offsets),
             EventType::Fail
@@ -228,8 +229,14 @@ impl HistoryBuilder {
     }
 
     /// Adds the record of an invocation, with an unknown outcome.
-    fn add_call(&mut self, event: ClientEvent, now: Timestamp, objects: &ObjectNames<'_>) -> ParseResult<()> {
-        let ClientEvent { client, key, verb, payload, offsets, consumer, .. } = event;
+    fn add_call(
+        &mut self,
+        event: &mut ClientEvent,
+        now: Timestamp,
+        objects: &ObjectNames<'_>,
+    ) -> ParseResult<()> {
+        let ClientEvent { client, key, verb, offsets, consumer, .. } = *event;
+        let payload = event.payload.take();
         if let (Verb::Delete, Payload::Value(Some(value))) = (verb, &payload)
             && *value != Value::Null
         {

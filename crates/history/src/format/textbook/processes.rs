@@ -1,7 +1,5 @@
 //! Parses the notation with one process per line, such as `P1: W(x)1 R(y)0`.
 
-use std::collections::BTreeMap;
-
 use anachron_sorted::SortedMap;
 
 use super::call::{self, Call, Terms, read_values};
@@ -215,7 +213,7 @@ fn require_ordered_intervals(entries: &[Entry<'_>]) -> ParseResult<()> {
         return Ok(());
     }
     let time = |node: &Node<'_>| node.word().parse::<f64>().ok();
-    let mut latest = BTreeMap::new();
+    let mut latest = SortedMap::new();
     for Entry { process, call, interval, .. } in entries {
         let Some(Interval { start, end }) = interval else {
             let error = RawError::expected(call.at, "an interval on every operation or on none");

@@ -1,7 +1,8 @@
 //! Evaluates rules on one record.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+
+use anachron_sorted::SortedMap;
 
 use super::super::rule::{Part, Rule, Source, Test};
 use super::tree::{Mark, Tree};
@@ -43,7 +44,7 @@ pub(super) struct Name {
 
 /// The classified names of a file.
 #[derive(Default, Debug)]
-pub(super) struct NameCache(BTreeMap<String, Name>);
+pub(super) struct NameCache(SortedMap<String, Name>);
 
 impl NameCache {
     pub(super) fn get(&mut self, name: &str) -> Name {
