@@ -12,7 +12,7 @@ use anachron_sorted::SortedMap;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::memory::*;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
 use crate::clock::Instant;
@@ -38,9 +38,12 @@ pub fn should_share_arena(threads: usize) -> bool {
     limit.is_some_and(|limit| limit / (2 * ARENA_BYTES) < threads)
 }
 
+/// Whether the process or its cgroup has a limit. Most have none, and looking for one costs more than a small check.
+static HAS_LIMITS: LazyLock<bool> = LazyLock::new(|| remaining_under_limits(&read).is_some());
+
 /// Returns the available memory in bytes.
 pub fn free_memory() -> usize {
-    ask_system().unwrap_or_else(|| available(&read))
+    ask_system().unwrap_or_else(|| if *HAS_LIMITS { available(&read) } else { machine_memory(&read) })
 }
 
 /// Returns the machine's free memory, on a system that has no `/proc`.
@@ -52,8 +55,6 @@ fn ask_system() -> Option<usize> {
 /// Returns the machine's free memory, on a system that has no `/proc`. It is read once, because that starts a process.
 #[cfg(not(windows))]
 fn ask_system() -> Option<usize> {
-    use std::sync::LazyLock;
-
     static FREE: LazyLock<Option<usize>> = LazyLock::new(|| {
         let mut sysctl = std::process::Command::new("/usr/sbin/sysctl");
         let output = sysctl.args(["-n", "hw.memsize", "kern.memorystatus_level"]).output().ok()?;
@@ -70,7 +71,7 @@ fn ask_system() -> Option<usize> {
 ///
 /// This ignores the machine's free memory, which is not a hard limit: the kernel may make room by swapping.
 pub fn memory_allowance() -> usize {
-    remaining_under_limits(&read).unwrap_or(usize::MAX)
+    if *HAS_LIMITS { remaining_under_limits(&read).unwrap_or(usize::MAX) } else { usize::MAX }
 }
 
 /// Returns the physical memory of this process's data, if the system reports it.
@@ -120,8 +121,11 @@ fn read(path: &str) -> Option<String> {
 type ReadFile<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 fn available(read_file: ReadFile<'_>) -> usize {
-    let machine = read_file(MEMINFO_FILE).and_then(|text| parse_kb_field(&text, "MemAvailable:"));
-    machine.unwrap_or(FALLBACK_BYTES).min(remaining_under_limits(read_file).unwrap_or(usize::MAX))
+    machine_memory(read_file).min(remaining_under_limits(read_file).unwrap_or(usize::MAX))
+}
+
+fn machine_memory(read_file: ReadFile<'_>) -> usize {
+    read_file(MEMINFO_FILE).and_then(|text| parse_kb_field(&text, "MemAvailable:")).unwrap_or(FALLBACK_BYTES)
 }
 
 /// Returns the memory left under the cgroup and process limits, or `None` if there are no limits.

@@ -34,7 +34,7 @@ const VERSION: u64 = 1;
 /// Panics if `fields` is not a JSON object.
 pub fn line(kind: &str, fields: Json) -> String {
     let Json::Object(fields) = fields else { panic!("`fields` must be a JSON object") };
-    let mut object = Map::new();
+    let mut object = Map::with_capacity(fields.len() + 2);
     object.insert("v".to_owned(), json!(VERSION));
     object.insert("kind".to_owned(), json!(kind));
     object.extend(fields);
@@ -45,6 +45,10 @@ pub fn line(kind: &str, fields: Json) -> String {
 /// control characters, Unicode line separators, direction marks and combining marks. JSON is ASCII outside
 /// strings, so these occur only inside strings.
 fn escape_unprintable(json: &str) -> String {
+    // `serde_json` escapes every other ASCII control character.
+    if json.is_ascii() && !json.contains('\x7f') {
+        return json.to_owned();
+    }
     let mut out = String::with_capacity(json.len());
     for c in json.chars() {
         let is_printable = c.is_ascii() && !c.is_ascii_control();

@@ -300,11 +300,9 @@ fn format_linearizations(
     let glyphs = style.glyphs();
     // Looking up the records in the order of the linearizations would cause a cache miss for each.
     let is_unknown: Vec<bool> =
-        history.records.iter().map(|record| record.outcome == Outcome::Unknown).collect();
+        history.records.iter().map(|record| matches!(record.outcome, Outcome::Unknown)).collect();
     let unknown = is_unknown.iter().filter(|&&is_unknown| is_unknown).count();
     let total: usize = linearizations.iter().map(|object| object.order.len()).sum();
-    let included =
-        linearizations.iter().flat_map(|object| object.order).filter(|id| is_unknown[id.index()]).count();
     let operations = count(total as u64, "operation");
     let title = match linearizations.len() {
         0 | 1 => format!("Linearization ({operations}):"),
@@ -337,6 +335,8 @@ fn format_linearizations(
         out.push(style.paint(Ink::Dim, &more));
     }
     if unknown > 0 {
+        let included =
+            linearizations.iter().flat_map(|object| object.order).filter(|id| is_unknown[id.index()]).count();
         let text = format!(
             "{} had an unknown outcome: {} included in the linearization, {} omitted.",
             count(unknown as u64, "operation"),

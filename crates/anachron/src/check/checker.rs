@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anachron_checker::{CheckOptions, normalize};
 use anachron_history::format::{Successes, propose_mapping};
-use anachron_history::{Note, Parsed};
+use anachron_history::{Note, Parsed, Record};
 
 use super::inference::{infer_model, widen_model};
 use super::{
@@ -331,7 +331,8 @@ impl Checker {
         }
         let unchecked =
             parsed.notes.iter().find(|note| matches!(note, Note::Unchecked(_))).map(ToString::to_string);
-        let successes = Successes::of(&parsed.history);
+        let examples = parsed.history.examples();
+        let successes = Successes::of_examples(&examples);
         let mut assumptions = Vec::from_iter(successes.note().as_ref().map(ToString::to_string));
         if self.is_raw(&parsed.history) {
             let report = self.check_raw(parsed, notes)?;
@@ -341,16 +342,19 @@ impl Checker {
             };
         }
         caveats::require_compatible_reading(&parsed, self)?;
+        let model = self.model_for(&parsed, &examples);
         let registers = self.restore_registers(&mut parsed);
+        // Only a history without times can have been rewritten.
+        let model =
+            if parsed.notes.contains(&Note::ProgramOrder) { self.resolve_model(&parsed) } else { model }?;
         // Normalization strips the tokens unless the model uses them.
         let has_grants = successes.contains("acquire") || successes.contains("acquire-as");
         let tokens = if has_grants { caveats::count_fencing_tokens(&parsed.history) } else { 0 };
         // An inferred model must not ignore the tokens, so they get a check of their own.
-        let has_ignored_tokens =
-            tokens > 0 && self.model.is_none() && self.resolve_model(&parsed)? == Model::OwnedLock;
+        let has_ignored_tokens = tokens > 0 && self.model.is_none() && model == Model::OwnedLock;
         let with_tokens = has_ignored_tokens.then(|| Input(parsed.clone().into(), None));
 
-        let options = self.prepare_keys(&mut parsed)?;
+        let options = self.prepare_keys_as(model, &mut parsed)?;
         if !has_ignored_tokens {
             notes.extend(caveats::ignored_fencing_tokens(tokens, options.model, self.syntax));
         }
@@ -411,7 +415,10 @@ impl Checker {
 
     /// Determines the model and the initial state, and normalizes the history for that model.
     pub(crate) fn prepare(&self, parsed: &mut Parsed) -> Result<CheckOptions, Error> {
-        let model = self.resolve_model(parsed)?;
+        self.prepare_as(self.resolve_model(parsed)?, parsed)
+    }
+
+    pub(super) fn prepare_as(&self, model: Model, parsed: &mut Parsed) -> Result<CheckOptions, Error> {
         normalize(&mut parsed.history, model);
         if self.initial.is_some() || !matches!(parsed.initial_hint, Some(Value::Integer(0..))) {
             self.validate_initial(model)?;
@@ -451,7 +458,13 @@ impl Checker {
         if self.is_raw(&parsed.history) {
             return Err(Error::Model("this history must be checked as a file".to_owned()));
         }
-        let infer = || infer_model(parsed, self.initial.is_some(), self.syntax).map_err(Error::UnknownModel);
+        self.model_for(parsed, &parsed.history.examples())
+    }
+
+    fn model_for(&self, parsed: &Parsed, examples: &[&Record]) -> Result<Model, Error> {
+        let infer = || {
+            infer_model(parsed, examples, self.initial.is_some(), self.syntax).map_err(Error::UnknownModel)
+        };
         self.model.map_or_else(infer, |model| Ok(widen_model(&parsed.history, model)))
     }
 

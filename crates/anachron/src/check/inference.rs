@@ -24,8 +24,13 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 use super::{Setting, Syntax};
 
 /// Infers the model, or returns why it cannot be inferred. `has_initial` is whether the caller specified an
-/// initial value.
-pub(crate) fn infer_model(parsed: &Parsed, has_initial: bool, syntax: Syntax) -> Result<Model, String> {
+/// initial value, and `examples` are those of the history.
+pub(crate) fn infer_model(
+    parsed: &Parsed,
+    examples: &[&Record],
+    has_initial: bool,
+    syntax: Syntax,
+) -> Result<Model, String> {
     let (model_setting, initial_setting) =
         (|name| syntax.quote(Setting::Model, name), |value| syntax.quote(Setting::Initial, value));
     let history = &parsed.history;
@@ -42,7 +47,7 @@ pub(crate) fn infer_model(parsed: &Parsed, has_initial: bool, syntax: Syntax) ->
     if let Some(result) = lock_model(history, syntax) {
         return result;
     }
-    let kinds = distinct_kinds(history);
+    let kinds = distinct_kinds(examples);
     if let Some(model) = multi_key_model(&kinds) {
         if model == Model::Transactions && uses_keys_as_sets(history) {
             return Err(format!(
@@ -95,10 +100,10 @@ pub(crate) fn infer_model(parsed: &Parsed, has_initial: bool, syntax: Syntax) ->
 }
 
 /// Returns one operation of each kind, and every command.
-fn distinct_kinds(history: &History) -> Vec<&Operation> {
+fn distinct_kinds<'h>(examples: &[&'h Record]) -> Vec<&'h Operation> {
     let mut plain: Vec<&Operation> = Vec::new();
     let mut commands = Vec::new();
-    for Record { operation, .. } in history.examples() {
+    for Record { operation, .. } in examples {
         if Command::is_encoded_in(operation) {
             commands.push(operation);
         } else if !plain
@@ -327,11 +332,8 @@ mod tests {
             format!("{{\"client\":{number},{line},\"call\":{number},\"return\":{}}}\n", number + 1)
         };
         let text: String = lines.iter().enumerate().map(line).collect();
-        infer_model(
-            &parse(text.as_bytes(), Some(Format::JsonLines)).expect("a history"),
-            false,
-            Syntax::default(),
-        )
+        let parsed = parse(text.as_bytes(), Some(Format::JsonLines)).expect("a history");
+        infer_model(&parsed, &parsed.history.examples(), false, Syntax::default())
     }
 
     #[test]
@@ -406,7 +408,7 @@ mod tests {
                 faults: Vec::new(),
                 servers: anachron_history::Servers::default(),
             };
-            let inferred = infer_model(&parsed, false, Syntax::default());
+            let inferred = infer_model(&parsed, &parsed.history.examples(), false, Syntax::default());
             // Numeric owners are ambiguous: they could be permit counts.
             if matches!(model, Model::OwnedLock | Model::ReentrantLock) {
                 assert!(inferred.is_err(), "{inferred:?}");

@@ -62,8 +62,13 @@ impl Checker {
 
     /// Like [`Self::prepare`], but also supports a different initial value for each key.
     pub(super) fn prepare_keys(&self, parsed: &mut Parsed) -> Result<CheckOptions, Error> {
-        let Some(mut entries) = self.values_by_key(&parsed.history) else { return self.prepare(parsed) };
-        let model = self.resolve_model(parsed)?;
+        self.prepare_keys_as(self.resolve_model(parsed)?, parsed)
+    }
+
+    pub(super) fn prepare_keys_as(&self, model: Model, parsed: &mut Parsed) -> Result<CheckOptions, Error> {
+        let Some(mut entries) = self.values_by_key(&parsed.history) else {
+            return self.prepare_as(model, parsed);
+        };
         let mut checker = self.clone().model(model);
         for (_, value) in &entries {
             checker = checker.initial(value.clone());

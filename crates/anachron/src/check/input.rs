@@ -11,6 +11,7 @@ use anachron_history::format::read_merged;
 use anachron_history::{Note, Reading};
 
 use super::{Error, History, ReadOptions};
+use crate::stream::memory::stored_bytes;
 
 /// A history that has been read and validated, but not yet checked.
 #[derive(Clone, Debug)]
@@ -111,6 +112,12 @@ impl Input {
         self.0.parsed.notes.contains(&Note::Bank)
     }
 
+    /// Returns whether the built-in models check the history at once.
+    #[doc(hidden)]
+    pub fn is_trivial(&self) -> bool {
+        is_trivial(self.history())
+    }
+
     /// Returns the history as it was recorded.
     pub fn history(&self) -> &History {
         &self.0.parsed.history
@@ -122,6 +129,13 @@ impl Input {
     pub fn notes(&self) -> Vec<String> {
         self.0.parsed.notes.iter().filter(|note| is_shown(note)).map(ToString::to_string).collect()
     }
+}
+
+/// Returns whether a history is too small for any step of its check to be slow. Starting a thread would then take longer.
+pub(super) fn is_trivial(history: &History) -> bool {
+    const MAX_OPERATIONS: usize = 12;
+    const MAX_BYTES: usize = 4_096;
+    history.records.len() <= MAX_OPERATIONS && stored_bytes(history) <= MAX_BYTES
 }
 
 /// Returns whether a file's text will not be kept. A pipe does not count, because it can be read only once.

@@ -19,7 +19,7 @@ use super::analysis::{
     verify_objects,
 };
 use super::hints::{Assumptions, Hints};
-use super::input::Source;
+use super::input::{Source, is_trivial};
 use super::{
     AnomalyKind, Checker, Detail, Error, Guarantee, History, Input, IsolationLevel, Model, Phase, Report,
     VerdictKind, caveats, equal_timestamps, readings,
@@ -89,10 +89,14 @@ pub(super) fn run(
     let deadline = Deadline::supervised(checker.limits, checker.interrupt, &parsed.history);
     let task = Arc::new(Task { checker, parsed, options, deadline, is_excerpt, source });
     let shared = Arc::new(Shared::default());
-    let result = supervise(&task.deadline, {
-        let (task, shared) = (Arc::clone(&task), Arc::clone(&shared));
-        move || task.run_phases(&shared)
-    });
+    let result = if is_trivial(&task.parsed.history) {
+        Some(task.run_phases(&shared))
+    } else {
+        supervise(&task.deadline, {
+            let (task, shared) = (Arc::clone(&task), Arc::clone(&shared));
+            move || task.run_phases(&shared)
+        })
+    };
     let mut findings = std::mem::take(&mut *shared.lock());
     match (result, findings.phase) {
         (Some(result), _) => result?,

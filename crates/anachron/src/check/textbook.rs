@@ -67,7 +67,12 @@ impl Question<'_> {
     fn answer(self, level: Level, configurations: u64) -> Result<GuaranteeResult, Error> {
         let mut result = self.check(level, configurations)?;
         if result.state == State::NotDefined {
-            return Ok(reads_from::try_all(self, level)?.unwrap_or(result));
+            if let Some(answer) = reads_from::try_all(self, level)? {
+                return Ok(answer);
+            }
+            // Sequential consistency is defined for repeated values too, and implies the other levels.
+            let sequential = self.check(Level::Sequential, configurations)?;
+            return Ok(if sequential.state == State::Holds { sequential } else { result });
         }
         wording::explain(&mut result, level, self.history);
         if level == Level::Sequential && matches!(result.level_evidence, Some(Evidence::Cycle { .. })) {

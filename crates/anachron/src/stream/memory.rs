@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anachron_checker::stream::size;
 use anachron_experiment::check::cores;
-use anachron_experiment::memory::{free_memory, memory_allowance};
+use anachron_experiment::memory::{free_memory, memory_allowance, resident_memory};
 use anachron_history::format::raw::{RawModel, RawOperation, mentions_watch};
 use anachron_history::{Decoder, History, Record};
 use anachron_vocabulary::{Operation, Outcome};
@@ -30,6 +30,8 @@ const CHECK_BYTES_PER_OPERATION: usize = 250;
 const VERDICT_BYTES_PER_OPERATION: usize = 16;
 const CHECK_BYTES_PER_KEY: usize = 300;
 const CHECK_BYTES_PER_STEP: usize = 300;
+/// What a transaction and each of its steps take if dependencies decide the check.
+const USUAL_BYTES_PER_STEP: usize = 150;
 /// The additional memory to parse a raw operation or event: one for etcd's, the watch or a custom model.
 const PARSE_BYTES_PER_RAW_RECORD: usize = 1_500;
 /// The additional memory to check a raw operation, apart from a decoded copy of it and any search.
@@ -427,7 +429,7 @@ impl Input {
 }
 
 /// Returns the memory that a parsed history occupies.
-fn stored_bytes(history: &History) -> usize {
+pub(crate) fn stored_bytes(history: &History) -> usize {
     let record_bytes = |record: &Record| {
         let reply = if let Outcome::Ok(reply) = &record.outcome { size::reply(reply) } else { 0 };
         size_of::<Record>() + size::operation(&record.operation) + reply
@@ -461,12 +463,15 @@ pub(crate) fn raw_search_bytes(history: &History, limit: usize) -> usize {
     }
 }
 
-/// Like [`working_bytes`], but counts only the largest objects, since each thread checks one at a time.
+/// Like [`working_bytes`], but counts only the largest objects, since each thread checks one at a time, and the usual
+/// cost of transactions.
 fn concurrent_working_bytes(history: &History) -> usize {
     let mut sizes = vec![0_usize; history.keys.len()];
+    let mut transactions = 0;
     for record in &history.records {
         match (sizes.get_mut(record.key.index()), &record.operation) {
-            (None, _) | (_, Operation::Transaction(_)) => return usize::MAX,
+            (None, _) => return usize::MAX,
+            (_, Operation::Transaction(steps)) => transactions += (1 + steps.len()) * USUAL_BYTES_PER_STEP,
             (Some(size), _) => *size += 1,
         }
     }
@@ -474,6 +479,7 @@ fn concurrent_working_bytes(history: &History) -> usize {
     history.records.len() * VERDICT_BYTES_PER_OPERATION
         + largest * CHECK_BYTES_PER_OPERATION
         + sizes.len() * CHECK_BYTES_PER_KEY
+        + transactions
 }
 
 /// Returns whether `limit` has room for a second copy of a history's records.
@@ -481,8 +487,19 @@ pub(crate) fn can_copy(history: &History, limit: usize) -> bool {
     2 * size_of_val(&history.records[..]) <= limit.max(SMALL_HISTORY_BYTES)
 }
 
+/// Returns whether a large history needs no estimate, which would visit each of its records.
+fn has_ample_memory(history: &History) -> bool {
+    /// An upper bound on [`working_bytes`] per byte of the history.
+    const MAX_GROWTH: usize = 16;
+    size_of_val(&history.records[..]) > SMALL_HISTORY_BYTES
+        && resident_memory().is_some_and(|used| used <= free_memory() / MAX_GROWTH)
+}
+
 /// Returns whether a parsed history leaves enough of the free memory and of `limit` to check it.
 pub fn can_check_history(history: &History, limit: Option<usize>) -> bool {
+    if limit.is_none() && has_ample_memory(history) {
+        return true;
+    }
     let working = working_bytes(history);
     (working <= SMALL_HISTORY_BYTES / 4 || working <= free_memory())
         && limit.is_none_or(|limit| {
@@ -491,7 +508,9 @@ pub fn can_check_history(history: &History, limit: Option<usize>) -> bool {
             } else {
                 working.min(concurrent_working_bytes(history))
             };
-            least + stored_bytes(history) <= limit.max(SMALL_HISTORY_BYTES)
+            // The estimate counts a list or a name once for each record that shares it.
+            let stored = stored_bytes(history).min(resident_memory().unwrap_or(usize::MAX));
+            least + stored <= limit.max(SMALL_HISTORY_BYTES)
         })
 }
 

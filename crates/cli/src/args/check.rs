@@ -219,7 +219,7 @@ pub(crate) struct InputArgs {
     /// Input format: auto, jsonl, jepsen-log or edn
     ///
     /// `auto` detects the format from the content. It also recognizes CSV, textbook notation such as `P1: W(x)1 R(x)0`,
-    /// the JSON format of the dbcop checker, and the
+    /// intervals drawn as bars, the JSON format of the dbcop checker, and the
     /// `r(key,value,session,transaction)` text format used by the Plume and AWDIT checkers. Any format may be compressed with
     /// gzip.
     #[arg(

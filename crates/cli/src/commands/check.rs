@@ -391,6 +391,8 @@ fn checker_with_progress(path: &Path, args: &CheckArgs, output: &Output) -> (Che
 fn run_checker(path: &Path, args: &CheckArgs, output: &mut Output, input: Input) -> Result<Report, CliError> {
     let name = history_name(path, args, output.style);
     let (checker, progress) = checker_with_progress(path, args, output);
+    let needs_progress = !input.is_trivial() || args.model_file.is_some();
+    let progress = needs_progress.then_some(progress);
     let is_small = input.history().records.len() <= MAX_COUNTED_TRANSACTIONS;
     let checker = if args.report.is_some() && is_small { checker.detail(Detail::Full) } else { checker };
     let result = checker.check_input(input).and_then(|report| {
