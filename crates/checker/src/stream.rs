@@ -63,7 +63,6 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::fmt;
 use std::sync::Arc;
 
-use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use crate::decide::locality;
@@ -238,7 +237,7 @@ pub struct OnlineChecker {
     /// For each set, the last watermark at which an element in its initial state was discarded.
     discarded_at: BTreeMap<Key, i64>,
     /// The set element of each open operation, by operation ID.
-    open_elements: SortedMap<u64, Value>,
+    open_elements: BTreeMap<u64, Value>,
     /// Findings that have not been returned to the caller yet.
     findings: Vec<Finding>,
     /// The queued events of the objects that use the zone test. Each is delivered once the watermark passes
@@ -266,7 +265,7 @@ impl OnlineChecker {
             objects: BTreeMap::new(),
             merged_sets: BTreeSet::new(),
             discarded_at: BTreeMap::new(),
-            open_elements: SortedMap::new(),
+            open_elements: BTreeMap::new(),
             findings: Vec::new(),
             events: BinaryHeap::new(),
             discarded: DiscardedClusters::new(memory / 16),

@@ -20,12 +20,16 @@ const HUGE_PAGES: &str =
 const LARGE_FILE_BYTES: u64 = 8 << 20;
 
 /// Starts again with a single arena if the address space is too small for one per thread, or with huge pages for a large
-/// history. Returns if neither applies, or if that fails.
-pub(crate) fn configure() {
+/// history. Returns if neither applies, or if that fails. Speed alone is no reason to repeat a custom executable's `main`.
+pub(crate) fn configure(is_custom: bool) {
     let threads = Limits::default().threads.get() + AUXILIARY_THREADS;
     if should_share_arena(threads) {
         restart_with(ARENA_MAX_VAR, "1");
-    } else if checks_large_file() && memory_allowance() == usize::MAX && has_huge_pages_on_request() {
+    } else if !is_custom
+        && checks_large_file()
+        && memory_allowance() == usize::MAX
+        && has_huge_pages_on_request()
+    {
         restart_with(TUNABLES_VAR, HUGE_PAGES);
     }
 }

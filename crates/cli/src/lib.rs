@@ -83,7 +83,7 @@ pub fn main() -> ExitCode {
 /// Call this once, from `main`: it handles signals, and may re-execute or terminate the process.
 pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
     #[cfg(unix)]
-    allocator::configure();
+    allocator::configure(!custom.is_empty());
     match register_strategies(custom).and_then(|()| parse_and_run()).unwrap_or_else(CliError::report) {
         Exit::Interrupted => interrupt::terminate(),
         exit => exit.into(),

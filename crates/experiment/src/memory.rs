@@ -7,13 +7,13 @@
 //! [`free_memory`] returns the memory that is left under the tightest of these limits. Reclaimable page cache
 //! counts as free. On Windows and macOS, only the machine's free memory is known. Elsewhere it returns 4 GiB.
 
-use anachron_sorted::SortedMap;
-
 #[cfg(feature = "simulation")]
 pub use crate::renamed::memory::*;
 use std::path::Path;
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Duration;
+
+use anachron_sorted::SortedMap;
 
 use crate::clock::Instant;
 

@@ -13,7 +13,7 @@ mod adaptation;
 mod routing;
 mod setup;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -22,7 +22,6 @@ use anachron_cell::{Clocks, DiskUse, KillReason, PolicyViolation, RunStatus};
 use anachron_node::{
     Context, Disk, Position, Property, Refusal, Replica, Request, RequestId, State, Summary, View,
 };
-use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, NodeId, Value, VirtualDuration, VirtualTime};
 
 use crate::journal::JournalRef;
@@ -147,7 +146,7 @@ pub struct Program {
     is_read_scheduled: bool,
     /// The pending work, by due time and ID. Only the first has a timer, because the simulator searches a
     /// node's timers linearly.
-    tasks: SortedMap<(VirtualTime, u32), Task>,
+    tasks: BTreeMap<(VirtualTime, u32), Task>,
     last_task: u32,
     /// The arrival time of the last message on each [`routing::LocalLink`], if links preserve order.
     local_arrivals: [VirtualTime; 3],
@@ -444,7 +443,7 @@ impl Replica for Program {
             steps: 0,
             log_start: 0,
             is_read_scheduled: false,
-            tasks: SortedMap::new(),
+            tasks: BTreeMap::new(),
             last_task: 0,
             local_arrivals: [VirtualTime::ZERO; 3],
             storm_window: Window::default(),

@@ -1,5 +1,6 @@
 //! Lists the messages of an interval, and each node's log at its end.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use anachron_node::{Datum, Property};
@@ -139,8 +140,8 @@ fn log(phrases: &Phrases<'_>, node: NodeId, at: VirtualTime, is_overview: bool) 
     paragraph(&format!("  {}  ", phrases.node(node)), &format!("{down}{listing}"), phrases.style)
 }
 
-fn entries_at<'a>(trace: &TraceIndex<'a>, node: NodeId, at: VirtualTime) -> SortedMap<u64, &'a Datum> {
-    let mut entries = SortedMap::new();
+fn entries_at<'a>(trace: &TraceIndex<'a>, node: NodeId, at: VirtualTime) -> BTreeMap<u64, &'a Datum> {
+    let mut entries = BTreeMap::new();
     for event in trace.events.iter().take_while(|event| event.time <= at) {
         match &event.what {
             // After a restart, a node publishes everything that it recovered.

@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 
 use anachron_history::History;
 use anachron_node::{Datum, Naming, Property, RequestId};
-use anachron_sorted::{SortedMap, SortedSet};
+use anachron_sorted::SortedSet;
 use anachron_trace::{Endpoint, Event, EventKind};
 use anachron_vocabulary::{Key, NodeId, OperationId, VirtualTime};
 
@@ -48,7 +48,7 @@ struct NodeHistory<'a> {
     /// The node's steps, as indices into [`TraceIndex::steps`].
     steps: Vec<usize>,
     /// The latest published state.
-    facts: SortedMap<Property, &'a Datum>,
+    facts: BTreeMap<Property, &'a Datum>,
     /// The stored values. An entry without a key clears all of them, and marks a restart.
     values: Vec<(VirtualTime, Option<Key>, Option<&'a Datum>)>,
     log: Log,

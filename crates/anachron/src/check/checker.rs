@@ -342,11 +342,10 @@ impl Checker {
             };
         }
         caveats::require_compatible_reading(&parsed, self)?;
-        let model = self.model_for(&parsed, &examples);
+        let model_as_read = self.model_for(&parsed, &examples);
         let registers = self.restore_registers(&mut parsed);
-        // Only a history without times can have been rewritten.
-        let model =
-            if parsed.notes.contains(&Note::ProgramOrder) { self.resolve_model(&parsed) } else { model }?;
+        let may_be_rewritten = parsed.notes.contains(&Note::ProgramOrder);
+        let model = if may_be_rewritten { self.resolve_model(&parsed)? } else { model_as_read? };
         // Normalization strips the tokens unless the model uses them.
         let has_grants = successes.contains("acquire") || successes.contains("acquire-as");
         let tokens = if has_grants { caveats::count_fencing_tokens(&parsed.history) } else { 0 };

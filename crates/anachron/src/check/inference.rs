@@ -24,7 +24,7 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 use super::{Setting, Syntax};
 
 /// Infers the model, or returns why it cannot be inferred. `has_initial` is whether the caller specified an
-/// initial value, and `examples` are those of the history.
+/// initial value, and `examples` is the result of [`History::examples`].
 pub(crate) fn infer_model(
     parsed: &Parsed,
     examples: &[&Record],
@@ -306,7 +306,7 @@ fn has_duplicates(elements: &[Value]) -> bool {
     let Some(mut integers) = elements.iter().map(as_integer).collect::<Option<Vec<i64>>>() else {
         return elements.iter().collect::<SortedSet<_>>().len() < elements.len();
     };
-    anachron_sorted::ascending(&mut integers);
+    integers.sort_unstable();
     integers.windows(2).any(|pair| pair[0] == pair[1])
 }
 

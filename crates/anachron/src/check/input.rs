@@ -112,7 +112,7 @@ impl Input {
         self.0.parsed.notes.contains(&Note::Bank)
     }
 
-    /// Returns whether the built-in models check the history at once.
+    /// Returns whether the history is so small that no built-in model needs noticeable time for it.
     #[doc(hidden)]
     pub fn is_trivial(&self) -> bool {
         is_trivial(self.history())

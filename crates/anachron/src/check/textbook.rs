@@ -67,12 +67,7 @@ impl Question<'_> {
     fn answer(self, level: Level, configurations: u64) -> Result<GuaranteeResult, Error> {
         let mut result = self.check(level, configurations)?;
         if result.state == State::NotDefined {
-            if let Some(answer) = reads_from::try_all(self, level)? {
-                return Ok(answer);
-            }
-            // Sequential consistency is defined for repeated values too, and implies the other levels.
-            let sequential = self.check(Level::Sequential, configurations)?;
-            return Ok(if sequential.state == State::Holds { sequential } else { result });
+            return Ok(reads_from::try_all(self, level)?.unwrap_or(result));
         }
         wording::explain(&mut result, level, self.history);
         if level == Level::Sequential && matches!(result.level_evidence, Some(Evidence::Cycle { .. })) {
@@ -87,9 +82,13 @@ impl Question<'_> {
         // The required level goes first, so that no other can use up its time.
         let mut required_result =
             required.map(|level| self.answer(level, self.configurations)).transpose()?;
+        // Sequential consistency is defined for repeated values too, and implies the other levels.
+        let needs_sequential =
+            required_result.as_ref().is_some_and(|result| result.state == State::NotDefined);
         for level in Level::ALL.into_iter().filter(|&level| !needs_real_time(level)) {
             let known = if required == Some(level) { required_result.take() } else { None };
-            let is_wanted = all_levels || is_small && USUAL_LEVELS.contains(&level);
+            let is_requested = all_levels || needs_sequential && level == Level::Sequential;
+            let is_wanted = is_requested || is_small && USUAL_LEVELS.contains(&level);
             if known.is_none() && !(is_wanted && Guarantee::from(level).applies_to(self.options.model)) {
                 continue;
             }
@@ -97,7 +96,7 @@ impl Question<'_> {
                 (Some(sequential), _) if sequential.state == State::Holds => sequential.clone(),
                 (_, Some(known)) => known,
                 (_, None) => {
-                    self.answer(level, if all_levels { self.configurations } else { MAX_CONFIGURATIONS })?
+                    self.answer(level, if is_requested { self.configurations } else { MAX_CONFIGURATIONS })?
                 }
             };
             answers.levels.push((level, result));

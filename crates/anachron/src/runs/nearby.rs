@@ -132,7 +132,7 @@ impl Report<'_> {
         self.warnings_after_text(false, style)
     }
 
-    /// Like [`Self::warnings_with_remedies`], but does not repeat the edit of a text whose layout `has_nearby`.
+    /// Like [`Self::warnings_with_remedies`]. If `has_nearby` is set, a hint refers to the line `Nearby:` instead of repeating its edit.
     #[doc(hidden)]
     pub fn warnings_after_text(&self, has_nearby: bool, style: Style) -> Vec<CoverageWarning> {
         let is_printed = |found: &Found| {

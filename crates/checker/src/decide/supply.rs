@@ -15,7 +15,9 @@
 //!
 //! The result is only a proposal until `proof/supply.rs` accepts it.
 
-use anachron_sorted::{SortedMap, SortedSet};
+use std::collections::BTreeMap;
+
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::Operation;
 
 use crate::machine::{Access, Cells, Compiled, Need, compile};
@@ -132,7 +134,7 @@ pub(crate) fn refute(
     let object = ObjectRecords::for_key(subhistory.history, subhistory.key);
     let options = CheckOptions::new(subhistory.model);
     found.into_iter().take(MAX_PROPOSALS).find_map(|needs| {
-        let mut forms = SortedMap::new();
+        let mut forms = BTreeMap::new();
         for separator in needs.iter().filter_map(|need| need.separator) {
             let id = instance.required[separator as usize].id;
             // Unchanged, this operation would count as one of the reads.

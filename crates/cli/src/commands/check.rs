@@ -391,6 +391,7 @@ fn checker_with_progress(path: &Path, args: &CheckArgs, output: &Output) -> (Che
 fn run_checker(path: &Path, args: &CheckArgs, output: &mut Output, input: Input) -> Result<Report, CliError> {
     let name = history_name(path, args, output.style);
     let (checker, progress) = checker_with_progress(path, args, output);
+    // Without its guard, the checker starts no thread for the display.
     let needs_progress = !input.is_trivial() || args.model_file.is_some();
     let progress = needs_progress.then_some(progress);
     let is_small = input.history().records.len() <= MAX_COUNTED_TRANSACTIONS;

@@ -99,13 +99,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     print_result(&report, &format_elapsed(start.elapsed()), args, output)?;
     metrics::print_for_run(report.experiment(), &report.run().trial, &metrics, output)?;
     output.flush()?;
-    let with_remedies = || report.warnings_after_text(args.expect.is_none(), style);
-    let warnings = match output.format {
-        Format::Human if args.verbose => with_remedies(),
-        Format::Human => without_repetitions(with_remedies()),
-        Format::Jsonl => report.warnings(),
-    };
-    warnings_text("", &warnings).lines().for_each(note);
+    print_warnings(&report, args, output);
     program.and_then(|program| program.diagnose(&report)).inspect(|text| note(text));
     print_extra_checks(&report, args, output)?;
     let transcript = output.transcript.take().map(|text| text + &caveats::finish());
@@ -135,6 +129,16 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
         None => report.status().into(),
     };
     Ok(exit.strict(args.strict, report.warnings().is_empty()))
+}
+
+fn print_warnings(report: &Report<'_>, args: &RunArgs, output: &Output) {
+    let with_remedies = || report.warnings_after_text(args.expect.is_none(), output.style);
+    let warnings = match output.format {
+        Format::Human if args.verbose => with_remedies(),
+        Format::Human => without_repetitions(with_remedies()),
+        Format::Jsonl => report.warnings(),
+    };
+    warnings_text("", &warnings).lines().for_each(note);
 }
 
 fn print_result(

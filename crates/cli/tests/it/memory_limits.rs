@@ -372,6 +372,47 @@ fn events_are_checked_if_their_operations_fit() {
     }
 }
 
+#[test]
+fn transactions_are_checked_if_their_shared_lists_fit() {
+    let mut text = String::new();
+    for number in 0..40_000 {
+        let key = number / 40;
+        let value = number % 40;
+        let list = (0..=value).map(|element| element.to_string()).collect::<Vec<_>>().join(" ");
+        for (kind, result) in [("invoke", "nil".to_owned()), ("ok", format!("[{list}]"))] {
+            let reads = format!(" [:r {key} {result}]").repeat(3);
+            writeln!(text, "{{:type :{kind}, :process 0, :f :txn, :value [[:append {key} {value}]{reads}]}}")
+                .unwrap();
+        }
+    }
+    let dir = TestDir::new();
+    dir.write("append.edn", &text);
+
+    for (limit, expected) in [(85, 0), (45, 70)] {
+        let Measurement { code, peak, printed } =
+            measure(dir.anachron(&format!("check append.edn --memory {limit}MB")).into_command());
+        assert_eq!(code, Some(expected), "{limit} MB: {printed}");
+        assert!(peak <= limit * MEGABYTE / 4 * 5, "{} MB", peak / MEGABYTE);
+    }
+}
+
+/// Starting again with other settings for the allocator must lose neither an argument nor a pipe's contents.
+#[test]
+fn large_file_is_checked_with_a_mapping_from_a_pipe() {
+    let padding = " ".repeat(9 * MEGABYTE);
+    let dir = TestDir::new();
+    dir.write("large.jsonl", register_history(2).replace("write", "frob") + &padding);
+    let program = dir.anachron("").into_command().get_program().to_owned();
+    let mut command = Command::new("sh");
+    command
+        .args(["-c", "echo frob=write | \"$0\" check large.jsonl --mapping /dev/stdin"])
+        .arg(program)
+        .current_dir(dir.path());
+
+    let Measurement { code, printed, .. } = measure(command);
+    assert_eq!(code, Some(0), "{printed}");
+}
+
 /// A file larger than 64 MB is checked while it is being read.
 #[test]
 fn large_file_is_checked_incrementally() {

@@ -55,6 +55,15 @@ fn recorded_values_may_repeat_as_in_a_textbook() {
 }
 
 #[test]
+fn a_long_history_with_repeated_values_passes_only_if_it_is_sequential() {
+    let writer = format!("P1: {}W(x)3\n", "W(x)1 R(x)1 W(x)2 R(x)2 ".repeat(300));
+    check(&format!("{writer}P2: R(x)2 R(x)1 R(x)3"), "--expect pram").assert_code(0);
+    check(&format!("{writer}P2: R(x)3 R(x)1"), "--expect pram")
+        .assert_code(2)
+        .assert_stderr_has("unique values");
+}
+
+#[test]
 fn recorded_reads_and_writes_are_answered_as_registers() {
     for option in ["", "--expect sequential", "--model register"] {
         check(TWO_ORDERS, option)

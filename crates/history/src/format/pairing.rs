@@ -31,7 +31,6 @@ use std::fmt;
 use std::mem::take;
 use std::sync::Arc;
 
-use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, Key, Step, Value};
 
 use super::aliases::{is_operation_field, normalize_name, parse_outcome_word};
@@ -342,7 +341,7 @@ pub(super) struct EventCollector {
     /// The conditions and additional results of the events that have any, by offset.
     details: BTreeMap<usize, Details>,
     /// The consumer of each process that has been assigned logs, subscribed to them or crashed.
-    consumers: SortedMap<String, Consumer>,
+    consumers: BTreeMap<String, Consumer>,
     has_invocations: bool,
     pub(super) notes: Vec<Note>,
 }

@@ -1,7 +1,9 @@
 //! Finds where replicas differ: the first log entry, or else a stored value.
 
+use std::collections::BTreeMap;
+
 use anachron_node::{Datum, Property};
-use anachron_sorted::{SortedMap, SortedSet};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Key, NodeId, Value};
 
 use super::Derivation;
@@ -17,8 +19,8 @@ pub(super) struct LogAt {
 
 impl<'a> Derivation<'a> {
     /// Returns the entries of a log that its node considers committed, or all of them if it reports no commit index.
-    fn committed_entries(&self, LogAt { node, step }: LogAt) -> SortedMap<u64, &'a Datum> {
-        let mut entries = SortedMap::new();
+    fn committed_entries(&self, LogAt { node, step }: LogAt) -> BTreeMap<u64, &'a Datum> {
+        let mut entries = BTreeMap::new();
         for &(property, _, after) in self.trace.steps_of(node, ..=step).flat_map(|(_, step)| &step.changes) {
             match (property, after) {
                 (Property::Entry(index), Some(entry)) => _ = entries.insert(index, entry),

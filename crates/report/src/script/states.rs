@@ -1,5 +1,7 @@
 //! Shows the nodes' state as a lecture does: logs as a table, timestamps as `2@B`, and version vectors as `[3, 1]`.
 
+use std::collections::BTreeMap;
+
 use anachron_history::Record;
 use anachron_node::{Clock, Datum, Naming as _, Property, Version};
 use anachron_sorted::SortedMap;
@@ -17,7 +19,7 @@ const MIN_DATA_WIDTH: usize = 20;
 /// The label of the line of log indices.
 const HEADING: &str = "index";
 
-type Facts<'a> = SortedMap<Property, &'a Datum>;
+type Facts<'a> = BTreeMap<Property, &'a Datum>;
 
 /// Formats a clock with its noun: `timestamp 2@B` or `vector [3, 1]`.
 pub(super) fn version(phrases: &Phrases<'_>, clock: &Clock) -> String {
@@ -185,7 +187,7 @@ fn values(phrases: &Phrases<'_>, facts: &Facts<'_>) -> String {
 /// Lays out the logs with a column per index. Each block fits in `columns`, and has a line of indices and a line per node.
 fn log_blocks(phrases: &Phrases<'_>, facts: &[Facts<'_>], columns: usize) -> Vec<Vec<String>> {
     let mut indices: Vec<u64> = Vec::new();
-    for property in facts.iter().flat_map(SortedMap::keys) {
+    for property in facts.iter().flat_map(BTreeMap::keys) {
         if let Property::Entry(index) | Property::Accepted(index) = property
             && let Err(position) = indices.binary_search(index)
         {

@@ -4,6 +4,7 @@
 //! another node, as in hinted handoff, is shown as `hint x=1`.
 
 use std::cell::LazyCell;
+use std::collections::BTreeMap;
 
 use anachron_node::{Datum, Property, StepFact, Summary};
 use anachron_sorted::{SortedMap, SortedSet};
@@ -139,8 +140,8 @@ pub(super) fn value_labels(
 }
 
 /// Returns the index of the last event in which a node reports each property.
-fn last_reports(events: &[Event], node: NodeId) -> SortedMap<Property, usize> {
-    let mut last = SortedMap::new();
+fn last_reports(events: &[Event], node: NodeId) -> BTreeMap<Property, usize> {
+    let mut last = BTreeMap::new();
     for (index, event) in events.iter().enumerate() {
         if let EventKind::Facts { node: source, changed } = &event.what
             && *source == node

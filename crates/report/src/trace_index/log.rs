@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use anachron_sorted::SortedMap;
 use anachron_vocabulary::{OperationId, VirtualTime};
 
 #[derive(Default)]
 pub(crate) struct Log {
     /// The current entries. `None` is an entry that no client requested.
-    entries: SortedMap<u64, Option<OperationId>>,
+    entries: BTreeMap<u64, Option<OperationId>>,
     /// For each operation, the indices that hold it after each change, in the order in which they were written.
     indices: BTreeMap<OperationId, Vec<(VirtualTime, Vec<u64>)>>,
     /// The entries that were overwritten or truncated, as opposed to compacted into a snapshot. A removal

@@ -1,9 +1,9 @@
 //! Groups a trace into steps: one input to a node or a client, and the changes that it caused.
 
+use std::collections::BTreeMap;
 use std::ops::{Bound, RangeBounds};
 
 use anachron_node::{Datum, Property, StepFact};
-use anachron_sorted::SortedMap;
 use anachron_trace::{Endpoint, Event, EventKind, MessageId};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
@@ -88,7 +88,7 @@ impl<'a> Step<'a> {
     }
 
     /// Applies an event to a node's facts, and records what changed.
-    fn apply(&mut self, event: &'a EventKind, facts: &mut SortedMap<Property, &'a Datum>) {
+    fn apply(&mut self, event: &'a EventKind, facts: &mut BTreeMap<Property, &'a Datum>) {
         self.after = self.after.after(event);
         match event {
             EventKind::Facts { changed, .. } => {

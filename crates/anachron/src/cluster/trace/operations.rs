@@ -1,11 +1,10 @@
 //! Finds the server that handled each operation, and the error with which it ended.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_cluster::PacketRecord;
 use anachron_history::{History, Record};
 use anachron_node::Summary;
-use anachron_sorted::SortedMap;
 use anachron_trace::{Endpoint, Event, EventKind, Loss, MessageId};
 use anachron_vocabulary::{NodeId, OperationId, Outcome, VirtualTime};
 use serde_json::Value as Json;
@@ -23,7 +22,7 @@ pub(super) struct Annotation {
 /// Returns the annotation of each operation of `history`, which was parsed from the JSON lines of `text`.
 pub(super) fn annotations(text: &str, history: &History) -> Vec<Annotation> {
     let plain = |json: &Json| json.as_str().map_or_else(|| json.to_string(), str::to_owned);
-    let mut clients: SortedMap<String, Vec<Annotation>> = SortedMap::new();
+    let mut clients: BTreeMap<String, Vec<Annotation>> = BTreeMap::new();
     for line in text.lines().filter_map(|line| serde_json::from_str::<Json>(line).ok()) {
         let field = |name: &str| line.get(name).filter(|value| !value.is_null()).map(plain);
         let Some(client) = field("client").or_else(|| field("process")) else { continue };
@@ -36,7 +35,7 @@ pub(super) fn annotations(text: &str, history: &History) -> Vec<Annotation> {
             last.error = field("error").or_else(|| field("note"));
         }
     }
-    let mut ids: SortedMap<&str, Vec<usize>> = SortedMap::new();
+    let mut ids: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for (id, record) in history.iter() {
         ids.entry(history.client_name(record.client)).or_default().push(id.index());
     }

@@ -1,5 +1,6 @@
 //! A host's IPv4 stack: its sockets, their ports, and the packets that they exchange with other hosts.
 
+use std::collections::BTreeMap;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -80,8 +81,8 @@ pub(super) struct Network {
     /// The host's monotonic clock.
     pub(super) now: u64,
     pub(super) sockets: Vec<Socket>,
-    by_inode: SortedMap<u64, SocketId>,
-    by_key: SortedMap<u64, SocketId>,
+    by_inode: BTreeMap<u64, SocketId>,
+    by_key: BTreeMap<u64, SocketId>,
     /// The sockets that are open, or that still have segments to retransmit.
     active: SortedSet<SocketId>,
     /// Reports the channels whose other end has been shut down or closed.
@@ -102,8 +103,8 @@ impl Network {
             peers,
             now: 0,
             sockets: Vec::new(),
-            by_inode: SortedMap::new(),
-            by_key: SortedMap::new(),
+            by_inode: BTreeMap::new(),
+            by_key: BTreeMap::new(),
             active: SortedSet::new(),
             hangups: Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?,
             outbox: Vec::new(),

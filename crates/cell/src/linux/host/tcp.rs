@@ -4,11 +4,10 @@
 //! Linux's retransmission backoff and timeouts, flow control, keepalive probes and resets. It numbers segments instead of
 //! bytes, and has no congestion control.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use anachron_sorted::SortedMap;
 use nix::errno::Errno;
 
 const SECOND: u64 = 1_000_000_000;
@@ -111,7 +110,7 @@ pub(super) struct Connection {
     acknowledged: u64,
     unacknowledged: VecDeque<Payload>,
     received: u64,
-    out_of_order: SortedMap<u64, Payload>,
+    out_of_order: BTreeMap<u64, Payload>,
     bytes_sent: u64,
     consumed: u64,
     peer_consumed: u64,
@@ -340,7 +339,7 @@ impl Connection {
 
     fn fail(&mut self, error: Errno) {
         self.failure = Some(error);
-        (self.unacknowledged, self.out_of_order) = (VecDeque::new(), SortedMap::new());
+        (self.unacknowledged, self.out_of_order) = (VecDeque::new(), BTreeMap::new());
     }
 }
 

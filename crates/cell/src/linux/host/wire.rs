@@ -3,9 +3,8 @@
 //! The simulated TCP numbers segments, so the encoder converts those numbers to byte offsets. Only the IP header has a
 //! checksum, as in a capture on a machine that offloads the others.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
-
-use anachron_sorted::SortedMap;
 
 use super::network::{Body, Packet};
 use super::tcp::{Bytes, Payload, Segment};
@@ -31,7 +30,7 @@ const WINDOW: u16 = 1 << 15;
 #[derive(Default)]
 pub struct PacketEncoder {
     /// For the key of each receiving end, the byte offset at which each segment to it ends.
-    ends: SortedMap<u64, Vec<u32>>,
+    ends: BTreeMap<u64, Vec<u32>>,
 }
 
 impl PacketEncoder {
