@@ -405,7 +405,7 @@ fn large_file_is_checked_with_a_mapping_from_a_pipe() {
     let program = dir.anachron("").into_command().get_program().to_owned();
     let mut command = Command::new("sh");
     command
-        .args(["-c", "echo frob=write | \"$0\" check large.jsonl --mapping /dev/stdin"])
+        .args(["-c", "echo write=frob | \"$0\" check large.jsonl --mapping /dev/stdin"])
         .arg(program)
         .current_dir(dir.path());
 
