@@ -57,7 +57,7 @@ def test_added_seeds_give_the_file_of_one_sweep(file):
     sweep = "sweep stale.json --metric all"
     cli(f"{sweep} --seeds 1..5 --out whole.{file}")
     cli(f"{sweep} --seeds 1..3 --out grown.{file}")
-    assert "2 runs in" in cli(f"sweep stale.json --seeds 1..5 --resume grown.{file}").diagnostics
+    assert "2 runs in" in cli(f"sweep stale.json --seeds 1..5 -v --resume grown.{file}").diagnostics
     whole, grown = (
         [path.read_bytes() for path in sorted(Path().glob(f"{name}.*"))] for name in ("whole", "grown")
     )

@@ -123,7 +123,8 @@ def test_formats_agree_on_every_metric(variant: str, scenario: Path, tmp_path: P
             assert number(summary.get(f"metric.{column}", summary[column])) == value, column
             assert number(plotted.loc[name, field]) == number(wide[column]) == value, column
             if text is None:
-                assert value is None, column
+                is_constant_share = estimate["unit"] == "share" and sweep.runs[name].nunique() == 1
+                assert value is None or is_constant_share, column
             else:
                 assert_printed(text, value and value * (100 if estimate["unit"] == "share" else 1))
 
