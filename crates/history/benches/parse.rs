@@ -100,10 +100,10 @@ fn text_values(operations: usize) -> String {
 fn edn(operations: usize) -> String {
     let mut text = String::from("[");
     for n in 0..operations {
-        for kind in ["invoke", "ok"] {
+        for (kind, index) in [("invoke", 2 * n), ("ok", 2 * n + 1)] {
             writeln!(
                 text,
-                "{{:process {}, :type :{kind}, :f :write, :value {n}, :time {n}, :index {n}}}",
+                "{{:process {}, :type :{kind}, :f :write, :value {n}, :time {n}, :index {index}}}",
                 n % 50
             )
             .expect("writing to a String");
