@@ -47,7 +47,7 @@ mod buffer;
 mod engine;
 mod excerpt;
 mod failed;
-mod input;
+pub(crate) mod input;
 mod journal;
 mod keys;
 mod large_file;

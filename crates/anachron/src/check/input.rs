@@ -2,7 +2,8 @@
 
 mod blocks;
 
-use std::io::ErrorKind;
+use std::fs::File;
+use std::io::{self, ErrorKind, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -11,6 +12,7 @@ use anachron_history::format::read_merged;
 use anachron_history::{Note, Reading};
 
 use super::{Error, History, ReadOptions};
+use crate::stream::input::is_compressed;
 use crate::stream::memory::stored_bytes;
 
 /// A history that has been read and validated, but not yet checked.
@@ -140,7 +142,22 @@ pub(super) fn is_trivial(history: &History) -> bool {
 
 /// Returns whether a file's text will not be kept. A pipe does not count, because it can be read only once.
 fn is_large_file(path: &Path) -> bool {
-    path.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.len() > MAX_SOURCE_BYTES as u64)
+    path.is_file() && estimate_text_length(path).is_ok_and(|length| length > MAX_SOURCE_BYTES as u64)
+}
+
+/// Returns a file's length, or that of its text if gzip has recorded a greater one in the last four bytes.
+fn estimate_text_length(path: &Path) -> io::Result<u64> {
+    let mut file = File::open(path)?;
+    let length = file.metadata()?.len();
+    let mut bytes = [0; 4];
+    file.read_exact(&mut bytes)?;
+    if !is_compressed(&bytes) {
+        return Ok(length);
+    }
+
+    file.seek(SeekFrom::End(-4))?;
+    file.read_exact(&mut bytes)?;
+    Ok(length.max(u32::from_le_bytes(bytes).into()))
 }
 
 /// Returns whether a note is shown as such. A report shows the others with the verdict, or if the verdict depends on them.

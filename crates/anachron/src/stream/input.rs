@@ -15,7 +15,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const POLLS_UNTIL_IDLE: u64 = 2;
 
 /// Returns whether an input that starts with these bytes may be compressed with gzip.
-pub(super) fn is_compressed(start: &[u8]) -> bool {
+pub(crate) fn is_compressed(start: &[u8]) -> bool {
     start.first() == Some(&0x1f)
 }
 

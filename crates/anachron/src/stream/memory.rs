@@ -40,6 +40,8 @@ const CHECK_BYTES_PER_RAW_OPERATION: usize = 500;
 const MIN_RECORD_LEN: usize = 8;
 /// The largest ratio that the decoder accepts for a long compressed input.
 const MAX_COMPRESSION: usize = 200;
+/// The text that it accepts beyond that ratio.
+const COMPRESSION_ALLOWANCE: usize = 64 << 20;
 
 /// The limits, in bytes, of the parts of an incremental check.
 ///
@@ -309,7 +311,11 @@ impl Source<'_> {
     /// Returns the length of the input, and an upper bound on that of its text.
     fn lengths(&self) -> io::Result<(usize, usize)> {
         let bound = |start: &[u8], len: usize| {
-            len.saturating_mul(if is_compressed(start) { MAX_COMPRESSION } else { 1 })
+            if is_compressed(start) {
+                len.saturating_mul(MAX_COMPRESSION).saturating_add(COMPRESSION_ALLOWANCE)
+            } else {
+                len
+            }
         };
         match *self {
             Self::Files(paths) => paths.iter().try_fold((0_usize, 0_usize), |(total, most), path| {
@@ -423,7 +429,7 @@ impl Input {
     pub(crate) fn can_read_in_blocks(path: &Path) -> bool {
         let source = Source::Files(&[path.to_owned()]);
         // The reader of blocks gives up on any other than ordinary records.
-        source.lengths().is_ok_and(|(len, _)| Footprint::ordinary_bytes(len) <= memory_allowance())
+        source.lengths().is_ok_and(|(_, most)| Footprint::ordinary_bytes(most) <= memory_allowance())
             || source.fits(false, memory_allowance).unwrap_or(false)
     }
 }

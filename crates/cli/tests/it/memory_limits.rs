@@ -4,6 +4,7 @@
 
 use std::fmt::Write as _;
 use std::fs;
+use std::io::Read as _;
 use std::process::{Child, Command, Stdio};
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -11,8 +12,11 @@ use std::time::Duration;
 use anachron_checker::Model;
 use anachron_checker::testing::{Shape, initial, linearizable};
 use anachron_history::write_json_lines;
+use flate2::Compression;
+use flate2::read::GzEncoder;
 
 use crate::harness::TestDir;
+use crate::input_paths::gzip;
 use crate::signals::{send_signal, shell_exit_code};
 
 const MEGABYTE: usize = 1 << 20;
@@ -141,6 +145,19 @@ fn one_long_list_respects_ulimit() {
         let Measurement { code, printed, .. } = measure(with_ulimit(520, &dir, "check long"));
         assert_eq!(code, Some(70), "{printed}");
     }
+}
+
+#[test]
+fn highly_compressed_lists_respect_ulimit() {
+    let list = format!("[{}1]", "1,".repeat(1_500_000));
+    let line = format!(r#"{{"f":"write","call":0,"return":1,"arg":{list}}}"#) + "\n";
+    let mut compressed = Vec::new();
+    GzEncoder::new(line.repeat(3).as_bytes(), Compression::best()).read_to_end(&mut compressed).unwrap();
+    let dir = TestDir::new();
+    dir.write("long.gz", compressed);
+
+    let Measurement { code, printed, .. } = measure(with_ulimit(70, &dir, "check long.gz"));
+    assert_eq!(code, Some(70), "{printed}");
 }
 
 /// With seed 1, the scenario produces a queue history that is still undecided after 25 times this budget.
@@ -360,11 +377,16 @@ fn events_are_checked_if_their_operations_fit() {
     }
     let dir = TestDir::new();
     dir.write("correct.edn", &text);
+    dir.write("correct.edn.gz", gzip(&text));
     dir.write("stale.edn", text.replace(":read, :value [0 79000]", ":read, :value [0 0]"));
 
-    for (args, limit, expected) in
-        [("correct.edn --threads 1", 30, 0), ("stale.edn --threads 2", 30, 1), ("correct.edn", 16, 70)]
-    {
+    for (args, limit, expected) in [
+        ("correct.edn --threads 1", 30, 0),
+        ("stale.edn --threads 2", 30, 1),
+        ("correct.edn", 16, 70),
+        ("correct.edn.gz --threads 2", 30, 0),
+        ("correct.edn.gz", 16, 70),
+    ] {
         let Measurement { code, peak, printed } =
             measure(dir.anachron(&format!("check {args} --memory {limit}MB")).into_command());
         assert_eq!(code, Some(expected), "{args}: {printed}");

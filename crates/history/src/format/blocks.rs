@@ -4,8 +4,9 @@
 //! error, so anything but a clean result makes the caller read the entire file instead.
 
 use std::cell::RefCell;
-use std::io::Read;
+use std::io::{BufReader, Read};
 
+use super::encoding::Decoder;
 use super::error::{ParseResult, RawError};
 use super::source::{Rest, Source, Syntax};
 use super::template::{Matches, SharedTrie};
@@ -29,10 +30,12 @@ impl Block {
     }
 }
 
-/// Divides a file into blocks.
+/// Decodes a file and divides it into blocks.
 #[doc(hidden)]
 pub struct Blocks<R> {
-    input: R,
+    input: BufReader<R>,
+    decoder: Decoder,
+    has_ended: bool,
     block_bytes: usize,
     /// The start of the next block.
     partial_line: Vec<u8>,
@@ -40,10 +43,16 @@ pub struct Blocks<R> {
 
 impl<R: Read> Blocks<R> {
     pub fn new(input: R, block_bytes: usize) -> Self {
-        Self { input, block_bytes, partial_line: Vec::new() }
+        Self {
+            input: BufReader::new(input),
+            decoder: Decoder::default(),
+            has_ended: false,
+            block_bytes,
+            partial_line: Vec::new(),
+        }
     }
 
-    /// Reads the next block into the memory of a `used` one. Returns `None` unless it is plain UTF-8 with a line feed.
+    /// Reads the next block into the memory of a `used` one. Returns `None` unless it is valid text with a line feed.
     pub fn refill(&mut self, used: Block) -> Option<Block> {
         let Block { text, mut matches } = used;
         matches.clear();
@@ -51,9 +60,11 @@ impl<R: Read> Blocks<R> {
         bytes.clear();
         bytes.append(&mut self.partial_line);
         bytes.try_reserve(self.block_bytes).ok()?;
-        let count = self.input.by_ref().take(self.block_bytes as u64).read_to_end(&mut bytes).ok()?;
+        if !self.has_ended {
+            self.has_ended = self.decoder.read_block(&mut self.input, self.block_bytes, &mut bytes)?;
+        }
 
-        if count == self.block_bytes {
+        if !self.has_ended {
             let length = bytes.iter().rposition(|&byte| byte == b'\n')? + 1;
             self.partial_line.extend(bytes.drain(length..));
         }
@@ -78,7 +89,7 @@ fn has_line_records(syntax: &Syntax<'_>, first: &str, options: &ReadOptions) -> 
 
 /// Reads a history whose records are on lines of their own. `refill` exchanges each block for the next.
 ///
-/// Returns `None` if the input must be given to [`read`](super::read) instead: it has an error, another layout or encoding,
+/// Returns `None` if the input must be given to [`read`](super::read) instead: it has an error or another layout,
 /// or the options have a mapping. Otherwise, the result is the same.
 #[doc(hidden)]
 pub fn read_in_blocks(
@@ -90,6 +101,7 @@ pub fn read_in_blocks(
         return None;
     }
     let first = refill(Block::default())?.text;
+    // The decoded text may still start like a binary format, or with a second byte order mark.
     let is_plain = encoding::decode_file(first.as_bytes()).is_ok_and(|decoded| decoded.text == first);
     if !is_plain || jepsen_log::json::may_be_wrapped(&first) {
         return None;

@@ -12,6 +12,7 @@
 //! UTF-16 and UTF-32. [`Decoder`] passes UTF-8 through without validating it.
 
 use std::borrow::Cow;
+use std::io::Read;
 
 use super::error::{ParseResult, RawError, binary_format_error, not_utf8};
 use super::gzip::Decompressor;
@@ -19,6 +20,8 @@ use crate::ParseError;
 
 /// The number of input bytes to decode at a time.
 const CHUNK_SIZE: usize = 1 << 15;
+/// The number of input bytes to decode at a time for a block. Compressed data can expand a thousandfold, and overfill it.
+const BLOCK_CHUNK_SIZE: usize = 512;
 /// The number of leading bytes from which the encoding is detected.
 const DETECTION_LEN: usize = 4;
 
@@ -103,10 +106,42 @@ impl Decoder {
         Ok(&self.out)
     }
 
+    /// Appends at least `length` bytes of text to `out`, unless the input ends first. Returns whether it has ended, or
+    /// `None` if it is unreadable, corrupt or truncated.
+    pub(super) fn read_block(
+        &mut self,
+        input: &mut dyn Read,
+        length: usize,
+        out: &mut Vec<u8>,
+    ) -> Option<bool> {
+        let end = out.len() + length;
+        let mut chunk = Vec::new();
+        while out.len() < end {
+            let missing = end - out.len();
+            let count = if self.is_plain() {
+                input.take(missing as u64).read_to_end(out).ok()?
+            } else {
+                chunk.clear();
+                input.take(missing.min(BLOCK_CHUNK_SIZE) as u64).read_to_end(&mut chunk).ok()?;
+                self.feed(&chunk, out).ok()?;
+                chunk.len()
+            };
+            if count == 0 {
+                let is_truncated = self.flush(out).ok()?;
+                return if is_truncated { None } else { Some(true) };
+            }
+        }
+        Some(false)
+    }
+
+    /// Returns whether the rest of the input is known to be uncompressed UTF-8.
+    fn is_plain(&self) -> bool {
+        matches!(self.decompressor, Decompressor::Uncompressed)
+            && self.encoding.is_some_and(|encoding| encoding.unit_size == 1)
+    }
+
     fn feed(&mut self, chunk: &[u8], out: &mut Vec<u8>) -> ParseResult<()> {
-        if let (Decompressor::Uncompressed, Some(Encoding { unit_size: 1, .. })) =
-            (&self.decompressor, self.encoding)
-        {
+        if self.is_plain() {
             out.extend_from_slice(chunk);
             return Ok(());
         }

@@ -2,6 +2,7 @@
 //! whether its file is read in blocks or at once.
 
 use std::fmt::{Debug, Write as _};
+use std::io::Read as _;
 
 use anachron_history::format::{Blocks, SharedTrie, read_in_blocks, read_merged};
 use anachron_history::{Format, ReadOptions, Reading};
@@ -203,9 +204,14 @@ fn assert_same(first: &impl Debug, second: &impl Debug, text: &str) {
     }
 }
 
-fn read_blocks(text: &str, block_bytes: usize, scans_ahead: bool, options: &ReadOptions) -> Option<Reading> {
+fn read_blocks(
+    file: impl AsRef<[u8]>,
+    block_bytes: usize,
+    scans_ahead: bool,
+    options: &ReadOptions,
+) -> Option<Reading> {
     let trie = SharedTrie::default();
-    let mut blocks = Blocks::new(text.as_bytes(), block_bytes);
+    let mut blocks = Blocks::new(file.as_ref(), block_bytes);
     let mut refill = |used| {
         let mut block = blocks.refill(used)?;
         if scans_ahead {
@@ -214,6 +220,47 @@ fn read_blocks(text: &str, block_bytes: usize, scans_ahead: bool, options: &Read
         Some(block)
     };
     read_in_blocks(&mut refill, &trie, options)
+}
+
+fn gzip(bytes: &[u8]) -> Vec<u8> {
+    let mut compressed = Vec::new();
+    let mut encoder = flate2::read::GzEncoder::new(bytes, flate2::Compression::default());
+    encoder.read_to_end(&mut compressed).expect("a slice can be read");
+    compressed
+}
+
+#[test]
+fn encoded_files_are_read_in_blocks_unless_they_are_damaged() {
+    let mut text = "client,key,f,arg,ret,call,return\n".to_owned();
+    for number in 1..3_000 {
+        writeln!(text, "Zoë,🔑,write,{number},,{number}1,{number}5").unwrap();
+    }
+    let options = ReadOptions::default();
+    let expected = Some(read_merged(&[text.as_bytes()], &options).expect("a valid history"));
+
+    let marked = format!("\u{feff}{text}");
+    let utf16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let compressed = gzip(text.as_bytes());
+    let members: Vec<u8> = text.as_bytes().chunks(10_001).flat_map(gzip).collect();
+    for (name, file) in [
+        ("byte order mark", marked.as_bytes()),
+        ("UTF-16", &utf16),
+        ("gzip", &compressed),
+        ("UTF-16 in gzip", &gzip(&utf16)),
+        ("several members", &members),
+    ] {
+        for block_bytes in [301, 9_000, 1 << 20] {
+            assert_same(&read_blocks(file, block_bytes, true, &options), &expected, name);
+        }
+    }
+
+    let checksum_start = compressed.len() - 8;
+    let mut corrupt = compressed.clone();
+    corrupt[checksum_start] ^= 1;
+    for file in [&corrupt[..], &compressed[..checksum_start], &compressed[..5_000], &utf16[..utf16.len() - 1]]
+    {
+        assert!(read_blocks(file, 9_000, false, &options).is_none(), "{} bytes", file.len());
+    }
 }
 
 #[test]
