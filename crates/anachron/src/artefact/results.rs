@@ -331,6 +331,14 @@ mod tests {
     }
 
     #[test]
+    fn anomalies_match_their_names_in_earlier_releases() {
+        for kind in anachron_checker::explain::AnomalyKind::ALL {
+            let line = format!("Anomalies in raft: {}", crate::sweeps::text::describe_anomaly(kind, 3, 7));
+            assert_eq!(extract_from_stdout("campaign", &line), [kind.name(), "3", "7)"]);
+        }
+    }
+
+    #[test]
     fn numbers_ignore_wording_but_keep_signs_and_order() {
         let actual: Vec<_> = numbers_and_fingerprints("op1 took -1.5 ms (2–3); seed 7.").collect();
         assert_eq!(actual, ["-1.5", "2", "3", "7"]);

@@ -11,6 +11,7 @@ use anachron_report::text::paragraph;
 use super::Results;
 pub use coverage::{exercised, notes, warnings};
 pub use headline::verdict;
+pub(crate) use remarks::describe_anomaly;
 pub use remarks::{caveats, describe_group};
 pub use tables::{Table, dash, metrics_table};
 

@@ -6,7 +6,7 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_checker::levels::State;
 use anachron_experiment::campaign::{Generator, Runner, SeedReport, report};
 use anachron_experiment::strategy::Mode;
-use anachron_report::number::{count, thousands};
+use anachron_report::number::count;
 use anachron_report::text::paragraph;
 use anachron_report::{Style, jsonl};
 use serde_json::{Value as Json, json};
@@ -68,10 +68,8 @@ impl CampaignResults {
             .iter()
             .filter(|result| !result.tally.mode.is_linearizable() || !result.tally.kinds.is_empty())
         {
-            let kinds = tally
-                .kinds
-                .iter()
-                .map(|(kind, (runs, seed))| format!("{kind} {} (first at seed {seed})", thousands(*runs)));
+            let kinds =
+                tally.kinds.iter().map(|(&kind, &(runs, seed))| text::describe_anomaly(kind, runs, seed));
             let kinds =
                 if tally.kinds.is_empty() { "none".to_owned() } else { kinds.collect::<Vec<_>>().join(", ") };
             lines.push(format!(

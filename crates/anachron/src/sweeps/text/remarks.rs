@@ -22,13 +22,16 @@ pub fn describe_group(cause: &str, runs: u64, seed: u64) -> String {
     format!("{cause} ({}, starting with seed {seed})", count(runs, "run"))
 }
 
+/// Artefacts are compared by this text, so `find_anomaly` must know the last word of the name.
+pub(crate) fn describe_anomaly(kind: AnomalyKind, runs: u64, seed: u64) -> String {
+    let title = kind.title().to_lowercase().replace(' ', "-");
+    let name = if kind == AnomalyKind::Phantom { "sibling-read or garbage-read" } else { &title };
+    format!("{name} {} (first at seed {seed})", thousands(runs))
+}
+
 /// Lists the kinds of anomaly in a row, unless its failures are grouped by cause.
 fn anomalies(row: Row<'_>) -> Option<String> {
-    let kinds = row.summary().kinds.iter().map(|(kind, (runs, seed))| {
-        let title = kind.title().to_lowercase().replace(' ', "-");
-        let name = if *kind == AnomalyKind::Phantom { "sibling-read or garbage-read" } else { &title };
-        format!("{name} {} (first at seed {seed})", thousands(*runs))
-    });
+    let kinds = row.summary().kinds.iter().map(|(&kind, &(runs, seed))| describe_anomaly(kind, runs, seed));
     let kinds: Vec<String> = kinds.collect();
     (row.causes().is_empty() && !kinds.is_empty())
         .then(|| format!("Anomalies in {}: {}", row.label(), kinds.join(", ")))
