@@ -21,7 +21,7 @@
 
 use std::collections::BTreeSet;
 
-use anachron_sorted::SortedMap;
+use anachron_sorted::{SortedMap, SortedSet};
 
 use super::delta::{Cluster, build_clusters, find_conflict, find_impossible_read, linearize, witnesses};
 use super::evidence::Evidence;
@@ -174,7 +174,7 @@ enum SearchResult {
 /// A search step that can be undone.
 enum Step {
     Write(u32),
-    Read { cluster: u32 },
+    Read { cluster: u32, position: usize },
 }
 
 /// The search for one object and one k. A value is identified by its cluster's index; 0 is the initial value.
@@ -196,6 +196,8 @@ struct Search<'a> {
     unwritten: BTreeSet<(i64, u32)>,
     /// The clusters whose write is placed, in placement order.
     written: Vec<u32>,
+    /// The positions in `written` of the clusters with unplaced reads. All are among the last k, whose values a read may return.
+    unread: SortedSet<usize>,
     /// The number of placed reads in each cluster.
     reads_placed: Vec<u32>,
     trail: Vec<Step>,
@@ -230,6 +232,7 @@ impl<'a> Search<'a> {
             placed_ahead: BTreeSet::new(),
             unwritten,
             written: vec![0],
+            unread: if clusters[0].reads.is_empty() { SortedSet::new() } else { SortedSet::from([0]) },
             reads_placed: vec![0; clusters.len()],
             trail: Vec::new(),
         }
@@ -291,9 +294,9 @@ impl<'a> Search<'a> {
             .unwrap_or(i64::MAX)
     }
 
-    /// Returns the clusters of the last k placed writes, whose values a read may return.
-    fn window(&self) -> &[u32] {
-        &self.written[self.written.len().saturating_sub(self.k)..]
+    /// Returns the number of writes that were placed after the one at `position`.
+    fn age(&self, position: usize) -> usize {
+        self.written.len() - 1 - position
     }
 
     fn remaining_reads(&self, cluster: u32) -> &'a [u32] {
@@ -303,16 +306,20 @@ impl<'a> Search<'a> {
     fn place_reads(&mut self) {
         loop {
             let horizon = self.horizon();
-            let is_ready = |cluster: &u32| {
-                self.remaining_reads(*cluster)
+            let is_ready = |&position: &usize| {
+                self.remaining_reads(self.written[position])
                     .first()
                     .is_some_and(|&read| self.registers.op(read).call <= horizon)
             };
-            let Some(cluster) = self.window().iter().copied().find(is_ready) else { return };
+            let Some(position) = self.unread.iter().copied().find(is_ready) else { return };
+            let cluster = self.written[position];
             let read = self.remaining_reads(cluster)[0];
             self.reads_placed[cluster as usize] += 1;
+            if self.remaining_reads(cluster).is_empty() {
+                self.unread.remove(&position);
+            }
             self.mark_placed(read);
-            self.trail.push(Step::Read { cluster });
+            self.trail.push(Step::Read { cluster, position });
         }
     }
 
@@ -337,6 +344,9 @@ impl<'a> Search<'a> {
     fn place_write(&mut self, cluster: u32) {
         let write = self.clusters[cluster as usize].write.expect("only the initial value has no write");
         self.unwritten.remove(&(self.registers.op(write).call, cluster));
+        if !self.remaining_reads(cluster).is_empty() {
+            self.unread.insert(self.written.len());
+        }
         self.written.push(cluster);
         self.mark_placed(write);
         self.trail.push(Step::Write(cluster));
@@ -348,9 +358,11 @@ impl<'a> Search<'a> {
                 let write = self.clusters[cluster as usize].write.expect("a placed cluster has a write");
                 self.unwritten.insert((self.registers.op(write).call, cluster));
                 self.written.pop();
+                self.unread.remove(&self.written.len());
                 self.mark_unplaced(write);
             }
-            Step::Read { cluster } => {
+            Step::Read { cluster, position } => {
+                self.unread.insert(position);
                 self.reads_placed[cluster as usize] -= 1;
                 let read = self.remaining_reads(cluster)[0];
                 self.mark_unplaced(read);
@@ -358,13 +370,12 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns whether a value in the window will be evicted by writes that must precede one of its reads.
+    /// Returns whether a placed value will be evicted by writes that must precede one of its reads.
     fn is_dead_end(&self) -> bool {
-        let age = |position: usize| self.window().len() - 1 - position;
-        self.window().iter().enumerate().any(|(position, &cluster)| {
-            let Some(&read) = self.remaining_reads(cluster).last() else { return false };
+        self.unread.iter().any(|&position| {
+            let Some(&read) = self.remaining_reads(self.written[position]).last() else { return false };
             let call = self.registers.op(read).call;
-            let room = self.k - 1 - age(position);
+            let room = self.k - 1 - self.age(position);
             let forced_writes = self.by_return[self.first_unplaced..]
                 .iter()
                 .zip(self.first_unplaced..)
@@ -398,10 +409,8 @@ impl<'a> Search<'a> {
     fn configuration(&self) -> Vec<u32> {
         let mut key = vec![to_u32(self.first_unplaced), to_u32(self.placed_ahead.len())];
         key.extend(&self.placed_ahead);
-        for (age, &cluster) in self.window().iter().rev().enumerate() {
-            if !self.remaining_reads(cluster).is_empty() {
-                key.extend([to_u32(age), cluster]);
-            }
+        for &position in self.unread.iter().rev() {
+            key.extend([to_u32(self.age(position)), self.written[position]]);
         }
         key
     }
@@ -416,7 +425,7 @@ impl<'a> Search<'a> {
                 Step::Write(cluster) => {
                     self.clusters[cluster as usize].write.expect("a placed cluster has a write")
                 }
-                Step::Read { cluster } => {
+                Step::Read { cluster, .. } => {
                     reads_placed[cluster as usize] += 1;
                     self.clusters[cluster as usize].reads[reads_placed[cluster as usize] - 1]
                 }
