@@ -143,6 +143,11 @@ impl Extension {
         extension
     }
 
+    /// Returns whether a field is set, without decoding any.
+    pub(crate) fn has_field(scenario: &Scenario, name: &str) -> bool {
+        scenario.settings.get(KEY).is_some_and(|fields| fields.get(name).is_some())
+    }
+
     /// Returns the fields that are set, and that a file has at its top level.
     pub(crate) fn top_level_fields(self) -> Map<String, Json> {
         Self { clients: BTreeMap::new(), random_faults: StoredSupplement::default(), ..self }.fields()

@@ -158,6 +158,38 @@ impl Scenario {
         }
     }
 
+    /// Returns a copy with one variant. Unlike `clone`, this does not copy the others.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_only_variant(&self, variant: Variant) -> Self {
+        Self {
+            id: self.id.clone(),
+            title: self.title.clone(),
+            theme: self.theme.clone(),
+            lesson: self.lesson.clone(),
+            story: self.story.clone(),
+            notice: self.notice.clone(),
+            why: self.why.clone(),
+            rule: self.rule.clone(),
+            cure: self.cure.clone(),
+            in_practice: self.in_practice.clone(),
+            question: self.question.clone(),
+            answer: self.answer.clone(),
+            source: self.source.clone(),
+            initial: self.initial.clone(),
+            own_initial: self.own_initial.clone(),
+            keys: self.keys.clone(),
+            cluster: self.cluster.clone(),
+            clients: self.clients.clone(),
+            faults: self.faults.clone(),
+            fault_plan: self.fault_plan.clone(),
+            operator: self.operator.clone(),
+            variants: vec![variant],
+            settings: self.settings.clone(),
+            ..*self
+        }
+    }
+
     /// Parses and validates a scenario file, which is JSON or a script of steps.
     ///
     /// Omitted `story`, `notice` and `source` texts are empty. An omitted `id` is `scenario`, and an omitted `title` is the ID.

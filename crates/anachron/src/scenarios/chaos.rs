@@ -7,6 +7,7 @@ use std::sync::Arc;
 use anachron_experiment::campaign::{CHAOS_VERSION, Generator, Runner, find_mode, is_case_id};
 use anachron_scenario::{Change, Variant, canonical_json};
 use anachron_sorted::SortedMap;
+use anachron_trace::Fingerprint;
 use anachron_world::Workload;
 use serde_json::Value as Json;
 
@@ -97,7 +98,8 @@ impl Source {
     pub fn with_chaos(&self, variant: &Variant, seed: u64) -> Result<Self, Error> {
         let runner = self.chaos_runner(variant)?;
         let case = runner.generated_case(seed).map_err(|error| undrawable(seed, &error))?;
-        let mut drawn = self.with_chaos_option();
+        let mut drawn = self.clone();
+        drawn.options = self.options_with_chaos();
         drawn.text = case.scenario.to_json().map_err(|error| undrawable(seed, &error))?;
         drawn.scenario.clone_from(&case.scenario);
         drawn.original = None;
@@ -142,11 +144,17 @@ impl Source {
         paths
     }
 
-    /// Returns a copy whose replay commands have `--chaos`.
-    pub(crate) fn with_chaos_option(&self) -> Self {
-        let mut copy = self.clone();
-        copy.options = format!("{} --chaos={}", self.options, self.chaos_version(None));
-        copy
+    pub(crate) fn chaos_replay_command(
+        &self,
+        variant: &Variant,
+        seed: u64,
+        fingerprint: Fingerprint,
+    ) -> String {
+        self.replay_command_with(&self.options_with_chaos(), variant, seed, fingerprint)
+    }
+
+    fn options_with_chaos(&self) -> String {
+        format!("{} --chaos={}", self.options, self.chaos_version(None))
     }
 
     pub(crate) fn chaos_runner(&self, variant: &Variant) -> Result<Runner<'static>, Error> {

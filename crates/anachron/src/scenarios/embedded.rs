@@ -11,11 +11,41 @@ use super::Source;
 pub(crate) const PLACEHOLDER_SEED: u64 = u64::MAX;
 const PLACEHOLDER_FINGERPRINT: Fingerprint = Fingerprint(0);
 
+/// The sources that a grid has embedded, each with the index of its text. Preparing that text again for every variant would
+/// take quadratic time.
+#[derive(Default)]
+pub(crate) struct EmbeddedSources<'a>(Vec<(&'a Source, usize)>);
+
+impl<'a> EmbeddedSources<'a> {
+    fn find_or_add(&mut self, source: &'a Source, grid: &mut Grid) -> usize {
+        if let Some(&(_, index)) = self.0.iter().find(|&&(other, _)| std::ptr::eq(other, source)) {
+            return index;
+        }
+
+        let text = source.embedded_text(&source.scenario);
+        let index = grid.scenarios.iter().position(|other| *other == text).unwrap_or(grid.scenarios.len());
+        if index == grid.scenarios.len() {
+            grid.scenarios.push(text);
+        }
+        self.0.push((source, index));
+        index
+    }
+}
+
 impl Source {
     /// Returns a variant as a subject of `grid`, to which it adds the scenario if the browser can run it.
-    pub(crate) fn subject(&self, variant: &Variant, is_chaos: bool, grid: &mut Grid) -> Subject {
-        let replayed = if is_chaos { &self.with_chaos_option() } else { self };
-        let command = replayed.replay_command(variant, PLACEHOLDER_SEED, PLACEHOLDER_FINGERPRINT);
+    pub(crate) fn subject<'a>(
+        &'a self,
+        variant: &Variant,
+        is_chaos: bool,
+        grid: &mut Grid,
+        embedded: &mut EmbeddedSources<'a>,
+    ) -> Subject {
+        let command = if is_chaos {
+            self.chaos_replay_command(variant, PLACEHOLDER_SEED, PLACEHOLDER_FINGERPRINT)
+        } else {
+            self.replay_command(variant, PLACEHOLDER_SEED, PLACEHOLDER_FINGERPRINT)
+        };
         let mut subject = Subject {
             variant: variant.name.clone(),
             arguments: format!("{}{}", self.name, self.options),
@@ -31,11 +61,7 @@ impl Source {
             subject.hint.push_str("The command prints what each step of this script does.");
             return subject;
         }
-        let text = self.embedded_text(&self.scenario);
-        if !grid.scenarios.contains(&text) {
-            grid.scenarios.push(text.clone());
-        }
-        Subject { scenario: grid.scenarios.iter().position(|other| *other == text), ..subject }
+        Subject { scenario: Some(embedded.find_or_add(self, grid)), ..subject }
     }
 
     /// Returns this scenario, or one with fewer variants, as strict JSON.

@@ -310,7 +310,17 @@ impl Source {
 
     /// Returns the shell command that replays a run and compares its fingerprint.
     pub fn replay_command(&self, variant: &Variant, seed: u64, fingerprint: Fingerprint) -> String {
-        let Self { executable, name, options, .. } = self;
+        self.replay_command_with(&self.options, variant, seed, fingerprint)
+    }
+
+    pub(super) fn replay_command_with(
+        &self,
+        options: &str,
+        variant: &Variant,
+        seed: u64,
+        fingerprint: Fingerprint,
+    ) -> String {
+        let Self { executable, name, .. } = self;
         let program_args = self.program_command();
         let variant = &variant.name;
         let engine = self.scenario.engine_version();

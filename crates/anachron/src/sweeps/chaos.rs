@@ -95,9 +95,9 @@ impl ChaosRow {
                 self.runner.case(seed).experiment.run_unobserved(seed, &AtomicBool::new(false)).fingerprint,
             )
         });
-        let source = self.own.source.with_chaos_option();
+        let FixedRow { source, variant, .. } = &self.own;
         Ok(broken
             .or(example)
-            .map(|(seed, fingerprint)| source.replay_command(&self.own.variant, seed, fingerprint)))
+            .map(|(seed, fingerprint)| source.chaos_replay_command(variant, seed, fingerprint)))
     }
 }

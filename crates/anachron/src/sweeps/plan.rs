@@ -245,21 +245,31 @@ impl Sweep {
     }
 }
 
-/// Prepares the scenario of each case of a header.
-fn prepare_rows(source: &Source, header: &Header) -> Result<Vec<FixedRow>, Error> {
-    let custom = header.custom_metrics.iter().map(|text| CustomMetric::parse(text).map_err(Error::Syntax));
-    let custom = custom.collect::<Result<Vec<_>, _>>()?;
-
+/// Applies the settings of each case of a header to `source`.
+pub(super) fn sources_of_rows(
+    source: &Source,
+    header: &Header,
+) -> impl Iterator<Item = Result<Arc<Source>, Error>> {
     // A scenario holds all its variants, so a copy for each would take quadratic time and memory.
     let mut sources: SortedMap<String, Arc<Source>> = SortedMap::new();
-    let rows = header.cases.iter().map(|case| {
+    header.cases.iter().map(move |case| {
         let settings = serde_json::json!([case.parameters, case.extra_nodes]).to_string();
         let source = match sources.get(&settings) {
             Some(shared) => Arc::clone(shared),
             None => Arc::new(case.source(source, &header.injected_bugs)?.with_chaos_version(header.chaos)),
         };
         sources.insert(settings, Arc::clone(&source));
+        Ok(source)
+    })
+}
 
+/// Prepares the scenario of each case of a header.
+fn prepare_rows(source: &Source, header: &Header) -> Result<Vec<FixedRow>, Error> {
+    let custom = header.custom_metrics.iter().map(|text| CustomMetric::parse(text).map_err(Error::Syntax));
+    let custom = custom.collect::<Result<Vec<_>, _>>()?;
+
+    let rows = header.cases.iter().zip(sources_of_rows(source, header)).map(|(case, source)| {
+        let source = source?;
         let variant = source.variant(Some(&case.variant))?.clone();
         let mut experiment = source.experiment(&variant)?;
         experiment.own.clone_from(&custom);

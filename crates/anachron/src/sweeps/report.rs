@@ -10,8 +10,9 @@ use anachron_page::grid::{self, Grid, ReplayTemplate, Subject};
 use anachron_report::Style;
 use anachron_report::number::{count, thousands};
 
+use super::plan::sources_of_rows;
 use super::{Error, ModeSettings, PlotStyle, Results, Row, identity, plot};
-use crate::scenarios::embedded::{PLACEHOLDER_SEED, replay_template};
+use crate::scenarios::embedded::{EmbeddedSources, PLACEHOLDER_SEED, replay_template};
 use crate::scenarios::{Source, quote};
 pub(super) use seeds::SeedMap;
 
@@ -24,19 +25,19 @@ impl Results {
     #[doc(hidden)]
     pub fn grid(&self, source: Option<&Source>, executable: &str, style: Style) -> Result<Grid, Error> {
         let mut grid = Grid { title: self.scenario().to_owned(), has_seeds: true, ..Grid::default() };
+        let sources: Vec<_> = match source {
+            Some(source) => sources_of_rows(source, &self.header).collect::<Result<_, _>>()?,
+            None => Vec::new(),
+        };
+        let mut embedded = EmbeddedSources::default();
         for row in self.rows() {
-            let subject = match source {
-                Some(source) => {
-                    let source = row
-                        .case()
-                        .source(source, self.injected_bugs())?
-                        .with_chaos_version(self.header.chaos);
-                    source.subject(
-                        source.variant(Some(row.variant()))?,
-                        self.header.chaos.is_some(),
-                        &mut grid,
-                    )
-                }
+            let subject = match sources.get(row.index) {
+                Some(source) => source.subject(
+                    source.variant(Some(row.variant()))?,
+                    self.header.chaos.is_some(),
+                    &mut grid,
+                    &mut embedded,
+                ),
                 None => row.with_mode_scenario(row.stored_subject(executable, style), &mut grid),
             };
             grid.findings.extend(findings::of_row(self, row, &subject, executable));
@@ -119,7 +120,7 @@ impl Row<'_> {
             replay: subject.replay,
             chaos: Some(Vec::new()),
             generator: Some(generator.name()),
-            ..source.subject(&source.scenario.variants[0], false, grid)
+            ..source.subject(&source.scenario.variants[0], false, grid, &mut EmbeddedSources::default())
         }
     }
 

@@ -309,7 +309,7 @@ fn to_node(value: &Json, start: usize) -> Node {
 impl Scenario {
     /// Returns whether the scenario is a script of steps, as opposed to a timed one.
     pub fn has_steps(&self) -> bool {
-        Extension::of(self).steps.is_some()
+        Extension::has_field(self, "steps")
     }
 
     /// Returns the steps, if the scenario is a script.

@@ -10,6 +10,7 @@ use anachron_scenario::{ExpectedVerdict, documented_name};
 use super::claims::ClaimResult;
 use super::{CatalogueResults, VariantResult, total_runs};
 use crate::check::AnomalyKind;
+use crate::scenarios::embedded::EmbeddedSources;
 use crate::studies::{Render as _, Status};
 
 impl CatalogueResults<'_> {
@@ -36,7 +37,9 @@ impl CatalogueResults<'_> {
             grid.findings.push(file_finding("hard-coded result", &caption.source.file, &caption.message));
         }
         for results in self.by_scenario() {
-            let mut cells: Vec<Cell> = results.iter().map(|result| result.cell(&mut grid)).collect();
+            let mut embedded = EmbeddedSources::default();
+            let mut cells: Vec<Cell> =
+                results.iter().map(|result| result.cell(&mut grid, &mut embedded)).collect();
             let claims = self.claims.iter().filter(|claim| std::ptr::eq(claim.source, results[0].source));
             cells.extend(claims.map(|claim| claim.cell(&mut grid)));
             grid.rows.push(Row {
@@ -73,15 +76,15 @@ fn cell_status(status: Status) -> grid::Status {
     }
 }
 
-impl VariantResult<'_> {
+impl<'s> VariantResult<'s> {
     fn name(&self) -> String {
         format!("{}/{}", self.label, self.variant.name)
     }
 
     /// Adds the variant's subject and findings to `grid`, and returns its cell.
-    fn cell(&self, grid: &mut Grid) -> Cell {
+    fn cell(&self, grid: &mut Grid, embedded: &mut EmbeddedSources<'s>) -> Cell {
         let Self { source, variant, .. } = self;
-        let subject = Subject { label: self.name(), ..source.subject(variant, false, grid) };
+        let subject = Subject { label: self.name(), ..source.subject(variant, false, grid, embedded) };
         let anomalies = self.expected_anomalies();
         let is_anomaly = !anomalies.is_empty();
         let expected = match variant.expect.verdict {

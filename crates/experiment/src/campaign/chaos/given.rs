@@ -138,8 +138,7 @@ impl Given {
         let scenario = Scenario {
             clients: scenario.clients_for(variant),
             operator: scenario.operator_for(variant).to_vec(),
-            variants: vec![variant.clone()],
-            ..scenario.clone()
+            ..scenario.with_only_variant(variant.clone())
         };
         let failover =
             variant.strategy.options.get("failover").cloned().or_else(|| default_of(entry, "failover"));
