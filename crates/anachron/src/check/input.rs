@@ -56,7 +56,7 @@ impl Input {
         if is_large_file(path.as_ref())
             && let Some(reading) = blocks::read(path.as_ref(), options, None)
         {
-            return Ok(Self(reading, None));
+            return Ok(Self::with_small_source(reading, path.as_ref(), options));
         }
         match std::fs::read(&path) {
             Ok(bytes) => Self::parse(&bytes, options),
@@ -72,8 +72,24 @@ impl Input {
         if !is_large_file(path) {
             return None;
         }
-        let limit = limit.unwrap_or(usize::MAX).min(free_memory() / 2);
-        Some(Self(blocks::read(path, options, Some(limit))?, None))
+        let max_bytes = limit.unwrap_or(usize::MAX).min(free_memory() / 2);
+        let reading = blocks::read(path, options, Some(max_bytes))?;
+        // A hint parses the file at once, which may exceed the limit.
+        Some(if limit.is_some() {
+            Self(reading, None)
+        } else {
+            Self::with_small_source(reading, path, options)
+        })
+    }
+
+    /// Keeps a file that was read in blocks, if compression makes it small enough.
+    fn with_small_source(reading: Reading, path: &Path, options: &ReadOptions) -> Self {
+        let is_small = path.metadata().is_ok_and(|metadata| metadata.len() <= MAX_SOURCE_BYTES as u64);
+        if is_small && let Ok(bytes) = std::fs::read(path) {
+            Self::with_source(reading, &bytes, options)
+        } else {
+            Self(reading, None)
+        }
     }
 
     /// Parses the contents of a file.
@@ -82,13 +98,15 @@ impl Input {
     /// Fails if the bytes are not a well-formed history, or if there is too little memory to parse them.
     pub fn parse(bytes: &[u8], options: &ReadOptions) -> Result<Self, Error> {
         let Self(reading, _) = Self::merge(&[bytes], options).map_err(|(_, error)| error)?;
+        Ok(Self::with_source(reading, bytes, options))
+    }
+
+    /// Keeps the contents of the file if hints may need them.
+    fn with_source(reading: Reading, bytes: &[u8], options: &ReadOptions) -> Self {
         let has_guesses = !options.names.is_empty()
             || reading.parsed.notes.iter().any(|note| matches!(note, Note::NotRead(_) | Note::Understood(_)));
         let is_kept = has_guesses && !options.raw && bytes.len() <= MAX_SOURCE_BYTES;
-        Ok(Self(
-            reading,
-            is_kept.then(|| Arc::new(Source { bytes: bytes.to_vec(), options: options.clone() })),
-        ))
+        Self(reading, is_kept.then(|| Arc::new(Source { bytes: bytes.to_vec(), options: options.clone() })))
     }
 
     /// Parses one history from the contents of one or more files, whose timestamps come from the same clock.

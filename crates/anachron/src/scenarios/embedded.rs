@@ -11,8 +11,8 @@ use super::Source;
 pub(crate) const PLACEHOLDER_SEED: u64 = u64::MAX;
 const PLACEHOLDER_FINGERPRINT: Fingerprint = Fingerprint(0);
 
-/// The sources that a grid has embedded, each with the index of its text. Preparing that text again for every variant would
-/// take quadratic time.
+/// The sources that one grid has embedded, by address, each with the index of its text. Preparing that text again for every
+/// variant would take quadratic time.
 #[derive(Default)]
 pub(crate) struct EmbeddedSources<'a>(Vec<(&'a Source, usize)>);
 

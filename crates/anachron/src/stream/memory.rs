@@ -22,6 +22,10 @@ pub(super) const SMALL_HISTORY_BYTES: usize = 12 << 20;
 
 /// The memory of a parsed number, string or list, apart from its text.
 const PARSE_BYTES_PER_VALUE: usize = 24;
+/// The size of an event that waits to be paired.
+const UNPAIRED_EVENT_BYTES: usize = 112;
+/// An event's share of its operation, and of the memory for pairing.
+const PAIRED_EVENT_BYTES: usize = 120;
 /// The memory to check a history, per value in its text, if every operation has its own key.
 const CHECK_BYTES_PER_VALUE: usize = 80;
 /// The memory to check a parsed history, apart from any search.
@@ -40,7 +44,7 @@ const CHECK_BYTES_PER_RAW_OPERATION: usize = 500;
 const MIN_RECORD_LEN: usize = 8;
 /// The largest ratio that the decoder accepts for a long compressed input.
 const MAX_COMPRESSION: usize = 200;
-/// The text that it accepts beyond that ratio.
+/// The length of text that the decoder accepts in addition to what that ratio allows.
 const COMPRESSION_ALLOWANCE: usize = 64 << 20;
 
 /// The limits, in bytes, of the parts of an incremental check.
@@ -256,7 +260,7 @@ impl Footprint {
         let buffer = self.lists.longest.checked_next_power_of_two().unwrap_or(usize::MAX);
         let bytes = bytes.saturating_add(buffer.saturating_mul(PARSE_BYTES_PER_VALUE));
         if !self.raw.is_raw {
-            return bytes;
+            return bytes.max(self.event_bytes());
         }
         let records = match self.objects {
             // A table.
@@ -268,6 +272,14 @@ impl Footprint {
         };
         // A raw operation holds its values twice: as they were recorded, and as text for display.
         bytes.saturating_mul(2).saturating_add(records.saturating_mul(PARSE_BYTES_PER_RAW_RECORD))
+    }
+
+    /// Returns the memory for the text and its outermost objects, if they are events without any values.
+    fn event_bytes(&self) -> usize {
+        let [events, _] = self.objects;
+        let capacity = events.checked_next_power_of_two().unwrap_or(usize::MAX);
+        let unpaired = capacity.saturating_mul(UNPAIRED_EVENT_BYTES);
+        self.len.saturating_add(unpaired).saturating_add(events.saturating_mul(PAIRED_EVENT_BYTES))
     }
 
     /// Returns the memory to parse and check the history, apart from any search.
@@ -428,9 +440,12 @@ impl Input {
     /// Like [`Self::can_parse`], for a file that has not been read.
     pub(crate) fn can_read_in_blocks(path: &Path) -> bool {
         let source = Source::Files(&[path.to_owned()]);
+        let Ok((len, most)) = source.lengths() else { return false };
+        // A compressed file may turn out to be truncated. It is then read again, while the allocator keeps its address space.
+        let capacity = if most > len { memory_allowance() / 2 } else { memory_allowance() };
+
         // The reader of blocks gives up on any other than ordinary records.
-        source.lengths().is_ok_and(|(_, most)| Footprint::ordinary_bytes(most) <= memory_allowance())
-            || source.fits(false, memory_allowance).unwrap_or(false)
+        Footprint::ordinary_bytes(most) <= capacity || source.fits(false, || capacity).unwrap_or(false)
     }
 }
 

@@ -160,6 +160,19 @@ fn highly_compressed_lists_respect_ulimit() {
     assert_eq!(code, Some(70), "{printed}");
 }
 
+/// The last line is cut, so the file is read at once. Its number of events is just above a power of two.
+#[test]
+fn short_events_respect_ulimit() {
+    let read = "{:process 0 :type :invoke :f :read :value nil}\n{:process 0 :type :ok :f :read :value nil}\n";
+    let dir = TestDir::new();
+    dir.write("short.edn", read.repeat(132_000) + "{:process 0 :ty");
+
+    for (limit, expected) in [(70, 70), (250, 0)] {
+        let Measurement { code, printed, .. } = measure(with_ulimit(limit, &dir, "check short.edn"));
+        assert_eq!(code, Some(expected), "{limit} MB: {printed}");
+    }
+}
+
 /// With seed 1, the scenario produces a queue history that is still undecided after 25 times this budget.
 #[test]
 fn simulation_commands_respect_memory_limit() {
