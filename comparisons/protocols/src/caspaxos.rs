@@ -46,6 +46,18 @@ pub const BLIND_BUGS: &[&str] = &[
     "retry-answered-by-acceptor",
 ];
 
+/// Bugs that were written without reading the fault generator or the checks, and without running the search.
+pub const UNSEEN_BUGS: &[&str] = &[
+    // One event or none.
+    "proposer-counts-itself",
+    "timeout-refuses-requests",
+    // Several events.
+    "rejection-lowers-round",
+    "tied-promise-not-persisted",
+    "duplicate-accept-answered-early",
+    "equal-states-skip-accept",
+];
+
 type Ballot = (u64, NodeId);
 
 #[derive(Clone, Hash, Debug)]
@@ -76,6 +88,8 @@ struct Attempt {
     ballot: Ballot,
     votes: Vec<NodeId>,
     best: Option<(Option<Ballot>, Store)>,
+    /// Whether the promises so far have reported different states.
+    states_differ: bool,
     /// The replies, once the attempt is in its second phase.
     replies: Option<Vec<(RequestId, Option<Reply>)>>,
     /// The state that the second phase proposes.
@@ -118,7 +132,14 @@ impl CasPaxos {
             Some(old) if old.replies.is_some() && self.config.has("retry-skips-prepare") => {
                 Attempt { ballot, votes: Vec::new(), ..old }
             }
-            _ => Attempt { ballot, votes: Vec::new(), best: None, replies: None, proposed: None },
+            _ => Attempt {
+                ballot,
+                votes: Vec::new(),
+                best: None,
+                states_differ: false,
+                replies: None,
+                proposed: None,
+            },
         };
         let message = match attempt.proposed.clone() {
             Some(state) => Message::Accept { key, ballot, state },
@@ -157,6 +178,7 @@ impl CasPaxos {
         let Some(attempt) = self.attempts.get_mut(&key).filter(|attempt| attempt.replies.is_none()) else {
             return;
         };
+        attempt.states_differ |= attempt.best.as_ref().is_some_and(|best| best.1 != promise.1);
         let keeps_first = self.config.has("first-value-wins");
         let breaks_ties = !self.config.has("best-compares-rounds");
         let rank = |ballot: Option<Ballot>| ballot.map(|(round, node)| (round, breaks_ties.then_some(node)));
@@ -176,9 +198,13 @@ impl CasPaxos {
         attempt.replies =
             Some(requests.iter().map(|request| (request.id, state.execute(request, false))).collect());
         attempt.votes.clear();
-        if self.config.has("read-skips-accept") && requests.iter().all(|request| request.operation.is_read())
-        {
+        let skips_accept = self.config.has("read-skips-accept")
+            || !attempt.states_differ && self.config.has("equal-states-skip-accept");
+        if skips_accept && requests.iter().all(|request| request.operation.is_read()) {
             return self.finish(key, cx);
+        }
+        if self.config.has("proposer-counts-itself") {
+            attempt.votes.push(cx.me());
         }
         attempt.proposed = Some(state.clone());
         Self::send_to_all(&Message::Accept { key, ballot: attempt.ballot, state }, cx);
@@ -267,9 +293,12 @@ impl Replica for CasPaxos {
                 } else {
                     acceptor.accepted
                 };
+                let is_tied = acceptor.promised.is_some_and(|promised| promised.0 == ballot.0);
+                let skips_record = config.has("promise-not-persisted")
+                    || is_tied && config.has("tied-promise-not-persisted");
                 acceptor.promised = Some(ballot);
                 let before = cx.appended();
-                if !config.has("promise-not-persisted") {
+                if !skips_record {
                     cx.append(Record::Promised(key, ballot));
                     cx.sync();
                 }
@@ -285,6 +314,9 @@ impl Replica for CasPaxos {
                     self.admit(key, ballot, from, cx)
                 };
                 let Some(acceptor) = acceptor else { return };
+                if acceptor.accepted == Some(ballot) && config.has("duplicate-accept-answered-early") {
+                    return cx.send(from, Message::Accepted { key, ballot });
+                }
                 if !config.has("accept-does-not-promise") {
                     acceptor.promised = Some(ballot);
                 }
@@ -332,12 +364,17 @@ impl Replica for CasPaxos {
                         cx.set_timer(key, backoff);
                     }
                 }
-                self.round = self.round.max(round);
+                self.round = if config.has("rejection-lowers-round") { round } else { self.round.max(round) };
             }
         }
     }
 
     fn on_timer(&mut self, key: Key, cx: &mut Cx<'_>) {
+        if self.config.has("timeout-refuses-requests") && self.attempts.contains_key(&key) {
+            for request in self.waiting.remove(&key).unwrap_or_default() {
+                cx.refuse(request.id, Refusal::NoQuorum);
+            }
+        }
         self.prepare(key, cx);
     }
 
@@ -346,6 +383,9 @@ impl Replica for CasPaxos {
     }
 
     fn upholds(&self, message: &Message, _: NodeId) -> Option<bool> {
+        if !self.config.is_declared {
+            return None;
+        }
         let promised = |key| self.acceptors.get(&key).and_then(|acceptor| acceptor.promised);
         let accepted = |key| self.acceptors.get(&key).and_then(|acceptor| acceptor.accepted);
         match *message {
@@ -356,8 +396,8 @@ impl Replica for CasPaxos {
         }
     }
 
-    fn quorums(&self, _: &Config, nodes: usize) -> Quorums {
-        Quorums::NONE.with_read(nodes / 2 + 1).with_durable(nodes / 2 + 1)
+    fn quorums(&self, config: &Config, nodes: usize) -> Quorums {
+        config.quorums(nodes / 2 + 1)
     }
 
     fn contents(&self) -> Vec<(Key, Value)> {

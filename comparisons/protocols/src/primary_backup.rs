@@ -50,6 +50,17 @@ pub const BLIND_BUGS: &[&str] = &[
     "read-shares-round",
 ];
 
+/// Bugs that were written without reading the fault generator or the checks, and without running the search.
+pub const UNSEEN_BUGS: &[&str] = &[
+    // Several events.
+    "pending-retry-acknowledged",
+    "spare-promoted",
+    "transfer-keeps-longer-tail",
+    "transfer-replayed-as-append",
+    "skipped-view-ignored",
+    "alone-until-transfer",
+];
+
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Membership {
     number: u64,
@@ -126,7 +137,8 @@ impl PrimaryBackup {
 
     fn enter(&mut self, view: Membership, cx: &mut Cx<'_>) {
         let is_outdated = view.number < self.view.number && !self.config.has("older-view-entered");
-        if view.number == self.view.number || is_outdated {
+        let is_too_new = view.number > self.view.number + 1 && self.config.has("skipped-view-ignored");
+        if view.number == self.view.number || is_outdated || is_too_new {
             return;
         }
         self.view = view;
@@ -176,7 +188,8 @@ impl PrimaryBackup {
             return;
         }
         let gives_up = self.silent_ticks > 5 && self.config.has("primary-drops-silent-backup");
-        let is_alone = self.view.backup.is_none() || gives_up;
+        let skips_wait = self.acknowledged.is_none() && self.config.has("alone-until-transfer");
+        let is_alone = self.view.backup.is_none() || gives_up || skips_wait;
         let stored = if self.config.has("alone-commits-unsynced") { self.log.len() } else { self.durable };
         let committed = if is_alone { stored } else { self.durable.min(self.acknowledged.unwrap_or(0)) };
         for request in self.log.iter().take(committed).skip(self.applied.changes as usize) {
@@ -206,6 +219,9 @@ impl PrimaryBackup {
                 if self.config.has("transfer-keeps-own-prefix") {
                     let shared = self.log.len().min(entries.len());
                     entries[..shared].clone_from_slice(&self.log[..shared]);
+                }
+                if self.config.has("transfer-keeps-longer-tail") {
+                    entries.extend_from_slice(self.log.get(entries.len()..).unwrap_or_default());
                 }
                 if !self.config.has("transfer-not-persisted") {
                     cx.append(Record::Transfer(view, entries.clone()));
@@ -238,6 +254,10 @@ impl PrimaryBackup {
         let (primary, backup) = match backup.filter(is_alive) {
             Some(backup) if !is_alive(&primary) && may_promote => (backup, spare(backup)),
             None if is_alive(&primary) => (primary, spare(primary)),
+            None if self.config.has("spare-promoted") => {
+                let Some(successor) = spare(primary) else { return };
+                (successor, spare(successor))
+            }
             _ => return,
         };
         if (primary, backup) != (self.view.primary, self.view.backup) {
@@ -277,6 +297,10 @@ impl Replica for PrimaryBackup {
         for record in disk.records {
             match record.clone() {
                 Record::View(view) => node.view = view,
+                Record::Transfer(view, log) if config.has("transfer-replayed-as-append") => {
+                    node.transferred = view;
+                    node.log.extend(log);
+                }
                 Record::Transfer(view, log) => (node.transferred, node.log) = (view, log),
                 Record::Entry(entry) => node.log.push(entry),
             }
@@ -305,6 +329,11 @@ impl Replica for PrimaryBackup {
             cx.append(Record::Entry(request.clone()));
             self.log.push(request);
             self.sync(cx);
+        } else if matches!(request.operation, Operation::Write(_))
+            && self.config.has("pending-retry-acknowledged")
+        {
+            self.pending.remove(&request.id);
+            cx.reply(request.id, Answer::Ok(Reply::Done));
         }
         self.replicate(cx);
         self.advance(cx);
@@ -381,28 +410,34 @@ impl Replica for PrimaryBackup {
     }
 
     fn applied(&self) -> Option<Applied> {
-        Some(self.applied)
+        self.config.is_declared.then_some(self.applied)
     }
 
     fn upholds(&self, message: &Message, _: NodeId) -> Option<bool> {
+        if !self.config.is_declared {
+            return None;
+        }
         let Message::Ack { view, length, .. } = *message else { return None };
         Some((self.transferred, self.log.len()) >= (view, length))
     }
 
-    fn quorums(&self, _: &Config, _: usize) -> Quorums {
+    fn quorums(&self, config: &Config, _: usize) -> Quorums {
         let members = if self.view.backup.is_some() { 2 } else { 1 };
-        Quorums::NONE.with_read(members).with_durable(members)
+        config.quorums(members)
     }
 
     fn may_promote(&self, node: NodeId) -> bool {
-        self.is_confirmed && self.view.backup == Some(node)
+        self.config.is_declared && self.is_confirmed && self.view.backup == Some(node)
     }
 
     fn log_length(&self) -> Option<u64> {
-        Some(self.log.len() as u64)
+        self.config.is_declared.then_some(self.log.len() as u64)
     }
 
     fn claims(&self, message: &Message, _: NodeId, claim: &mut dyn FnMut(Claim)) {
+        if !self.config.is_declared {
+            return;
+        }
         match message {
             Message::Ack { view, length, .. } => claim(Claim::Holds { term: *view, up_to: *length as u64 }),
             Message::NewView(view) => claim(Claim::Holds { term: view.number, up_to: 0 }),

@@ -48,6 +48,18 @@ pub const BLIND_BUGS: &[&str] = &[
     "adopt-one-batch",
 ];
 
+/// Bugs that were written without reading the fault generator or the checks, and without running the search.
+pub const UNSEEN_BUGS: &[&str] = &[
+    // One event or none.
+    "epoch-alone-picks-history",
+    "ack-echoes-proposal",
+    // Several events.
+    "boot-delivers-history",
+    "truncation-record-ignores-overlap",
+    "nack-ignored",
+    "late-joiner-keeps-old-epoch",
+];
+
 /// A transaction. Its zxid is its epoch and its place in the history.
 #[derive(Clone, Hash, Debug)]
 pub struct Txn {
@@ -202,7 +214,8 @@ impl Zab {
             cx.sometimes("history truncated", true);
             self.history.truncate(from + same);
             if !self.config.has("truncate-in-memory") {
-                cx.append(Record::Truncate(from + same));
+                let overlap = if self.config.has("truncation-record-ignores-overlap") { 0 } else { same };
+                cx.append(Record::Truncate(from + overlap));
             }
         }
         for txn in txns.into_iter().skip(same) {
@@ -338,7 +351,7 @@ impl Zab {
             cx.send(leader, Message::Nack { accepted: self.accepted });
             return false;
         }
-        if epoch > self.accepted {
+        if epoch > self.accepted && !self.config.has("late-joiner-keeps-old-epoch") {
             self.accept_epoch(epoch, leader, cx);
         }
         self.enter(Phase::Following, cx);
@@ -346,8 +359,8 @@ impl Zab {
         true
     }
 
-    fn ack(&self, leader: NodeId, round: u64, gap: bool, cx: &mut Cx<'_>) {
-        let ack = Message::Ack { epoch: self.current, len: self.history.len(), round, gap };
+    fn ack(&self, leader: NodeId, len: usize, round: u64, gap: bool, cx: &mut Cx<'_>) {
+        let ack = Message::Ack { epoch: self.current, len, round, gap };
         if self.config.has("ack-before-sync") {
             cx.send(leader, ack);
         } else {
@@ -398,6 +411,9 @@ impl Replica for Zab {
         }
         if !disk.records.is_empty() {
             cx.sync();
+        }
+        if config.has("boot-delivers-history") {
+            node.deliver(node.history.len(), cx);
         }
         node.arm(cx);
         node
@@ -478,7 +494,8 @@ impl Replica for Zab {
                     && (epoch == self.accepted || self.config.has("stale-ack-epoch-counted"))
                 {
                     let is_longer = len > self.best.1;
-                    let is_newer = (current, len) > (self.best.0, self.best.1);
+                    let is_tied = current == self.best.0 && self.config.has("epoch-alone-picks-history");
+                    let is_newer = (current, len) > (self.best.0, self.best.1) && !is_tied;
                     let is_better =
                         if self.config.has("longest-history-wins") { is_longer } else { is_newer };
                     if is_better {
@@ -505,7 +522,7 @@ impl Replica for Zab {
                 let is_new = self.current < epoch || self.config.has("history-adopted-twice");
                 if self.follow(from, epoch, cx) && is_new && start == self.commit {
                     self.adopt(epoch, start, txns, cx);
-                    self.ack(from, 0, false, cx);
+                    self.ack(from, self.history.len(), 0, false, cx);
                 }
             }
             Message::Propose { epoch, from: start, txns, commit, round } => {
@@ -524,7 +541,8 @@ impl Replica for Zab {
                     start
                 };
                 let gap = start > self.history.len();
-                if !gap && start + txns.len() > self.history.len() {
+                let end = start + txns.len();
+                if !gap && end > self.history.len() {
                     for txn in txns.into_iter().skip(self.history.len() - start) {
                         cx.append(Record::Txn(txn.clone()));
                         self.history.push(txn);
@@ -532,7 +550,8 @@ impl Replica for Zab {
                     cx.sync();
                 }
                 self.deliver(commit.min(self.history.len()), cx);
-                self.ack(from, round, gap, cx);
+                let len = if self.config.has("ack-echoes-proposal") { end } else { self.history.len() };
+                self.ack(from, len, round, gap, cx);
             }
             Message::Ack { epoch, len, round, gap } => {
                 if self.phase == Phase::Leading
@@ -556,7 +575,10 @@ impl Replica for Zab {
                 }
             }
             Message::Nack { accepted } => {
-                if self.phase == Phase::Leading && accepted > self.accepted {
+                if self.phase == Phase::Leading
+                    && accepted > self.accepted
+                    && !self.config.has("nack-ignored")
+                {
                     self.enter(Phase::Looking, cx);
                 }
             }
@@ -632,6 +654,9 @@ impl Replica for Zab {
     }
 
     fn claims(&self, message: &Message, to: NodeId, claim: &mut dyn FnMut(Claim)) {
+        if !self.config.is_declared {
+            return;
+        }
         match *message {
             Message::AckEpoch { epoch, .. } => claim(Claim::Votes { term: epoch, candidate: to }),
             Message::Ack { epoch, len, .. } => claim(Claim::Holds { term: epoch, up_to: len as u64 }),
@@ -646,6 +671,9 @@ impl Replica for Zab {
     }
 
     fn upholds(&self, message: &Message, _: NodeId) -> Option<bool> {
+        if !self.config.is_declared {
+            return None;
+        }
         match *message {
             Message::NewEpoch { epoch, .. } | Message::AckEpoch { epoch, .. } => Some(self.accepted >= epoch),
             Message::Ack { epoch, len, .. } => Some((self.current, self.history.len()) >= (epoch, len)),
@@ -653,11 +681,11 @@ impl Replica for Zab {
         }
     }
 
-    fn quorums(&self, _: &Config, nodes: usize) -> Quorums {
-        Quorums::NONE.with_read(nodes / 2 + 1).with_durable(nodes / 2 + 1)
+    fn quorums(&self, config: &Config, nodes: usize) -> Quorums {
+        config.quorums(nodes / 2 + 1)
     }
 
     fn applied(&self) -> Option<Applied> {
-        Some(Applied { changes: self.commit as u64, digest: self.digest })
+        self.config.is_declared.then_some(Applied { changes: self.commit as u64, digest: self.digest })
     }
 }
