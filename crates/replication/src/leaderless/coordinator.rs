@@ -358,28 +358,43 @@ impl<V: Versioning> Leaderless<V> {
         }
     }
 
-    /// Completes the pending writes that `tombstone` supersedes. The tombstone is about to be purged, so
-    /// resending them, or the result of an earlier read, could resurrect the key.
+    /// Makes the pending writes that `tombstone` supersedes send it instead. It may soon be purged, so resending
+    /// them, or the result of an earlier read, could resurrect the key. They still wait for their quorums.
+    pub(super) fn replace_superseded_writes(&mut self, key: Key, tombstone: &VersionsOf<V>) {
+        self.answered_reads.retain(|read| read.key != key);
+        for id in self.superseded_writes(key, tombstone) {
+            if let Some(PendingRequest { work: Phase::Store { versions, .. }, .. }) = self.pending.get_mut(id)
+            {
+                versions.clone_from(tombstone);
+            }
+        }
+    }
+
+    /// Completes the pending writes that `tombstone` supersedes, once every node has stored it.
     pub(super) fn complete_superseded_writes(
         &mut self,
         key: Key,
         tombstone: &VersionsOf<V>,
         cx: &mut Context<'_, Self>,
     ) {
+        self.answered_reads.retain(|read| read.key != key);
+        for id in self.superseded_writes(key, tombstone) {
+            if let Some(PendingRequest { work: Phase::Store { reply, .. }, .. }) = self.pending.take(id) {
+                self.respond(id, reply, cx);
+            }
+        }
+    }
+
+    fn superseded_writes(&self, key: Key, tombstone: &VersionsOf<V>) -> Vec<RequestId> {
         let order = self.config.order();
         let is_superseded = |versions: &VersionsOf<V>| !tombstone.clone().merge(versions, order);
-        self.answered_reads.retain(|read| read.key != key);
         let superseded = self.pending.iter().filter(|request| request.key == key).filter_map(|request| {
             match &request.work {
                 Phase::Store { versions, .. } if is_superseded(versions) => Some(request.id),
                 _ => None,
             }
         });
-        for id in superseded.collect::<Vec<_>>() {
-            if let Some(PendingRequest { work: Phase::Store { reply, .. }, .. }) = self.pending.take(id) {
-                self.respond(id, reply, cx);
-            }
-        }
+        superseded.collect()
     }
 
     /// Finishes a step: syncs the journal, and keeps the resend timer set while there is a pending request

@@ -124,7 +124,7 @@ impl<V: Versioning> Leaderless<V> {
     ) {
         cx.version_fact(|| VersionFact::Expired(key, audited(versions)));
         self.receive(key, versions, cx);
-        self.complete_superseded_writes(key, versions, cx);
+        self.replace_superseded_writes(key, versions);
         self.drop_older_hints(key, versions, cx);
         cx.send_after_sync(cx.appended(), from, Message::Buried { key, mark: versions.mark() });
     }

@@ -343,14 +343,12 @@ impl VersionAudit {
 
     /// Checks that a write quorum has synced what the success of a request promises.
     pub(super) fn check_response(&mut self, node: NodeId, id: RequestId) -> Result<(), Breach> {
-        let Some(Acknowledgement { key, mut versions, rules, is_read }) =
+        let Some(Acknowledgement { key, versions, rules, is_read }) =
             self.nodes[node.index()].unacknowledged.remove(&id)
         else {
             return Ok(());
         };
-        // Sending such a version again could undo the delete, so its coordinator stops waiting for a quorum.
-        let KeyHistory { lineage, expired, .. } = &self.keys[&key];
-        versions.retain(|&index| !lineage.covers(expired, &[index]));
+        let lineage = &self.keys[&key].lineage;
 
         let holders = |index| {
             let nodes = (0..self.nodes.len()).map(NodeId::from_index);
