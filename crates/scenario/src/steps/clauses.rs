@@ -132,6 +132,12 @@ impl Compiler<'_> {
 fn unexpected(word: Word<'_>, allowed: &[&str], call: CallContext, words: &Words<'_>) -> LineError {
     let mut repairs = vec![format!("{}: {} {}", words.before(word), word.typed, words.after(word))];
     repairs.extend(as_result(word, call, words));
+    if word.is("but") {
+        repairs.push(words.replaced(word, word, "except"));
+    }
+    if let Some(&disk) = words.rest().iter().find(|other| word.is("with") && other.is("disk")) {
+        repairs.push(words.replaced(word, disk, "without disk"));
+    }
     if word.is("only") {
         // In `only on n1` and `on n1 only`, no other node takes part.
         let without = words.replaced(word, word, "");

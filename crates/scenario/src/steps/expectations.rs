@@ -29,6 +29,12 @@ const FORMS: &str = "hint: a script can expect `n2 leads`, `n2 is down`, `X=4 at
 fn read_outcome(words: &mut Words<'_>, allowed: &[&str]) -> Result<StepOutcome, LineError> {
     let error = words.expected(&format!("an outcome ({})", join_or(allowed.iter().copied())));
     let outcome = if words.accept("returns") {
+        if let [key, equals, ..] = *words.rest()
+            && equals.is("=")
+        {
+            let error = key.error("a result is only a value, without its key");
+            return Err(error.with_repairs([words.replaced(key, equals, "")]));
+        }
         StepOutcome::Returns(read_value(words)?)
     } else {
         words.accept("is");

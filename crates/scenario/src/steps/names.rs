@@ -182,7 +182,21 @@ impl Compiler<'_> {
 
     /// Reads the nodes after `reaching`, with any exceptions.
     pub(super) fn read_reached_nodes(&self, words: &mut Words<'_>) -> Result<Vec<NodeId>, LineError> {
+        let (first, unread) = (words.peek(0), words.rest().len());
         let mut nodes = self.read_nodes(words)?;
+        if let (Some(word), [node]) = (first, &nodes[..])
+            && unread - words.rest().len() == 1
+            && word.text.parse::<usize>().is_ok_and(|number| number > 1)
+            && self.nodes[node.index()] != word.text
+        {
+            let name = &self.nodes[node.index()];
+            let message = format!(
+                "`{}` could be the node {name}, or a number of nodes\nhint: list the nodes by name",
+                word.excerpt()
+            );
+            return Err(word.error(message).with_repairs([words.replaced(word, word, name)]));
+        }
+
         if let Some(except) = words.peek(0).filter(|word| word.is("except")) {
             words.take();
             let excluded = self.read_nodes(words)?;

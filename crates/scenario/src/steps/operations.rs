@@ -171,7 +171,13 @@ impl<'l> Operation<'l> {
         if let (Some(to), [key]) = (words.peek(0).filter(|word| word.is("to")), &self.keys[..]) {
             let write = words.replaced(self.word, to, &format!("writes {}=", key.word.typed));
             let message = format!("`{}` needs the value that it expects, after `from`", self.word.excerpt());
-            return Err(to.error(message).with_repairs([write]));
+            let swapped = match words.rest() {
+                [_, new, from, old, ..] if from.is("from") => {
+                    Some(words.replaced(to, *old, &format!("from {} to {}", old.typed, new.typed)))
+                }
+                _ => None,
+            };
+            return Err(to.error(message).with_repairs(swapped.into_iter().chain([write])));
         }
         words.accept("from");
         self.read_bare_value(words, "the expected value")?;
@@ -210,6 +216,11 @@ impl<'l> Operation<'l> {
         let takes_away = matches!(self.verb.kind, OperationKind::Remove | OperationKind::Resign);
         if words.accept_any(if takes_away { &["from", "in"] } else { &["to", "in", "into"] }) {
             self.add_bare_value(first)?;
+            if self.verb.kind == OperationKind::Add
+                && words.peek(2).is_some_and(|key| !key.is_reserved() && !key.is_symbol())
+            {
+                words.accept_phrase("the set");
+            }
             return self.read_key(words, Place::AfterPreposition);
         }
 
@@ -342,7 +353,7 @@ impl<'l> Operation<'l> {
     }
 
     fn echo(&self, name: Option<&str>, values: &[&Json], nodes: &[String]) -> String {
-        use OperationKind::{Claim, Contains, Dequeue, Increment, Remove, Resign, Write};
+        use OperationKind::{Add, Claim, Contains, Dequeue, Increment, Remove, Resign, Write};
         let key = name.map(|name| keys::echo(name, self.keys.first().copied(), nodes));
         let key_after =
             |preposition: &str| key.as_ref().map(|key| format!("{preposition} {key}")).unwrap_or_default();
@@ -351,6 +362,8 @@ impl<'l> Operation<'l> {
             (Write | Claim | Resign, [value], Some(name)) => format!(" {}", assignment(name, value)),
             (Dequeue, ..) => key_after(" from"),
             (Increment, [amount], _) => format!("{} by {amount}", key_after("")),
+            // Adding a number could be taken for an increment.
+            (Add, [value], _) if value.is_number() => format!(" {value}{}", key_after(" to the set")),
             (Remove, [value], _) => format!(" {}{}", echo_value(value), key_after(" from")),
             (Contains, [value], _) => format!(" {}{}", echo_value(value), key_after(" in")),
             (_, [value], _) => format!(" {}{}", echo_value(value), key_after(" to")),

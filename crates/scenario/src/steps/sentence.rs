@@ -244,6 +244,10 @@ fn unknown_step(words: &Words<'_>, nodes: &[String]) -> LineError {
         ));
     }
 
+    if first.is_any(&["reconnect", "rejoin", "unisolate"]) || second.is_any(&["reconnects", "rejoins"]) {
+        return first.error("no step repairs the links of only one node\nhint: `heal` repairs all links");
+    }
+
     let is_predicate = |word: &Word<'_>| !word.is_reserved() && find_node(nodes, *word).is_none();
     let culprit = culprit.or_else(|| words.rest()[1..].iter().copied().find(is_predicate)).unwrap_or(second);
     if let Some((keyword, example)) = KEYWORDS.into_iter().find(|(keyword, _)| culprit.is(keyword)) {
