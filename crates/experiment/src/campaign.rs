@@ -49,8 +49,10 @@ pub(crate) use check::is_probe_client;
 pub use check::{Cause, SeedReport, incomplete_after_healing};
 pub(crate) use coverage::CoverageObserver;
 pub use generator::Generator;
+pub(crate) use generator::removes;
 #[doc(hidden)]
 pub use id::is_case_id;
+pub(crate) use recovery::with_longer_deadlines;
 pub use runner::{Case, Runner};
 pub use scenario::{
     ClusterConfig, builtin_scenario_text, cluster_configs, cluster_scenario_id, find, find_mode,

@@ -13,6 +13,7 @@
 //! | Random fault schedules | `swarm.rs` |
 //! | Turning a seed into a scenario, and parsing its ID | `campaign.rs` and `campaign/id.rs` |
 //! | Drawing a chaos run, and overriding it with the user's values | `campaign/chaos.rs` and `campaign/chaos/given.rs` |
+//! | Ambushes, and the features of a strategy that they draw | `campaign/chaos/ambush.rs` and `strategy/feature.rs` |
 //! | What each kind of chaos run assumes about those values | `campaign/chaos/given/assumptions.rs` |
 //! | The weights of each version of chaos. Increase `CHAOS_VERSION` to change a seed's scenario. | `campaign/chaos/version.rs` |
 //! | Fitting runs to a strategy's declaration and to a trial run | `strategy/declared.rs` and `campaign/trial.rs` |

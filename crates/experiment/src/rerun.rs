@@ -1,6 +1,6 @@
 //! Repeats a run without some of its faults, settings or injected bugs, to test the cause of a violation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::{Budget, HistoryVerdict, VerdictKind, check_within};
@@ -43,11 +43,12 @@ impl Observer for Actions {
     }
 }
 
-/// Counts how often the request for each operation reaches a node.
+/// Counts how often the request for each operation reaches a node again. After a crash, executing it again may be right.
 #[derive(Default)]
 struct Arrivals {
     in_flight: BTreeMap<MessageId, OperationId>,
-    counts: BTreeMap<OperationId, usize>,
+    since_crash: BTreeSet<OperationId>,
+    repeats: BTreeMap<OperationId, usize>,
 }
 
 impl Observer for Arrivals {
@@ -57,10 +58,13 @@ impl Observer for Arrivals {
                 self.in_flight.extend(operations.first().map(|&id| (message, id)));
             }
             EventKind::Delivered { message } => {
-                if let Some(id) = self.in_flight.remove(&message) {
-                    *self.counts.entry(id).or_default() += 1;
+                if let Some(id) = self.in_flight.remove(&message)
+                    && !self.since_crash.insert(id)
+                {
+                    *self.repeats.entry(id).or_default() += 1;
                 }
             }
+            EventKind::Crashed { .. } => self.since_crash.clear(),
             _ => {}
         }
     }
@@ -106,16 +110,16 @@ impl Experiment {
         Some((at, nodes.min_by_key(|&node| count(&ours, node) == count(&theirs, node))?))
     }
 
-    /// Returns whether a seed's history is linearizable if an update may take effect once for each time that its request arrived.
+    /// Returns whether a seed's history is linearizable if an update may take effect again whenever its request arrives again, with no crash in between.
     #[doc(hidden)]
     pub fn is_explained_by_repeated_requests(&self, seed: u64, interrupted: &AtomicBool) -> bool {
         let mut arrivals = Arrivals::default();
         let mut history =
             self.strategy.run_until(&self.environment(seed), &mut arrivals, interrupted).history;
-        for (id, count) in arrivals.counts {
+        for (id, count) in arrivals.repeats {
             let update = history.records.get(id.index()).filter(|record| !record.operation.is_read());
             let Some(update) = update.cloned() else { continue };
-            for attempt in 1..count {
+            for attempt in 1..=count {
                 let client =
                     ClientId(history.clients.intern(&format!("attempt {attempt} of {}", id.index())));
                 history.records.push(Record {

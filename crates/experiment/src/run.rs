@@ -164,7 +164,7 @@ fn discard_invalid_replies(history: &mut History, options: &CheckOptions) -> Opt
 }
 
 /// Returns a number of steps that only a storm of messages reaches, so that a search reports one instead of hanging.
-fn storm_limit(environment: &Environment) -> u64 {
+pub(crate) fn storm_limit(environment: &Environment) -> u64 {
     let operations: u64 = environment.clients.iter().map(|client| client.workload.operations() as u64).sum();
     let endpoints = u64::from(environment.nodes) + environment.clients.len() as u64;
     // Each link may carry a message every millisecond, and several for each operation.
@@ -602,7 +602,12 @@ impl Experiment {
     }
 
     fn states_observer(&self, environment: &Environment) -> CoverageObserver {
-        CoverageObserver::new(InvariantMonitor::with_names(self.nodes.clone()), environment.nodes)
+        let mut observer =
+            CoverageObserver::new(InvariantMonitor::with_names(self.nodes.clone()), environment.nodes);
+        for &(state, is_reached) in &self.review.states {
+            anachron_trace::Observer::sometimes(&mut observer, state, is_reached);
+        }
+        observer
     }
 
     fn observer(&self, recorder: Option<BoundedRecorder>, duration: VirtualDuration) -> RunObserver {

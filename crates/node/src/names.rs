@@ -75,6 +75,14 @@ impl Names {
         }
     }
 
+    /// Replaces the name of the last client.
+    #[doc(hidden)]
+    pub fn rename_last_client(&mut self, name: &str) {
+        if let Some(last) = self.clients.last_mut() {
+            name.clone_into(last);
+        }
+    }
+
     fn client_name(&self, client: ClientId) -> Option<&String> {
         self.clients.get(client.index()).or_else(|| self.sessions.get(&client))
     }

@@ -31,7 +31,8 @@ impl ScenarioRun<'_> {
             &mut investigator,
             interrupted,
         );
-        Arc::new(investigator.finish())
+        let workload_end = Some(VirtualTime::ZERO + experiment.world.duration);
+        Arc::new(Investigation { workload_end, ..investigator.finish() })
     }
 
     /// Returns a failure of this run, which is traced in full, with its evidence.

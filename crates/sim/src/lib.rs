@@ -27,6 +27,7 @@
 //! |---|---|
 //! | The event loop | `simulation/mod.rs` |
 //! | Fault injection | `simulation/faults.rs` and `network.rs` |
+//! | Faults that are aimed at what the nodes do, for `--chaos` | `simulation/ambush.rs` |
 //! | What a run has exercised | `simulation/activity.rs` |
 //! | Running the handlers in the order of a script | `simulation/script.rs` |
 //! | Checking the promises, quorums and successors that replicas declare | `simulation/obligations.rs` |
@@ -56,13 +57,13 @@ mod transaction;
 mod workload;
 
 pub use anachron_trace::PANIC_INVARIANT;
-#[doc(hidden)]
-pub use anachron_world::FaultView;
 pub use anachron_world::{
     AfterTimeout, ClientPlan, ClockSettings, DiskSettings, Distribution, Environment, Fault, FinalProbes,
     Generated, LATEST_ENGINE, Link, LinkOverride, NodeChoice, OperationKind, OperatorAction, Retry,
     ScheduledFault, ScriptedOperation, SimulationSettings, UnsyncedTail, Values, Workload,
 };
+#[doc(hidden)]
+pub use anachron_world::{AmbushLimits, FaultView};
 #[doc(hidden)]
 pub use arrivals::Arrivals;
 pub use panic::{Panic, catch_panic};
@@ -71,9 +72,9 @@ pub use run::{
     Ending, FinalState, ProbeResults, Run, Stage, Statistics, simulate, simulate_catching,
     simulate_in_stages, simulate_until, simulate_with_settings,
 };
-#[doc(hidden)]
-pub use simulation::OBLIGATIONS;
 pub use simulation::is_expiry;
+#[doc(hidden)]
+pub use simulation::{AMBUSH_CUES, OBLIGATIONS};
 
 /// The engine version, which covers the simulator, the strategies and the translation of a scenario into an
 /// environment. The same engine version, scenario, variant and seed always produce the same run.

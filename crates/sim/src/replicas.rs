@@ -29,7 +29,7 @@ use crate::simulation::Simulation;
 use crate::timers::{Slot, Timers};
 
 /// A handle to a message between nodes that is in flight or waiting to be sent.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct MessageHandle(u32);
 
 impl MessageHandle {

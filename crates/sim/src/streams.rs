@@ -20,6 +20,7 @@ enum Purpose {
     Schedule = 8,
     Processing = 9,
     SlowMessages = 10,
+    Ambush = 11,
 }
 
 /// A factory for the random streams of one seed.
@@ -96,6 +97,11 @@ impl Streams {
         let mut random = self.stream(Purpose::SlowMessages, fault, u64::from(from.0) << 16 | u64::from(to.0));
         random.seek_block(time.0);
         random
+    }
+
+    /// Returns the stream for the choices of an ambush.
+    pub(crate) fn ambush(self) -> Random {
+        self.stream(Purpose::Ambush, 0, 0)
     }
 
     /// Returns the stream for the start and end times of one scheduled fault.

@@ -15,6 +15,8 @@ pub struct Investigation {
     pub calls: Vec<TracedCall>,
     /// The time at which the replicas' values were compared.
     pub convergence_check: Option<VirtualTime>,
+    /// The time at which the clients stopped, and the faults began to heal.
+    pub workload_end: Option<VirtualTime>,
     /// The interval that is traced in full, or `None` if the whole run is.
     pub traced: Option<(VirtualTime, VirtualTime)>,
 }

@@ -175,7 +175,7 @@ pub(super) fn clues(cluster: &ClusterState, observation: &Observation<'_>) -> Ve
             }
         }
         Observation::Appended { node, index, entry: new } => {
-            if let Some((first, holder)) = cluster.entries.get(&(index, new.term)) {
+            if let Some((first, holder, _)) = cluster.entries.get(&(index, new.term)) {
                 let index = if first.digest == new.digest { index - 1 } else { index };
                 clues.extend([entry(node, index), entry(*holder, index)]);
             } else {

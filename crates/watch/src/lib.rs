@@ -113,7 +113,7 @@ impl InvariantMonitor {
                 self.record_violation(invariant.name, time, text, Some(&observation));
             }
         }
-        self.cluster.record(observation);
+        self.cluster.record(time, observation);
     }
 
     /// Checks a trace event. Events that no invariant depends on are ignored.

@@ -85,13 +85,20 @@ fn check_snapshot(cluster: &ClusterState, observation: &Observation<'_>) -> Opti
 
 fn check_log_matching(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
     let Observation::Appended { node, index, entry } = *observation else { return None };
-    let (first, holder) = cluster.entries.get(&(index, entry.term))?;
+    let (first, holder, since) = cluster.entries.get(&(index, entry.term))?;
     let entries_differ = first.digest != entry.digest;
     if !entries_differ && first.previous_term == entry.previous_term {
         return None;
     }
+    let is_same_node = *holder == node;
     let [holder, node] = [*holder, node].map(|node| cluster.name(node));
-    Some(if entries_differ {
+    Some(if is_same_node {
+        let difference = if entries_differ { "another entry there" } else { "different entries before it" };
+        format!(
+            "{node} stored an entry at index {index} in term {} at {since}, and now has {difference}",
+            entry.term
+        )
+    } else if entries_differ {
         format!("{holder} and {node} have different entries at index {index} in term {}", entry.term)
     } else {
         format!(

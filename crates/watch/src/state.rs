@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use anachron_node::{AuditedBallot, Claim, Voters};
 use anachron_sorted::{SortedMap, SortedSet};
-use anachron_vocabulary::{ClientId, Key, NodeId};
+use anachron_vocabulary::{ClientId, Key, NodeId, VirtualTime};
 
 use super::promises::promised_term;
 use super::shadow_log::{LoggedEntry, ShadowLog};
@@ -124,8 +124,8 @@ pub(super) struct ClusterState {
     pub(super) latest_leader: Option<(u64, NodeId)>,
     /// The first candidate that each node voted for in each term.
     pub(super) votes: SortedMap<(NodeId, u64), NodeId>,
-    /// The first entry with each index and term, and the node that stored it.
-    pub(super) entries: SortedMap<(u64, u64), (LoggedEntry, NodeId)>,
+    /// The first entry with each index and term, and the node that stored it and when.
+    pub(super) entries: SortedMap<(u64, u64), (LoggedEntry, NodeId, VirtualTime)>,
     /// The index of each configuration entry in `entries`.
     pub(super) configuration_indices: SortedSet<u64>,
     pub(super) last_committed: Option<CommittedEntry>,
@@ -209,7 +209,7 @@ impl ClusterState {
     /// Updates the state with an observation.
     #[inline(always)]
     #[allow(clippy::inline_always)] // Each caller passes one variant, so inlining leaves one match arm.
-    pub(super) fn record(&mut self, observation: Observation<'_>) {
+    pub(super) fn record(&mut self, time: VirtualTime, observation: Observation<'_>) {
         match observation {
             Observation::Leader { node, role, term } => {
                 self.leaders.entry((role, term)).or_insert(node);
@@ -219,7 +219,7 @@ impl ClusterState {
             }
             Observation::Claim { node, claim } => self.record_claim(node, claim),
             Observation::Appended { node, index, entry } => {
-                self.entries.entry((index, entry.term)).or_insert_with(|| (entry.clone(), node));
+                self.entries.entry((index, entry.term)).or_insert_with(|| (entry.clone(), node, time));
                 if entry.voters.is_some() {
                     self.configuration_indices.insert(index);
                 }

@@ -62,7 +62,7 @@ pub use random_faults::{
     Shortfall, Topology,
 };
 pub use schedule::{ScheduledFault, UnsyncedTail};
-pub use settings::{ClientSettings, LATEST_ENGINE, SimulationSettings, WarmUp};
+pub use settings::{AmbushLimits, ClientSettings, LATEST_ENGINE, SimulationSettings, WarmUp};
 #[doc(hidden)]
 pub use table::{Assumption, FAULTS, FaultType, TargetType};
 #[doc(hidden)]

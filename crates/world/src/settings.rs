@@ -8,8 +8,9 @@
 //! ```
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
-use anachron_vocabulary::{Initial, NodeId, VirtualDuration};
+use anachron_vocabulary::{Initial, NodeId, VirtualDuration, VirtualTime};
 
 /// The newest engine version. Like a Rust edition, it selects only the defaults of [`SimulationSettings`].
 pub const LATEST_ENGINE: u32 = 4;
@@ -52,6 +53,27 @@ pub struct SimulationSettings {
     /// The steps that decide which messages arrive and which timers fire.
     #[doc(hidden)]
     pub script: Option<crate::script::Script>,
+    /// The limits within which the simulator adds faults of its own, which it aims at what the nodes do.
+    #[doc(hidden)]
+    pub ambush: Option<AmbushLimits>,
+}
+
+/// What an ambush may do in a run.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(hidden)]
+pub struct AmbushLimits {
+    /// The interval in which its faults start and end.
+    pub window: Range<VirtualTime>,
+    /// The time after which the next cue is the last.
+    pub last_cue_after: VirtualTime,
+    /// The factor by which its durations are longer than usual.
+    pub time_scale: u64,
+    /// The time within which most messages between nodes arrive.
+    pub flight_time: VirtualDuration,
+    /// The nodes that may lose power. No other fault may crash them during the window.
+    pub crashable: Vec<NodeId>,
+    /// The names of the nodes, for the labels of faults.
+    pub names: Vec<String>,
 }
 
 /// A period without clients and faults in which the nodes elect a leader.

@@ -103,9 +103,10 @@ impl Command {
             arguments.push("--long-tables");
         }
         let end = self.arguments.iter().position(|argument| argument == "--").unwrap_or(self.arguments.len());
-        if text_format < super::CHAOS_2_TEXT_FORMAT {
+        if text_format < super::CHAOS_3_TEXT_FORMAT {
+            let version = if text_format < super::CHAOS_2_TEXT_FORMAT { "=1" } else { "=2" };
             let flags = self.arguments[..end].iter_mut().filter(|argument| *argument == "--chaos");
-            flags.for_each(|flag| flag.push_str("=1"));
+            flags.for_each(|flag| flag.push_str(version));
         }
         self.arguments.splice(end..end, arguments.into_iter().map(str::to_owned));
         self
@@ -212,8 +213,9 @@ mod tests {
             Command::parse("anachron sweep --chaos", &executable).unwrap().with_defaults_of(format).arguments
         };
         assert_eq!(arguments(9), ["sweep", "--chaos=1", "--verbose", "--long-tables"]);
-        assert_eq!(arguments(10), ["sweep", "--chaos", "--long-tables"]);
-        assert_eq!(arguments(11), ["sweep", "--chaos"]);
+        assert_eq!(arguments(10), ["sweep", "--chaos=2", "--long-tables"]);
+        assert_eq!(arguments(11), ["sweep", "--chaos=2"]);
+        assert_eq!(arguments(12), ["sweep", "--chaos"]);
     }
 
     #[test]

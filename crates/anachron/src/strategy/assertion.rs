@@ -212,7 +212,7 @@ pub(crate) fn replayed_generator() -> Result<Option<Generator>, String> {
     let Some(text) = env::var_os(GENERATOR_VARIABLE).filter(|text| !text.is_empty()) else { return Ok(None) };
     let found = Generator::NAMED
         .into_iter()
-        .chain([Generator::Chaos, Generator::Chaos1].map(|generator| (generator.name(), generator)))
+        .chain(Generator::CHAOS_VERSIONS.map(|generator| (generator.name(), generator)))
         .find(|(name, _)| text == *name);
     found.map(|(_, generator)| Some(generator)).ok_or_else(|| {
         let names = Generator::NAMED.map(|(name, _)| name).join(", ");

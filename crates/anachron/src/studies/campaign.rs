@@ -184,9 +184,16 @@ impl Evaluator<'_> {
                 }));
 
                 replays.extend(result.failures.iter().map(|failure| (row.index, failure.replay.clone())));
+                if let Some(seed) = row.coverage().observed_seed().filter(|_| result.failures.is_empty())
+                    && let Some(run) =
+                        sweep.run_seed(row.index, seed, self.interrupted).and_then(|entry| entry.mode_run)
+                {
+                    replays.push((row.index, self.replay_command(cases.mode(), &run, options.generator)));
+                }
                 tested.push(result);
             }
-            let has_stopped = sweep.has_stop_condition() && !replays.is_empty();
+            let has_stopped =
+                sweep.has_stop_condition() && tested.iter().any(|result| !result.failures.is_empty());
             if has_stopped || self.is_interrupted() || sweep.results().is_interrupted() {
                 break;
             }
@@ -198,6 +205,23 @@ impl Evaluator<'_> {
         totals.set_replay_commands(replays.into_iter());
         let is_complete = !self.is_interrupted() && !totals.is_interrupted();
         Ok(CampaignResults { modes: tested, options: options.clone(), is_complete, totals: Some(totals) })
+    }
+
+    fn replay_command(
+        &self,
+        mode: &Mode,
+        ModeRun { report, scenario }: &ModeRun,
+        generator: Generator,
+    ) -> String {
+        let SeedResult { seed, fingerprint, .. } = &report.result;
+        let expect =
+            fingerprint.map(|fingerprint| format!(" --expect-run {fingerprint}")).unwrap_or_default();
+        let program = if mode.name == PROGRAM_STRATEGY { self.program_command } else { "" };
+        format!(
+            "{} run {scenario} --seed {seed} --engine {}{expect}{program}",
+            self.executable,
+            generator.engine()
+        )
     }
 
     /// Returns the modes whose strategy has the injected bug, if there is one.
@@ -336,25 +360,13 @@ impl ModeResult {
     }
 
     /// Keeps a run if it is the first with its cause.
-    fn add_failure(
-        &mut self,
-        ModeRun { report, scenario }: &ModeRun,
-        generator: Generator,
-        evaluator: &Evaluator<'_>,
-    ) {
-        let Some(cause) = report.cause.clone() else { return };
+    fn add_failure(&mut self, run: &ModeRun, generator: Generator, evaluator: &Evaluator<'_>) {
+        let Some(cause) = run.report.cause.clone() else { return };
         if self.failures.iter().any(|failure| failure.cause == cause) {
             return;
         }
-        let result = report.result.clone();
-        let expect =
-            result.fingerprint.map(|fingerprint| format!(" --expect-run {fingerprint}")).unwrap_or_default();
-        let engine = generator.engine();
-        let executable = evaluator.executable;
-        let program = if self.tally.mode.name == PROGRAM_STRATEGY { evaluator.program_command } else { "" };
-        let replay =
-            format!("{executable} run {scenario} --seed {} --engine {engine}{expect}{program}", result.seed);
-        self.failures.push(FirstFailure { cause, result, replay });
+        let replay = evaluator.replay_command(self.tally.mode, run, generator);
+        self.failures.push(FirstFailure { cause, result: run.report.result.clone(), replay });
     }
 }
 

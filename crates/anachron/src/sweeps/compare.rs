@@ -137,9 +137,10 @@ impl Comparison {
         let case = |mode: &&Mode| Case::new(mode.name);
         header.cases = comparison.modes.iter().map(case).collect();
         let mut rows = Vec::new();
-        for ((source, experiment), case) in experiments.into_iter().zip(&header.cases) {
+        for ((source, mut experiment), case) in experiments.into_iter().zip(&header.cases) {
             let variant = source.variant(Some(&case.variant))?.clone();
             // A mode is not meant to meet the expectations of the scenario's own variants.
+            experiment.waive_stated_outcomes();
             rows.push(FixedRow { compares_variants: false, ..FixedRow::new(source, variant, experiment) });
         }
         Ok((comparison, Sweep::from_rows(header, rows, limits)?))

@@ -131,8 +131,8 @@ impl DrawnRow {
         Ok(SmallCase { file_name: file_name(&case, seed), shrunk })
     }
 
-    /// Returns the command that replays the first broken guarantee of a scenario's row, or else its `example`. Fails if a seed
-    /// could not run.
+    /// Returns the command that replays the first broken guarantee of a scenario's row, or else its `example` or its first
+    /// observation. Fails if a seed could not run.
     pub(super) fn replay_command(
         &mut self,
         row: Row<'_>,
@@ -142,12 +142,18 @@ impl DrawnRow {
             return Err(error.into());
         }
         let Some(FixedRow { source, variant, .. }) = self.own() else { return Ok(None) };
-        let broken = row.causes().first().map(|&(.., seed)| {
-            (
-                seed,
-                self.runner.case(seed).experiment.run_unobserved(seed, &AtomicBool::new(false)).fingerprint,
-            )
-        });
+        let first_broken = row.causes().first().map(|&(.., seed)| seed);
+        let broken =
+            first_broken.or(row.coverage().observed_seed().filter(|_| example.is_none())).map(|seed| {
+                (
+                    seed,
+                    self.runner
+                        .case(seed)
+                        .experiment
+                        .run_unobserved(seed, &AtomicBool::new(false))
+                        .fingerprint,
+                )
+            });
         Ok(broken
             .or(example)
             .map(|(seed, fingerprint)| source.chaos_replay_command(variant, seed, fingerprint)))

@@ -22,6 +22,12 @@ pub struct Warning {
 }
 
 impl Warning {
+    /// Returns a warning for each of a row's [`caveats`](Row::caveats).
+    #[doc(hidden)]
+    pub fn of_caveats(row: Row<'_>) -> Vec<Self> {
+        row.caveats().iter().map(|caveat| Self::new(caveat, "")).collect()
+    }
+
     pub(super) fn new(text: &str, hint: &str) -> Self {
         Self { text: text::sanitize(text, Style::default()), hint: text::sanitize(hint, Style::default()) }
     }

@@ -4,6 +4,7 @@ use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
 use anachron::scenarios::{Flags, built_in};
+use anachron::strategy::Generator;
 use anachron::studies::CampaignOptions;
 use anachron::sweeps::{Criterion, Error, Mismatch, Recorded, StopAt};
 
@@ -75,6 +76,20 @@ fn subject(args: &CampaignArgs) -> Subject<'_> {
     }
 }
 
+/// Returns whether `--set allow_idle` turns the named modes into a scenario from flags, on which the runs of the earlier versions
+/// of `--chaos` and of their saved files depend.
+fn accepts_warnings_in_scenario(args: &CampaignArgs) -> bool {
+    let Some(generator) =
+        args.chaos.generator(None).filter(|_| !args.set.is_empty() && !args.mode.is_empty())
+    else {
+        return false;
+    };
+    match args.search.saved() {
+        Ok(Some((_, results))) => !matches!(results.recorded(), Recorded::Modes(_)),
+        _ => generator != Generator::Chaos,
+    }
+}
+
 /// Interprets the names and flags, or else the file that is resumed.
 fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output) -> Result<Target, CliError> {
     let names: Vec<&OsString> =
@@ -114,7 +129,7 @@ fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output)
 
     let is_strategy = |name: &&OsString| Flags::is_strategy(&name.to_string_lossy(), crate::strategies());
     let are_strategies = !are_modes && args.chaos.is_set() && names.iter().all(is_strategy);
-    if subject.is_unspecified() && !are_strategies {
+    if subject.is_unspecified() && !are_strategies && !accepts_warnings_in_scenario(args) {
         if let Ok(Some((_, results))) = args.search.saved()
             && let Recorded::Modes(recorded) = results.recorded()
         {

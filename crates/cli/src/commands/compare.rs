@@ -1,7 +1,7 @@
 //! `anachron compare`: compares the cost of strategies under the same operations and faults.
 
 use anachron::scenarios::Source;
-use anachron::sweeps::{Comparison, Error, ImageFile, Results, metrics};
+use anachron::sweeps::{Comparison, Error, ImageFile, Results, Warning, metrics};
 use anachron_report::number::thousands;
 use anachron_report::text::{paragraph, table};
 use anachron_report::{Style, jsonl};
@@ -40,9 +40,7 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
     }
     output.text(&render(&comparison, &results, output.style))?;
     sweep::print_warnings(&results, output)?;
-    for row in results.rows() {
-        row.caveats().iter().for_each(|caveat| note(&format!("warning: {}: {caveat}", row.label())));
-    }
+    sweep::note_warnings(&results, Warning::of_caveats);
     if !results.is_complete() {
         return Ok(Exit::Interrupted);
     }

@@ -1,5 +1,7 @@
 //! `--chaos`: what it keeps, what it draws and what it checks.
 
+mod ambush;
+
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 
@@ -138,7 +140,7 @@ fn weak_strategies_fail_as_expected_and_replay() {
     assert_eq!(replays.len(), 3);
     for replay in replays {
         anachron(replay).run().assert_code(1);
-        anachron(&replay.replace("--chaos=2", "--chaos=0")).run().assert_code(2);
+        anachron(&replay.replace("--chaos=3", "--chaos=0")).run().assert_code(2);
     }
 }
 
@@ -155,7 +157,7 @@ fn a_saved_sweep_remembers_what_was_drawn() {
     let sweep = |flags: &str| dir.anachron(&format!("sweep --strategy abd --seed-count 3 {flags}")).run();
     sweep("--chaos --out a.jsonl").assert_code(0);
     sweep("--resume a.jsonl").assert_code(0).assert_stdout_has("passed");
-    sweep("--out a.jsonl").assert_code(2).assert_stderr_has("`--chaos=2`");
+    sweep("--out a.jsonl").assert_code(2).assert_stderr_has("`--chaos=3`");
     sweep("--chaos --nodes 3 --resume a.jsonl").assert_code(2);
     sweep("--chaos --metric messages").assert_code(2).assert_stderr_has("remove `--chaos`");
 }

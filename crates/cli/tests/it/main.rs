@@ -52,6 +52,7 @@ mod notes;
 mod output_files;
 #[cfg(target_os = "linux")]
 mod persistence;
+mod plain_register;
 mod platforms;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod programs;

@@ -15,11 +15,12 @@ use anachron_simulators::Simulated;
 use crate::strategy::description::{Description, Rules};
 use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
 use crate::strategy::draw::RESEND;
-use crate::strategy::draw::Range::{Millis, NodeCount, OneOf, Optional};
+use crate::strategy::draw::Range::{Millis, NodeCount, OneOf, Optional, Unset};
+use crate::strategy::feature::FeatureDraw;
 use crate::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use crate::strategy::operations::DataType;
 use crate::strategy::prerequisites::Need::{Any, Feature, Is, NoBug, Set};
-use crate::strategy::prerequisites::features::{READ, RESTART, SLOW_NODE};
+use crate::strategy::prerequisites::features::{LOST_MEMORY, PARTITION, READ, RESTART, SLOW_NODE};
 use crate::strategy::prerequisites::{Need, Remedy, Rule, Subject};
 use crate::strategy::promises::{Promises, Survives};
 use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
@@ -98,6 +99,7 @@ static DESCRIPTION: Description = Description {
         ("request_timeout", ChangesPromises(Millis(200, 800))),
     ],
     prerequisites: &[VERSION_PREREQUISITES, PREREQUISITES],
+    features: FEATURES,
     data_type: DataType::of_siblings,
     base_mode: Some(base_mode),
     omitted_models: &[Model::Register],
@@ -111,6 +113,70 @@ static LAMPORT_DESCRIPTION: Description = Description {
     base_mode: Some(|subject| if favours_majorities(subject) { "lamport-majorities" } else { "lamport-one" }),
     ..DESCRIPTION
 };
+
+const FEATURES: &[FeatureDraw] = &[
+    FeatureDraw {
+        model: Some(Model::KeyValue),
+        ..FeatureDraw::new(
+            "deletes with purges and a restart",
+            &[("tombstone_grace", Millis(30, 150))],
+            &[DELETE, LOST_MEMORY],
+        )
+    },
+    FeatureDraw {
+        model: Some(Model::KeyValue),
+        ..FeatureDraw::new(
+            "hints with purges and a restart",
+            &[("tombstone_grace", Millis(30, 150)), ("hint_after", Millis(10, 40))],
+            &[DELETE, LOST_MEMORY],
+        )
+    },
+    FeatureDraw::new(
+        "sloppy quorums with a partition",
+        &[("n", NodeCount), ("hint_after", Millis(10, 40)), ("quorums", OneOf(&["sloppy"]))],
+        &[FALLBACK_REPLICA, PARTITION],
+    ),
+    FeatureDraw::new(
+        "sloppy quorums with a restart",
+        &[("n", NodeCount), ("hint_after", Millis(10, 40)), ("quorums", OneOf(&["sloppy"]))],
+        &[FALLBACK_REPLICA, LOST_MEMORY],
+    ),
+    FeatureDraw::new(
+        "hints under strict quorums with a restart",
+        &[("n", NodeCount), ("hint_after", Millis(10, 40)), ("quorums", OneOf(&["strict"]))],
+        &[FALLBACK_REPLICA, LOST_MEMORY],
+    ),
+    FeatureDraw::new(
+        "hints without anti-entropy, with a partition",
+        &[("hint_after", Millis(10, 40)), ("anti_entropy", Unset), ("gossip_interval", Unset)],
+        &[PARTITION],
+    ),
+    FeatureDraw::new(
+        "background read repair with a restart",
+        &[("read_repair", OneOf(&["background", "all-replicas"]))],
+        &[LOST_MEMORY],
+    ),
+    FeatureDraw::new(
+        "blocking read repair with a partition",
+        &[("read_repair", OneOf(&["blocking"]))],
+        &[PARTITION],
+    ),
+    FeatureDraw::new(
+        "Merkle trees with a partition",
+        &[("anti_entropy", OneOf(&["merkle-trees"]))],
+        &[PARTITION],
+    ),
+    FeatureDraw::new(
+        "request timeouts with a partition",
+        &[("request_timeout", Millis(30, 120))],
+        &[PARTITION],
+    ),
+    FeatureDraw::new(
+        "contexts of clients with a restart",
+        &[("context", OneOf(&["client", "carried"]))],
+        &[LOST_MEMORY],
+    ),
+];
 
 fn promises(subject: Subject<'_>) -> Promises {
     let replicas = subject.count("n").unwrap_or(subject.nodes());

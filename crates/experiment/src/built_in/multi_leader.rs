@@ -12,10 +12,11 @@ use crate::strategy::description::{Description, Rules};
 use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
 use crate::strategy::draw::RESEND;
 use crate::strategy::draw::Range::{Node, OneOf};
+use crate::strategy::feature::FeatureDraw;
 use crate::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use crate::strategy::operations::DataType;
 use crate::strategy::prerequisites::Need::Is;
-use crate::strategy::prerequisites::features::RESTART;
+use crate::strategy::prerequisites::features::{LOST_MEMORY, RESTART};
 use crate::strategy::prerequisites::{Rule, Subject};
 use crate::strategy::promises::{Promises, Survives};
 use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
@@ -81,6 +82,18 @@ static DESCRIPTION: Description = Description {
         ("resend_interval", RESEND),
     ],
     prerequisites: &[PREREQUISITES],
+    features: &[
+        FeatureDraw::new(
+            "forwarded updates with a restart",
+            &[("topology", OneOf(&["star", "circle"]))],
+            &[LOST_MEMORY],
+        ),
+        FeatureDraw::new(
+            "ordered delivery with a restart",
+            &[("delivery", OneOf(&["fifo", "causal"]))],
+            &[LOST_MEMORY],
+        ),
+    ],
     data_type: DataType::of_siblings,
     base_mode: Some(base_mode),
     omitted_models: &[Model::Register],

@@ -8,13 +8,16 @@ use anachron_replication::raft::{Config, InjectedBug, PipelinedRaft, Raft, Reads
 
 use crate::strategy::description::{Description, Rules};
 use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
-use crate::strategy::draw::Range::{Number, Optional};
+use crate::strategy::draw::Range::{Number, OneOf, Optional};
 use crate::strategy::draw::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT};
+use crate::strategy::feature::FeatureDraw;
 use crate::strategy::mode::{
     Clocks, Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use crate::strategy::prerequisites::Need::{Any, Bug, Feature, Is, NoBug, Set};
-use crate::strategy::prerequisites::features::{CLOCK_STEP, DUPLICATES, READ, RESTART, RETRY};
+use crate::strategy::prerequisites::features::{
+    CLOCK_STEP, DUPLICATES, LOST_MEMORY, PARTITION, READ, RESTART, RETRY,
+};
 use crate::strategy::prerequisites::{Need, Remedy, Rule, Subject};
 use crate::strategy::promises::Promises;
 use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
@@ -126,6 +129,18 @@ static DESCRIPTION: Description = Description {
         ("pipelining", Tunes(FLAG)),
     ],
     prerequisites: &[PREREQUISITES],
+    features: &[
+        FeatureDraw::new(
+            "frequent snapshots with a restart",
+            &[("snapshot_after", Number(1, 7))],
+            &[LOST_MEMORY],
+        ),
+        FeatureDraw::new(
+            "pipelining with a partition",
+            &[("pipelining", OneOf(&["true"])), ("entries_per_message", Number(1, 3))],
+            &[PARTITION],
+        ),
+    ],
     ..Description::new(ENTRY, promises, rules)
 };
 

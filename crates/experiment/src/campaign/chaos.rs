@@ -3,9 +3,11 @@
 //! This generator runs the stages of the [full generator](super::Generator::Full), overrides their choices with the user's, and
 //! adds the strategy's options and the runs that test liveness. Each scenario lists its own [`Checks`], so it can be saved and shrunk.
 
+mod ambush;
 mod clients;
 mod echoes;
 mod fault_model;
+mod features;
 mod given;
 mod liveness;
 mod notes;
@@ -18,15 +20,16 @@ use std::ops::Range;
 
 use anachron_scenario::{Check, Checks, LATEST_ENGINE, Scenario};
 use anachron_sim::plan::RandomKind;
-use anachron_sim::{Fault, FaultView, NodeChoice};
+use anachron_sim::{AmbushLimits, Fault, FaultView, NodeChoice};
 use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::behavior::Behavior;
 use super::focus::Focus;
 use super::generator::{Profile, Shape, SwarmScenarios, mix, removed_nodes, restore_membership};
-use super::support::Support;
+use super::support::{Prepare, Support};
 use super::workload::probe_every_key;
 use crate::strategy::Preserve;
+use crate::strategy::feature::FeatureDraw;
 use crate::strategy::mode::{Cluster, Convergence, Retries};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
 pub(super) use fault_model::find_excess;
@@ -35,10 +38,16 @@ pub(super) use given::Given;
 pub(super) use version::Version;
 
 /// The version of `--chaos`. It increases whenever a release gives a seed another scenario.
-pub const CHAOS_VERSION: u32 = 2;
+pub const CHAOS_VERSION: u32 = 3;
 
 /// The share of its long runs that a node program gets, because each of its steps is slow.
 const PROGRAM_PERCENT: u64 = 20;
+
+/// The share of ambushes, in the versions that have them.
+const AMBUSH_PERCENT: u64 = 50;
+
+/// The share of runs in those versions whose operator does not bring back the nodes that it has removed.
+const UNRESTORED_PERCENT: u64 = 50;
 
 const FIFO_PERCENT: u64 = 15;
 
@@ -82,6 +91,15 @@ enum Theme {
     Amnesia,
     /// A scenario of the classic generator, unchanged.
     Classic,
+    /// Faults strike just after a node has acted, and remove what it knows.
+    Ambush,
+}
+
+/// The scenario of a seed.
+pub(super) struct Drawn {
+    pub(super) scenario: Scenario,
+    /// The states that follow from how it was drawn, and whether it reaches each.
+    pub(super) states: Vec<(&'static str, bool)>,
 }
 
 /// A scenario that is being drawn.
@@ -94,6 +112,8 @@ struct Draft {
     checks: Vec<Check>,
     /// The factor by which drawn durations are lengthened to suit a timeline that the user has named.
     slowdown: u64,
+    /// The limits of an ambush whose faults are not known yet.
+    ambush: Option<AmbushLimits>,
 }
 
 impl Draft {
@@ -109,10 +129,11 @@ pub(super) struct Chaos<'a> {
     pub(super) support: &'a Support,
     /// The user's scenario. A campaign has none.
     pub(super) given: Option<&'a Given>,
+    pub(super) prepare: Prepare<'a>,
 }
 
 impl Chaos<'_> {
-    pub(super) fn generate(&self, seed: u64) -> Scenario {
+    pub(super) fn generate(&self, seed: u64) -> Drawn {
         // The variants of a sweep are compared with each other, whereas the modes of a campaign should not repeat each other.
         let drawn_seed = match self.given {
             Some(_) => seed,
@@ -121,14 +142,29 @@ impl Chaos<'_> {
             }
             None => self.full.mode_seed(seed),
         };
-        let (theme, mut draft) = self.draft(drawn_seed);
+        let rng = &mut Rng::unscaled(drawn_seed, Stream::Theme);
+        let theme = self.sample_theme(drawn_seed, rng);
+        let mut draft = self.compose(drawn_seed, theme, self.sample_feature(drawn_seed, theme), rng);
+
+        let mut states = self.rehearse_ambush(&mut draft, seed);
+        let scenario = self.finish(draft, theme, seed);
+        states.extend(self.feature_states(&scenario));
+        Drawn { scenario, states }
+    }
+
+    /// Draws everything but the faults of an ambush.
+    fn compose(&self, seed: u64, theme: Theme, feature: Option<&FeatureDraw>, rng: &mut Rng) -> Draft {
+        let mut draft = self.draft(seed, theme, rng);
         self.add_theme(&mut draft, theme);
+        if let Some(feature) = feature {
+            Self::add_operations(&mut draft, feature);
+        }
         if let Some(given) = self.given.filter(|_| self.version.adapts) {
             given.restore(&mut draft);
         }
 
         if theme != Theme::Classic {
-            self.draw_options(&mut draft, theme);
+            self.draw_options(&mut draft, theme, feature);
         }
         if theme == Theme::BareQuorum {
             self.leave_bare_quorum(&mut draft);
@@ -136,7 +172,7 @@ impl Chaos<'_> {
         if self.version.adapts {
             self.adapt(&mut draft);
         }
-        self.finish(draft, theme, seed)
+        draft
     }
 
     fn add_theme(&self, draft: &mut Draft, theme: Theme) {
@@ -145,6 +181,7 @@ impl Chaos<'_> {
             Theme::Takeover => self.add_takeovers(draft),
             Theme::Succession => self.add_succession(draft),
             Theme::Amnesia => self.add_amnesia(draft),
+            Theme::Ambush => self.prepare_ambush(draft),
             Theme::InterruptedChange => self.add_interrupted_changes(draft),
             Theme::Faults | Theme::PatientClients | Theme::BareQuorum => self.add_faults(draft, theme),
             Theme::NoFaults | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
@@ -153,7 +190,9 @@ impl Chaos<'_> {
             Theme::Classic => {}
         }
         match theme {
-            Theme::Faults | Theme::Succession | Theme::InterruptedChange => self.vary_workload(draft),
+            Theme::Faults | Theme::Succession | Theme::InterruptedChange | Theme::Ambush => {
+                self.vary_workload(draft)
+            }
             Theme::NoFaults => liveness::add_burst(draft, self.full.mode),
             Theme::PatientClients => self.add_patience(draft),
             Theme::FlakyFollower => self.add_flaky_follower(draft),
@@ -202,8 +241,11 @@ impl Chaos<'_> {
         self.given.is_some_and(|given| given.outlasts_timeouts(self.full.trial.time_scale))
     }
 
-    fn sample_theme(&self, rng: &mut Rng) -> Theme {
+    fn sample_theme(&self, seed: u64, rng: &mut Rng) -> Theme {
         let theme = rng.choose(self.version.themes);
+        if self.allows_ambush() && Rng::unscaled(seed, Stream::Ambush).percent(AMBUSH_PERCENT) {
+            return Theme::Ambush;
+        }
         let is_brief = matches!(theme, Theme::Faults | Theme::Takeover | Theme::Amnesia);
         let is_affordable = !self.version.adapts
             || !self.full.declared.is_program
@@ -229,6 +271,7 @@ impl Chaos<'_> {
             | Theme::SlowRecovery
             | Theme::Reconfiguration
             | Theme::InterruptedChange
+            | Theme::Ambush
                 if self.full.declared.is_program =>
             {
                 false
@@ -244,7 +287,8 @@ impl Chaos<'_> {
             | Theme::Echoes
             | Theme::Succession
             | Theme::InterruptedChange
-            | Theme::Amnesia => nodes >= 2 || self.given.is_some(),
+            | Theme::Amnesia
+            | Theme::Ambush => nodes >= 2 || self.given.is_some(),
             _ => nodes >= 3 || self.given.is_some(),
         }
     }
@@ -267,9 +311,7 @@ impl Chaos<'_> {
     }
 
     /// Draws the cluster, the clients and the length of a run.
-    fn draft(&self, seed: u64) -> (Theme, Draft) {
-        let rng = &mut Rng::unscaled(seed, Stream::Theme);
-        let theme = self.sample_theme(rng);
+    fn draft(&self, seed: u64, theme: Theme, rng: &mut Rng) -> Draft {
         let full_rng = &mut Rng::unscaled(seed, Stream::Scenario);
         let shape = self.sample_shape(theme, rng, full_rng);
         let (mut scenario, window) = self.full.instantiate(shape, full_rng);
@@ -281,7 +323,7 @@ impl Chaos<'_> {
             Some(given) if given.fixes_timeline() => self.time_scale(),
             _ => 1,
         };
-        let mut draft = Draft { scenario, seed, shape, window, checks: Vec::new(), slowdown };
+        let mut draft = Draft { scenario, seed, shape, window, checks: Vec::new(), slowdown, ambush: None };
         if shape.is_short() {
             self.add_quiet_periods(&mut draft, rng);
             clients::adapt(&mut draft.scenario, self.full.mode, rng);
@@ -294,7 +336,7 @@ impl Chaos<'_> {
         if !self.full.trial.reaches_leader {
             self.let_clients_move(&mut draft.scenario);
         }
-        (theme, draft)
+        draft
     }
 
     fn sample_shape(&self, theme: Theme, rng: &mut Rng, full_rng: &mut Rng) -> Shape {
@@ -305,8 +347,11 @@ impl Chaos<'_> {
             shape = Shape { profile: Profile::Classic, focus: Focus::None, template };
         } else if theme != Theme::Faults {
             // A cluster of five can spare two nodes. The last template, which has learners, can spare only one.
-            let weights =
-                if matches!(theme, Theme::Succession | Theme::Amnesia) { [25, 65, 10] } else { [45, 35, 20] };
+            let weights = if matches!(theme, Theme::Succession | Theme::Amnesia | Theme::Ambush) {
+                [25, 65, 10]
+            } else {
+                [45, 35, 20]
+            };
             let template =
                 rng.choose(&[(0, weights[0]), (1, weights[1]), (2, weights[2])]) % self.full.templates.len();
             let focus = if theme == Theme::BareQuorum { shape.focus } else { Focus::None };
@@ -368,7 +413,10 @@ impl Chaos<'_> {
         match check {
             // Every strategy must serve a client that keeps retrying after all faults have ended.
             Check::Probes if theme != Theme::BareQuorum => true,
-            Check::Completion if theme == Theme::PatientClients && mode.retries == Retries::SameRequest => {
+            Check::Completion
+                if matches!(theme, Theme::PatientClients | Theme::Ambush)
+                    && mode.retries == Retries::SameRequest =>
+            {
                 true
             }
             Check::Probes | Check::Completion | Check::StableLeader | Check::CatchUp | Check::Membership => {
@@ -412,6 +460,11 @@ impl Chaos<'_> {
             swarm.kinds.retain(|&kind| !kind.is_crash() && kind != Kind::Client);
             swarm.max_crashed = 0;
         }
+        if theme == Theme::Ambush && draft.ambush.is_some() {
+            // The ambush decides which nodes crash.
+            swarm.kinds.retain(|&kind| !kind.is_crash());
+            swarm.max_crashed = 0;
+        }
         if let Some(given) = self.given {
             given.limit(&mut swarm, draft);
         }
@@ -436,13 +489,25 @@ impl Chaos<'_> {
         if let Some(given) = self.given.filter(|_| !self.version.adapts) {
             given.restore_environment(draft, rng);
         }
-        let scenario = &mut draft.scenario;
-        if scenario.afterwards.heal && !self.names("operator") && !removed_nodes(scenario).is_empty() {
-            restore_membership(scenario, draft.window.end);
+        if !self.names("operator") && self.restores_members(draft) {
+            restore_membership(&mut draft.scenario, draft.window.end);
             if self.allows_scripted_probes() {
                 draft.checks.push(Check::Membership);
             }
         }
+    }
+
+    /// Returns whether the operator brings back the nodes that it has removed, which may also repair a stall.
+    fn restores_members(&self, draft: &Draft) -> bool {
+        // The probes of a long run visit every node, and the convergence check skips a node only if the strategy reports its members.
+        // Without a stable leader, a removed node can depose leaders for ever.
+        let may_leave_out = self.version.has_ambushes
+            && draft.shape.is_short()
+            && self.full.declared.protocol.is_some()
+            && self.promises(&draft.scenario).stable_leader;
+        draft.scenario.afterwards.heal
+            && !removed_nodes(&draft.scenario).is_empty()
+            && !(may_leave_out && draft.rng(Stream::Unrepaired).percent(UNRESTORED_PERCENT))
     }
 
     /// Removes the commands that the strategy ignores and, if it has no leader, aims the leader's faults at one node.
@@ -488,7 +553,7 @@ impl Chaos<'_> {
         }
     }
 
-    fn draw_options(&self, draft: &mut Draft, theme: Theme) {
+    fn draw_options(&self, draft: &mut Draft, theme: Theme, feature: Option<&FeatureDraw>) {
         let mut fixed = self.given.map(Given::options).unwrap_or_default();
         if matches!(
             theme,
@@ -512,6 +577,9 @@ impl Chaos<'_> {
         let preserve = if draft.scenario.afterwards.heal { Preserve::Liveness } else { Preserve::Safety };
         let rng = &mut draft.rng(Stream::Options);
         self.full.declared.draw_options(&mut draft.scenario, &fixed, preserve, rng);
+        if let Some((feature, description)) = feature.zip(self.full.declared.protocol) {
+            feature.draw(description, &mut draft.scenario, &fixed, preserve, rng);
+        }
     }
 
     fn finish(&self, mut draft: Draft, theme: Theme, seed: u64) -> Scenario {

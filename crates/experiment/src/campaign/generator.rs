@@ -14,6 +14,7 @@ use super::focus::Focus;
 use super::support::{Prepare, Support};
 use super::trial::{ProgramTrial, Trial};
 use super::{CampaignScenario, workload};
+use crate::strategy::feature::FeatureDraw;
 use crate::strategy::mode::{Clocks, Cluster, Consistency, Convergence, Level, Retries};
 use crate::strategy::{Declared, Mode};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
@@ -37,6 +38,8 @@ pub enum Generator {
     Chaos,
     /// Version 1 of `Chaos`, whose runs never change. It does not adapt to a custom strategy.
     Chaos1,
+    /// Version 2 of `Chaos`, whose runs never change. It has no ambushes.
+    Chaos2,
 }
 
 impl Generator {
@@ -46,13 +49,19 @@ impl Generator {
     /// The generators that differ in how they schedule faults.
     pub const ALL: [(&'static str, Self); 2] = [("swarm", Self::Swarm), ("classic", Self::Classic)];
 
+    /// The versions of the chaos generator, from the first.
+    #[doc(hidden)]
+    pub const CHAOS_VERSIONS: [Self; super::CHAOS_VERSION as usize] =
+        [Self::Chaos1, Self::Chaos2, Self::Chaos];
+
     /// Returns the generator's name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Swarm => "swarm",
             Self::Classic => "classic",
             Self::Full => "full",
-            Self::Chaos => "chaos2",
+            Self::Chaos => "chaos3",
+            Self::Chaos2 => "chaos2",
             Self::Chaos1 => "chaos1",
         }
     }
@@ -60,8 +69,9 @@ impl Generator {
     /// Returns the generator that has this [`name`](Self::name).
     #[doc(hidden)]
     pub fn from_name(name: &str) -> Option<Self> {
-        [Self::Full, Self::Swarm, Self::Classic, Self::Chaos, Self::Chaos1]
+        [Self::Full, Self::Swarm, Self::Classic]
             .into_iter()
+            .chain(Self::CHAOS_VERSIONS)
             .find(|generator| generator.name() == name)
     }
 
@@ -77,17 +87,13 @@ impl Generator {
     /// Returns the version of `--chaos` with this number, if there is one.
     #[doc(hidden)]
     pub fn of_chaos_version(version: u32) -> Option<Self> {
-        match version {
-            1 => Some(Self::Chaos1),
-            super::CHAOS_VERSION => Some(Self::Chaos),
-            _ => None,
-        }
+        Self::CHAOS_VERSIONS.get(usize::try_from(version).ok()?.checked_sub(1)?).copied()
     }
 
     /// Returns whether this is any version of the chaos generator.
     #[doc(hidden)]
     pub fn is_chaos(self) -> bool {
-        matches!(self, Self::Chaos | Self::Chaos1)
+        Self::CHAOS_VERSIONS.contains(&self)
     }
 
     /// Returns the engine version of the generator's scenarios.
@@ -147,6 +153,8 @@ pub(super) struct Cache {
     message_types: OnceLock<Vec<String>>,
     recovery_messages: OnceLock<Vec<String>>,
     pub(super) support: OnceLock<Support>,
+    /// The features that the mode and the user's values allow.
+    pub(super) features: OnceLock<Vec<&'static FeatureDraw>>,
     pub(super) trial: OnceLock<Trial>,
     pub(super) program_trial: OnceLock<ProgramTrial>,
     pub(super) notes: OnceLock<std::sync::Arc<[crate::coverage::SearchNote]>>,
@@ -519,13 +527,16 @@ fn to_short_template(template: &Scenario) -> Scenario {
     scenario
 }
 
-/// Returns the nodes that an operator action removes from the cluster.
-pub(super) fn removed_nodes(scenario: &Scenario) -> Vec<NodeId> {
-    let removes = |action: &OperatorAction, node: NodeId| match &action.command {
+pub(crate) fn removes(action: &OperatorAction, node: NodeId) -> bool {
+    match &action.command {
         OperatorCommand::RemoveNode { node: other } => *other == node,
         OperatorCommand::SetVoters { voters } => !voters.contains(&node),
         _ => false,
-    };
+    }
+}
+
+/// Returns the nodes that an operator action removes from the cluster.
+pub(super) fn removed_nodes(scenario: &Scenario) -> Vec<NodeId> {
     scenario.node_ids().filter(|&node| scenario.operator.iter().any(|action| removes(action, node))).collect()
 }
 

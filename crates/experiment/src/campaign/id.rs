@@ -27,9 +27,7 @@ impl<'a> CaseId<'a> {
             return Some(Self { generator: Generator::Classic, name, seed: None, is_reduced });
         }
         let (prefix, rest) = id.split_once('-')?;
-        let generator = [Generator::Full, Generator::Swarm, Generator::Chaos, Generator::Chaos1]
-            .into_iter()
-            .find(|generator| generator.name() == prefix)?;
+        let generator = Generator::from_name(prefix).filter(|&generator| generator != Generator::Classic)?;
         let (name, seed) = rest.rsplit_once('-')?;
         Some(Self { generator, name, seed: Some(seed.parse().ok()?), is_reduced })
     }

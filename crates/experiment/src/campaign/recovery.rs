@@ -108,6 +108,9 @@ impl Requirements {
                 }
         };
         let restorations = |scenario: &Scenario| scenario.operator.iter().filter(restores).count();
+        // A built-in strategy that promises to change its members must recover with any of them, unless a probe visits each node.
+        let needs_all_members = self.has_probes
+            || self.promised.is_none_or(|promised| promised.is_derived_from_mode() || !promised.membership);
         let keeps_quorum = smaller.cluster.nodes.len() == original.cluster.nodes.len()
             || removed.is_empty()
                 && self.mode.cluster == Cluster::Alike
@@ -124,10 +127,21 @@ impl Requirements {
         let keeps_write =
             |key| is_written_after_healing(smaller, key) || !is_written_after_healing(original, key);
         keeps_quorum
-            && (removed.is_empty() || restorations(smaller) == restorations(original))
+            && (removed.is_empty() || !needs_all_members || restorations(smaller) == restorations(original))
             && (self.mode.convergence() != Convergence::MajorityAgrees
                 || smaller.keys.iter().all(keeps_write))
     }
+}
+
+/// Returns an environment in which the probes and the pending operations have as long as in any retry.
+pub(crate) fn with_longer_deadlines(
+    environment: Environment,
+    faults_end: VirtualTime,
+    time_scale: u64,
+) -> Environment {
+    let mut longer = with_longer_recovery(environment, faults_end, EXTRA_RECOVERY.saturating_mul(time_scale));
+    longer.duration = longer.duration + PROBE_PERIOD.saturating_mul(time_scale);
+    longer
 }
 
 /// Reruns a seed, and returns whether a message or disk write that was issued by `faults_end` was delivered or

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Model, Scenario, Variant};
 
-use super::chaos::{Chaos, Given, Version, find_excess};
+use super::chaos::{Chaos, Drawn, Given, Version, find_excess};
 use super::check::SeedReport;
 use super::generator::{Cache, Conditions, SwarmScenarios, without_bugs};
 use super::id::CaseId;
@@ -136,10 +136,10 @@ impl<'a> Runner<'a> {
         variant: &Variant,
         named: Vec<String>,
     ) -> Result<Self, ExperimentError> {
-        let names_version_1 = named.iter().any(|path| path == Generator::Chaos1.name());
-        let generator = if names_version_1 { Generator::Chaos1 } else { Generator::Chaos };
+        let is_named = |version: &Generator| named.iter().any(|path| path == version.name());
+        let generator = Generator::CHAOS_VERSIONS.into_iter().find(is_named).unwrap_or(Generator::Chaos);
         let table = [*entry];
-        let declared = if names_version_1 {
+        let declared = if generator == Generator::Chaos1 {
             Declared::of_name(entry.name)
         } else {
             declared_by(&table, scenario, variant)
@@ -177,7 +177,7 @@ impl<'a> Runner<'a> {
         let declared = first.experiment.strategy.declared();
         let (declared, trial) = if declared.is_program {
             (declared, self.program_trial().at_speed(self.clock_speed()))
-        } else if self.generator == Generator::Chaos {
+        } else if adapts(self.generator) {
             (declared, *self.cache.trial.get_or_init(|| self.run_trial()))
         } else {
             (Declared::of_name(&first.variant().strategy.name), Trial::ASSUMED)
@@ -204,8 +204,9 @@ impl<'a> Runner<'a> {
             full: &scenarios,
             support: scenarios.support(&*self.prepare),
             given: self.given.as_ref(),
+            prepare: &*self.prepare,
         };
-        let mut scenario = chaos.generate(seed);
+        let Drawn { mut scenario, states } = chaos.generate(seed);
         for (name, reason) in &self.accepted {
             scenario.allow_idle(name, reason);
         }
@@ -222,7 +223,11 @@ impl<'a> Runner<'a> {
             let restrictions = trial.program.filter(|_| !chaos.has_named_faults()).map(ProgramTrial::notes);
             restrictions.into_iter().flatten().chain(chaos.notes()).collect()
         });
-        self.prepare_case(scenario, seed, Conditions::default())
+        let mut case = self.prepare_case(scenario, seed, Conditions::default())?;
+        if let Prepared::Generated(generated) = &mut case.prepared {
+            generated.experiment.review.states = states;
+        }
+        Ok(case)
     }
 
     /// Returns the scenario with the user's options and cluster, if those are not drawn.
@@ -340,6 +345,11 @@ impl<'a> Runner<'a> {
     }
 }
 
+/// Returns whether a generator follows the strategy's declarations and its trial.
+fn adapts(generator: Generator) -> bool {
+    generator.is_chaos() && Version::of(generator).adapts
+}
+
 /// Returns the classic scenarios from which a generator derives its own, for one cluster or for all that suit the strategy.
 fn templates(
     entry: &StrategyEntry,
@@ -348,7 +358,7 @@ fn templates(
     generator: Generator,
     cluster: Option<ClusterConfig>,
 ) -> Result<Vec<Scenario>, ExperimentError> {
-    let adapts = generator == Generator::Chaos;
+    let adapts = adapts(generator);
     let has_learners = scenario::has_learners_option(entry);
     let clusters = match &cluster {
         Some(cluster) => std::slice::from_ref(cluster),

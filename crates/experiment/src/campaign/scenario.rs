@@ -140,9 +140,12 @@ pub fn scenario_text(table: &[StrategyEntry], id: &str) -> Option<String> {
     let CaseId { generator, name, seed, .. } = CaseId::parse(id).filter(|id| !id.is_reduced)?;
     if let Some(seed) = seed {
         let (entry, mode) = find_mode(table, name)?;
-        let mut scenario = super::Runner::new(entry, mode, None, generator).ok()?.case(seed).scenario.clone();
+        // An ambush reacts to what the nodes do, which depends on the bug.
+        let runner = |bug| super::Runner::new(entry, mode, bug, generator).ok();
+        let aimed_at = injected_bug.filter(|_| generator == super::Generator::Chaos);
+        let mut scenario = runner(aimed_at).or_else(|| runner(None))?.case(seed).scenario.clone();
         // Loading the scenario reports an unknown bug with a suggestion.
-        scenario.variants[0].strategy.weakenings.extend(injected_bug.map(str::to_owned));
+        scenario.variants[0].strategy.weakenings = injected_bug.into_iter().map(str::to_owned).collect();
         return scenario.to_json().ok();
     }
     // Try the empty suffix last, because it matches every name.

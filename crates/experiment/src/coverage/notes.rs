@@ -99,6 +99,13 @@ impl Coverage {
         Some(SearchNote::new("idle-hooks", &text, hint).describe(self.runs))
     }
 
+    /// Returns the first seed whose run has shown a failure that no guarantee forbids.
+    #[doc(hidden)]
+    pub fn observed_seed(&self) -> Option<u64> {
+        let observations = self.notes.iter().filter(|note| note.describe(self.runs).is_observation());
+        observations.filter_map(|note| note.runs).map(|runs| runs.first_seed).min()
+    }
+
     /// Returns the number of runs that had more faults than their strategy tolerates.
     #[doc(hidden)]
     pub fn runs_outside_fault_model(&self) -> u64 {

@@ -10,6 +10,7 @@ use anachron_scenario::{
 use anachron_sim::{FaultView, ScheduledFault, Workload};
 use anachron_vocabulary::{ClientId, Operation, OperationId, OperatorCommand, VirtualDuration, VirtualTime};
 
+use super::explicit::default_label;
 use super::search::Search;
 use super::strategy::without_bug;
 use super::values::renumber_values;
@@ -41,7 +42,14 @@ pub(super) fn finish_scenario(
     let remove_options = |scenario: &mut Scenario| remove_inactive_options(declared, scenario);
     tidy(
         &mut search,
-        &[&rename_clients, &renumber_values, &round_duration, &restore_healing, &remove_options],
+        &[
+            &remove_cues,
+            &rename_clients,
+            &renumber_values,
+            &round_duration,
+            &restore_healing,
+            &remove_options,
+        ],
     );
     // A weak strategy's long run may fail in any case, although this small one needs the bug.
     let variant = &search.best.variants[0];
@@ -79,6 +87,17 @@ pub(super) fn finish_scenario(
     shrunk.id = format!("{}-smallest", original.id);
     shrunk.source = format!("{}{source}", shrunk.source);
     shrunk
+}
+
+/// Removes the cues of an ambush from the labels, because a fault that has moved no longer follows its cue.
+fn remove_cues(scenario: &mut Scenario) {
+    for index in 0..scenario.faults.len() {
+        let plain = default_label(&scenario.faults[index].fault, scenario);
+        let label = &mut scenario.faults[index].label;
+        if label.strip_prefix(&plain).is_some_and(|rest| rest.starts_with(" after ")) {
+            *label = plain;
+        }
+    }
 }
 
 /// Applies cosmetic changes, as far as the run still fails with them: all at once, or else one by one.

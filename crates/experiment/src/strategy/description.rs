@@ -6,6 +6,7 @@ use anachron_scenario::Model;
 use anachron_vocabulary::NodeId;
 
 use super::draw::Draw;
+use super::feature::FeatureDraw;
 use super::operations::DataType;
 use super::prerequisites::{Rule, Subject};
 use super::promises::Promises;
@@ -20,6 +21,7 @@ pub(crate) struct Description {
     /// Every option, after those that it needs in order to act.
     pub(crate) draws: &'static [(&'static str, Draw)],
     pub(crate) prerequisites: &'static [&'static [Rule]],
+    pub(crate) features: &'static [FeatureDraw],
     /// Returns the guarantees, and the faults under which they hold.
     pub(crate) promises: fn(Subject<'_>) -> Promises,
     /// Returns what the replicas store, which depends only on the options.
@@ -49,6 +51,7 @@ impl Description {
             tagline: entry.summary,
             draws: &[],
             prerequisites: &[],
+            features: &[],
             promises,
             data_type: |_| DataType::StateMachine,
             roles: |_| Roles::Replicas,

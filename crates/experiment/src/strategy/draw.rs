@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 
 use super::Options;
 use super::description::Description;
-use super::prerequisites::Subject;
+use super::prerequisites::{Inactive, Subject};
 use super::promises::Promises;
 use crate::swarm::Rng;
 
@@ -47,6 +47,8 @@ pub(crate) enum Range {
     NodeCount,
     /// A value in the range, or none.
     Optional(&'static Range),
+    /// No value.
+    Unset,
 }
 
 pub(crate) const FLAG: Range = Range::OneOf(&["true", "false"]);
@@ -82,7 +84,7 @@ impl Preserve {
 
 impl Range {
     /// Returns a value, or `None` to leave the option unset.
-    fn sample(&self, nodes: &[String], rng: &mut Rng) -> Option<Json> {
+    pub(super) fn sample(&self, nodes: &[String], rng: &mut Rng) -> Option<Json> {
         let duration = |nanos: u64| Json::from(format!("{}ms", nanos.div_ceil(1_000_000)));
         Some(match *self {
             Self::OneOf(values) => Change::new("", rng.pick(values)).value,
@@ -95,6 +97,7 @@ impl Range {
             }
             Self::Node => rng.pick(nodes).into(),
             Self::NodeCount => (rng.index(nodes.len()) + 1).into(),
+            Self::Unset => return None,
             Self::Optional(_) if rng.percent(UNSET_PERCENT) => return None,
             Self::Optional(range) => return range.sample(nodes, rng),
         })
@@ -111,12 +114,7 @@ pub(crate) fn draw_options(
     preserve: Preserve,
     rng: &mut Rng,
 ) {
-    // A run with an injected bug must have the same options as its twin without it.
-    let mut variant = scenario.variants[0].clone();
-    variant.strategy.weakenings.clear();
-    let original = Subject { description, scenario, variant: &variant };
-    let promised = original.promises();
-    let inactive = original.inactive_settings();
+    let (mut variant, baseline) = Baseline::new(description, scenario, preserve);
     for (name, draw) in description.draws {
         let (Draw::Tunes(range) | Draw::ChangesPromises(range)) = draw else { continue };
         // Sampling comes first, so that fixing one option does not change the others.
@@ -125,19 +123,49 @@ pub(crate) fn draw_options(
             continue;
         }
         let previous = replace(&mut variant, name, value);
-        let drawn = Subject { description, scenario, variant: &variant };
-        let is_acceptable = is_valid(drawn)
-            && preserve.allows(promised, drawn.promises())
-            && drawn.inactive_settings().iter().all(|new| inactive.iter().any(|old| old.name == new.name));
-        if !is_acceptable {
+        if !baseline.accepts(Subject { description, scenario, variant: &variant }) {
             replace(&mut variant, name, previous);
         }
     }
     scenario.variants[0].strategy.options = variant.strategy.options;
 }
 
+/// The configuration with which drawn options are compared.
+pub(super) struct Baseline {
+    promises: Promises,
+    inactive: Vec<Inactive>,
+    preserve: Preserve,
+}
+
+impl Baseline {
+    /// Returns a copy of a scenario's only variant in which to try options, and its baseline.
+    pub(super) fn new(
+        description: &'static Description,
+        scenario: &Scenario,
+        preserve: Preserve,
+    ) -> (Variant, Self) {
+        // A run with an injected bug must have the same options as its twin without it.
+        let mut variant = scenario.variants[0].clone();
+        variant.strategy.weakenings.clear();
+        let original = Subject { description, scenario, variant: &variant };
+        let baseline =
+            Self { promises: original.promises(), inactive: original.inactive_settings(), preserve };
+        (variant, baseline)
+    }
+
+    /// Returns whether a configuration is valid, keeps the promises, and has no new option that cannot act.
+    pub(super) fn accepts(&self, drawn: Subject<'_>) -> bool {
+        is_valid(drawn)
+            && self.preserve.allows(self.promises, drawn.promises())
+            && drawn
+                .inactive_settings()
+                .iter()
+                .all(|new| self.inactive.iter().any(|old| old.name == new.name))
+    }
+}
+
 /// Sets or removes an option, and returns its previous value.
-fn replace(variant: &mut Variant, name: &str, value: Option<Json>) -> Option<Json> {
+pub(super) fn replace(variant: &mut Variant, name: &str, value: Option<Json>) -> Option<Json> {
     match value {
         Some(value) => variant.strategy.options.insert(name.to_owned(), value),
         None => variant.strategy.options.remove(name),

@@ -6,6 +6,7 @@ mod declared;
 pub(crate) mod description;
 pub(crate) mod draw;
 mod dynamic;
+pub(crate) mod feature;
 pub(crate) mod lists;
 pub mod mode;
 #[doc(hidden)]

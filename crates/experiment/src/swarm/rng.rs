@@ -30,6 +30,12 @@ pub(crate) enum Stream {
     Liveness,
     /// The pace of the faults whose kinds the user has named.
     Given,
+    /// Whether it is an ambush.
+    Ambush,
+    /// The feature of the strategy that an ambush exercises.
+    Feature,
+    /// Whether it stays as its faults and commands have left it: with an abrupt end, or without its removed members.
+    Unrepaired,
 }
 
 /// A random stream whose durations are whole microseconds, which keeps scenario files readable.

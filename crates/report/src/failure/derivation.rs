@@ -161,7 +161,8 @@ impl<'a> Derivation<'a> {
     fn add_broken_promise(&mut self, node: NodeId, made: u64, broken: u64) {
         let trace = self.trace;
         let find = |number| trace.last_step(node, trace.steps.len(), |step| step.number == number);
-        for (number, remark) in [(made, "the promise leaves here"), (broken, "this step breaks the promise")]
+        for (number, remark) in
+            [(made, "this step makes the promise"), (broken, "this step breaks the promise")]
         {
             let Some(index) = find(number) else { continue };
             self.chosen.insert(index);

@@ -63,8 +63,11 @@ impl<'a> Derivation<'a> {
             let mut messages = request.into_iter().flat_map(|id| trace.messages.for_operation(id));
             messages.any(|message| message.sender().is_none() && message.to == Endpoint::Node(node))
         };
-        anachron_sorted::by_key(&mut stuck, |&node| !is_asked(node));
-        let start = self.add_last_progress(&stuck).or(call).unwrap_or(0);
+        let holder = request.and_then(|id| self.find_holder(id));
+        stuck.extend(holder.filter(|holder| !stuck.contains(holder)));
+        anachron_sorted::by_key(&mut stuck, |&node| (Some(node) != holder, !is_asked(node)));
+        let first = if holder.is_some() { &stuck[..1] } else { &stuck[..] };
+        let start = self.add_last_progress(first).or(call).unwrap_or(0);
 
         let quiet = self.calm_since().max(trace.steps.get(start).map_or(VirtualTime::ZERO, |step| step.at));
         let midpoint = VirtualTime(quiet.0.midpoint(self.end.0));
@@ -72,7 +75,7 @@ impl<'a> Derivation<'a> {
             |activity: &Activity| activity.is_for_request || trace.steps[activity.last()].at >= midpoint;
         let (cycle, ceased): (Vec<_>, Vec<_>) =
             self.activities(&stuck, request, start).into_iter().partition(is_current);
-        self.add_cycle(cycle, quiet);
+        self.add_cycle(cycle, quiet, holder);
         self.add_ceased(ceased);
         self.add_present_state(&stuck);
         self.add_missing_entry(&stuck);
@@ -81,6 +84,15 @@ impl<'a> Derivation<'a> {
             self.nodes =
                 stuck.iter().copied().chain(trace.nodes().filter(|node| !stuck.contains(node))).collect();
         }
+    }
+
+    /// Returns the node that last received a request from its client, unless it has responded since.
+    fn find_holder(&self, request: OperationId) -> Option<NodeId> {
+        let messages = &self.trace.messages;
+        let client = self.phrases.history.records.get(request.index())?.client;
+        let (node, received) = messages.requests(client, request).max_by_key(|&(_, at)| at)?;
+        let mut replies = messages.replies(client, request);
+        (!replies.any(|(sender, reply)| sender == node && reply.sent >= received)).then_some(node)
     }
 
     /// Returns the last step in which a node committed or applied an update.
@@ -202,8 +214,9 @@ impl<'a> Derivation<'a> {
         })
     }
 
-    /// Adds one step of each activity that goes on, from a single round, and says how often it recurs.
-    fn add_cycle(&mut self, cycle: Vec<Activity>, calm: VirtualTime) {
+    /// Adds one step of each activity that goes on, from a single round, and says how often it recurs. The timers of the node that
+    /// holds the request come first.
+    fn add_cycle(&mut self, cycle: Vec<Activity>, calm: VirtualTime, holder: Option<NodeId>) {
         let steps = &self.trace.steps;
         // A rejection says less than a request that is accepted and then goes nowhere.
         let is_rejection = |activity: &Activity| {
@@ -215,7 +228,11 @@ impl<'a> Derivation<'a> {
         anachron_sorted::by_key(&mut for_request, |activity| (is_rejection(activity), activity.steps[0]));
         anachron_sorted::by_key(&mut others, |activity| {
             let is_loss = steps[activity.steps[0]].actor.is_none();
-            (!activity.is_new, is_loss, activity.steps.len() < 3, activity.steps[0])
+            let last = &steps[activity.last()];
+            let is_holders_timer = holder.is_some()
+                && last.node() == holder
+                && matches!(last.input, Some(EventKind::Timer { .. }));
+            (!is_holders_timer, !activity.is_new, is_loss, activity.steps.len() < 3, activity.steps[0])
         });
         for_request.truncate(MAX_REQUEST_STEPS);
         others.truncate(MAX_CYCLE_STEPS - for_request.len());

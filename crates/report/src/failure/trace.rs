@@ -72,7 +72,13 @@ fn evident_at(input: &ReportInput<'_>, failure: &Failure, request: Option<Operat
         Kind::Liveness { until, .. } => until.or_else(|| {
             let is_return =
                 |event: &&Event| matches!(event.what, EventKind::Return { id, .. } if Some(id) == request);
-            input.events.iter().find(is_return).map(|event| event.time)
+            let returned = input.events.iter().find(is_return).map(|event| event.time);
+
+            // Healing may free the nodes after their client has stopped waiting.
+            let record = input.history.records.get(request?.index());
+            let is_left_pending =
+                |end| record.is_some_and(|record| record.end.is_none() && virtual_time(record.call.0) < end);
+            failure.investigation.workload_end.filter(|&end| is_left_pending(end)).or(returned)
         }),
         Kind::Divergence | Kind::LostWrite(_) => failure.investigation.convergence_check,
     };

@@ -81,6 +81,10 @@ impl ActivityLog {
         }
     }
 
+    pub(super) fn on_fault_added(&mut self) {
+        self.faults.push(Err(Idle::NotStarted));
+    }
+
     pub(super) fn on_missing_target(&mut self, fault: usize, reason: Idle) {
         self.faults[fault] = Err(reason);
     }

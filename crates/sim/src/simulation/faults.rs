@@ -88,8 +88,9 @@ impl Simulation<'_> {
     }
 
     /// Counts an acknowledged write and schedules the faults that it triggers.
-    pub(super) fn on_write_acknowledged(&mut self) {
+    pub(super) fn on_write_acknowledged(&mut self, node: NodeId) {
         self.acknowledged_writes += 1;
+        self.last_writer = Some(node);
         for index in 0..self.faults.len() {
             if !matches!(self.faults[index].fault, Fault::Acknowledged { .. }) {
                 continue;

@@ -41,7 +41,9 @@ impl<'w> Simulation<'w> {
         let first = self.history_records.len();
         self.final_read_slots = first..first + script.len();
         self.history_records.resize(self.final_read_slots.end, placeholder);
-        Some(plans.final_reads.get_or_init(|| reader(self.env, &plans.after_healing, script)))
+        let plan = plans.final_reads.get_or_init(|| reader(self.env, &plans.after_healing, script));
+        self.trace_state.name_prober(&plan.name);
+        Some(plan)
     }
 
     /// Runs the final reads, until several of them have not succeeded.

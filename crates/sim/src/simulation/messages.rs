@@ -234,6 +234,9 @@ impl Simulation<'_> {
         if let Some(obligations) = &mut self.obligations {
             obligations.on_send(replicas, (from, to), message, (self.now, self.step));
         }
+        if let Some(kinds) = &mut self.sent_kinds {
+            kinds.push(replicas.summary(message).kind);
+        }
         let needs_slow_path = self.reports_sizes
             || !self.throttled_links.is_empty()
             || self.slow_message_faults > 0
@@ -324,7 +327,7 @@ impl Simulation<'_> {
                 matches!(operation, Operation::Read | Operation::Interactive(Interactive::Snapshot(_)))
             };
             if current.is_some_and(|(_, _, operation)| !is_read(operation)) {
-                self.on_write_acknowledged();
+                self.on_write_acknowledged(from);
             }
         }
         if self.leases.workers.contains(&from) {

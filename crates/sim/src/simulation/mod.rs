@@ -27,6 +27,7 @@ use crate::workload::KeyTable;
 use crate::{Environment, Fault, PANIC_INVARIANT, ScheduledFault, SimulationSettings, Workload, catch_panic};
 
 mod activity;
+mod ambush;
 mod busy;
 mod client_pauses;
 mod clients;
@@ -48,6 +49,7 @@ mod versions;
 mod warm_up;
 
 use activity::{ActivityLog, Occasion};
+pub use ambush::AMBUSH_CUES;
 pub(crate) use busy::BusyState;
 pub(crate) use client_pauses::ClientPause;
 pub use leases::is_expiry;
@@ -152,10 +154,14 @@ pub(crate) struct Simulation<'w> {
     is_reading_keys: bool,
     /// The number of active faults that delay a specific kind of message.
     slow_message_faults: usize,
-    /// Whether any fault is triggered by acknowledged writes.
+    /// Whether any fault is triggered by acknowledged writes, or an ambush waits for one.
     counts_writes: bool,
     /// The number of acknowledged writes. Maintained only if `counts_writes` is set.
     acknowledged_writes: u32,
+    /// The node that acknowledged the last of those writes.
+    last_writer: Option<NodeId>,
+    /// The kinds of message that the current step has sent, while an ambush waits for one.
+    sent_kinds: Option<Vec<Cow<'static, str>>>,
     /// Set when the final probes start, after which no scheduled fault or operator action begins.
     schedule_over: bool,
     pub(crate) hasher: FingerprintHasher,
@@ -285,6 +291,8 @@ impl<'w> Simulation<'w> {
             slow_message_faults: 0,
             counts_writes: env.faults.iter().any(|fault| matches!(fault.fault, Fault::Acknowledged { .. })),
             acknowledged_writes: 0,
+            last_writer: None,
+            sent_kinds: None,
             schedule_over: false,
             hasher: FingerprintHasher::default(),
             statistics: Statistics::default(),
@@ -386,6 +394,9 @@ impl<'w> Simulation<'w> {
             }
             self.find_workers(replicas);
             self.start_clients();
+            if let Some(limits) = &self.settings.ambush {
+                self.run_ambush(replicas, limits);
+            }
 
             let end = VirtualTime::ZERO + self.env.duration;
             self.run_until(replicas, end, None);

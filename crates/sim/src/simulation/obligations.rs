@@ -6,11 +6,13 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use anachron_node::{Answer, Position, Quorums, Request, RequestId};
+use anachron_trace::TraceLevel;
 use anachron_vocabulary::{NodeId, OperatorCommand, Reply, VirtualTime};
 
 use super::Simulation;
 use super::versions::{self, Step, VersionAudit};
 use crate::Environment;
+use crate::process::AfterSync;
 use crate::replicas::{Input, MessageHandle, Replicas, Response};
 
 /// The number of a node's latest promises that are checked.
@@ -67,6 +69,8 @@ struct UsedHooks {
 #[derive(Clone, Default)]
 struct Node {
     promises: VecDeque<Promise>,
+    /// The messages that wait for a sync. Only a run that is being explained tracks them.
+    held: Vec<Promise>,
     /// A vector clock: the latest step of each node from which a chain of messages leads to this one.
     heard: Vec<u64>,
     quorums: Option<Quorums>,
@@ -93,7 +97,7 @@ struct Promise {
     message: MessageHandle,
     to: NodeId,
     sent: VirtualTime,
-    /// The step that sent it.
+    /// The step that sent it or, in a run that is being explained, made it wait for a sync.
     step: u64,
     /// The step since which it has not been upheld. Only a run that is being explained tracks this.
     broken_since: Option<u64>,
@@ -185,6 +189,14 @@ impl Obligations {
         (sent, step): (VirtualTime, u64),
     ) {
         self.stamp(from, message);
+        let held = &mut self.nodes[from.index()].held;
+        let (step, broken_since) = match held.iter().position(|promise| promise.message == message) {
+            Some(index) => {
+                let promise = held.swap_remove(index);
+                (promise.step, promise.broken_since)
+            }
+            None => (step, None),
+        };
         if !self.used.claims {
             replicas.claims(from, to, message, &mut |_| self.used.claims = true);
         }
@@ -195,7 +207,7 @@ impl Obligations {
         self.used.upholds = true;
         let promises = &mut self.nodes[from.index()].promises;
         let message = replicas.clone_message(message);
-        promises.push_front(Promise { message, to, sent, step, broken_since: None });
+        promises.push_front(Promise { message, to, sent, step, broken_since });
         if let Some(oldest) = promises.remove(MAX_PROMISES) {
             replicas.discard(oldest.message, None);
         }
@@ -228,7 +240,10 @@ impl Simulation<'_> {
                 };
                 obligations.requests.entry(*id).or_insert(arrival);
             }
-            Input::Boot { .. } => obligations.versions.on_boot(node),
+            Input::Boot { .. } => {
+                obligations.nodes[node.index()].held.clear();
+                obligations.versions.on_boot(node);
+            }
             Input::Synced(position) => obligations.versions.on_synced(node, position),
             _ => {}
         }
@@ -297,11 +312,17 @@ impl Simulation<'_> {
     /// Checks all of a node's recent promises after a boot. After any other step, it checks the latest and one other.
     pub(super) fn check_promises(&mut self, replicas: &dyn Replicas, node: NodeId, input: &Input<'_>) {
         let Some(obligations) = &mut self.obligations else { return };
-        let promises = &mut obligations.nodes[node.index()].promises;
+        let Node { promises, held, .. } = &mut obligations.nodes[node.index()];
         let is_broken =
             |promise: &&Promise| replicas.upholds(node, promise.to, promise.message) == Some(false);
-        if !promises.is_empty() && self.observer.wants_calls() {
-            for promise in &mut *promises {
+        if self.trace_level != TraceLevel::Nothing && self.observer.wants_calls() {
+            let waiting = self.processes[node.index()].after_sync.iter().filter_map(|(_, effect)| {
+                let AfterSync::Send(to, message) = *effect else { return None };
+                let new = Promise { message, to, sent: self.now, step: self.step, broken_since: None };
+                Some(held.iter().copied().find(|promise| promise.message == message).unwrap_or(new))
+            });
+            *held = waiting.collect();
+            for promise in promises.iter_mut().chain(held) {
                 let since = promise.broken_since.unwrap_or(self.step);
                 promise.broken_since = is_broken(&&*promise).then_some(since);
             }

@@ -43,21 +43,31 @@ struct ReportedStatus {
     applied: Applied,
 }
 
+/// Returns the names of the keys and clients, with those of the final probes, if the trace has any text.
+fn names(env: &Environment, level: TraceLevel) -> Names {
+    if level < TraceLevel::Nodes {
+        return Names::default();
+    }
+    // One further key is for the probe during the faults, and one for that of each client.
+    let further: Vec<String> = (2..env.clients.len() + 3).map(|number| format!("probe{number}")).collect();
+    let probe_keys = ["probe"].into_iter().chain(further.iter().map(String::as_str));
+    let clients = env.clients.iter().map(|plan| &*plan.name).chain(["probe"]);
+    Names::new(env.keys.iter().map(|key| &**key).chain(probe_keys), clients)
+}
+
 impl TraceState {
+    /// Gives the client of the final probes the name that it has in the history.
+    pub(super) fn name_prober(&mut self, name: &str) {
+        self.names.rename_last_client(name);
+    }
+
     pub(super) fn new(env: &Environment, level: TraceLevel, wants_labels: bool) -> Self {
         let nodes = usize::from(env.nodes);
-        let names = if level < TraceLevel::Nodes {
-            Names::default()
-        } else {
-            // The final probes also need a client name and a key name.
-            let clients = env.clients.iter().map(|plan| &*plan.name).chain(["probe"]);
-            Names::new(env.keys.iter().map(|key| &**key).chain(["probe"]), clients)
-        };
         Self {
             statuses: vec![ReportedStatus::default(); nodes],
             latest_leader_term: 0,
             states: vec![State::default(); nodes],
-            names,
+            names: names(env, level),
             wants_labels,
             operations: BTreeMap::new(),
         }

@@ -133,7 +133,10 @@ fn script_suggestion(report: &Report<'_>, args: &RunArgs, style: Style) -> Strin
     if report.variant().expect.is_anomaly() && report.run().is_linearizable() {
         return paragraph("Note: ", "The script expects an anomaly, so it fails in `catalogue`.", style);
     }
-    if report.status() != Status::Violation {
+    // Another strategy does not fix the user's own.
+    if report.status() != Status::Violation
+        || report.experiment().strategy.declared().built_in_name().is_none()
+    {
         return String::new();
     }
 

@@ -151,8 +151,11 @@ fn describe_difference(source: &Source, flags: &Flags, varied: &VariedParameter)
     let text =
         |change: &Change| change.value.as_str().map_or_else(|| change.value.to_string(), str::to_owned);
     let list: Vec<String> = changes.iter().map(text).collect();
+    // The flag may give the field itself another value, such as the names of nodes that have roles.
+    let is_own = |other: &String| other == path || other.ends_with(&format!(".{path}"));
+    let difference = if paths.iter().all(is_own) { "chooses its own" } else { "also adjusts" };
     Some(format!(
-        "note: `--vary {path}` changes only that field, whereas {} also adjusts `{}`\n\
+        "note: `--vary {path}` changes only that field, whereas {} {difference} `{}`\n\
          hint: for exactly the runs of the flag, use {} instead",
         source::option(name, &text(change)),
         paths.join("`, `"),

@@ -490,7 +490,10 @@ impl Trip<'_> {
         if output.code == 0 {
             return Ok(());
         }
-        let quoted = output.stderr.lines().flat_map(|line| line.split('`').skip(1).step_by(2));
+        // Setting `allow_idle` replaces the scenario's own entries, whose warnings then appear too.
+        let all = self.shell.call_with(&search, &["--set", "allow_idle={}"])?;
+        let lines = output.stderr.lines().chain(all.stderr.lines());
+        let quoted = lines.flat_map(|line| line.split('`').skip(1).step_by(2));
         let reasons: Json = quoted.map(|name| (name, "It is intended.")).collect();
         let accepted = self.shell.call_with(&search, &["--set", &format!("allow_idle={reasons}")])?;
         ensure(5, accepted.code == 0, "a warning cannot be accepted", &accepted)

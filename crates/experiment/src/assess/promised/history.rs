@@ -6,14 +6,14 @@ use anachron_checker::VerdictKind;
 use anachron_history::{History, Record};
 use anachron_scenario::{Check, Scenario};
 use anachron_sim::plan::{FaultKind, RandomKind};
-use anachron_sim::{Environment, Fault, FaultView, OBLIGATIONS, Run};
+use anachron_sim::{Environment, Fault, FaultView, FinalState, OBLIGATIONS, Run};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, Value};
 
 use super::{Promised, home};
 use crate::Experiment;
 use crate::assess::{Finding, Kind};
-use crate::campaign::{Generator, is_case_id};
+use crate::campaign::{Generator, is_case_id, removes};
 use crate::check::{Limits, check_history};
 use crate::run_failure::workload_records;
 use crate::strategy::{Promises, Survives};
@@ -64,8 +64,9 @@ impl Promised {
         let keeps_disks =
             !environment.faults.iter().any(|scheduled| scheduled.fault.any_view(&loses_synced_data));
         // Only then does a final read show the state of every replica.
-        let has_settled =
-            run.rest.as_ref().is_some_and(|state| state.convergence() == Some(true) && state.progressed);
+        let has_settled = run.rest.as_ref().is_some_and(|state| {
+            state.convergence() == Some(true) && state.progressed && !has_former_member(environment, state)
+        });
         let history = &run.history;
         let workload = workload_records(history, environment.duration).len();
         let records = history.records.iter().enumerate();
@@ -108,6 +109,16 @@ impl Promised {
             }
         }
     }
+}
+
+/// Returns whether a node that the operator has removed is still outside the cluster, where it may serve old values for good.
+fn has_former_member(environment: &Environment, state: &FinalState) -> bool {
+    // The final state omits the values of such a node, although the others have converged on some.
+    let mut nodes = (0..).map(NodeId).zip(&state.contents);
+    state.contents.iter().any(|values| !values.is_empty())
+        && nodes.any(|(node, values)| {
+            values.is_empty() && environment.operator.iter().any(|action| removes(action, node))
+        })
 }
 
 fn loses_synced_data(view: FaultView<'_>) -> bool {

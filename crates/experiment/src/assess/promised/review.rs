@@ -1,13 +1,15 @@
 //! Reports what a drawn run shows without failing: the checks that its strategy does not claim, and a broken fault model.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Check, Checks, Scenario, Variant};
-use anachron_sim::Environment;
+use anachron_sim::{Environment, Run};
+use anachron_trace::NoopObserver;
 
 use super::Promised;
 use crate::assess::{Assessment, Finding, Kind};
-use crate::campaign::incomplete_after_healing;
+use crate::campaign::{incomplete_after_healing, with_longer_deadlines};
 use crate::coverage::{Coverage, SearchNote};
 use crate::run_failure::RunFailure;
 use crate::strategy::Declared;
@@ -28,6 +30,8 @@ pub(crate) struct Review {
     may_stall: bool,
     /// The notes on the search that the run belongs to.
     pub(crate) notes: Arc<[SearchNote]>,
+    /// The states that follow from how the scenario was drawn, and whether it reaches each.
+    pub(crate) states: Vec<(&'static str, bool)>,
 }
 
 impl Review {
@@ -106,21 +110,39 @@ impl Review {
         }
 
         for &check in &checks.observe {
-            let (name, seen) = if check == Check::Probes {
-                let is_stalled = !incomplete_after_healing(&run.history).is_empty();
-                ("probes", is_stalled.then(|| "a healthy majority serves no requests".to_owned()))
-            } else {
-                let promised = Promised::only(check, checks);
-                let mut findings =
-                    promised.check_deadlines(experiment, environment, run, checks.faults_end());
-                let Some(finding) = findings.pop() else { continue };
-                (finding.rule, Some(finding.text))
-            };
-            if let Some(seen) = seen {
-                let text = format!("observed, but not claimed by the strategy: {seen}");
-                let note = SearchNote::new(name, &text, "unless that is by design, it is a bug");
-                coverage.add_note(&note.about_seed(environment.seed));
+            let Some((name, seen)) = observe(check, checks, experiment, environment, run) else { continue };
+
+            // As for a check that is claimed, a slow recovery is not a stall. Running a program again would take too long.
+            if matches!(check, Check::Probes | Check::Completion) && !declared.is_program {
+                let time_scale = checks.time_scale.unwrap_or(1);
+                let longer = with_longer_deadlines(environment.clone(), checks.faults_end(), time_scale);
+                let rerun =
+                    experiment.strategy.run_until(&longer, &mut NoopObserver, &AtomicBool::new(false));
+                let is_complete = !rerun.step_limit_reached && rerun.rest.is_some() == run.rest.is_some();
+                if is_complete && observe(check, checks, experiment, &longer, &rerun).is_none() {
+                    continue;
+                }
             }
+            let text = format!("observed, but not claimed by the strategy: {seen}");
+            let note = SearchNote::new(name, &text, "unless that is by design, it is a bug");
+            coverage.add_note(&note.about_seed(environment.seed));
         }
     }
+}
+
+/// Returns the name of a check that a run does not pass, and what it has seen.
+fn observe(
+    check: Check,
+    checks: &Checks,
+    experiment: &Experiment,
+    environment: &Environment,
+    run: &Run,
+) -> Option<(&'static str, String)> {
+    if check == Check::Probes {
+        let is_stalled = !incomplete_after_healing(&run.history).is_empty();
+        return is_stalled.then(|| ("probes", "a healthy majority serves no requests".to_owned()));
+    }
+    let promised = Promised::only(check, checks);
+    let finding = promised.check_deadlines(experiment, environment, run, checks.faults_end()).pop()?;
+    Some((finding.rule, finding.text))
 }

@@ -103,7 +103,7 @@ fn load_until(scenario: &mut Scenario, end: VirtualTime) {
 }
 
 impl Chaos<'_> {
-    fn promises(&self, scenario: &Scenario) -> Promises {
+    pub(super) fn promises(&self, scenario: &Scenario) -> Promises {
         self.full.declared.assumed_promises(self.full.mode, scenario)
     }
 
@@ -143,7 +143,8 @@ impl Chaos<'_> {
 
     /// Returns whether clients must not retry, so that a coordinator has to finish each request by itself.
     pub(super) fn waits_without_retries(&self) -> bool {
-        self.full.mode.retries == Retries::GiveUp && self.full.mode.is_linearizable()
+        let is_described = self.version.has_ambushes && self.full.declared.protocol.is_some();
+        self.full.mode.retries == Retries::GiveUp && (self.full.mode.is_linearizable() || is_described)
     }
 
     /// Lets the clients wait or retry until they get a response.

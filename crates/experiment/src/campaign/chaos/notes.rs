@@ -22,6 +22,7 @@ impl Theme {
             Self::Reconfiguration | Self::InterruptedChange => "membership changes",
             Self::Amnesia => "restarts of a bare quorum",
             Self::Classic => "the classic schedule",
+            Self::Ambush => "ambushes",
         }
     }
 }
@@ -63,7 +64,9 @@ impl Chaos<'_> {
     /// Returns a note for each named value that rules out some kinds of run.
     fn ruled_out(&self) -> Vec<SearchNote> {
         let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
-        for &(theme, _) in self.version.themes.iter().filter(|(theme, _)| self.suits_strategy(*theme)) {
+        let ambush = self.version.has_ambushes.then_some(Theme::Ambush);
+        let themes = self.version.themes.iter().map(|&(theme, _)| theme).chain(ambush);
+        for theme in themes.filter(|&theme| self.suits_strategy(theme)) {
             let Some((_, named)) = self.obstacle(theme) else { continue };
             match groups.iter_mut().find(|(other, _)| *other == named) {
                 Some((.., purposes)) if purposes.contains(&theme.purpose()) => {}

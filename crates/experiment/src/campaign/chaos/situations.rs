@@ -7,7 +7,7 @@ use anachron_vocabulary::{ClientId, Endpoint, NodeId, OperatorCommand, Ratio, Vi
 
 use super::liveness::schedule;
 use super::{Chaos, Draft, Theme, clients, divide};
-use crate::campaign::generator::{removed_nodes, restore_membership};
+use crate::campaign::generator::restore_membership;
 use crate::strategy::mode::Retries;
 use crate::swarm::{Kind, Rng, Stream, Swarm};
 
@@ -105,7 +105,7 @@ impl Chaos<'_> {
         }
 
         self.finish_situation(draft, at, rng);
-        if draft.scenario.afterwards.heal && !removed_nodes(&draft.scenario).is_empty() {
+        if self.restores_members(draft) {
             restore_membership(&mut draft.scenario, at);
             draft.checks.push(Check::Membership);
         }
@@ -186,7 +186,7 @@ impl Chaos<'_> {
         limits
     }
 
-    fn finish_situation(&self, draft: &mut Draft, end: VirtualTime, rng: &mut Rng) {
+    pub(super) fn finish_situation(&self, draft: &mut Draft, end: VirtualTime, rng: &mut Rng) {
         draft.window.end = end;
         anachron_sorted::by_key(&mut draft.scenario.faults, |fault| fault.at);
         anachron_sorted::by_key(&mut draft.scenario.operator, |action| action.at);
@@ -283,7 +283,7 @@ fn restart_by(scenario: &mut Scenario, node: NodeId, until: VirtualTime, rng: &m
 }
 
 /// Makes some syncs and messages much slower than the others, and may duplicate messages.
-fn add_races(scenario: &mut Scenario, [start, end]: [VirtualTime; 2], rng: &mut Rng) {
+pub(super) fn add_races(scenario: &mut Scenario, [start, end]: [VirtualTime; 2], rng: &mut Rng) {
     let rarely = |weight: u32, high: VirtualDuration| {
         let slow = Distribution::Uniform { low: VirtualDuration::ZERO, high };
         Distribution::Mixture(vec![(weight, Distribution::Constant(VirtualDuration::ZERO)), (1, slow)])

@@ -10,7 +10,10 @@ pub(in crate::campaign) struct Version {
     pub(super) themes: &'static [(Theme, u64)],
     /// Whether runs follow the strategy's declarations, its trial and the assumptions of each theme. Otherwise, only a built-in
     /// strategy gets themes, and only if the user has named nothing but its size and simple options.
-    pub(super) adapts: bool,
+    pub(in crate::campaign) adapts: bool,
+    /// Whether about half of the runs are ambushes, and some of the others keep the members that their operator has left. The
+    /// patient clients of a weak built-in strategy then also wait without retries.
+    pub(super) has_ambushes: bool,
 }
 
 const FIRST: Version = Version {
@@ -27,10 +30,11 @@ const FIRST: Version = Version {
         (Theme::Reconfiguration, 2),
     ],
     adapts: false,
+    has_ambushes: false,
 };
 
-const CURRENT: Version = Version {
-    generator: Generator::Chaos,
+const SECOND: Version = Version {
+    generator: Generator::Chaos2,
     themes: &[
         (Theme::Faults, 45),
         (Theme::NoFaults, 2),
@@ -47,10 +51,17 @@ const CURRENT: Version = Version {
         (Theme::Classic, 5),
     ],
     adapts: true,
+    has_ambushes: false,
 };
+
+const CURRENT: Version = Version { generator: Generator::Chaos, has_ambushes: true, ..SECOND };
 
 impl Version {
     pub(in crate::campaign) fn of(generator: Generator) -> &'static Self {
-        if generator == Generator::Chaos1 { &FIRST } else { &CURRENT }
+        match generator {
+            Generator::Chaos1 => &FIRST,
+            Generator::Chaos2 => &SECOND,
+            _ => &CURRENT,
+        }
     }
 }

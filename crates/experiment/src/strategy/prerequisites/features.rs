@@ -22,6 +22,19 @@ pub(crate) const RESTART: Need = Need::Feature {
     },
 };
 
+/// A restart after the first boot. A node that merely starts late meets [`RESTART`], but not this.
+pub(crate) const LOST_MEMORY: Need = Need::Feature {
+    what: "a node that restarts",
+    is_present: |subject| subject.loses_memory(),
+    remedy: |subject| Remedy::Pass(subject.random_fault("crash", "lasting")),
+};
+
+pub(crate) const PARTITION: Need = Need::Feature {
+    what: "a partition",
+    is_present: |subject| subject.has_fault(&["partition", "isolate", "cut"]),
+    remedy: |subject| Remedy::Pass(subject.random_fault("partition", "lasting")),
+};
+
 pub(crate) const CLOCK_STEP: Need = Need::Feature {
     what: "a clock step",
     is_present: |subject| subject.has_fault(&["clock-step"]),

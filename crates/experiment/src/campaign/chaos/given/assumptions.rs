@@ -48,9 +48,12 @@ impl Theme {
         use Assumption::{Deadlines, Patience, Peers, Schedule, Script, Steadiness};
         match self {
             Self::Faults => &[],
-            Self::Takeover | Self::Echoes | Self::Succession | Self::InterruptedChange | Self::Amnesia => {
-                &[Schedule, Peers]
-            }
+            Self::Takeover
+            | Self::Echoes
+            | Self::Succession
+            | Self::InterruptedChange
+            | Self::Amnesia
+            | Self::Ambush => &[Schedule, Peers],
             Self::BareQuorum => &[Schedule, Peers, Deadlines],
             Self::PatientClients => &[Schedule, Deadlines, Patience],
             Self::NoFaults => &[Schedule, Deadlines, Steadiness, Patience],
