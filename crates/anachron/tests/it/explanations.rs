@@ -36,7 +36,9 @@ impl Replica for Careless {
         let other = NodeId(1 - cx.me().0);
         if let Operation::Write(value) = request.operation {
             self.writes.push((request.key, value.clone()));
-            cx.send(other, Message::Holds(value));
+            cx.append(());
+            cx.sync();
+            cx.send_after_sync(cx.appended(), other, Message::Holds(value));
             cx.reply(request.id, Answer::Ok(Reply::Done));
         } else {
             cx.send(other, Message::Ask(request.clone()));
@@ -114,8 +116,15 @@ fn an_answer_that_names_no_request_is_not_taken_for_silence() {
 
 #[test]
 fn the_steps_that_make_and_break_a_promise_are_marked() {
-    let text = output(r#""checks": {"mode": "careless", "faults_end": "1s", "require": ["promises"]},"#);
-    let step_before = |remark| text.split_once(remark).expect(&text).0.rsplit(" ms ").next().unwrap();
-    assert!(step_before("[the promise leaves here]").contains("write"), "{text}");
-    assert!(step_before("[this step breaks the promise]").contains("Ask"), "{text}");
+    let checks = r#""checks": {"mode": "careless", "faults_end": "1s", "require": ["promises"]},"#;
+    // With the slow disk, the promise is broken while it waits for the sync.
+    for faults in [
+        "",
+        r#""faults": [{"at": "1ms", "until": "900ms", "slow-disk": {"nodes": ["n1"], "extra": "300ms"}}],"#,
+    ] {
+        let text = output(&format!("{checks}{faults}"));
+        let step_before = |remark| text.split_once(remark).expect(&text).0.rsplit(" ms ").next().unwrap();
+        assert!(step_before("[this step makes the promise]").contains("write"), "{text}");
+        assert!(step_before("[this step breaks the promise]").contains("Ask"), "{text}");
+    }
 }

@@ -2,6 +2,7 @@
 
 mod clauses;
 mod oracle;
+mod partial;
 mod trace;
 
 use std::path::Path;
@@ -90,6 +91,32 @@ fn a_stall_is_explained_by_the_last_progress_and_one_cycle() {
         let forged = serde_json::from_str(&record.replace(statement, forgery)).unwrap();
         assert!(oracle::check(&forged, &explained.trace).is_err(), "{forgery}");
     }
+}
+
+#[test]
+fn a_stall_is_shown_at_the_node_that_holds_the_request_while_it_is_stuck() {
+    // The leader is cut off, and never steps down. Healing would depose it after the client has stopped.
+    let dir = TestDir::new();
+    dir.write(
+        "stall.json",
+        r#"{
+            "engine": 4, "duration": "3s", "checks": {"mode": "raft-read-index", "faults_end": "500ms", "require": ["probes"]},
+            "strategy": {"name": "raft", "options": {"initial_leader": "n1", "check_quorum": false}},
+            "clients": [{"name": "still1", "node": "n1", "timeout": "60s", "operations": [{"at": "2s", "f": "read"}]},
+                        {"name": "A", "operations": [{"at": "100ms", "f": "write", "arg": 1}]}],
+            "faults": [{"at": "500ms", "partition": [["n1"], ["n2", "n3"]]}]
+        }"#,
+    );
+    let explained = Explained::of(&dir.path().join("stall.json").display().to_string()).unwrap();
+    explained.check().unwrap();
+
+    let failure = &explained.failure;
+    assert_eq!(failure["state_at_ns"], 3_000_000_000_u64, "{failure}");
+    assert_eq!(failure["states"][0]["node"], "n1", "{failure}");
+    assert!(failure["states"][0]["text"].as_str().unwrap().starts_with("leader"), "{failure}");
+    let events = failure["events"].to_string();
+    assert!(events.contains("n1 applies no further update") && events.contains("n1's timer"), "{events}");
+    assert!(!events.contains("n3 applies no further update"), "{events}");
 }
 
 #[test]

@@ -124,9 +124,12 @@ fn of_step(trace: &Trace, step: Range<usize>, prose: &str) -> Vec<String> {
         all.push("this step breaks the promise".to_owned());
         let is_promise = |event: &Json| {
             event["what"] == "sent"
+                && event["from"] == node
                 && text(&broken["text"]).contains(&format!("its {} to", text(&event["type"])))
         };
-        all.extend(events.iter().any(is_promise).then(|| "the promise leaves here".to_owned()));
+        // The message may first wait for a sync.
+        let mut until_broken = trace.events[step.start..].iter().take_while(|&event| event != broken);
+        all.extend(until_broken.any(is_promise).then(|| "this step makes the promise".to_owned()));
     }
     all.extend(of_repetitions(trace, step.start, prose));
     all
