@@ -37,6 +37,7 @@ use anachron_vocabulary::{NodeId, VirtualTime};
 pub use invariant::{INVARIANTS, Invariant, InvariantViolation, invariant_title};
 #[doc(hidden)]
 pub use investigator::Investigator;
+pub use promises::is_promise;
 pub use run_observer::RunObserver;
 
 pub use renamed::root::*;

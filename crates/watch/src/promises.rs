@@ -27,7 +27,9 @@ pub(super) const INVARIANTS: [Invariant; 2] = [
     },
 ];
 
-pub(super) fn is_promise(invariant: &str) -> bool {
+/// Returns whether an invariant counts only in a scenario that asks for the obligations of its replicas.
+#[doc(hidden)]
+pub fn is_promise(invariant: &str) -> bool {
     INVARIANTS.iter().any(|promise| promise.name == invariant)
 }
 

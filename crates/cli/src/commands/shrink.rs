@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use anachron::check::AnomalyKind;
-use anachron::runs::{REDUCED_SUFFIX, Runner, ShrinkError, ShrinkOptions, Shrunk, Size};
+use anachron::runs::{Runner, ShrinkError, ShrinkOptions, Shrunk, Size};
 use anachron::scenarios::{name_after_file, quote_path};
 use anachron_report::jsonl;
 use anachron_report::number::{count, format_elapsed};
@@ -106,8 +106,7 @@ impl ShrinkJob<'_> {
             ShrinkError::Interrupted => CliError::Message(Exit::Interrupted, error.to_string()),
             ShrinkError::Experiment(_) => CliError::usage(error.to_string()),
         })?;
-        // Such an ID names the campaign whose checks find the failure.
-        if let Some((path, _)) = out.as_ref().filter(|_| !shrunk.scenario.id.ends_with(REDUCED_SUFFIX)) {
+        if let Some((path, _)) = out.as_ref().filter(|_| !shrunk.needs_its_id()) {
             name_after_file(&mut shrunk.scenario, path);
         }
         let text = shrunk.scenario.to_json().map_err(CliError::internal)?;

@@ -103,6 +103,12 @@ fn broken_guarantees_are_exported_and_their_cases_pass_the_catalogue() {
 }
 
 #[test]
+fn a_shrunk_case_keeps_the_obligation_that_it_breaks() {
+    let search = "campaign raft-log --chaos --inject-bug raft-term-not-persisted --seeds 0..12";
+    assert_lawful(search, &[Step::Shrink]);
+}
+
+#[test]
 fn lists_of_flags_replay_and_resume() {
     let search = "sweep --strategy single-leader-semi-synchronous --nodes 3,5 --loss 0,5% --operations 8 --seeds 0..2 \
                   --output jsonl";

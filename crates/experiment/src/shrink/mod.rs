@@ -29,7 +29,7 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_scenario::{Scenario, Variant};
-use anachron_sim::Run;
+use anachron_sim::{OBLIGATIONS, Run};
 
 pub use custom::{CustomChecker, RuleViolation, shrink_by, shrink_faults, shrink_schedule};
 pub use declare::declare_results;
@@ -338,6 +338,14 @@ impl ShrinkError {
 }
 
 impl Shrunk {
+    /// Returns whether the scenario's ID selects the checks that find its failure, so that it would pass under another ID.
+    #[doc(hidden)]
+    pub fn needs_its_id(&self) -> bool {
+        let is_obligation =
+            |invariant| OBLIGATIONS.contains(&invariant) || crate::watch::is_promise(invariant);
+        self.scenario.id.ends_with(REDUCED_SUFFIX) || self.failure.breaks.is_some_and(is_obligation)
+    }
+
     /// Describes the size after shrinking, including any operator actions.
     #[doc(hidden)]
     pub fn size_text(&self) -> String {
