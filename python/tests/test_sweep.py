@@ -148,7 +148,7 @@ def test_chaos_separates_anomalies_from_broken_guarantees() -> None:
     assert row["broken_guarantees"] == 0
     run = an.run(scenario, seed=int(row["first_violation"]), chaos=True)
     assert run.verdict == "not-linearizable"
-    assert "--chaos=2" in run.replay
+    assert "--chaos=3" in run.replay
 
 
 def test_flags_replace_the_scenario(tmp_path: Path) -> None:

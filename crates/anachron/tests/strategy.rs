@@ -29,6 +29,7 @@ enum Bug {
     #[default]
     None,
     ReplyBeforeSync,
+    ReadBeforeSync,
     NoDeduplication,
     PanicOnSecondWrite,
     PanicAtBoot,
@@ -94,7 +95,9 @@ impl Replica for Central {
             }
             Reply::Done
         };
-        let position = if self.bug == Bug::ReplyBeforeSync { Position(0) } else { cx.appended() };
+        let is_early =
+            self.bug == Bug::ReplyBeforeSync || self.bug == Bug::ReadBeforeSync && reply != Reply::Done;
+        let position = if is_early { Position(0) } else { cx.appended() };
         cx.reply_after_sync(position, request.id, Answer::Ok(reply));
     }
 
@@ -520,4 +523,8 @@ fn a_campaign_names_the_remedy_for_retries_only_if_it_works() {
     let forgets =
         text(StrategyEntry::new("mine", |_| Ok(Box::new(Configured::<Central>(Bug::ReplyBeforeSync)))));
     assert!(forgets.contains("Guarantees violated") && !forgets.contains("GiveUp"), "{forgets}");
+    // After a crash, a retry rightly repeats a write that a read has already seen.
+    let reveals =
+        text(StrategyEntry::new("mine", |_| Ok(Box::new(Configured::<Central>(Bug::ReadBeforeSync)))));
+    assert!(reveals.contains("Guarantees violated") && !reveals.contains("GiveUp"), "{reveals}");
 }

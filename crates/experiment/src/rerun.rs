@@ -1,6 +1,6 @@
 //! Repeats a run without some of its faults, settings or injected bugs, to test the cause of a violation.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::{Budget, HistoryVerdict, VerdictKind, check_within};
@@ -43,11 +43,14 @@ impl Observer for Actions {
     }
 }
 
-/// Counts how often the request for each operation reaches a node again. After a crash, executing it again may be right.
+/// Counts how often the request for each operation reaches a node again. It omits a request that arrives both before and after a
+/// crash, because executing that again may be right.
 #[derive(Default)]
 struct Arrivals {
     in_flight: BTreeMap<MessageId, OperationId>,
-    since_crash: BTreeSet<OperationId>,
+    crashes: u64,
+    /// The value of `crashes` when each request first arrived.
+    first: BTreeMap<OperationId, u64>,
     repeats: BTreeMap<OperationId, usize>,
 }
 
@@ -58,13 +61,18 @@ impl Observer for Arrivals {
                 self.in_flight.extend(operations.first().map(|&id| (message, id)));
             }
             EventKind::Delivered { message } => {
-                if let Some(id) = self.in_flight.remove(&message)
-                    && !self.since_crash.insert(id)
-                {
-                    *self.repeats.entry(id).or_default() += 1;
+                let Some(id) = self.in_flight.remove(&message) else { return };
+                match self.first.get(&id) {
+                    None => {
+                        self.first.insert(id, self.crashes);
+                    }
+                    Some(&crashes) if crashes == self.crashes => *self.repeats.entry(id).or_default() += 1,
+                    Some(_) => {
+                        self.repeats.remove(&id);
+                    }
                 }
             }
-            EventKind::Crashed { .. } => self.since_crash.clear(),
+            EventKind::Crashed { .. } => self.crashes += 1,
             _ => {}
         }
     }

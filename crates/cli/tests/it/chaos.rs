@@ -337,9 +337,18 @@ fn version_1_keeps_its_runs() {
 /// The sweeps name options that combine the choices of several modes, which select the clients and faults of their runs.
 #[test]
 fn version_2_keeps_its_runs() {
-    let commands: Vec<_> =
-        include_str!("chaos2_runs.txt").lines().filter_map(|line| line.split_once(' ')).collect();
-    assert_eq!(commands.len(), 89);
+    assert_fingerprints(include_str!("chaos2_runs.txt"), 89);
+}
+
+#[test]
+fn version_3_keeps_its_runs() {
+    assert_fingerprints(include_str!("chaos3_runs.txt"), 45);
+}
+
+/// Each of the `count` lines has the starts of some fingerprints, and the command that gives them.
+fn assert_fingerprints(lines: &str, count: usize) {
+    let commands: Vec<_> = lines.lines().filter_map(|line| line.split_once(' ')).collect();
+    assert_eq!(commands.len(), count);
     for (expected, command) in commands {
         let records = anachron(&format!("{command} --output jsonl")).run().json_objects();
         let runs = records.iter().filter(|record| record["kind"] == "run" || record["kind"] == "seed");

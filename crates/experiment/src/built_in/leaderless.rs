@@ -117,6 +117,7 @@ static LAMPORT_DESCRIPTION: Description = Description {
 const FEATURES: &[FeatureDraw] = &[
     FeatureDraw {
         model: Some(Model::KeyValue),
+        keys: &[2, 5, 12],
         ..FeatureDraw::new(
             "deletes with purges and a restart",
             &[("tombstone_grace", Millis(30, 150))],
@@ -125,6 +126,7 @@ const FEATURES: &[FeatureDraw] = &[
     },
     FeatureDraw {
         model: Some(Model::KeyValue),
+        keys: &[2, 5, 12],
         ..FeatureDraw::new(
             "hints with purges and a restart",
             &[("tombstone_grace", Millis(30, 150)), ("hint_after", Millis(10, 40))],
@@ -140,12 +142,14 @@ const FEATURES: &[FeatureDraw] = &[
         "sloppy quorums with a restart",
         &[("n", NodeCount), ("hint_after", Millis(10, 40)), ("quorums", OneOf(&["sloppy"]))],
         &[FALLBACK_REPLICA, LOST_MEMORY],
-    ),
+    )
+    .with_keys(&[2, 40, 40]),
     FeatureDraw::new(
         "hints under strict quorums with a restart",
         &[("n", NodeCount), ("hint_after", Millis(10, 40)), ("quorums", OneOf(&["strict"]))],
         &[FALLBACK_REPLICA, LOST_MEMORY],
-    ),
+    )
+    .with_keys(&[2, 40, 40]),
     FeatureDraw::new(
         "hints without anti-entropy, with a partition",
         &[("hint_after", Millis(10, 40)), ("anti_entropy", Unset), ("gossip_interval", Unset)],

@@ -157,7 +157,7 @@ impl Chaos<'_> {
         let mut draft = self.draft(seed, theme, rng);
         self.add_theme(&mut draft, theme);
         if let Some(feature) = feature {
-            Self::add_operations(&mut draft, feature);
+            self.add_operations(&mut draft, feature);
         }
         if let Some(given) = self.given.filter(|_| self.version.adapts) {
             given.restore(&mut draft);

@@ -19,6 +19,9 @@ pub(crate) struct FeatureDraw {
     pub(crate) options: &'static [(&'static str, Range)],
     /// The model whose operations it needs, if the mode's own do not suffice.
     pub(crate) model: Option<Model>,
+    /// The numbers of keys to choose from, or none to keep the run's own. A slow mechanism acts only on a key that nobody writes for a
+    /// while, and the next write to a key hides the loss of an earlier one.
+    pub(crate) keys: &'static [usize],
     pub(crate) needs: &'static [Need],
 }
 
@@ -28,7 +31,11 @@ impl FeatureDraw {
         options: &'static [(&'static str, Range)],
         needs: &'static [Need],
     ) -> Self {
-        Self { name, options, model: None, needs }
+        Self { name, options, model: None, keys: &[], needs }
+    }
+
+    pub(crate) const fn with_keys(self, keys: &'static [usize]) -> Self {
+        Self { keys, ..self }
     }
 
     /// Returns whether a configuration has the feature, and its scenario has all that the feature needs.

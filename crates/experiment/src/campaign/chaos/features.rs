@@ -53,15 +53,14 @@ impl Chaos<'_> {
         self.features().iter().map(|feature| (feature.name, self.has_feature(scenario, feature))).collect()
     }
 
-    /// Gives the clients the operations that a feature needs.
-    pub(super) fn add_operations(draft: &mut Draft, feature: &FeatureDraw) {
+    /// Gives the clients the operations and the keys that a feature needs.
+    pub(super) fn add_operations(&self, draft: &mut Draft, feature: &FeatureDraw) {
         let is_generated = |client: &ClientPlan| matches!(client.workload, Workload::Generated(_));
         // A run starts with sets only if its configuration stores nothing else.
         let is_free = draft.scenario.model != Model::Set && draft.scenario.clients.iter().all(is_generated);
-        if let Some(model) = feature.model.filter(|_| is_free) {
-            // A slow mechanism acts only on a key that nobody writes for a while.
+        if is_free && !feature.keys.is_empty() && !self.given.is_some_and(Given::fixes_data) {
             let rng = &mut draft.rng(Stream::Workload);
-            let keys = rng.pick(&[2, 5, 12]);
+            let (model, keys) = (feature.model.unwrap_or(draft.scenario.model), rng.pick(feature.keys));
             Operations::Of(model).assign(&mut draft.scenario, keys, rng);
         }
     }
