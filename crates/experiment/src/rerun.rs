@@ -44,7 +44,7 @@ impl Observer for Actions {
 }
 
 /// Counts how often the request for each operation reaches a node again. It omits a request that arrives both before and after a
-/// crash, because executing that again may be right.
+/// crash that loses records, because executing that again may be right.
 #[derive(Default)]
 struct Arrivals {
     in_flight: BTreeMap<MessageId, OperationId>,
@@ -72,7 +72,7 @@ impl Observer for Arrivals {
                     }
                 }
             }
-            EventKind::Crashed { .. } => self.crashes += 1,
+            EventKind::Crashed { lost_records: 1.., .. } => self.crashes += 1,
             _ => {}
         }
     }
@@ -118,7 +118,7 @@ impl Experiment {
         Some((at, nodes.min_by_key(|&node| count(&ours, node) == count(&theirs, node))?))
     }
 
-    /// Returns whether a seed's history is linearizable if an update may take effect again whenever its request arrives again, with no crash in between.
+    /// Returns whether a seed's history is linearizable if an update may take effect again whenever its request arrives again, unless records were lost in between.
     #[doc(hidden)]
     pub fn is_explained_by_repeated_requests(&self, seed: u64, interrupted: &AtomicBool) -> bool {
         let mut arrivals = Arrivals::default();

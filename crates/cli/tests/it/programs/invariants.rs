@@ -109,7 +109,10 @@ fn each_invariant_is_explained() {
             state("n1", "leader", 2, 1, [1, 2]),
             "n0 and n1 both became leader in term 2, which violates Election Safety",
         ),
-        (state("n1", "follower", 2, 1, [1, 2, 1]), "differ before it, which violates Log Matching"),
+        (
+            state("n1", "follower", 2, 1, [1, 2, 1]),
+            "and now has different entries before it, which violates Log Matching",
+        ),
         (
             state("n0", "follower", 3, 2, [1]),
             "n0 deletes its committed entry at index 2, which violates State",
