@@ -205,6 +205,7 @@ fn history_capacity(env: &Environment) -> usize {
 const POLL_INTERVAL_STEPS: u64 = 256;
 
 impl<'w> Simulation<'w> {
+    #[allow(clippy::too_many_lines)] // one line for each field
     pub(crate) fn new(
         env: &'w Environment,
         settings: &'w SimulationSettings,

@@ -6,7 +6,7 @@ use anachron_node::Random;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, VirtualTime};
 
-use crate::replicas::Replicas;
+use crate::replicas::{InspectReplica, Replicas};
 use crate::simulation::Simulation;
 
 /// The probability that a kind of message is a cue in one round.
@@ -116,7 +116,7 @@ impl Simulation<'_> {
     }
 
     fn snapshot(&self, replicas: &dyn Replicas, node: NodeId, cue: Cue) -> Snapshot {
-        let view = if cue == Cue::Role { replicas.get(node).map(|replica| replica.view()) } else { None };
+        let view = if cue == Cue::Role { replicas.get(node).map(InspectReplica::view) } else { None };
         Snapshot {
             records: self.processes[node.index()].journal.appended().0,
             office: view.map(|view| (view.role, view.term)),
