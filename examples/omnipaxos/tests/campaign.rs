@@ -30,6 +30,12 @@ fn a_follower_that_takes_an_old_synchronization_stays_behind() {
 }
 
 #[test]
+fn a_leader_that_loses_both_acceptances_stays_behind() {
+    let scenario = include_str!("../findings/lost-accepted.json");
+    assert_eq!(failure(scenario, Config::default()), Some(FailureKind::Divergence));
+}
+
+#[test]
 fn messages_from_an_old_session_erase_a_decided_entry() {
     let scenario = include_str!("../findings/old-session.json");
     // In a debug build, the library panics on the truncated log before the invariant monitor sees it.
