@@ -53,9 +53,11 @@ def is_found(anachron: str, bug: str, mode: dict[str, Any], flags: list[str]) ->
             path.write_text(json.dumps(small_scenario(mode)))
             subject = [str(path)]
 
-        sweep = [anachron, "sweep", *subject, "--inject-bug", bug, "--seeds", SEEDS, "--fail-fast"]
-        sweep += [flag for flag in flags if flag not in ("--file", "--weak")]
-        return any(record.get("causes") for record in records(sweep) if record["kind"] == "sweep")
+        # A sweep would stop at the first stale read, which a weak mode permits.
+        search = ["campaign", mode["name"]] if "--weak" in flags else ["sweep", *subject]
+        search += ["--inject-bug", bug, "--seeds", SEEDS, "--fail-fast"]
+        search += [flag for flag in flags if flag not in ("--file", "--weak")]
+        return any(record.get("causes") for record in records([anachron, *search]))
 
 
 def weak_bugs(anachron: str) -> list[tuple[str, str]]:
