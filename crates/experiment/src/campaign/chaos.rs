@@ -191,7 +191,7 @@ impl Chaos<'_> {
         }
         match theme {
             Theme::Faults | Theme::Succession | Theme::InterruptedChange | Theme::Ambush => {
-                self.vary_workload(draft)
+                self.vary_workload(draft);
             }
             Theme::NoFaults => liveness::add_burst(draft, self.full.mode),
             Theme::PatientClients => self.add_patience(draft),

@@ -109,22 +109,22 @@ fn an_ambush_crashes_only_what_the_options_and_the_mode_tolerate() {
         for seed in 0..60 {
             let case = runner.case(seed);
             let labels = case.scenario.faults.iter().map(|fault| &fault.label);
-            let crashed: BTreeMap<_, _> = labels
+            let downed: BTreeMap<_, _> = labels
                 .filter_map(|label| label.split_once(" down after "))
                 .filter(|(node, _)| !node.contains(' '))
                 .collect();
             let durability = case.variant().strategy.options.get("durability");
             assert!(
-                crashed.is_empty() || durability.is_none_or(|value| value == "sync-then-acknowledge"),
+                downed.is_empty() || durability.is_none_or(|value| value == "sync-then-acknowledge"),
                 "{}",
                 case.name()
             );
             assert!(
-                name != "viewstamped" || 2 * crashed.len() < case.scenario.cluster.nodes.len(),
+                name != "viewstamped" || 2 * downed.len() < case.scenario.cluster.nodes.len(),
                 "{}",
                 case.name()
             );
-            crashes += crashed.len();
+            crashes += downed.len();
         }
     }
     assert!(crashes >= 30, "{crashes}");
