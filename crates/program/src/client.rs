@@ -121,9 +121,16 @@ impl Clients {
         let response = parse_response(config.workload, kind, body);
         let action = response.clone().and_then(|response| match config.workload {
             Workload::Kafka => Ok(self.consumers.handle_response(client, operation, kind, response)),
-            workload => workload
-                .decode_response(operation, &config.initial, response)
-                .map(|answer| ClientAction::Complete(self.substitutes.decode_answer(answer))),
+            workload => {
+                // The answer for a missing key is the scenario's initial value, which is not a substitute.
+                let has_substitutes = matches!(response, Response::Ok(_));
+                let answer = workload.decode_response(operation, &config.initial, response)?;
+                Ok(ClientAction::Complete(if has_substitutes {
+                    self.substitutes.decode_answer(answer)
+                } else {
+                    answer
+                }))
+            }
         });
         let mut action = match action {
             Ok(action) => {

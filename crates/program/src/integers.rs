@@ -15,9 +15,14 @@ use anachron_vocabulary::{Operation, Reply, Value};
 /// formats a JSON number of seven digits as `1.000001e+06`.
 const FIRST_SUBSTITUTE: i64 = 100;
 
+/// Returns the integer that a key spells. `01` and `+1` spell none, because they are not the key `1`.
+pub(crate) fn key_number(key: &str) -> Option<i64> {
+    key.parse().ok().filter(|number: &i64| number.to_string() == key)
+}
+
 /// Returns the non-negative integers that are not among `keys`, in ascending order.
 pub(crate) fn unused_keys(keys: &[String]) -> impl Iterator<Item = i64> + use<> {
-    let used: BTreeSet<i64> = keys.iter().filter_map(|key| key.parse().ok()).collect();
+    let used: BTreeSet<i64> = keys.iter().filter_map(|key| key_number(key)).collect();
     (0..i64::MAX).filter(move |number| !used.contains(number))
 }
 
@@ -25,7 +30,7 @@ pub(crate) fn unused_keys(keys: &[String]) -> impl Iterator<Item = i64> + use<> 
 #[doc(hidden)]
 pub fn integer_keys(keys: &[String]) -> Vec<String> {
     let mut unused = unused_keys(keys);
-    let number = |key: &String| key.parse().ok().or_else(|| unused.next());
+    let number = |key: &String| key_number(key).or_else(|| unused.next());
     keys.iter().filter_map(number).map(|number: i64| number.to_string()).collect()
 }
 
@@ -89,6 +94,7 @@ mod tests {
     fn keys_stay_distinct_and_integers_stay_the_same() {
         let keys = ["x", "0", "x2", "2", "-1", "y"].map(str::to_owned);
         assert_eq!(integer_keys(&keys), ["1", "0", "3", "2", "-1", "4"]);
+        assert_eq!(integer_keys(&["1", "01", "+1"].map(str::to_owned)), ["1", "0", "2"]);
     }
 
     #[test]

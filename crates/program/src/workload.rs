@@ -89,7 +89,7 @@ impl Workload {
     /// `kafka` requests depend on the client's state, so [`crate::consumer`] encodes them instead.
     pub(crate) fn encode_request(self, operation: &Operation, key: &str) -> Option<Body> {
         // Maelstrom sends numeric keys as JSON numbers.
-        let key = key.parse::<i64>().map_or_else(|_| Json::from(key), Json::from);
+        let key = crate::integers::key_number(key).map_or_else(|| Json::from(key), Json::from);
         let request = match (self, operation) {
             (Self::LinKv, Operation::Read) => json!({"type": "read", "key": key}),
             (Self::LinKv, Operation::Write(value)) => {
