@@ -108,7 +108,7 @@ impl<'a> Interval<'a> {
                 let exception = if bridges.is_empty() {
                     String::new()
                 } else {
-                    format!("; the links of {} are unchanged", self.nodes(&bridges))
+                    format!("; this step cuts no link of {}", self.nodes(&bridges))
                 };
                 Some(format!("the sides cannot talk{exception}"))
             }

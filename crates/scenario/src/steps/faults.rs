@@ -177,7 +177,7 @@ impl Compiler<'_> {
             && pair.len() == 2
             && has_and
             && !has_rest
-            && first.is_any(&["partition", "disconnect"])
+            && first.is_any(&["partition", "disconnect", "isolate"])
         {
             let names = self.echo_endpoints(pair);
             return Err(first.error(format!(

@@ -297,7 +297,10 @@ impl<'l> Operation<'l> {
             let writes_to = self.verb.kind == OperationKind::Write
                 && self.keys.iter().any(|key| key.place == Place::AfterPreposition);
             let is_misplaced_key = (writes_to || self.keys.is_empty()) && is_key(word.text);
-            if is_expression || is_misplaced_key {
+            // In `writes Y=X`, the value could be that of another key.
+            let is_copy = matches!(self.verb.kind, OperationKind::Write | OperationKind::Transaction)
+                && keys.find(word.text) == Some(word.text);
+            if is_expression || is_misplaced_key || is_copy {
                 let text = word.excerpt();
                 return Err(word.error(format!(
                     "a value is a constant, but `{text}` would be stored as text\nhint: give the value, or write it in quotes: `\"{text}\"`"
@@ -326,7 +329,7 @@ impl<'l> Operation<'l> {
             for ((name, &key), value) in names.into_iter().zip(&self.keys).zip(&self.values) {
                 if let Some(value) = value {
                     steps.push(json!(["w", name, value]));
-                    texts.push(format!("write {}", assignment(name, value)));
+                    texts.push(format!("write {}", assignment(name, value, keys)));
                 } else {
                     steps.push(json!(["r", name]));
                     texts.push(format!("read {}", keys::echo(name, Some(key), nodes)));
@@ -349,17 +352,17 @@ impl<'l> Operation<'l> {
             [value] => operation["arg"] = value.clone(),
             _ => operation["arg"] = json!(values),
         }
-        Ok((operation, self.echo(name, &values, nodes)))
+        Ok((operation, self.echo(name, &values, keys, nodes)))
     }
 
-    fn echo(&self, name: Option<&str>, values: &[&Json], nodes: &[String]) -> String {
+    fn echo(&self, name: Option<&str>, values: &[&Json], keys: &Keys, nodes: &[String]) -> String {
         use OperationKind::{Add, Claim, Contains, Dequeue, Increment, Remove, Resign, Write};
         let key = name.map(|name| keys::echo(name, self.keys.first().copied(), nodes));
         let key_after =
             |preposition: &str| key.as_ref().map(|key| format!("{preposition} {key}")).unwrap_or_default();
 
         let arguments = match (self.verb.kind, values, name) {
-            (Write | Claim | Resign, [value], Some(name)) => format!(" {}", assignment(name, value)),
+            (Write | Claim | Resign, [value], Some(name)) => format!(" {}", assignment(name, value, keys)),
             (Dequeue, ..) => key_after(" from"),
             (Increment, [amount], _) => format!("{} by {amount}", key_after("")),
             // Adding a number could be taken for an increment.
@@ -381,9 +384,12 @@ fn lacks_key(words: &Words<'_>) -> bool {
     words.peek(0).is_none_or(|next| next.is_any(&CLAUSES)) || words.is_at_outcome()
 }
 
-fn assignment(key: &str, value: &Json) -> String {
+fn assignment(key: &str, value: &Json, keys: &Keys) -> String {
     let key = if Word::new(key).is_plain() { key.to_owned() } else { quote(key) };
-    format!("{key}={}", echo_value(value))
+    match value.as_str().filter(|&text| keys.find(text) == Some(text)) {
+        Some(text) => format!("{key}={}", quote(text)),
+        None => format!("{key}={}", echo_value(value)),
+    }
 }
 
 /// Formats a value so that it is read as the same value in any place.

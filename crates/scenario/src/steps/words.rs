@@ -220,7 +220,15 @@ impl<'a> Words<'a> {
                     (meaning, &rest[sign.len()..])
                 } else {
                     let ends_word = |&(index, c): &(usize, char)| {
-                        is_separator(c) || c == '#' || sign_at(&rest[index..]).is_some()
+                        let (before, after) = rest.split_at(index);
+                        // Neither an outcome nor a comment needs a space, but `http://a` is one word.
+                        let starts_part = if before.ends_with(':') {
+                            let word = after.split(|c: char| !c.is_alphanumeric()).next().unwrap_or_default();
+                            Word::new(word).is_any(&OUTCOME_WORDS)
+                        } else {
+                            after.starts_with("//")
+                        };
+                        is_separator(c) || c == '#' || starts_part || sign_at(after).is_some()
                     };
                     let length = rest.char_indices().find(ends_word).map_or(rest.len(), |(index, _)| index);
                     (rest[..length].trim_end_matches(['.', ':', ';']), &rest[length..])

@@ -102,6 +102,8 @@ fn step_is_echoed_with_its_key_and_its_node() {
         assert_has(&run(format!("A writes X=1\n{line}"), ""), &format!(" 2 {echo} "));
     }
     assert_eq!(fingerprint(&run(FAILOVER.replace("reads X", "reads"), "")), fingerprint(&run(FAILOVER, "")));
+    assert_has(&run("A writes X=5//first\nB reads X:returns 5", ""), "A writes X=5 ");
+    assert_has(&run("A writes X=1\nA writes Y=\"X\"", ""), "A writes Y=\"X\"");
     assert_has(&run("A adds 5 to X", ""), "A adds 5 to the set X");
     assert_has(&run("nodes S1, S2 and S3\nA writes X=1 reaching S2", ""), "in flight to S3");
 }
@@ -128,6 +130,8 @@ fn stray_word_is_refused_with_a_line_that_works() {
         (register, "B writes X=2 reaching all but n3", Some("B writes X=2 reaching n1 n2")),
         ("A writes X=1\ncrash n2", "restart n2 with empty disk", Some("restart n2 without disk")),
         (register, "reconnect n2", None),
+        (register, "isolate n1 and n2", None),
+        (register, "B writes Y=X", None),
         (register, "B writes the value 5", Some("B writes X=5")),
         (register, "n1 writes X=2 to n2", Some("n1 writes X=2 at n1 reaching n2")),
         (register, "B waits 2s", Some("wait 2s")),
