@@ -43,15 +43,17 @@ impl Observer for Actions {
     }
 }
 
-/// Counts how often the request for each operation reaches a node again. It omits a request that arrives both before and after a
-/// crash that loses records, because executing that again may be right.
+/// Counts how often the request for each operation reaches a node.
 #[derive(Default)]
 struct Arrivals {
     in_flight: BTreeMap<MessageId, OperationId>,
-    crashes: u64,
-    /// The value of `crashes` when each request first arrived.
-    first: BTreeMap<OperationId, u64>,
-    repeats: BTreeMap<OperationId, usize>,
+    counts: BTreeMap<OperationId, usize>,
+    /// The operation whose request has arrived last, and the step in which it did.
+    latest: Option<(OperationId, u64)>,
+    /// For each record in a node's journal, the operation whose request the node was handling.
+    journals: BTreeMap<NodeId, Vec<Option<OperationId>>>,
+    /// The operations that have had a record lost in a crash. Executing those again is right.
+    lost: Vec<OperationId>,
 }
 
 impl Observer for Arrivals {
@@ -61,18 +63,19 @@ impl Observer for Arrivals {
                 self.in_flight.extend(operations.first().map(|&id| (message, id)));
             }
             EventKind::Delivered { message } => {
-                let Some(id) = self.in_flight.remove(&message) else { return };
-                match self.first.get(&id) {
-                    None => {
-                        self.first.insert(id, self.crashes);
-                    }
-                    Some(&crashes) if crashes == self.crashes => *self.repeats.entry(id).or_default() += 1,
-                    Some(_) => {
-                        self.repeats.remove(&id);
-                    }
+                if let Some(id) = self.in_flight.remove(&message) {
+                    *self.counts.entry(id).or_default() += 1;
+                    self.latest = Some((id, event.step));
                 }
             }
-            EventKind::Crashed { lost_records: 1.., .. } => self.crashes += 1,
+            EventKind::Appended { node, .. } => {
+                let id = self.latest.filter(|&(_, step)| step == event.step).map(|(id, _)| id);
+                self.journals.entry(node).or_default().push(id);
+            }
+            EventKind::Crashed { node, lost_records } => {
+                let journal = self.journals.entry(node).or_default();
+                self.lost.extend((0..lost_records).filter_map(|_| journal.pop().flatten()));
+            }
             _ => {}
         }
     }
@@ -118,16 +121,17 @@ impl Experiment {
         Some((at, nodes.min_by_key(|&node| count(&ours, node) == count(&theirs, node))?))
     }
 
-    /// Returns whether a seed's history is linearizable if an update may take effect again whenever its request arrives again, unless records were lost in between.
+    /// Returns whether a seed's history is linearizable if an update may take effect once for each time that its request arrived,
+    /// unless a crash has lost its record.
     #[doc(hidden)]
     pub fn is_explained_by_repeated_requests(&self, seed: u64, interrupted: &AtomicBool) -> bool {
         let mut arrivals = Arrivals::default();
         let mut history =
             self.strategy.run_until(&self.environment(seed), &mut arrivals, interrupted).history;
-        for (id, count) in arrivals.repeats {
+        for (id, count) in arrivals.counts.into_iter().filter(|(id, _)| !arrivals.lost.contains(id)) {
             let update = history.records.get(id.index()).filter(|record| !record.operation.is_read());
             let Some(update) = update.cloned() else { continue };
-            for attempt in 1..=count {
+            for attempt in 1..count {
                 let client =
                     ClientId(history.clients.intern(&format!("attempt {attempt} of {}", id.index())));
                 history.records.push(Record {

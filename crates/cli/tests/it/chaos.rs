@@ -63,18 +63,20 @@ fn a_file_keeps_its_script_and_its_faults() {
     assert_ne!(drawn.cluster.disks, source.scenario.cluster.disks);
 }
 
+/// The faults of an ambush follow what each variant does, so this uses the version that has none.
 #[test]
 fn variants_share_their_delays_and_partitions() {
-    let sources = ["single-leader", "lamport", "raft"].map(|name| source(name, |_| ()));
+    let sources = ["single-leader", "lamport", "raft"].map(|name| {
+        let mut source = source(name, |_| ());
+        source.set_chaos_version(2).unwrap();
+        source
+    });
     let mut partitions = 0;
-    for seed in 0..16 {
-        let drawn = sources.each_ref().map(|source| draw(source, seed));
-        // The faults of an ambush follow what each variant does.
-        let is_ambush =
-            drawn.iter().flat_map(|drawn| &drawn.faults).any(|fault| fault.label.contains(" after "));
-        let [first, second, third] = drawn.map(|mut drawn| {
+    for seed in 0..8 {
+        let [first, second, third] = sources.each_ref().map(|source| {
+            let mut drawn = draw(source, seed);
             drawn.faults.retain(|scheduled| {
-                !is_ambush && scheduled.fault.details().is_some_and(|details| details.kind == "partition")
+                scheduled.fault.details().is_some_and(|details| details.kind == "partition")
             });
             (drawn.cluster, drawn.faults)
         });

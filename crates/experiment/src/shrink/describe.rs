@@ -145,6 +145,7 @@ fn let_fix_respond(shrinker: Shrinker<'_>, search: &mut Search<'_>) {
 /// [`finish_scenario`], it does not rerun the scenario or generate expectations.
 pub(super) fn finish_custom_scenario(original: &Scenario, seed: u64, search: Search<'_>) -> Scenario {
     let (mut shrunk, failure) = (search.best, Failure::from_symptoms(search.original));
+    remove_cues(&mut shrunk);
     shrunk.id = format!("{}-smallest", original.id);
     shrunk.title = failure.title();
     (shrunk.story, shrunk.notice) = (summarize(&shrunk), failure.description());
