@@ -337,7 +337,7 @@ impl SwarmScenarios<'_> {
         }
         if let Clocks::DriftWithin(ppm) = self.mode.clocks {
             swarm.max_drift_ppm = i32::try_from(ppm).unwrap_or(i32::MAX).min(swarm.max_drift_ppm);
-            swarm.kinds.retain(|&kind| kind != Kind::ClockFreeze);
+            swarm.kinds.retain(|&kind| kind != Kind::ClockFreeze && (kind != Kind::ClockDrift || ppm > 0));
         }
         // The final probes of the cluster with learners depend on its membership and its operator.
         if has_learners(scenario) && profile != Profile::Short || self.mode.cluster != Cluster::Alike {

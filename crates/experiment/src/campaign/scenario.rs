@@ -601,10 +601,13 @@ fn fault_plan(clocks: Clocks, max_down: u16, max_crashed: u16) -> Json {
         "narrow-link": {"every": "1s", "lasting": "500ms", "bytes_per_second": 10_000},
         "busy": {"every": "1500ms", "lasting": "500ms", "each": extra("5ms")},
     });
-    kinds["clock-drift"] = match clocks {
-        Clocks::Anything => json!({"every": "1s", "lasting": "1s", "at_most_ppm": 500_000}),
-        Clocks::DriftWithin(ppm) => json!({"every": "1s", "lasting": "1s", "at_most_ppm": ppm}),
+    let max_drift = match clocks {
+        Clocks::Anything => 500_000,
+        Clocks::DriftWithin(ppm) => ppm,
     };
+    if max_drift > 0 {
+        kinds["clock-drift"] = json!({"every": "1s", "lasting": "1s", "at_most_ppm": max_drift});
+    }
     if clocks == Clocks::Anything {
         kinds["clock-freeze"] = json!({"every": "2s", "lasting": "300ms"});
     }

@@ -141,6 +141,8 @@ fn the_data_type_the_roles_and_the_fault_model_follow_the_options() {
         ("leaderless --seeds 125..150", "request_timeout=2ms w=2"),
         ("lease-lock --seeds 375..385", "ttl=40ms"),
         ("leaderless --nodes 1 --seeds 0..10", "siblings=all"),
+        // No clock may drift.
+        ("raft-lease --seeds 0..20", "clock_drift_bound_ppm=0"),
     ];
     for (arguments, options) in searches {
         let options = options.replace(' ', " --set strategy.options.");
