@@ -52,8 +52,20 @@ struct Arrivals {
     latest: Option<(OperationId, u64)>,
     /// For each record in a node's journal, the operation whose request the node was handling.
     journals: BTreeMap<NodeId, Vec<Option<OperationId>>>,
-    /// The operations that have had a record lost in a crash. Executing those again is right.
+    /// The operations that have had a record lost in a crash.
     lost: Vec<OperationId>,
+}
+
+impl Arrivals {
+    /// Returns how often an operation may have taken effect. It is right to repeat one whose record a crash has lost, so then
+    /// only its remaining records count.
+    fn executions(&self, id: OperationId) -> usize {
+        if self.lost.contains(&id) {
+            self.journals.values().flatten().filter(|&&record| record == Some(id)).count()
+        } else {
+            self.counts[&id]
+        }
+    }
 }
 
 impl Observer for Arrivals {
@@ -122,16 +134,16 @@ impl Experiment {
     }
 
     /// Returns whether a seed's history is linearizable if an update may take effect once for each time that its request arrived,
-    /// unless a crash has lost its record.
+    /// not counting those whose records a crash has lost.
     #[doc(hidden)]
     pub fn is_explained_by_repeated_requests(&self, seed: u64, interrupted: &AtomicBool) -> bool {
         let mut arrivals = Arrivals::default();
         let mut history =
             self.strategy.run_until(&self.environment(seed), &mut arrivals, interrupted).history;
-        for (id, count) in arrivals.counts.into_iter().filter(|(id, _)| !arrivals.lost.contains(id)) {
+        for &id in arrivals.counts.keys() {
             let update = history.records.get(id.index()).filter(|record| !record.operation.is_read());
             let Some(update) = update.cloned() else { continue };
-            for attempt in 1..count {
+            for attempt in 1..arrivals.executions(id) {
                 let client =
                     ClientId(history.clients.intern(&format!("attempt {attempt} of {}", id.index())));
                 history.records.push(Record {

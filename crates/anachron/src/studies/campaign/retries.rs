@@ -7,11 +7,8 @@ use crate::strategy::{Mode, Retries};
 /// The number of seeds that must be linearizable without retries.
 const TRIAL_SEEDS: u64 = 50;
 
-/// The number of violations that are examined.
-const MAX_VIOLATIONS: usize = 5;
-
 impl Evaluator<'_> {
-    /// Returns how to turn retries off, if an update that took effect twice explains an early violation, and the next seeds have
+    /// Returns how to turn retries off, if an update that took effect twice explains the first violation, and the next seeds have
     /// none without retries.
     pub(super) fn retry_hint(
         &self,
@@ -26,12 +23,13 @@ impl Evaluator<'_> {
         {
             return None;
         }
-        let original = Runner::new(entry, mode, None, options.generator).ok()?;
-        let results = result.failures.iter().map(|failure| &failure.result);
-        let violations = results.filter(|result| result.decision == VerdictKind::NotLinearizable);
-        let seed = violations.take(MAX_VIOLATIONS).map(|result| result.seed).find(|&seed| {
-            original.case(seed).experiment.is_explained_by_repeated_requests(seed, self.interrupted)
-        })?;
+        let violation =
+            result.failures.iter().find(|failure| failure.result.decision == VerdictKind::NotLinearizable)?;
+        let (original, seed) =
+            (Runner::new(entry, mode, None, options.generator).ok()?, violation.result.seed);
+        if !original.case(seed).experiment.is_explained_by_repeated_requests(seed, self.interrupted) {
+            return None;
+        }
 
         let runner =
             Runner::new(entry, &Mode { retries: Retries::GiveUp, ..*mode }, None, options.generator).ok()?;
