@@ -32,6 +32,8 @@ pub struct Promised {
     is_outside_fault_model: bool,
     /// Whether operations must finish again after the faults.
     recovers: bool,
+    /// Whether the timeouts leave the replicas a chance to converge.
+    has_workable_timing: bool,
 }
 
 impl Promised {
@@ -48,6 +50,7 @@ impl Promised {
             time_scale: time_scale(checks),
             is_outside_fault_model: false,
             recovers: true,
+            has_workable_timing: true,
         }
     }
 
@@ -62,6 +65,7 @@ impl Promised {
             Kind::Panic | Kind::Empty => true,
             _ if self.is_outside_fault_model => false,
             Kind::Liveness => self.recovers,
+            Kind::Divergence => self.has_workable_timing,
             _ => true,
         }
     }
@@ -145,6 +149,7 @@ impl Requirements {
                 time_scale: time_scale(checks),
                 is_outside_fault_model: checks.outside_fault_model.is_some(),
                 recovers: promises.is_none_or(|promises| promises.recovers),
+                has_workable_timing: promises.is_none_or(|promises| promises.has_workable_timing),
             }),
         }
     }

@@ -205,6 +205,7 @@ fn promises(subject: Subject<'_>) -> Promises {
         fresh_reads: r + w > eligible_nodes && !purges,
         ordered_per_node: supersedes_stored && !purges,
         catches_up: subject.option("gossip_interval").is_some() || hints_suffice,
+        reads_only_replicas: eligible_nodes <= replicas,
         spare_nodes: reached_in_time.saturating_sub(r.max(w)),
         // A read with blocking repair takes two round trips.
         recovers: subject

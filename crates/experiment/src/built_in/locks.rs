@@ -164,6 +164,7 @@ static REDLOCK_DESCRIPTION: Description = Description {
     tagline: "Locks granted by a majority of independent nodes",
     base_mode: None,
     has_short_leases: false,
+    promises: redlock_promises,
     ..DESCRIPTION
 };
 
@@ -175,6 +176,13 @@ fn promises(subject: Subject<'_>) -> Promises {
     let is_in_memory = subject.is("service", "viewstamped");
     let writes_survive = if is_in_memory { Survives::MinorityCrashes } else { Survives::AnyCrashes };
     Promises { writes_survive, tolerates_minority: false, recovers, ..Promises::state_machine(true) }
+}
+
+fn redlock_promises(subject: Subject<'_>) -> Promises {
+    let promises = promises(subject);
+    // A worker abandons an attempt that no majority has granted within this time.
+    let timeout = subject.duration("resend_interval").unwrap_or(Settings::default().resend_interval);
+    Promises { recovers: promises.recovers && timeout > subject.message_delay(), ..promises }
 }
 
 /// Returns whether a lease outlasts a worker's computation by as much as in the modes, or by all the messages of an update.

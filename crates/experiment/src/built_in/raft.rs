@@ -147,7 +147,11 @@ static DESCRIPTION: Description = Description {
 fn promises(subject: Subject<'_>) -> Promises {
     let has_stale_reads = subject.is("reads", "leader-memory") || subject.is("reads", "local");
     let checks_quorum = subject.is("pre_vote", "true") && subject.is("check_quorum", "true");
-    Promises::state_machine(!has_stale_reads).with_elections(initial_voters(subject), checks_quorum)
+    let voters = initial_voters(subject);
+    Promises {
+        reads_only_replicas: voters + list_length(subject, "learners") >= subject.nodes(),
+        ..Promises::state_machine(!has_stale_reads).with_elections(voters, checks_quorum)
+    }
 }
 
 fn rules(subject: Subject<'_>) -> Rules {

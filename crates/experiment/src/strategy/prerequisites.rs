@@ -67,7 +67,7 @@ impl<'a> Subject<'a> {
         options.chain(bugs).filter_map(|(name, is_bug)| self.check(name, is_bug)).collect()
     }
 
-    fn check(self, name: &str, is_bug: bool) -> Option<Inactive> {
+    pub(super) fn check(self, name: &str, is_bug: bool) -> Option<Inactive> {
         let is_named = |setting: &&str| match setting.split_once('=') {
             Some((option, value)) => option == name && self.choice(option) == Some(value),
             None => *setting == name,

@@ -5,6 +5,10 @@ use anachron_vocabulary::VirtualDuration;
 use super::DataType;
 use super::prerequisites::Subject;
 
+/// The options for the time without a heartbeat after which a node counts as failed.
+const SUSPICION_OPTIONS: [&str; 4] =
+    ["election_timeout", "view_change_timeout", "suspicion_timeout", "session_timeout"];
+
 /// The guarantees of a configuration in one scenario, provided that no disk loses synced data and no bug is injected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(clippy::struct_excessive_bools)] // The promises are independent.
@@ -34,6 +38,10 @@ pub(crate) struct Promises {
     pub(crate) recovers: bool,
     /// The other promises, except those about acknowledged writes, still hold if one node restarts with an empty disk.
     pub(crate) tolerates_disk_loss: bool,
+    /// Only a key's replicas serve it, unless the operator removes one. A fallback or a node that waits to be added may lack it.
+    pub(crate) reads_only_replicas: bool,
+    /// The timeouts let an election end, and the heartbeats reach the nodes in time. Otherwise, no progress is promised.
+    pub(crate) has_workable_timing: bool,
 }
 
 /// The faults that an acknowledged write survives, unless another write supersedes it.
@@ -64,6 +72,8 @@ impl Promises {
         deduplicates: false,
         recovers: true,
         tolerates_disk_loss: false,
+        reads_only_replicas: true,
+        has_workable_timing: true,
     };
 
     /// Returns the promises of a durable replicated state machine.
@@ -98,6 +108,8 @@ impl Subject<'_> {
         let mut promises = (self.description.promises)(self);
         // Followers depose a leader whose heartbeats are too rare.
         promises.stable_leader &= self.description.entry.option_warning(&self.variant.strategy).is_none();
+        promises.has_workable_timing = self.has_workable_timing();
+        promises.recovers &= promises.has_workable_timing;
 
         if (self.description.data_type)(&self.variant.strategy) == DataType::Sets {
             // These are defined for reads that return the value of one write.
@@ -106,5 +118,21 @@ impl Subject<'_> {
             promises.writes_survive = Survives::Nothing;
         }
         promises
+    }
+
+    /// Checks the timing requirement of Raft (Ongaro and Ousterhout 2014, §5.6), which every failure detector shares.
+    fn has_workable_timing(self) -> bool {
+        let range = |name| self.description.entry.duration_range(&self.variant.strategy, name);
+        let timeout = SUSPICION_OPTIONS.into_iter().find_map(|name| Some((name, range(name)?)));
+        let Some(((name, (shortest, longest)), (heartbeat, _))) = timeout.zip(range("heartbeat_interval"))
+        else {
+            return true;
+        };
+
+        let delay = self.message_delay();
+        // Candidates whose timeouts hardly vary may split the vote again and again.
+        let breaks_ties = name != "election_timeout" || longest.0.saturating_sub(shortest.0) > delay.0 / 10;
+        let is_inactive = || self.check(name, false).is_some();
+        heartbeat.max(delay) < shortest && breaks_ties || is_inactive()
     }
 }

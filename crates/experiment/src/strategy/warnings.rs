@@ -18,15 +18,23 @@ pub fn option_warning(spec: &anachron_scenario::Strategy) -> Option<String> {
 }
 
 impl StrategyEntry {
+    /// Returns both ends of the range that an option or its default gives. They are equal for a single duration.
+    pub(super) fn duration_range(
+        &self,
+        spec: &anachron_scenario::Strategy,
+        name: &str,
+    ) -> Option<(VirtualDuration, VirtualDuration)> {
+        let doc = self.options.iter().find(|option| option.name == name)?;
+        let default = || serde_json::from_str(doc.default).unwrap_or_else(|_| Json::from(doc.default));
+        let value = spec.options.get(name).cloned().unwrap_or_else(default);
+        let end = |index: usize| parse_duration(value.get(index).unwrap_or(&value).as_str()?).ok();
+        end(0).zip(end(1))
+    }
+
     /// Like [`option_warning`], for a strategy in any table.
     #[doc(hidden)]
     pub fn option_warning(&self, spec: &anachron_scenario::Strategy) -> Option<String> {
-        let min_duration = |name: &str| -> Option<VirtualDuration> {
-            let doc = self.options.iter().find(|option| option.name == name)?;
-            let default = || serde_json::from_str(doc.default).unwrap_or_else(|_| Json::from(doc.default));
-            let value = spec.options.get(name).cloned().unwrap_or_else(default);
-            parse_duration(value.as_str().or_else(|| value.get(0)?.as_str())?).ok()
-        };
+        let min_duration = |name: &str| Some(self.duration_range(spec, name)?.0);
         let heartbeat = min_duration("heartbeat_interval")?;
         let (name, timeout) =
             LEADER_TIMEOUT_OPTIONS.iter().find_map(|name| Some((name, min_duration(name)?)))?;

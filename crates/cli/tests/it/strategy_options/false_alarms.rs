@@ -30,7 +30,7 @@ fn values(entry: &StrategyEntry, option: &OptionDoc) -> Vec<String> {
         value.as_str().and_then(|text| parse_duration(text).ok()).map(|time| time.0 / 1_000_000)
     };
     let scaled = |value: &Json, percent: u64| format!("{}ms", millis(value).unwrap_or(100) * percent / 100);
-    let percents = [50, 200, 400].into_iter();
+    let percents = [10, 50, 200, 400, 2_000].into_iter();
 
     let words: &[&str] = match entry.option_type(option.name).expect(option.name) {
         OptionType::Choice(names) => return names.clone(),
@@ -38,7 +38,7 @@ fn values(entry: &StrategyEntry, option: &OptionDoc) -> Vec<String> {
         OptionType::DurationRange => {
             let range =
                 |percent| json!([scaled(&default[0], percent), scaled(&default[1], percent)]).to_string();
-            return percents.map(range).collect();
+            return percents.map(range).chain([json!([default[0], default[0]]).to_string()]).collect();
         }
         OptionType::Number(range) => {
             let numbers = [0, 1, 2, 3, 4, *range.end()].into_iter().filter(|number| range.contains(number));
@@ -140,7 +140,24 @@ fn the_data_type_the_roles_and_the_fault_model_follow_the_options() {
         // These timeouts leave no time for the messages of an operation.
         ("leaderless --seeds 125..150", "request_timeout=2ms w=2"),
         ("lease-lock --seeds 375..385", "ttl=40ms"),
+        ("redlock-empty --seeds 5547..5550", "resend_interval=5ms"),
         ("leaderless --nodes 1 --seeds 0..10", "siblings=all"),
+        // The final reads reach a node that has never joined.
+        ("raft-local --nodes 3 --seeds 2080..2090", r#"voters=["n3"]"#),
+        // Each leader is deposed before it ships a write.
+        (
+            "single-leader-synchronous --seeds 80600..80605",
+            "heartbeat_interval=200ms replication_delay=400ms",
+        ),
+        // A follower learns of the last commit only with the next heartbeat.
+        ("raft-log --nodes 3 --seeds 360..365", r#"heartbeat_interval=5s learners=["n1","n3"]"#),
+        // The candidates split the vote for good.
+        ("raft --nodes 5 --seeds 0..5", r#"election_timeout=["200ms","200ms"] pre_vote=false"#),
+        // A fallback answers a final read before the replicas do.
+        (
+            "lamport-one --nodes 5 --latency 20ms --seeds 0..10",
+            "n=2 quorums=sloppy hint_after=100ms resend_interval=10ms",
+        ),
         // No clock may drift.
         ("raft-lease --seeds 0..20", "clock_drift_bound_ppm=0"),
     ];

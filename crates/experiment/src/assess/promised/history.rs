@@ -63,12 +63,18 @@ impl Promised {
         let promises = self.operations?;
         let keeps_disks =
             !environment.faults.iter().any(|scheduled| scheduled.fault.any_view(&loses_synced_data));
-        // Only then does a final read show the state of every replica.
-        let has_settled = run.rest.as_ref().is_some_and(|state| {
-            state.convergence() == Some(true) && state.progressed && !has_former_member(environment, state)
-        });
+        let settled = run.rest.as_ref().filter(|state| state.convergence() == Some(true) && state.progressed);
+        let mut nodes = (0..environment.nodes).map(NodeId);
+        let reads_only_replicas = promises.reads_only_replicas
+            && !nodes.any(|node| environment.operator.iter().any(|action| removes(action, node)));
         let history = &run.history;
         let workload = workload_records(history, environment.duration).len();
+        // Only such a final read shows the state of every replica. Any other node may serve old values for good.
+        let shows_replicas = |index: usize| {
+            let is_from_replica =
+                |state| reads_only_replicas || matches_state(&history.records[index], state);
+            index >= workload && settled.is_some_and(is_from_replica)
+        };
         let records = history.records.iter().enumerate();
         for (key, records) in SortedMap::grouped(records.map(|entry| (entry.1.key, entry))) {
             let initial = experiment.options.initial_of(key);
@@ -77,7 +83,7 @@ impl Promised {
             let rule_for = |index: usize| {
                 if !keeps_disks || promises.writes_survive != Survives::AnyCrashes {
                     None
-                } else if index >= workload && has_settled {
+                } else if shows_replicas(index) {
                     Some(DURABILITY)
                 } else {
                     promises.fresh_reads.then_some(QUORUM_FRESHNESS)
@@ -90,9 +96,8 @@ impl Promised {
         if !promises.ordered_updates || !keeps_disks {
             return None;
         }
-        let is_kept = |&(index, record): &(usize, &Record)| {
-            !record.operation.is_read() || index >= workload && has_settled
-        };
+        let is_kept =
+            |&(index, record): &(usize, &Record)| !record.operation.is_read() || shows_replicas(index);
         let kept: Vec<_> = history.records.iter().enumerate().filter(is_kept).collect();
         let records = kept.iter().map(|&(_, record)| record.clone());
         let updates = History { records: records.collect(), ..history.clone() };
@@ -111,14 +116,20 @@ impl Promised {
     }
 }
 
-/// Returns whether a node that the operator has removed is still outside the cluster, where it may serve old values for good.
-fn has_former_member(environment: &Environment, state: &FinalState) -> bool {
-    // The final state omits the values of such a node, although the others have converged on some.
-    let mut nodes = (0..).map(NodeId).zip(&state.contents);
-    state.contents.iter().any(|values| !values.is_empty())
-        && nodes.any(|(node, values)| {
-            values.is_empty() && environment.operator.iter().any(|action| removes(action, node))
-        })
+/// Returns whether a read returned the value on which the replicas have converged.
+fn matches_state(read: &Record, state: &FinalState) -> bool {
+    let Outcome::Ok(Reply::Value(result)) = &read.outcome else { return false };
+    let stored = state.contents.iter().flatten().find(|(key, _)| *key == read.key);
+    siblings(result) == siblings(stored.map_or(&Value::Null, |(_, value)| value))
+}
+
+fn siblings(result: &Value) -> &[Value] {
+    match result {
+        // The union of no values is what an unwritten or deleted key reads as.
+        Value::List(siblings) if siblings.is_empty() => &[Value::Null],
+        Value::List(siblings) => siblings,
+        value => std::slice::from_ref(value),
+    }
 }
 
 fn loses_synced_data(view: FaultView<'_>) -> bool {
@@ -162,12 +173,7 @@ impl Register<'_> {
             else {
                 return None;
             };
-            let siblings = match result {
-                // The union of no values is what an unwritten or deleted key reads as.
-                Value::List(siblings) if siblings.is_empty() => &[Value::Null],
-                Value::List(siblings) => &siblings[..],
-                value => std::slice::from_ref(value),
-            };
+            let siblings = siblings(result);
             let (rule, problem) = if siblings.iter().any(|value| self.sources(read, value).next().is_none()) {
                 (READ_VALIDITY, "which no operation had written")
             } else {

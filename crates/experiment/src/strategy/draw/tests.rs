@@ -77,6 +77,7 @@ fn drawn_options_are_valid_and_keep_the_guarantees_of_the_mode() {
             let promised = promises(entry, &base, &variant);
             assert_eq!(promised.linearizable, mode.is_linearizable(), "{label}");
             assert_eq!(promised.catches_up, mode.convergence() == Convergence::AllAgree, "{label}");
+            assert!(promised.has_workable_timing, "{label}");
             assert_eq!(promised.deduplicates, mode.retries == Retries::SameRequest, "{label}");
             assert!(promised.causal || mode.promise.checker_level().is_none(), "{label}");
         }
