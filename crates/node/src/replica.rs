@@ -14,7 +14,8 @@ use crate::{
 #[doc(hidden)]
 pub type ClientContext = std::sync::Arc<dyn std::any::Any + Send + Sync>;
 
-/// The state machine of a replication strategy. Each node has one instance.
+/// The state machine of a replication strategy. Each node has one instance. Implement `boot`, `on_client`, `on_message`, `on_timer`,
+/// `view` and `contents`. The other methods are optional.
 ///
 /// Handlers must be deterministic: their effects may depend only on their arguments and `self`, so use
 /// ordered maps. Messages, timers and records are hashed into the run's fingerprint, so their `Hash`

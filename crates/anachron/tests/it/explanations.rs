@@ -61,7 +61,7 @@ impl Replica for Careless {
     }
 
     fn on_timer(&mut self, (): (), cx: &mut Context<'_, Self>) {
-        cx.set_timer((), VirtualDuration::millis(7 + 4 * u64::from(cx.me().0)));
+        cx.set_timer((), VirtualDuration::millis(7));
     }
 
     fn view(&self) -> View {

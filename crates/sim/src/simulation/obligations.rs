@@ -69,6 +69,8 @@ struct UsedHooks {
 #[derive(Clone, Default)]
 struct Node {
     promises: VecDeque<Promise>,
+    /// The index of the promise that the node's last step checked in turn.
+    turn: usize,
     /// The messages that wait for a sync. Only a run that is being explained tracks them.
     held: Vec<Promise>,
     /// A vector clock: the latest step of each node from which a chain of messages leads to this one.
@@ -309,10 +311,10 @@ impl Simulation<'_> {
         }
     }
 
-    /// Checks all of a node's recent promises after a boot. After any other step, it checks the latest and one other.
+    /// Checks all of a node's recent promises after a boot. After any other step, it checks the latest and two others.
     pub(super) fn check_promises(&mut self, replicas: &dyn Replicas, node: NodeId, input: &Input<'_>) {
         let Some(obligations) = &mut self.obligations else { return };
-        let Node { promises, held, .. } = &mut obligations.nodes[node.index()];
+        let Node { promises, held, turn, .. } = &mut obligations.nodes[node.index()];
         let is_broken =
             |promise: &&Promise| replicas.upholds(node, promise.to, promise.message) == Some(false);
         if self.trace_level != TraceLevel::Nothing && self.observer.wants_calls() {
@@ -331,8 +333,11 @@ impl Simulation<'_> {
         let (verb, broken) = if matches!(input, Input::Boot { .. }) {
             ("restarts without", promises.iter().find(is_broken))
         } else {
-            let other = usize::try_from(self.step % MAX_PROMISES as u64).expect("the remainder is small");
-            ("does not hold", promises.front().into_iter().chain(promises.get(other)).find(is_broken))
+            // The step's number picks the promises that saved cases expect, but skips some for good in a periodic run.
+            let by_step = usize::try_from(self.step % MAX_PROMISES as u64).expect("the remainder is small");
+            *turn = (*turn + 1) % promises.len().max(1);
+            let sample = [0, by_step, *turn].into_iter();
+            ("does not hold", sample.filter_map(|index| promises.get(index)).find(is_broken))
         };
         if let Some(&Promise { message, to, sent, step, broken_since }) = broken {
             let kind = replicas.summary(message).kind;

@@ -152,7 +152,12 @@ impl VersionAudit {
         for &(home, index) in before.hints.iter().filter(|hint| !after.hints.contains(hint)) {
             let history = &self.keys[&key];
             let hints = after.hints.iter().filter(|(other, _)| *other == home).map(|&(_, index)| index);
-            let successors: Vec<_> = hints.chain(history.expired.iter().copied()).collect();
+            let mut successors: Vec<_> = hints.collect();
+            // A hint that replaces this one stands for it only once it is synced itself.
+            if history.lineage.covers(&successors, &[index]) {
+                continue;
+            }
+            successors.extend(&history.expired);
             if history.find_missing(&successors, &[index]).is_some() && !self.has_synced(home, key, &[index])
             {
                 let write = history.lineage.request(index);
