@@ -204,3 +204,38 @@ impl Clients {
             .map(move |(kind, malformed)| (malformed, malformed.is_fatal || never_succeeded(kind)))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use anachron_sim::Distribution;
+    use anachron_vocabulary::{Key, Reply, Value};
+
+    use super::*;
+
+    #[test]
+    fn a_missing_key_has_the_initial_value_even_if_that_is_also_a_substitute() {
+        let config = ProgramConfig {
+            program: "node".into(),
+            arguments: Vec::new(),
+            workload: Workload::LinKv,
+            nodes: vec!["n1".to_owned()],
+            keys: vec!["0".to_owned()],
+            initial: Value::Integer(100),
+            latency: Distribution::Constant(VirtualDuration::ZERO),
+            topology: None,
+            tape: None,
+        };
+        let mut clients = Clients { sends_integers: true, ..Clients::default() };
+        let mut exchange = |serial, operation, response: &str| {
+            let id = RequestId { client: ClientId(0), serial };
+            clients.start_operation(&config, Request { id, key: Key(0), operation }).unwrap();
+            let response = Body(response.into()).with("in_reply_to", serial);
+            clients.handle_response(&config, (NodeId(0), id.client), &response).unwrap().1
+        };
+        let read = |value| ClientAction::Complete(Answer::Ok(Reply::Value(Value::Integer(value))));
+
+        exchange(1, Operation::Write(Value::Integer(5_000)), r#"{"type":"write_ok"}"#);
+        assert_eq!(exchange(2, Operation::Read, r#"{"type":"read_ok","value":100}"#), read(5_000));
+        assert_eq!(exchange(3, Operation::Read, r#"{"type":"error","code":20}"#), read(100));
+    }
+}

@@ -83,14 +83,27 @@ fn add_responses(phrases: &Phrases<'_>, node: NodeId, derived: &mut Derived) {
         (None, false) => return derived.summary.push(format!("{name} received {rest}, and served none.")),
         (Some(last), _) => {
             let kind = if is_silent { "response" } else { "successful response" };
-            let text = format!(
-                "{name}'s last {kind} goes to {}: {}",
-                phrases.endpoint(last.to),
-                phrases.message(last)
-            );
-            derived.lines.push(Line { node: Some(node), ..Line::of_circumstance(last.sent, text) });
+            // Another node may respond in this one's place, and this one may later respond to another's requests.
+            let is_response = |message: &&Message<'_>| {
+                message.sender() == Some(node)
+                    && matches!(message.to, Endpoint::Client(_))
+                    && (is_silent || message.is_result())
+            };
+            let is_own = messages.all.iter().rfind(is_response).is_some_and(|own| own.id == last.id);
+            let (client, response) = (phrases.endpoint(last.to), phrases.message(last));
+            let text = if is_own {
+                format!("{name}'s last {kind} goes to {client}: {response}")
+            } else {
+                let sender = phrases.endpoint(last.from);
+                format!("{sender} sends {client} a {kind} to a request that {name} received: {response}")
+            };
+            derived.lines.push(Line { node: last.sender(), ..Line::of_circumstance(last.sent, text) });
             let verb = if is_silent { "responding" } else { "serving clients" };
-            format!("{name} stopped {verb} after {}, and received {rest} after that.", amount(end))
+            if is_own {
+                format!("{name} stopped {verb} after {}, and received {rest} after that.", amount(end))
+            } else {
+                format!("{name} received {}, and the last {rest} got no {kind}.", amount(requests.len()))
+            }
         }
     });
     let problem = if responses[end].is_none() { "no response" } else { problem };

@@ -70,6 +70,7 @@ fn failures(results: &Results, row: Row<'_>) -> Vec<String> {
                 summary.troubles.values().filter(|(_, first, text)| *first == seed && text != cause);
             let symptoms: Vec<&str> = symptoms
                 .filter_map(|(.., text)| text.split(" Its last output was:").next()?.lines().next())
+                .map(|line| line.trim_end_matches(" The line was:"))
                 .collect();
             parts.extend((!symptoms.is_empty()).then(|| symptoms.join("; ")));
         }
