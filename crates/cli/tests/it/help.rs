@@ -138,7 +138,7 @@ const OUTPUT_TERMS: &str = "script, step, stays open, in flight, mode, campaign,
     final read, run, seed, variant, strategy, option, scenario, sweep, configuration, baseline, confidence interval, \
     violation, counterexample, run failure, liveness, convergence, invariant, timeline, trace, operator, excused, \
     inconclusive, idle, injected bug, step limit, sibling read, garbage read, unsynced data, fault generator, swarm, \
-    node program, artefact, shard, engine, fingerprint, crash, restart, partition, link, message loss, minority, retry";
+    nearby, edited script, algorithm, inferred, membership change, node program, artefact, shard, engine, fingerprint, crash, restart, partition, link, message loss, minority, retry";
 
 #[test]
 fn explain_knows_the_terms_of_the_default_output() {
