@@ -35,6 +35,8 @@ mod text_cache;
 use anachron_scenario::{Scenario, ScenarioErrors};
 
 pub use anachron_experiment::campaign::CHAOS_VERSION;
+#[doc(hidden)]
+pub use anachron_scenario::canonical_json;
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
 pub(crate) use chaos::undrawable;
 #[doc(hidden)]

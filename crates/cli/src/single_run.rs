@@ -89,7 +89,12 @@ impl SingleRun<'_> {
         let first = all.rows().next().expect("a sweep has a row");
         let (mut flags, mut selectors) = self.flags.split(&|name| first.parameters().contains_key(name));
         selectors.append(&mut flags.strategies);
-        selectors.extend(self.variant.map(str::to_owned));
+        // The scenario may have variants that the file has no rows of, and hints name those too.
+        let is_scenario = !matches!(all.recorded(), Recorded::Modes(_));
+        let unswept = self.variant.filter(|&name| {
+            is_scenario && !name.contains('=') && all.select(&[name.to_owned()], &[]).is_err()
+        });
+        selectors.extend(self.variant.filter(|_| unswept.is_none()).map(str::to_owned));
         let selected = all.select(&selectors, &[])?;
 
         let row = choose_row(&selected, style);
@@ -101,6 +106,15 @@ impl SingleRun<'_> {
             ))
             .with_hint("remove the flag; a sweep file records how its runs were made"));
         }
+        if let Some((named, saved)) = self.chaos.version().zip(row.chaos_version())
+            && named != saved
+        {
+            return Err(CliError::usage(format!(
+                "the sweep in `{}` used `--chaos={saved}`, not `--chaos={named}`",
+                display_path(path)
+            ))
+            .with_hint("remove the flag; a sweep file records how its runs were made"));
+        }
 
         let loaded = if let Recorded::Modes(_) = all.recorded() {
             let name = self.case_name(row, seed, style)?;
@@ -108,8 +122,13 @@ impl SingleRun<'_> {
         } else {
             if flags != Flags::default() {
                 let (flags, path) = (flags.to_string(), display_path(path));
-                return Err(CliError::usage(format!("`{}` selects no row of `{path}`", flags.trim_start()))
-                    .with_hint("change a field with `--set`, or edit the run's replay command"));
+                let message = format!(
+                    "`{}` selects no row of `{path}`, whose sweep had no list for that flag",
+                    flags.trim_start()
+                );
+                return Err(CliError::usage(message).with_hint(
+                    "select a row by its label with `--variant`, or change a field with `--set`",
+                ));
             }
             // A sweep adds a program to the scenario's variants, and a campaign runs it alone.
             let load =
@@ -118,7 +137,7 @@ impl SingleRun<'_> {
             Loaded::of_row(row.source(&swept)?, row.variant(), self.program.to_program()?)
         };
         let chaos = ChaosArg::of_version(row.chaos_version());
-        Ok((loaded.select(self.overrides, &chaos, None, Some(seed))?, Some(seed)))
+        Ok((loaded.select(self.overrides, &chaos, unswept, Some(seed))?, Some(seed)))
     }
 
     /// Returns the name of the scenario that a seed draws for the mode of a campaign's row.

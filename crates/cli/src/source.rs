@@ -30,11 +30,29 @@ fn open_with(name: &OsStr, table: &'static [StrategyEntry], style: Style) -> Res
     source.executable = executable(style);
     if source.name == quote_path(Path::new(name), Style::default()) {
         source.name = quote_path(Path::new(name), style);
+        // A replay command cannot read a pipe again.
+        if Path::new(name).exists()
+            && source.file == name.to_string_lossy()
+            && !is_readable_again(name.as_ref())
+        {
+            source.name = quote(on_one_line(&scenarios::canonical_json(&source.text)).as_ref(), style);
+        }
     }
     if let Some(warning) = source.engine_warning() {
         note(&format!("warning: {warning}"));
     }
     Ok(source)
+}
+
+/// Returns whether another process finds the same contents at a path. `/dev/stdin` is a regular file if the input is redirected.
+fn is_readable_again(path: &Path) -> bool {
+    path.is_file() && !path.starts_with("/dev/stdin") && !path.starts_with("/dev/fd")
+}
+
+/// Returns JSON without its layout, because a replay command may have it in place of a path. Invalid text becomes empty.
+pub(crate) fn on_one_line(text: &str) -> String {
+    let parsed = serde_json::from_str(text.trim_start_matches('\u{feff}'));
+    parsed.as_ref().map(serde_json::Value::to_string).unwrap_or_default()
 }
 
 /// Loads the named scenario, or builds one from the flags. Also returns the flags that are still to be applied.

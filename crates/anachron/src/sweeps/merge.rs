@@ -59,6 +59,12 @@ impl Merge {
         Ok(())
     }
 
+    /// Accepts warnings by their names, in the results and in the file that is written.
+    #[doc(hidden)]
+    pub fn accept_warnings(&mut self, names: Vec<String>) {
+        self.results.header.accepted_warnings.extend(names);
+    }
+
     /// Sets the file to write.
     ///
     /// # Errors

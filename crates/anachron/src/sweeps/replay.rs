@@ -83,9 +83,12 @@ impl Replay {
         Some(Self { scenario, rows: rows.collect::<Option<_>>()?, text, delays })
     }
 
-    /// Keeps the path and the text of a `saved` sweep that is resumed from that text.
+    /// Keeps the path and the text of a `saved` sweep that is resumed from that text. The path of an edited scenario is dropped,
+    /// because that file is about to become older than the sweep's, and would then pass for unchanged.
     pub(super) fn keep_origin(&mut self, saved: &Self) {
-        if self.text.is_none() && saved.text.is_some() {
+        let is_edited =
+            self.scenario != saved.scenario && saved.scenario.iter().any(|path| Path::new(path).is_file());
+        if self.text.is_none() && saved.text.is_some() && !is_edited {
             self.clone_from(saved);
         }
     }

@@ -45,6 +45,14 @@ impl ChaosArg {
         self.chaos.is_some()
     }
 
+    /// Returns the version that the flag names, if it names one.
+    pub(crate) fn version(&self) -> Option<u32> {
+        match self.chaos? {
+            Version::Any => None,
+            Version::Numbered(number) => Some(number),
+        }
+    }
+
     /// Returns the generator, if the flag is set. Without a version, that is the one of a `saved` chaos campaign.
     pub(crate) fn generator(&self, saved: Option<Generator>) -> Option<Generator> {
         match self.chaos? {
@@ -55,10 +63,7 @@ impl ChaosArg {
 
     /// Makes a scenario draw with the version that the flag names, if it names one.
     pub(crate) fn pin(&self, source: &mut Source) -> Result<(), Error> {
-        match self.chaos {
-            Some(Version::Numbered(number)) => source.set_chaos_version(number),
-            _ => Ok(()),
-        }
+        self.version().map_or(Ok(()), |number| source.set_chaos_version(number))
     }
 
     /// Returns the scenario of a single run.

@@ -303,6 +303,9 @@ pub(crate) struct MergeArgs {
     /// A violation then gives code 1. Code 5 means that a fault, command, option or operation was not exercised.
     #[arg(long)]
     pub strict: bool,
+    /// Accept a warning under --strict, e.g. allow_idle.partition=intended
+    #[arg(long, value_name = "PATH=VALUE", value_parser = parse_change)]
+    pub set: Vec<Change>,
     /// Keep only the rows of this variant or mode, or those with a value, e.g. loss=0
     ///
     /// May be repeated.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use anachron::scenarios::quote;
+use anachron::scenarios::{Change, quote};
 use anachron::studies::Severity;
 use anachron::sweeps::grid::Grid;
 use anachron::sweeps::{Error, Merge, Recorded, Results, Row};
@@ -11,7 +11,7 @@ use anachron_report::number::count;
 use anachron_report::text::{paragraph, sanitize};
 
 use super::sweep::report::{self, Reports, Requested};
-use super::sweep::{ensure_distinct, print_results, saved};
+use super::sweep::{accepted_by, ensure_distinct, print_results, saved};
 use crate::args::MergeArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal};
@@ -34,7 +34,10 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
         merge.map_seeds()?;
     }
     protect_scenario(args, merge.results())?;
-    let needs_source = args.report.is_some() || args.files.len() > 1;
+    merge.accept_warnings(accepted_warnings(&args.set)?);
+    let replays_source = args.report.is_some()
+        || args.scenario.is_none() && saved::has_stale_path(&args.files[0], merge.results());
+    let needs_source = replays_source || args.files.len() > 1;
     let file = args.scenario.as_ref().unwrap_or(&args.files[0]);
     let source = if needs_source {
         saved::load(file, merge.results(), None, output.style).ok().flatten()
@@ -73,7 +76,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     ))?;
     print_results(&results, output)?;
     print_saved_failures(&results, output)?;
-    let source = source.filter(|_| args.report.is_some());
+    let source = source.filter(|_| replays_source);
     print_replays(&results, &report::build(&results, source.as_ref(), None, output.style)?, output)?;
 
     let has_scenario = matches!(results.recorded(), Recorded::Scenario { .. }) && !results.has_programs();
@@ -82,6 +85,15 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     }
     let exit = if args.strict { Exit::of_search(&results) } else { Exit::Success };
     reports.write(&results, source.as_ref(), None, exit, output.style)
+}
+
+/// Returns the names of the warnings that `--set` accepts. No other field can change after the runs.
+fn accepted_warnings(changes: &[Change]) -> Result<Vec<String>, CliError> {
+    if let Some(Change { path, .. }) = changes.iter().find(|change| accepted_by(change).is_empty()) {
+        return Err(CliError::usage(format!("`merge` cannot set `{path}`, because it runs nothing"))
+            .with_hint("it only accepts warnings, with `--set allow_idle.NAME=REASON`"));
+    }
+    Ok(changes.iter().flat_map(accepted_by).collect())
 }
 
 /// Fails if a report would overwrite the sweep's scenario, even one that has been edited since.

@@ -27,7 +27,7 @@ pub(crate) use render::note_warnings;
 pub(super) use render::{print_causes, print_results, print_warnings};
 use report::Requested;
 use search::{Examples, Search, Target, View};
-pub(crate) use subject::Subject;
+pub(crate) use subject::{Subject, accepted_by};
 
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
     if args.report.is_some() {

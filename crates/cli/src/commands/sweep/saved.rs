@@ -17,7 +17,7 @@ use crate::exit::CliError;
 use crate::output::note;
 use crate::output_target::display_path;
 use crate::program::Placement;
-use crate::source::quote_path;
+use crate::source::{on_one_line, quote_path};
 
 /// The arguments with which a saved sweep loaded its scenario.
 struct Arguments<'a> {
@@ -50,6 +50,12 @@ fn arguments(results: &Results) -> Option<Arguments<'_>> {
 /// Returns the path that a sweep file records for its scenario.
 pub(crate) fn scenario_path(results: &Results) -> Option<PathBuf> {
     arguments(results)?.run.scenario.map(PathBuf::from)
+}
+
+/// Returns whether the sweep `file` has a copy of a scenario that its recorded path no longer loads.
+pub(crate) fn has_stale_path(file: &Path, results: &Results) -> bool {
+    let path = arguments(results).and_then(|arguments| arguments.text.and(arguments.run.scenario));
+    path.is_some_and(|path| !is_unchanged_since(path.as_ref(), file))
 }
 
 /// Loads the scenario of a saved sweep. `file` is the sweep file, or the scenario's if the user has named that. `program` is the node
@@ -120,12 +126,6 @@ pub(crate) fn load(
         _ => {}
     }
     from_copy
-}
-
-/// Returns JSON without its layout, because a replay command may have it in place of a path. Invalid text becomes empty.
-fn on_one_line(text: &str) -> String {
-    let parsed = serde_json::from_str(text.trim_start_matches('\u{feff}'));
-    parsed.as_ref().map(serde_json::Value::to_string).unwrap_or_default()
 }
 
 /// Returns whether a path is a regular file with a valid scenario that names no further file.

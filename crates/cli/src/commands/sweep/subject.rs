@@ -131,7 +131,7 @@ impl Subject<'_> {
 }
 
 /// Returns the names of the warnings that a change accepts.
-fn accepted_by(Change { path, value }: &Change) -> Vec<String> {
+pub(crate) fn accepted_by(Change { path, value }: &Change) -> Vec<String> {
     match path.strip_prefix(ALLOW_IDLE) {
         Some("") => value.as_object().into_iter().flat_map(|reasons| reasons.keys().cloned()).collect(),
         Some(rest) => rest.strip_prefix('.').map(str::to_owned).into_iter().collect(),

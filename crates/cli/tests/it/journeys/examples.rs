@@ -8,6 +8,8 @@ use anachron::scenarios::Source;
 use serde_json::Value as Json;
 
 use super::shell::records;
+#[cfg(unix)]
+use crate::harness::TestOutput;
 use crate::harness::{TestDir, anachron};
 
 fn fingerprints(arguments: &str) -> Vec<Json> {
@@ -106,6 +108,67 @@ fn sweep_file_opens_no_path_that_it_names() {
     lines.last_mut().unwrap().as_object_mut().unwrap().remove("checksum");
     dir.write("bare.jsonl", lines.iter().map(|line| line.to_string() + "\n").collect::<String>());
     dir.anachron("sweep --resume bare.jsonl").run().assert_code(2).assert_stderr_has("no copy of the delays");
+}
+
+#[cfg(unix)]
+const STALE_READS: &str = r#"{"strategy": "lamport", "clients": [
+    {"name": "a", "node": "n1", "operations": [{"at": "1ms", "f": "write", "arg": 1}]},
+    {"name": "b", "node": "n2", "operations": [{"at": "90ms", "f": "read"}]}
+], "faults": [{"at": "0ms", "partition": [["n1"], ["n2", "n3"]]}]}"#;
+
+/// Runs the replay command that a command has printed, and expects its violation.
+#[cfg(unix)]
+fn assert_replays(dir: &TestDir, output: &TestOutput) {
+    let arguments = output.find_line("Replay: ").split_once("anachron ").unwrap().1;
+    let mut shell = Command::new("sh");
+    shell.current_dir(dir.path()).arg("-c").arg(format!("\"$0\" {arguments}"));
+    let replay = shell.arg(dir.anachron("").into_command().get_program()).output().unwrap();
+    assert_eq!(replay.status.code(), Some(1), "{arguments}\n{}", String::from_utf8_lossy(&replay.stderr));
+}
+
+#[cfg(unix)]
+#[test]
+fn a_replay_does_not_name_a_scenario_that_is_edited_missing_or_piped() {
+    let dir = TestDir::new();
+    dir.write("s.json", STALE_READS);
+    dir.anachron("sweep s.json --seed-count 2 --out first.jsonl").run().assert_code(1);
+    dir.anachron("sweep s.json --seed-count 2 --out resumed.jsonl").run().assert_code(1);
+
+    dir.write("s.json", STALE_READS.replace("90ms", "80ms"));
+    let earlier = std::time::UNIX_EPOCH;
+    let resumed = fs::File::options().write(true).open(dir.path().join("resumed.jsonl"));
+    resumed.unwrap().set_modified(earlier).unwrap();
+    dir.anachron("sweep --resume resumed.jsonl --seed-count 3").run().assert_code(1);
+    assert_replays(&dir, &dir.anachron("run resumed.jsonl").run());
+    assert_replays(&dir, &dir.anachron("merge resumed.jsonl").run());
+
+    fs::remove_file(dir.path().join("s.json")).unwrap();
+    assert_replays(&dir, &dir.anachron("merge first.jsonl").run());
+    assert_replays(&dir, &dir.anachron("sweep /dev/stdin --seed-count 2").stdin(STALE_READS).run());
+}
+
+#[test]
+fn merge_accepts_a_warning_by_its_name() {
+    let dir = TestDir::new();
+    let sweep =
+        "sweep --strategy raft --operations 8 --seed-count 3 --nodes 1 --faults partition --out all.jsonl";
+    dir.anachron(sweep).run().assert_code(0);
+    dir.anachron("merge all.jsonl --strict").run().assert_code(5);
+    dir.anachron("merge all.jsonl --strict --set allow_idle.partition=ok --out ok.jsonl")
+        .run()
+        .assert_code(0);
+    dir.anachron("merge ok.jsonl --strict").run().assert_code(0);
+    dir.anachron("merge all.jsonl --set loss=5%").run().assert_code(2).assert_stderr_has("cannot set `loss`");
+}
+
+#[test]
+fn a_run_of_a_sweep_file_keeps_its_generator_and_takes_any_variant() {
+    let dir = TestDir::new();
+    dir.anachron("sweep --strategy abd,raft --variant abd --chaos=2 --seed-count 1 --out all.jsonl").run();
+    dir.anachron("run all.jsonl --chaos=2").run().assert_code(0);
+    dir.anachron("run all.jsonl --chaos=1").run().assert_code(2).assert_stderr_has("used `--chaos=2`");
+    dir.anachron("run all.jsonl --variant raft").run().assert_code(0).assert_stdout_has("Variant: raft");
+    dir.anachron("run all.jsonl --variant rfat").run().assert_code(2);
 }
 
 #[test]
