@@ -136,15 +136,20 @@ impl ProgramTrial {
             "not tested: duplicated messages and clock faults, because Maelstrom causes neither",
             "to test them, name them, as in `--chaos --faults partition,duplicating,clock-step`",
         )];
-        let reason = match self.restart {
+        let use_disk = "to test them, keep its state in the directory that `ANACHRON_DISK` names";
+        let (reason, hint) = match self.restart {
             Restart::Kept(_) => return notes,
-            Restart::Lost => "lost an acknowledged write when",
-            Restart::Unknown => "did not read a write back after",
+            Restart::Elsewhere => (
+                "keeps its data outside its disk, and may not expect a restart",
+                "to test them, name them, as in `--chaos --faults partition,crash`",
+            ),
+            Restart::Lost => ("lost an acknowledged write when all nodes restarted in a trial", use_disk),
+            Restart::Unknown => ("did not read a write back after all nodes restarted in a trial", use_disk),
         };
         notes.push(SearchNote::new(
             "crashes",
-            &format!("not tested: crashes, because the program {reason} all nodes restarted in a trial"),
-            "to test them, keep its state in the directory that `ANACHRON_DISK` names",
+            &format!("not tested: crashes, because the program {reason}"),
+            hint,
         ));
         notes
     }

@@ -3,8 +3,10 @@
 It takes only small integers, executes a duplicated message twice, and exits if its clock goes back. Its arguments are traits and bugs:
 
     slow-answer   responds after 300 ms
+    slow-read     responds to a read after 2 s
     slow-start    refuses requests for 4 s after each start
     disk          keeps its data in a file
+    service       keeps its data in the `lin-kv` service
     node-zero     takes the owner to be n0
 
     early-ack     acknowledges a write before the owner has it
@@ -33,6 +35,7 @@ class Node:
         self.owner = "n0" if "node-zero" in TRAITS else names[0]
         self.data: dict[int, int] = {}
         self.responses: list[tuple[float, str, Body]] = []
+        self.waiting: list[tuple[str, int]] = []
         self.requests, self.heard, self.wall_clock = 0, time.monotonic(), time.time()
         self.next_heartbeat = 0.0 if "loops" in TRAITS and name == self.owner else None
         if "disk" in TRAITS:
@@ -83,13 +86,18 @@ class Node:
             is_alone = "loops" in TRAITS and time.monotonic() > self.heard + 0.5
             relay = {"type": "relay", "client": client, "request": request}
             self.send(self.name if is_alone else self.owner, relay)
+        elif "service" in TRAITS:
+            self.send("lin-kv", {**request, "msg_id": len(self.waiting)})
+            self.waiting.append((client, request["msg_id"]))
         else:
             self.requests += 1
             if self.requests == 30 and "exits" in TRAITS:
                 raise RuntimeError("the 30th request")
             if self.requests <= 30 or "stalls" not in TRAITS:
                 due = time.monotonic() + (0.3 if "slow-answer" in TRAITS else 0)
+                due += 2 if "slow-read" in TRAITS and request["type"] == "read" else 0
                 self.responses.append((due, client, {**self.execute(request), **reply}))
+                self.responses.sort(key=lambda response: response[0])
 
     def run_timers(self) -> float | None:
         """Does the work that is due, and returns the time until the next."""
@@ -116,6 +124,10 @@ def main() -> None:
             if node is None:
                 node = Node(body["node_id"], body["node_ids"])
                 node.send(message["src"], {"type": "init_ok", "in_reply_to": body["msg_id"]})
+            elif message["src"] == "lin-kv":
+                # A response from before a restart would raise an exception.
+                client, number = node.waiting[body["in_reply_to"]]
+                node.send(client, {**body, "in_reply_to": number})
             elif body["type"] == "heartbeat":
                 node.heard = time.monotonic()
             elif body["type"] == "relay":

@@ -39,7 +39,9 @@ fn nodes_that_pass_maelstrom_pass_and_their_broken_twins_fail() {
     for (traits, bug) in [
         ("", "early-ack"),
         ("slow-answer", "early-ack"),
+        ("slow-read", "early-ack"),
         ("slow-start", "early-ack"),
+        ("service", "early-ack"),
         ("node-zero", "early-ack"),
         ("disk", "no-sync"),
         ("disk slow-start", "no-sync"),

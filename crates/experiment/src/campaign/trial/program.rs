@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_history::Record;
 use anachron_scenario::{Model, Scenario, Variant, parse_duration};
-use anachron_sim::{Distribution, Environment, Fault, NodeChoice};
+use anachron_sim::{Distribution, Environment, Fault, NodeChoice, UnsyncedTail};
 use anachron_trace::{Event, EventKind, Observer};
 use anachron_vocabulary::{Endpoint, NodeId, Operation, Outcome, Reply, VirtualDuration, VirtualTime};
 
@@ -40,6 +40,8 @@ const VALUE: i64 = 7;
 pub(in crate::campaign) enum Restart {
     /// A read returned it after this time.
     Kept(VirtualDuration),
+    /// A read returned it even after the disks were erased, so the program need not have been written to restart.
+    Elsewhere,
     /// A read returned something else.
     Lost,
     /// The write or the read did not succeed.
@@ -52,7 +54,7 @@ pub(in crate::campaign) enum Restart {
 pub struct ProgramTrial {
     /// The longer of the times until a new cluster serves a write, and until it does so without its leader.
     election: Option<VirtualDuration>,
-    /// The longest time that a healthy cluster took to acknowledge a write.
+    /// The longest time that a healthy cluster took to serve a write or a read.
     pub(in crate::campaign) response: Option<VirtualDuration>,
     /// Whether every node acknowledged a write.
     pub(in crate::campaign) forwards: bool,
@@ -129,26 +131,34 @@ impl ProgramTrial {
         // search to find.
         let killed = settled + startup + VirtualDuration::secs(1);
         let restarted = killed + MIN_GAP;
-        environment
-            .faults
-            .extend(scenario.node_ids().map(|node| scheduled(Fault::kill(node), killed, Some(restarted))));
-        let second = runs.until_success(environment, restarted, &Operation::Read);
+        let read_back = |fault: fn(NodeId) -> Fault| {
+            let faults = scenario.node_ids().map(|node| scheduled(fault(node), killed, Some(restarted)));
+            let environment = Environment { faults: faults.collect(), ..environment.clone() };
+            runs.until_success(environment, restarted, &Operation::Read)
+        };
+        let second = read_back(Fault::kill);
         let acknowledged =
             second.records.iter().filter(|record| !record.operation.is_read() && has_succeeded(record));
         let responses: Vec<(VirtualDuration, NodeId)> =
             acknowledged.filter_map(|record| runs.response(record)).collect();
+        let wipe = |node| Fault::Crash { node, tail: UnsyncedTail::Lose, wipe: true };
         let restart = match &second.success {
             _ if responses.is_empty() => Restart::Unknown,
-            Some((time, Reply::Value(value))) if *value == VALUE.into() => Restart::Kept(*time),
+            Some(_) if second.has_read_value() && read_back(wipe).has_read_value() => Restart::Elsewhere,
+            Some((time, _)) if second.has_read_value() => Restart::Kept(*time),
             Some(_) => Restart::Lost,
             None => Restart::Unknown,
         };
+
+        on_phase("measuring reads");
+        let write_time = responses.iter().map(|&(time, _)| time).max();
+        let response = write_time.map(|time| time.max(runs.read_time(settled, time).unwrap_or_default()));
 
         on_phase("measuring a failover");
         let failover = runs.failover(&responses, settled);
         let trial = Self {
             election: failover.max(Some(startup)),
-            response: responses.iter().map(|&(time, _)| time).max(),
+            response,
             forwards: scenario.node_ids().all(|node| responses.iter().any(|&(_, other)| other == node)),
             reports_roles: first.has_leader,
             needs_node_zero: false,
@@ -171,7 +181,7 @@ impl ProgramTrial {
             // A warm-up precedes the run.
             startup: VirtualDuration::ZERO,
             reaches_leader: self.forwards,
-            is_persistent: matches!(restart, Restart::Kept(_)),
+            is_persistent: matches!(restart, Restart::Kept(_) | Restart::Elsewhere),
             program: Some(Self { response, restart, ..self }),
         }
     }
@@ -203,6 +213,15 @@ impl Runs<'_> {
         let nodes = &self.bench.entry_nodes;
         let time = round_up(VirtualDuration(record.end?.0.abs_diff(record.call.0)));
         Some((time, nodes[record.client.index() % nodes.len()]))
+    }
+
+    /// Returns the time that a healthy cluster takes to read what it was told to write `at` some time.
+    fn read_time(&self, at: VirtualTime, write_time: VirtualDuration) -> Option<VirtualDuration> {
+        let mut environment = self.empty();
+        self.add_round(&mut environment, at, &Operation::Write(VALUE.into()));
+        let records = self.until_success(environment, at + write_time, &Operation::Read).records;
+        let reads = records.iter().filter(|record| record.operation.is_read() && has_succeeded(record));
+        reads.filter_map(|record| Some(self.response(record)?.0)).max()
     }
 
     /// Returns the time to serve a write after the leader is cut off. Nodes need not report who leads, so this tries each in turn,
@@ -267,6 +286,12 @@ struct Observed {
     records: Vec<Record>,
 }
 
+impl Observed {
+    fn has_read_value(&self) -> bool {
+        self.success.as_ref().is_some_and(|(_, reply)| *reply == Reply::Value(VALUE.into()))
+    }
+}
+
 /// Ends a run at the first success of a client from `first_client` on.
 struct Watcher<'a> {
     start: VirtualTime,
@@ -314,6 +339,7 @@ impl fmt::Display for ProgramTrial {
         let answer = |is_true| if is_true { "yes" } else { "no" };
         let restart = match self.restart {
             Restart::Kept(after) => time(Some(after)),
+            Restart::Elsewhere => "elsewhere".to_owned(),
             Restart::Lost => "lost".to_owned(),
             Restart::Unknown => time(None),
         };
@@ -342,6 +368,7 @@ impl FromStr for ProgramTrial {
                 ("election", _, Some(_)) => trial.election = time,
                 ("response", _, Some(_)) => trial.response = time,
                 ("restart", _, Some(time)) => trial.restart = Restart::Kept(time),
+                ("restart", "elsewhere", _) => trial.restart = Restart::Elsewhere,
                 ("restart", "lost", _) => trial.restart = Restart::Lost,
                 ("forwards", "yes" | "no", _) => trial.forwards = value == "yes",
                 ("roles", "yes" | "no", _) => trial.reports_roles = value == "yes",
