@@ -124,14 +124,13 @@ impl Subject<'_> {
     fn has_workable_timing(self) -> bool {
         let range = |name| self.description.entry.duration_range(&self.variant.strategy, name);
         let timeout = SUSPICION_OPTIONS.into_iter().find_map(|name| Some((name, range(name)?)));
-        let Some(((name, (shortest, longest)), (heartbeat, _))) = timeout.zip(range("heartbeat_interval"))
-        else {
-            return true;
-        };
+        let heartbeat = range("heartbeat_interval").or_else(|| range("resend_interval"));
+        let Some(((name, (shortest, longest)), (heartbeat, _))) = timeout.zip(heartbeat) else { return true };
 
         let delay = self.message_delay();
         // Candidates whose timeouts hardly vary may split the vote again and again.
-        let breaks_ties = name != "election_timeout" || longest.0.saturating_sub(shortest.0) > delay.0 / 10;
+        let has_rivals = name == "election_timeout" && self.nodes() > 1;
+        let breaks_ties = !has_rivals || longest.0.saturating_sub(shortest.0) > delay.0 / 10;
         let is_inactive = || self.check(name, false).is_some();
         heartbeat.max(delay) < shortest && breaks_ties || is_inactive()
     }

@@ -140,6 +140,7 @@ fn the_data_type_the_roles_and_the_fault_model_follow_the_options() {
         // These timeouts leave no time for the messages of an operation.
         ("leaderless --seeds 125..150", "request_timeout=2ms w=2"),
         ("lease-lock --seeds 375..385", "ttl=40ms"),
+        ("total-order-raft --seeds 5..10", "suspicion_timeout=4ms resend_interval=2ms"),
         ("redlock-empty --seeds 5547..5550", "resend_interval=5ms"),
         ("leaderless --nodes 1 --seeds 0..10", "siblings=all"),
         // The final reads reach a node that has never joined.
@@ -191,6 +192,7 @@ fn a_bug_is_found_with_other_roles_and_data_types() {
     for arguments in [
         "in-sync-replicas --set strategy.options.controller=n1 --inject-bug isr-unclean-election",
         "leaderless --set strategy.options.versions=dotted --inject-bug vv-actor-reuse",
+        "raft-read-index --nodes 1 --set strategy.options.election_timeout=200ms --inject-bug raft-no-no-op",
         "leaderless --set strategy.options.siblings=union --inject-bug siblings-concurrent-dropped",
     ] {
         anachron(&format!("campaign {arguments} --chaos --seed-count 300 --fail-fast")).run().assert_code(1);
