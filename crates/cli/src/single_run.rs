@@ -97,7 +97,7 @@ impl SingleRun<'_> {
         selectors.extend(self.variant.filter(|_| unswept.is_none()).map(str::to_owned));
         let selected = all.select(&selectors, &[])?;
 
-        let row = choose_row(&selected, style);
+        let row = choose_row(&selected, unswept, style);
         let seed = self.seed.or(row.example_seed()).unwrap_or(all.seeds().start);
         if self.chaos.is_set() && all.rows().all(|row| row.broken_guarantees().is_none()) {
             return Err(CliError::usage(format!(
@@ -153,11 +153,16 @@ impl SingleRun<'_> {
     }
 }
 
-/// Returns the first row, and says so if there are others.
-fn choose_row(selected: &Results, style: Style) -> Row<'_> {
+/// Returns the first row, and says so if there are others or if the run has a variant that is `unswept`.
+fn choose_row<'a>(selected: &'a Results, unswept: Option<&str>, style: Style) -> Row<'a> {
     let mut rows = selected.rows();
     let first = rows.next().expect("a selection has a row");
-    if let Some(other) = rows.next() {
+    if let Some(variant) = unswept {
+        note(&format!(
+            "note: the sweep has no row of `{variant}`, so the settings are those of `{}`",
+            first.label()
+        ));
+    } else if let Some(other) = rows.next() {
         note(&format!(
             "note: this is a run of the row `{}`\nhint: select another by its label, as in `--variant {}`",
             first.label(),

@@ -93,6 +93,14 @@ impl Replay {
         }
     }
 
+    /// Replaces the scenario's path by its text.
+    pub(super) fn inline_scenario(&mut self) {
+        let json = self.text.as_deref().and_then(|text| serde_json::from_str::<serde_json::Value>(text).ok());
+        if let Some(json) = json {
+            (self.scenario, self.text) = (vec![json.to_string()], None);
+        }
+    }
+
     pub(super) fn keep_rows(&mut self, kept: &[usize]) {
         self.rows = pick(&self.rows, kept);
     }

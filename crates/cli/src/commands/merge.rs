@@ -35,8 +35,8 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     }
     protect_scenario(args, merge.results())?;
     merge.accept_warnings(accepted_warnings(&args.set)?);
-    let replays_source = args.report.is_some()
-        || args.scenario.is_none() && saved::has_stale_path(&args.files[0], merge.results());
+    let stale_path = saved::stale_path(&args.files[0], merge.results()).filter(|_| args.scenario.is_none());
+    let replays_source = args.report.is_some() || stale_path.is_some();
     let needs_source = replays_source || args.files.len() > 1;
     let file = args.scenario.as_ref().unwrap_or(&args.files[0]);
     let source = if needs_source {
@@ -44,6 +44,10 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     } else {
         None
     };
+    // An edited scenario will be older than the merged file, and would then pass for unchanged.
+    if stale_path.is_some_and(|path| path.is_file()) {
+        merge.forget_scenario_path();
+    }
 
     merge.select(&args.variant, &args.against)?;
     if let Some(path) = &args.out {

@@ -24,7 +24,7 @@ use std::sync::Mutex;
 use draw::{Journey, Step};
 use laws::Ending;
 
-use crate::harness::runs_all_cases;
+use crate::harness::{anachron, runs_all_cases};
 
 fn seeds() -> Range<u64> {
     let Ok(text) = std::env::var("ANACHRON_JOURNEYS") else {
@@ -117,7 +117,13 @@ fn lists_of_flags_replay_and_resume() {
 
 #[test]
 fn warnings_are_accepted_by_their_names() {
-    assert_lawful("campaign abd --seeds 0..1", &[Step::Strict]);
+    for search in [
+        "campaign raft-log --seeds 0..1",
+        "sweep --strategy raft-lease --chaos --clock-drift 30% --seeds 0..2",
+    ] {
+        anachron(&format!("{search} --strict")).run().assert_code(5);
+        assert_lawful(search, &[Step::Strict]);
+    }
     assert_lawful("sweep lossy.json --chaos --seeds 0..2", &[Step::Strict]);
 }
 

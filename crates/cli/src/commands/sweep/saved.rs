@@ -52,10 +52,10 @@ pub(crate) fn scenario_path(results: &Results) -> Option<PathBuf> {
     arguments(results)?.run.scenario.map(PathBuf::from)
 }
 
-/// Returns whether the sweep `file` has a copy of a scenario that its recorded path no longer loads.
-pub(crate) fn has_stale_path(file: &Path, results: &Results) -> bool {
-    let path = arguments(results).and_then(|arguments| arguments.text.and(arguments.run.scenario));
-    path.is_some_and(|path| !is_unchanged_since(path.as_ref(), file))
+/// Returns the recorded path of a scenario that is missing or has changed, if the sweep `file` has a copy of it.
+pub(crate) fn stale_path(file: &Path, results: &Results) -> Option<PathBuf> {
+    let Arguments { run, text, .. } = arguments(results)?;
+    text.and(run.scenario).map(PathBuf::from).filter(|path| !is_unchanged_since(path, file))
 }
 
 /// Loads the scenario of a saved sweep. `file` is the sweep file, or the scenario's if the user has named that. `program` is the node

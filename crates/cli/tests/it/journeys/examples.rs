@@ -138,6 +138,8 @@ fn a_replay_does_not_name_a_scenario_that_is_edited_missing_or_piped() {
     let earlier = std::time::UNIX_EPOCH;
     let resumed = fs::File::options().write(true).open(dir.path().join("resumed.jsonl"));
     resumed.unwrap().set_modified(earlier).unwrap();
+    dir.anachron("merge resumed.jsonl --out merged.jsonl").run().assert_code(0);
+    assert_replays(&dir, &dir.anachron("run merged.jsonl").run());
     dir.anachron("sweep --resume resumed.jsonl --seed-count 3").run().assert_code(1);
     assert_replays(&dir, &dir.anachron("run resumed.jsonl").run());
     assert_replays(&dir, &dir.anachron("merge resumed.jsonl").run());
