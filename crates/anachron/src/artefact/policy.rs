@@ -76,7 +76,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Output, "--out --plot --junit"),
             (
                 Value,
-                "--replace --label --axis --title --strict --versus --metric --variant --against --distribution --plot-size",
+                "--replace --label --axis --title --strict --set --versus --metric --variant --against --distribution --plot-size",
             ),
         ],
     ),

@@ -495,7 +495,13 @@ impl Trip<'_> {
         let lines = output.stderr.lines().chain(all.stderr.lines());
         let quoted = lines.flat_map(|line| line.split('`').skip(1).step_by(2));
         let reasons: Json = quoted.map(|name| (name, "It is intended.")).collect();
-        let accepted = self.shell.call_with(&search, &["--set", &format!("allow_idle={reasons}")])?;
+        let acceptance = ["--set", &format!("allow_idle={reasons}")];
+        let mut accepted = self.shell.call_with(&search, &acceptance)?;
+        // Under these versions, `--set` gives a mode other runs, which may find a bug. `merge` keeps the runs.
+        let is_released = ["--chaos=1", "--chaos=2"].iter().any(|flag| search.contains(flag));
+        if accepted.code == 1 && self.is_campaign() && is_released {
+            accepted = self.shell.call_with("merge all.jsonl --strict", &acceptance)?;
+        }
         ensure(5, accepted.code == 0, "a warning cannot be accepted", &accepted)
     }
 
