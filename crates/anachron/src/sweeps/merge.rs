@@ -157,14 +157,6 @@ impl Merge {
         }
     }
 
-    /// Records the scenario itself instead of its path, whose file has been edited since the sweep.
-    #[doc(hidden)]
-    pub fn forget_scenario_path(&mut self) {
-        if let Some(replay) = &mut self.results.header.replay {
-            replay.inline_scenario();
-        }
-    }
-
     /// Reads the results by seed, for [`Results::grid`].
     ///
     /// # Errors

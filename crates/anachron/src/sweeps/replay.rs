@@ -83,21 +83,10 @@ impl Replay {
         Some(Self { scenario, rows: rows.collect::<Option<_>>()?, text, delays })
     }
 
-    /// Keeps the path and the text of a `saved` sweep that is resumed from that text. The path of an edited scenario is dropped,
-    /// because that file is about to become older than the sweep's, and would then pass for unchanged.
+    /// Keeps the path and the text of a `saved` sweep that is resumed from that text.
     pub(super) fn keep_origin(&mut self, saved: &Self) {
-        let is_edited =
-            self.scenario != saved.scenario && saved.scenario.iter().any(|path| Path::new(path).is_file());
-        if self.text.is_none() && saved.text.is_some() && !is_edited {
+        if self.text.is_none() && saved.text.is_some() {
             self.clone_from(saved);
-        }
-    }
-
-    /// Replaces the scenario's path by its text.
-    pub(super) fn inline_scenario(&mut self) {
-        let json = self.text.as_deref().and_then(|text| serde_json::from_str::<serde_json::Value>(text).ok());
-        if let Some(json) = json {
-            (self.scenario, self.text) = (vec![json.to_string()], None);
         }
     }
 

@@ -59,7 +59,8 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
             view = View::take_from(&mut options);
         }
     }
-    Search { target, options, view, requested, cases, examples: Examples::None, advice: None }.run(output)
+    let search = Search { target, options, view, requested, cases, examples: Examples::None, advice: None };
+    saved::resuming(&args.search, || search.run(output))
 }
 
 /// Returns the arguments that describe a scenario, apart from the names, which may be modes.

@@ -44,10 +44,6 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     } else {
         None
     };
-    // An edited scenario will be older than the merged file, and would then pass for unchanged.
-    if stale_path.is_some_and(|path| path.is_file()) {
-        merge.forget_scenario_path();
-    }
 
     merge.select(&args.variant, &args.against)?;
     if let Some(path) = &args.out {
@@ -70,6 +66,9 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     let reports = Reports::open(&requested, &results, merge.outputs())?;
     merge.confirm(source.as_ref(), &study::evaluator())?.inspect(|warning| note(warning));
     merge.write(Some(&INTERRUPTED))?;
+    if let Some((file, scenario)) = args.out.as_ref().zip(stale_path) {
+        saved::keep_older(file, &scenario);
+    }
 
     let seeds = count(results.seeds().end - results.seeds().start, "seed");
     let files = count(args.files.len() as u64, "file");

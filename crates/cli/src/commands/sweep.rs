@@ -63,7 +63,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     } else {
         Examples::All
     };
-    Search {
+    let search = Search {
         target: Target::Scenario(Box::new(source)),
         options,
         view,
@@ -71,8 +71,8 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         cases: args.cases.as_deref(),
         examples,
         advice,
-    }
-    .run(output)
+    };
+    saved::resuming(&args.search, || search.run(output))
 }
 
 fn is_measurement(args: &SweepArgs) -> bool {

@@ -6,13 +6,14 @@
 use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
 use anachron::scenarios::{Delays, FlagList, Source, built_in, delay_files};
 use anachron::sweeps::{Recorded, Results};
 use anachron_report::Style;
 
 use super::Subject;
-use crate::args::{Command, ProgramArgs, RunArgs};
+use crate::args::{Command, ProgramArgs, RunArgs, SearchArgs};
 use crate::exit::CliError;
 use crate::output::note;
 use crate::output_target::display_path;
@@ -56,6 +57,27 @@ pub(crate) fn scenario_path(results: &Results) -> Option<PathBuf> {
 pub(crate) fn stale_path(file: &Path, results: &Results) -> Option<PathBuf> {
     let Arguments { run, text, .. } = arguments(results)?;
     text.and(run.scenario).map(PathBuf::from).filter(|path| !is_unchanged_since(path, file))
+}
+
+/// Dates a sweep file that has just been written before its edited scenario, which would otherwise pass for unchanged.
+pub(crate) fn keep_older(file: &Path, scenario: &Path) {
+    // Some file systems round times to two seconds.
+    let earlier = modified(scenario).and_then(|time| time.checked_sub(Duration::from_secs(2)));
+    if let Some(time) = earlier.filter(|_| file.is_file() && scenario.is_file()) {
+        // If this fails, a replay still detects the edit by its fingerprint.
+        let _ = fs::File::options().write(true).open(file).and_then(|file| file.set_modified(time));
+    }
+}
+
+/// Calls `run` for a search. If that resumes a file, the file stays older than an edited scenario.
+pub(crate) fn resuming<T>(search: &SearchArgs, run: impl FnOnce() -> T) -> T {
+    let saved = search.saved().ok().flatten();
+    let stale = saved.and_then(|(file, results)| Some((file, stale_path(file, &results)?)));
+    let result = run();
+    if let Some((file, scenario)) = stale {
+        keep_older(file, &scenario);
+    }
+    result
 }
 
 /// Loads the scenario of a saved sweep. `file` is the sweep file, or the scenario's if the user has named that. `program` is the node
@@ -137,8 +159,11 @@ fn is_self_contained(path: &Path) -> bool {
 
 /// Returns whether a scenario's file is no newer than `reference`, so that replay commands may name it.
 fn is_unchanged_since(scenario: &Path, reference: &Path) -> bool {
-    let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
     scenario.is_file() && modified(scenario) <= modified(reference)
+}
+
+fn modified(path: &Path) -> Option<SystemTime> {
+    path.metadata().and_then(|metadata| metadata.modified()).ok()
 }
 
 /// Like [`load`], but fails without the scenario. `action` is what the command does to the file, such as `resume`.
