@@ -116,6 +116,8 @@ def test_merge_prints_a_complete_replay_command(arguments):
 def test_an_edited_file_cannot_suggest_another_command():
     cli("sweep stale.json --seed-count 1 --out a.jsonl")
     text = re.sub(r',"checksum":"\w+"', "", Path("a.jsonl").read_text())
+    # A command names the scenario's path only if that exists.
+    Path("a; b").touch()
     outputs = []
     for words in ('"a; b"', '"a","--bin","b"'):
         Path("a.jsonl").write_text(text.replace('"stale.json"', words))
