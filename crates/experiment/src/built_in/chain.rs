@@ -2,7 +2,7 @@
 
 use anachron_replication::chain::{Chain, Config, InjectedBug, Reads};
 
-use crate::strategy::description::{Description, Roles, Rules};
+use crate::strategy::description::{Description, FailureDetector, Roles, Rules};
 use crate::strategy::draw::Draw::DefinesMode;
 use crate::strategy::draw::{HEARTBEAT, RESEND, SUSPICION_TIMEOUT};
 use crate::strategy::mode::{Formula, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks};
@@ -52,6 +52,7 @@ static DESCRIPTION: Description = Description {
     ],
     prerequisites: &[PREREQUISITES],
     roles: |subject| Roles::managed_by(subject, "master"),
+    failure_detector: Some(FailureDetector::new("suspicion_timeout")),
     ..Description::new(CHAIN, promises, rules)
 };
 

@@ -4,7 +4,7 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_replication::single_leader::Durability;
 use anachron_replication::single_leader::in_sync::{Config, InSync, InjectedBug, KafkaInSync, Reads};
 
-use crate::strategy::description::{Description, Roles, Rules};
+use crate::strategy::description::{Description, FailureDetector, Roles, Rules};
 use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
 use crate::strategy::draw::Range::{Millis, Node, NodeCount, OneOf};
 use crate::strategy::draw::{BATCH_SIZE, DURABILITY, HEARTBEAT, RESEND, SUSPICION_TIMEOUT};
@@ -124,6 +124,7 @@ static DESCRIPTION: Description = Description {
     ],
     prerequisites: &[PREREQUISITES],
     roles: |subject| Roles::managed_by(subject, "controller"),
+    failure_detector: Some(FailureDetector::new("session_timeout")),
     ..Description::new(ENTRY, promises, rules)
 };
 

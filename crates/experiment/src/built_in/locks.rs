@@ -17,7 +17,7 @@ use anachron_scenario::Model;
 use anachron_simulators::Simulated;
 use anachron_vocabulary::{NodeId, VirtualDuration};
 
-use crate::strategy::description::{Description, Roles, Rules};
+use crate::strategy::description::{Description, FailureDetector, Roles, Rules};
 use crate::strategy::draw::Draw::{DefinesMode, Tunes};
 use crate::strategy::draw::Range::Millis;
 use crate::strategy::draw::{ELECTION_TIMEOUT, HEARTBEAT};
@@ -156,6 +156,7 @@ static DESCRIPTION: Description = Description {
     // A lock that expires is not a linearizable mutex.
     omitted_models: &[Model::Mutex],
     has_short_leases: true,
+    failure_detector: Some(FailureDetector::ELECTION),
     ..Description::new(LEASE_LOCK, promises, rules)
 };
 
@@ -164,6 +165,7 @@ static REDLOCK_DESCRIPTION: Description = Description {
     tagline: "Locks granted by a majority of independent nodes",
     base_mode: None,
     has_short_leases: false,
+    failure_detector: None,
     promises: redlock_promises,
     ..DESCRIPTION
 };

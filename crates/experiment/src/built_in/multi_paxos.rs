@@ -3,7 +3,7 @@
 use anachron_checker::explain::AnomalyKind;
 use anachron_replication::multi_paxos::{Config, InjectedBug, MultiPaxos, Reads};
 
-use crate::strategy::description::{Description, Rules};
+use crate::strategy::description::{Description, FailureDetector, Rules};
 use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode};
 use crate::strategy::draw::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT};
 use crate::strategy::mode::{
@@ -85,6 +85,7 @@ static DESCRIPTION: Description = Description {
         ("decisions_per_message", BATCH_SIZE),
     ],
     prerequisites: &[PREREQUISITES],
+    failure_detector: Some(FailureDetector::ELECTION),
     ..Description::new(ENTRY, promises, rules)
 };
 

@@ -6,7 +6,7 @@ use anachron_node::OperatorCommand::{
 };
 use anachron_replication::raft::{Config, InjectedBug, PipelinedRaft, Raft, Reads};
 
-use crate::strategy::description::{Description, Rules};
+use crate::strategy::description::{Description, FailureDetector, Rules};
 use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
 use crate::strategy::draw::Range::{Number, OneOf, Optional};
 use crate::strategy::draw::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT};
@@ -141,6 +141,7 @@ static DESCRIPTION: Description = Description {
             &[PARTITION],
         ),
     ],
+    failure_detector: Some(FailureDetector::ELECTION),
     ..Description::new(ENTRY, promises, rules)
 };
 

@@ -8,7 +8,7 @@ use anachron_replication::single_leader::{
 };
 use anachron_vocabulary::VirtualDuration;
 
-use crate::strategy::description::{Description, Rules};
+use crate::strategy::description::{Description, FailureDetector, Rules};
 use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
 use crate::strategy::draw::Range::{Millis, Node, OneOf};
 use crate::strategy::draw::{BATCH_SIZE, DURABILITY, FLAG, HEARTBEAT, RESEND};
@@ -143,6 +143,7 @@ static DESCRIPTION: Description = Description {
     ],
     prerequisites: &[PREREQUISITES],
     base_mode: Some(base_mode),
+    failure_detector: Some(FailureDetector::new("suspicion_timeout")),
     ..Description::new(ENTRY, promises, rules)
 };
 

@@ -8,7 +8,7 @@ use anachron_replication::total_order::{
     Config, Consensus, InjectedBug, Lamport1978, Reads, Sequencer, TotalOrder,
 };
 
-use crate::strategy::description::{Description, Rules};
+use crate::strategy::description::{Description, FailureDetector, Rules};
 use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode};
 use crate::strategy::draw::{FLAG, HEARTBEAT, SUSPICION_TIMEOUT};
 use crate::strategy::mode::{
@@ -94,6 +94,10 @@ static DESCRIPTION: Description = Description {
     ],
     prerequisites: &[PREREQUISITES],
     base_mode: Some(base_mode),
+    failure_detector: Some(FailureDetector {
+        heartbeat: "resend_interval",
+        ..FailureDetector::new("suspicion_timeout")
+    }),
     ..Description::new(ENTRY, promises, rules)
 };
 

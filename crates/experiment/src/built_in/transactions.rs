@@ -5,7 +5,7 @@ use anachron_replication::raft::{Config as RaftConfig, Raft};
 use anachron_replication::transactions::{Config, Snapshots, Transactions, Validation};
 use anachron_scenario::Model;
 
-use crate::strategy::description::{Description, Rules};
+use crate::strategy::description::{Description, FailureDetector, Rules};
 use crate::strategy::draw::Draw::DefinesMode;
 use crate::strategy::draw::{ELECTION_TIMEOUT, FIRST_CANDIDATE, HEARTBEAT};
 use crate::strategy::mode::{
@@ -88,6 +88,7 @@ static DESCRIPTION: Description = Description {
         if is_weak { "transactions-local-snapshots" } else { "transactions" }
     }),
     omitted_models: &[Model::Register],
+    failure_detector: Some(FailureDetector::ELECTION),
     ..Description::new(ENTRY, promises, rules)
 };
 

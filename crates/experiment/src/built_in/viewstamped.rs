@@ -3,7 +3,7 @@
 use anachron_checker::explain::AnomalyKind;
 use anachron_replication::viewstamped::{Config, InjectedBug, Reads, Viewstamped};
 
-use crate::strategy::description::{Description, Rules};
+use crate::strategy::description::{Description, FailureDetector, Rules};
 use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode};
 use crate::strategy::draw::{ELECTION_TIMEOUT, FLAG, HEARTBEAT};
 use crate::strategy::mode::{
@@ -72,6 +72,7 @@ static DESCRIPTION: Description = Description {
         ("check_quorum", ChangesPromises(FLAG)),
     ],
     prerequisites: &[PREREQUISITES],
+    failure_detector: Some(FailureDetector::new("view_change_timeout")),
     ..Description::new(ENTRY, promises, rules)
 };
 

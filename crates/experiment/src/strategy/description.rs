@@ -37,6 +37,8 @@ pub(crate) struct Description {
     pub(crate) alternative: Option<&'static str>,
     /// Whether each update needs twelve message delays within one lease.
     pub(crate) has_short_leases: bool,
+    /// `None` if no node is ever suspected of having failed.
+    pub(crate) failure_detector: Option<FailureDetector>,
 }
 
 impl Description {
@@ -60,6 +62,7 @@ impl Description {
             omitted_models: &[],
             alternative: None,
             has_short_leases: false,
+            failure_detector: None,
         }
     }
 
@@ -75,6 +78,25 @@ impl Description {
 impl fmt::Debug for Description {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.entry.name)
+    }
+}
+
+/// The options that determine when a silent node counts as failed.
+#[derive(Clone, Copy)]
+pub(crate) struct FailureDetector {
+    /// The option for the time without a heartbeat after which a node is suspected.
+    pub(crate) timeout: &'static str,
+    /// The option for the time between heartbeats.
+    pub(crate) heartbeat: &'static str,
+    /// Whether each node that times out becomes a candidate, so that only random timeouts break ties.
+    pub(crate) has_rival_candidates: bool,
+}
+
+impl FailureDetector {
+    pub(crate) const ELECTION: Self = Self { has_rival_candidates: true, ..Self::new("election_timeout") };
+
+    pub(crate) const fn new(timeout: &'static str) -> Self {
+        Self { timeout, heartbeat: "heartbeat_interval", has_rival_candidates: false }
     }
 }
 

@@ -5,10 +5,6 @@ use anachron_vocabulary::VirtualDuration;
 use super::DataType;
 use super::prerequisites::Subject;
 
-/// The options for the time without a heartbeat after which a node counts as failed.
-const SUSPICION_OPTIONS: [&str; 4] =
-    ["election_timeout", "view_change_timeout", "suspicion_timeout", "session_timeout"];
-
 /// The guarantees of a configuration in one scenario, provided that no disk loses synced data and no bug is injected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(clippy::struct_excessive_bools)] // The promises are independent.
@@ -122,16 +118,16 @@ impl Subject<'_> {
 
     /// Checks the timing requirement of Raft (Ongaro and Ousterhout 2014, §5.6), which every failure detector shares.
     fn has_workable_timing(self) -> bool {
+        let Some(detector) = self.description.failure_detector else { return true };
         let range = |name| self.description.entry.duration_range(&self.variant.strategy, name);
-        let timeout = SUSPICION_OPTIONS.into_iter().find_map(|name| Some((name, range(name)?)));
-        let heartbeat = range("heartbeat_interval").or_else(|| range("resend_interval"));
-        let Some(((name, (shortest, longest)), (heartbeat, _))) = timeout.zip(heartbeat) else { return true };
+        let Some((shortest, longest)) = range(detector.timeout) else { return true };
+        let Some((heartbeat, _)) = range(detector.heartbeat) else { return true };
 
         let delay = self.message_delay();
         // Candidates whose timeouts hardly vary may split the vote again and again.
-        let has_rivals = name == "election_timeout" && self.nodes() > 1;
+        let has_rivals = detector.has_rival_candidates && self.nodes() > 1;
         let breaks_ties = !has_rivals || longest.0.saturating_sub(shortest.0) > delay.0 / 10;
-        let is_inactive = || self.check(name, false).is_some();
+        let is_inactive = || self.check(detector.timeout, false).is_some();
         heartbeat.max(delay) < shortest && breaks_ties || is_inactive()
     }
 }

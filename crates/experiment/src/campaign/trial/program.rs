@@ -215,7 +215,7 @@ impl Runs<'_> {
         Some((time, nodes[record.client.index() % nodes.len()]))
     }
 
-    /// Returns the time that a healthy cluster takes to read what it was told to write `at` some time.
+    /// Writes a value to a healthy cluster, reads it back, and returns the duration of the slowest successful read.
     fn read_time(&self, at: VirtualTime, write_time: VirtualDuration) -> Option<VirtualDuration> {
         let mut environment = self.empty();
         self.add_round(&mut environment, at, &Operation::Write(VALUE.into()));

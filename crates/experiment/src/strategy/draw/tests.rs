@@ -67,6 +67,22 @@ fn every_option_is_drawn_unless_it_defines_the_mode() {
 }
 
 #[test]
+fn a_strategy_with_heartbeats_declares_a_failure_detector_with_its_own_options() {
+    let mut detectors = 0;
+    for entry in built_in_strategies() {
+        let names: Vec<&str> = entry.options.iter().map(|option| option.name).collect();
+        let Some(detector) = description(entry).failure_detector else {
+            assert!(!names.contains(&"heartbeat_interval"), "{} declares no failure detector", entry.name);
+            continue;
+        };
+        assert!(names.contains(&detector.timeout), "{}", entry.name);
+        assert!(names.contains(&detector.heartbeat), "{}", entry.name);
+        detectors += 1;
+    }
+    assert_eq!(detectors, 10);
+}
+
+#[test]
 fn drawn_options_are_valid_and_keep_the_guarantees_of_the_mode() {
     for (entry, mode) in modes() {
         let base = scenario(entry, mode, true);
