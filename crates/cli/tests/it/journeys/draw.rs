@@ -8,6 +8,7 @@ use anachron::strategy::{StrategyEntry, built_in_strategies};
 use anachron_experiment::strategy::modes_in;
 
 use super::options::{COMMANDS, SAMPLES, options_of};
+use super::shell::PIPE;
 
 /// What may follow a search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,10 +30,12 @@ pub(super) enum Step {
     /// Accepts every warning by its name.
     Strict,
     Python,
+    /// Edits the scenario's file, and then resumes or merges the sweep file.
+    Edit,
 }
 
 /// The share of the journeys that take each step, in percent.
-const STEP_PERCENT: [(Step, u64); 10] = [
+const STEP_PERCENT: [(Step, u64); 11] = [
     (Step::PrintedCommands, 60),
     (Step::Merge, 50),
     (Step::Plot, 10),
@@ -43,6 +46,7 @@ const STEP_PERCENT: [(Step, u64); 10] = [
     (Step::Python, 3),
     (Step::Resume, 20),
     (Step::OpenRun, 50),
+    (Step::Edit, 60),
 ];
 
 /// The share of the searches that print JSON, and of those that use `--chaos` besides drawing it as an option.
@@ -143,7 +147,8 @@ impl Source {
                     .refusing(SCRIPTED_CLIENT_OPTIONS)
             }
             150..162 => Self::new("timed.json".to_owned(), "lamport", find("leaderless")),
-            162..174 => Self::new("lossy.json".to_owned(), "raft", find("raft")),
+            162..170 => Self::new("lossy.json".to_owned(), "raft", find("raft")),
+            170..174 => Self::new(PIPE.to_owned(), "lamport", find("leaderless")),
             174..189 => {
                 let (file, variant) = *random.choose(&SCRIPTS);
                 let (other, variant) =

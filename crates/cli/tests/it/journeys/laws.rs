@@ -94,6 +94,7 @@ pub(super) fn travel(Journey { search, steps, random }: &Journey) -> Result<Endi
             Step::Resume => trip.resume(),
             Step::Strict => trip.accept_warnings(),
             Step::Python => trip.python(),
+            Step::Edit => trip.edit(),
         }?;
     }
     Ok(Ending::Completed)
@@ -477,6 +478,32 @@ impl Trip<'_> {
         Ok(())
     }
 
+    /// Checks that the commands of a sweep file still replay its runs after the scenario has been edited.
+    fn edit(&mut self) -> Result<(), Breach> {
+        let names_file = self.has("timed.json") || self.has("lossy.json");
+        if !names_file || !self.has_all_seeds() || self.has("--shard") {
+            return Ok(());
+        }
+        let Some((run, label)) = self.choose_run(|_| true) else { return Ok(()) };
+        self.shell.edit_scenarios("all.jsonl");
+        let (rewrite, file) = if self.random.percent(50) {
+            ("merge all.jsonl --out edited.jsonl".to_owned(), "edited.jsonl")
+        } else {
+            (format!("{} --resume all.jsonl", self.search.split(' ').next().unwrap()), "all.jsonl")
+        };
+        let output = self.shell.call(&rewrite)?;
+        let is_rewritten = if rewrite.starts_with("merge") { output.code == 0 } else { output.code != 2 };
+        ensure(2, is_rewritten, "the file needs its unedited scenario", &output)?;
+
+        let command = format!("run {file} --seed {} --output jsonl", run["seed"]);
+        let output = self.shell.call_with(&command, &["--variant", &label])?;
+        let Some(opened) = records(&output.stdout, "run").pop() else {
+            return ensure(2, false, "a run of the file does not open", &output);
+        };
+        ensure_equal(2, "the fingerprint", [&opened["fingerprint"], &run["fingerprint"]], &output)?;
+        self.run_printed(opened["replay"].as_str().unwrap())
+    }
+
     /// Repeats a passing search with `--strict`, and then accepts each warning by the name that it prints.
     fn accept_warnings(&self) -> Result<(), Breach> {
         if self.rows.iter().any(|row| row["result"] != "pass") || self.has("--shard") {
@@ -496,13 +523,14 @@ impl Trip<'_> {
         let quoted = lines.flat_map(|line| line.split('`').skip(1).step_by(2));
         let reasons: Json = quoted.map(|name| (name, "It is intended.")).collect();
         let acceptance = ["--set", &format!("allow_idle={reasons}")];
-        let mut accepted = self.shell.call_with(&search, &acceptance)?;
-        // Under these versions, `--set` gives a mode other runs, which may find a bug. `merge` keeps the runs.
+        let merged = self.shell.call_with("merge all.jsonl --strict", &acceptance)?;
+        ensure(5, merged.code == 0, "`merge` cannot accept a warning", &merged)?;
+
+        let accepted = self.shell.call_with(&search, &acceptance)?;
+        // Under these versions, `--set` gives a mode other runs, which may find a bug.
         let is_released = ["--chaos=1", "--chaos=2"].iter().any(|flag| search.contains(flag));
-        if accepted.code == 1 && self.is_campaign() && is_released {
-            accepted = self.shell.call_with("merge all.jsonl --strict", &acceptance)?;
-        }
-        ensure(5, accepted.code == 0, "a warning cannot be accepted", &accepted)
+        let has_found_bug = accepted.code == 1 && self.is_campaign() && is_released;
+        ensure(5, accepted.code == 0 || has_found_bug, "a warning cannot be accepted", &accepted)
     }
 
     fn python(&self) -> Result<(), Breach> {

@@ -1,8 +1,10 @@
 //! Runs the commands of a journey in a directory that has its input files.
 
 use std::fs;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
+use std::time::{Duration, SystemTime};
 
 use serde_json::Value as Json;
 
@@ -28,6 +30,9 @@ const LOSSY: &str = r#"{
 /// The files that a sweep file has copies of.
 const INPUTS: [(&str, &str); 3] =
     [("timed.json", TIMED), ("lossy.json", LOSSY), ("delays.txt", "0.5\n2\n9ms\n")];
+
+/// A command that names this path reads a scenario from a pipe.
+pub(super) const PIPE: &str = "/dev/stdin";
 
 pub(super) struct Shell {
     pub dir: TestDir,
@@ -89,6 +94,16 @@ impl Shell {
         }
     }
 
+    /// Changes the runs of the scenario files, a while after `sweep_file` was written.
+    pub(super) fn edit_scenarios(&self, sweep_file: &str) {
+        let file = fs::File::options().write(true).open(self.dir.path().join(sweep_file)).unwrap();
+        file.set_modified(SystemTime::now() - Duration::from_mins(1)).unwrap();
+        for (name, text) in [("timed.json", TIMED), ("lossy.json", LOSSY)] {
+            assert!(text.contains("20ms"));
+            self.dir.write(name, text.replace("20ms", "35ms"));
+        }
+    }
+
     pub(super) fn has(&self, name: &str) -> bool {
         self.dir.path().join(name).exists()
     }
@@ -102,6 +117,13 @@ impl Shell {
     pub(super) fn call_with(&self, arguments: &str, words: &[&str]) -> Result<Output, Breach> {
         let mut command = Command::new(&self.executable);
         command.args(arguments.split_whitespace()).args(words);
+        if arguments.contains(PIPE) {
+            let (reader, mut writer) = io::pipe().unwrap();
+            writer
+                .write_all(TIMED.replace(r#"{"file": "delays.txt"}"#, r#"["1ms", "9ms"]"#).as_bytes())
+                .unwrap();
+            command.stdin(reader);
+        }
         self.run(command, format!("{arguments} {}", words.join(" ")))
     }
 
@@ -115,12 +137,7 @@ impl Shell {
 
     /// Runs any command, and applies the first law.
     pub(super) fn run(&self, mut command: Command, line: String) -> Result<Output, Breach> {
-        let result = command
-            .current_dir(self.dir.path())
-            .env_remove("GITHUB_ACTIONS")
-            .stdin(Stdio::null())
-            .output()
-            .unwrap();
+        let result = command.current_dir(self.dir.path()).env_remove("GITHUB_ACTIONS").output().unwrap();
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let output = Output {
             command: line,
