@@ -102,7 +102,7 @@ pub(crate) struct TraceIndex<'a> {
     pub(crate) operator_commands: SortedSet<(VirtualTime, NodeId)>,
     pub(crate) requests: Requests,
     nodes: Vec<NodeHistory<'a>>,
-    names: &'a [NodeName],
+    pub(crate) names: &'a [NodeName],
     /// The nodes that store or are sent client writes, as opposed to proxies and observers.
     replicas: SortedSet<NodeId>,
     /// Whether any node publishes its state to the trace. A node program does so only through `@state` lines.
@@ -117,7 +117,7 @@ pub(crate) struct TraceIndex<'a> {
     stamps: Vec<Stamp<'a>>,
 }
 
-fn script_steps(events: &[Event]) -> Vec<VirtualTime> {
+pub(crate) fn script_steps(events: &[Event]) -> Vec<VirtualTime> {
     let mut facts = events.iter().take_while(|event| event.time.0 == 0).filter_map(step_fact);
     let starts = facts.find_map(|fact| match fact {
         anachron_node::StepFact::ScriptSteps(starts) => Some(starts),

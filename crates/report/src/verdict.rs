@@ -14,6 +14,7 @@
 use anachron_history::{History, Timestamp};
 use anachron_vocabulary::{Key, OperationId, Outcome, VirtualTime};
 
+use crate::ReportInput;
 use crate::cause::CauseLine;
 use crate::content::capitalize_word;
 use crate::describe::{format_relative_time, format_virtual_time, interval, phrase, round_time};
@@ -269,8 +270,23 @@ pub fn linearizable_since(
     linearizations: &[ObjectLinearization<'_>],
     style: Style,
 ) -> String {
+    with_pass_badge(&format_linearizations(origin, history, linearizations, &str::to_owned, style), style)
+}
+
+impl ReportInput<'_> {
+    /// Like [`linearizable_since`], in the words of the run's script if it has one.
+    #[doc(hidden)]
+    pub fn linearization_text(&self, style: Style) -> String {
+        let rephrase = |cell: &str| self.in_script_words(cell);
+        let table =
+            format_linearizations(self.origin(), self.history, &self.linearizations(), &rephrase, style);
+        with_pass_badge(&table, style)
+    }
+}
+
+fn with_pass_badge(evidence: &str, style: Style) -> String {
     let badge = style.paint(Ink::Success, &format!("{} LINEARIZABLE", style.glyphs().pass));
-    format!("{badge}\n\n{}", format_linearizations(origin, history, linearizations, style))
+    format!("{badge}\n\n{evidence}")
 }
 
 /// Lays out operations as a table.
@@ -295,6 +311,7 @@ fn format_linearizations(
     origin: Timestamp,
     history: &History,
     linearizations: &[ObjectLinearization<'_>],
+    rephrase: &dyn Fn(&str) -> String,
     style: Style,
 ) -> String {
     let glyphs = style.glyphs();
@@ -325,7 +342,7 @@ fn format_linearizations(
             .iter()
             .take(remaining)
             .enumerate()
-            .map(|(index, &id)| linearization_row(history, origin, index + 1, id, style))
+            .map(|(index, &id)| linearization_row(history, origin, index + 1, id, rephrase, style))
             .collect();
         remaining -= lines.len();
         out.extend(align_rows(&lines, style));
@@ -374,15 +391,21 @@ pub fn unavailable(
         Ink::Plain,
         style,
     );
-    format!("{}\n{}", join_lines(&out), format_linearizations(Timestamp(0), history, linearizations, style))
+    format!(
+        "{}\n{}",
+        join_lines(&out),
+        format_linearizations(Timestamp(0), history, linearizations, &str::to_owned, style)
+    )
 }
 
-/// Returns the cells of one row of a linearization: number, client, operation and interval.
+/// Returns the cells of one row of a linearization: number, client, operation and interval. `rephrase` is applied to the
+/// client and the operation.
 pub(crate) fn linearization_row(
     history: &History,
     origin: Timestamp,
     number: usize,
     id: OperationId,
+    rephrase: &dyn Fn(&str) -> String,
     style: Style,
 ) -> [String; 4] {
     let record = history.record(id);
@@ -398,8 +421,8 @@ pub(crate) fn linearization_row(
     };
     [
         style.mark(number),
-        truncate(&escape(history.client_name(record.client), style), 20, style),
-        phrase(history, id, style),
+        truncate(&escape(&rephrase(history.client_name(record.client)), style), 20, style),
+        rephrase(&phrase(history, id, style)),
         interval,
     ]
 }

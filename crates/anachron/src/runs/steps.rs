@@ -1,8 +1,6 @@
 //! Renders the run of a script of steps.
 
-use anachron_report::script::{
-    StepAccount, add_findings, events_text, qualification, steps_text, verdict_in_script_words,
-};
+use anachron_report::script::{StepAccount, add_findings, events_text, qualification, steps_text};
 use anachron_report::text::paragraph;
 use anachron_report::{Cause, Failure, FailureTrace, ReportContent, Style};
 use anachron_scenario::{Script, Variant};
@@ -31,7 +29,7 @@ impl Report<'_> {
             }
             None => {
                 let (mut verdict, evidence) = self.verdict_and_evidence(content, layout.verbose, wording);
-                verdict = verdict_in_script_words(&verdict, input.history, style);
+                verdict = input.verdict_in_script_words(&verdict, style);
                 // The sentence ends with its times, in parentheses.
                 if let Some(sentence) = input.later_back_in_time(style)
                     && let Some((reads, _)) = sentence.rsplit_once(" (")

@@ -5,7 +5,7 @@ pub(crate) mod request;
 
 use anachron_experiment::Experiment;
 use anachron_experiment::strategy::Rules;
-use anachron_report::script::{StepAccount, StrategyTraits, events_text, in_script_words};
+use anachron_report::script::{StepAccount, StrategyTraits, events_text};
 use anachron_report::text::paragraph;
 use anachron_report::{Cause, Style};
 use anachron_scenario::{Script, Strategy};
@@ -34,13 +34,14 @@ impl ScenarioRun<'_> {
     #[doc(hidden)]
     pub fn cause_text(&self, script: &Script, cause: Option<&Cause>, style: Style) -> String {
         let Some(cause) = cause.filter(|cause| !cause.lines.is_empty()) else { return String::new() };
-        let history = &self.trial.run.history;
+        let nodes = node_names(&self.scenario.cluster);
+        let input = self.report_input(&nodes);
         let mut lines = cause.lines.clone();
         for line in &mut lines {
-            line.text = in_script_words(&line.text, history);
+            line.text = input.in_script_words(&line.text);
         }
         let replays =
-            cause.replays.iter().map(|sentence| paragraph("  ", &in_script_words(sentence, history), style));
+            cause.replays.iter().map(|sentence| paragraph("  ", &input.in_script_words(sentence), style));
         format!("\n{}{}", events_text("Cause:", &lines, script, style), replays.collect::<String>())
     }
 

@@ -11,7 +11,7 @@ use anachron_checker::explain::Explanation;
 use anachron_experiment::strategy::built_in_strategies;
 use anachron_experiment::{Coverage, Experiment, RunResult};
 use anachron_report::Style;
-use anachron_report::script::{add_findings, in_script_words, qualification, steps_text};
+use anachron_report::script::{add_findings, qualification, steps_text};
 use anachron_report::text::paragraph;
 use anachron_scenario::{Scenario, ScenarioError, Script, Strategy, Variant};
 use anachron_trace::{Event, MAX_EVENTS, TraceLimits};
@@ -150,10 +150,8 @@ fn verdict(run: &ScenarioRun<'_>, view: &View<'_>, script: &Script) -> (String, 
     if let Some(explanation) = run.explanation {
         let headline = view.telling.headline();
         let finding = headline.split_once(": ").map_or(headline, |(_, finding)| finding);
-        let mut finding = in_script_words(finding.trim_end_matches('.'), history) + ".";
-        if let Some(rest) = finding.strip_prefix("client ") {
-            finding = format!("Client {rest}");
-        }
+        let nodes = node_names(&run.scenario.cluster);
+        let finding = run.report_input(&nodes).sentence_in_script_words(finding.trim_end_matches('.')) + ".";
         return (format!("✗ Not linearizable: {}", explanation.kind.title().to_lowercase()), finding);
     }
     if let Some(failure) = run.failure() {

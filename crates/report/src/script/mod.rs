@@ -27,7 +27,6 @@ use crate::text::{pad, paragraph, sanitize, width};
 use crate::trace_index::{Message, Step, TraceIndex};
 use crate::{CauseLine, ReportInput, Style};
 pub use findings::{add_findings, qualification};
-pub use names::{in_script_words, verdict_in_script_words};
 pub use states::without_dot;
 
 /// The widest step that has its description beside it, as a fraction of the line.
@@ -188,7 +187,11 @@ impl ReportInput<'_> {
         let trace = &self.whole_trace();
         let phrases = Phrases::new(trace, style);
         let account = |step| Interval { phrases, trace, script, step, traits }.account(self);
-        script.steps.iter().map(account).collect()
+        let mut accounts: Vec<StepAccount> = script.steps.iter().map(account).collect();
+        for clause in accounts.iter_mut().flat_map(|account| &mut account.clauses) {
+            *clause = self.in_script_words(clause);
+        }
+        accounts
     }
 
     /// Renders the state in which the nodes end.

@@ -111,7 +111,7 @@ pub(super) fn command(phrases: &Phrases<'_>, record: &Record) -> String {
         Operation::Write(value) => {
             format!("{}={}", phrases.shorten(&names.key(record.key)), phrases.value(value))
         }
-        operation => phrases.shorten(&names.operation(record.key, operation)),
+        operation => phrases.shorten(&phrases.in_script_words(&names.operation(record.key, operation))),
     }
 }
 

@@ -43,9 +43,7 @@ impl Evidence<'_> {
             let configurations = subhistory.configurations;
             verdict::undecided(&Undecided { limit, configurations, placed, required, advice }, style)
         } else {
-            let text =
-                verdict::linearizable_since(input.origin(), input.history, &input.linearizations(), style);
-            with_events(text, verdict::key_events)
+            with_events(input.linearization_text(style), verdict::key_events)
         }
     }
 

@@ -141,7 +141,8 @@ fn script_suggestion(report: &Report<'_>, args: &RunArgs, style: Style) -> Strin
     }
 
     let Some(name) = report.strategy_to_try() else { return String::new() };
-    paragraph("", &format!("Try `--strategy {name}` for a fix, or `-v` for details."), style)
+    let details = if args.verbose { "" } else { ", or `-v` for details" };
+    paragraph("", &format!("Try `--strategy {name}` for a fix{details}."), style)
 }
 
 /// Suggests the variants to try next, as many as fit on one line.
