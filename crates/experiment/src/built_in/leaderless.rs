@@ -8,6 +8,7 @@ use anachron_replication::common::{
 };
 use anachron_replication::leaderless::{
     AntiEntropy, Config, Extension, ExtraBug, InjectedBug, Leaderless, Quorums, ReadRepair, Replaces,
+    first_replica,
 };
 use anachron_scenario::Model;
 use anachron_simulators::Simulated;
@@ -103,6 +104,7 @@ static DESCRIPTION: Description = Description {
     data_type: DataType::of_siblings,
     base_mode: Some(base_mode),
     omitted_models: &[Model::Register],
+    replica_of: Some(first_replica),
     ..Description::new(ENTRY, promises, rules)
 };
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use anachron_scenario::Model;
-use anachron_vocabulary::NodeId;
+use anachron_vocabulary::{Key, NodeId};
 
 use super::draw::Draw;
 use super::feature::FeatureDraw;
@@ -39,6 +39,8 @@ pub(crate) struct Description {
     pub(crate) has_short_leases: bool,
     /// `None` if no node is ever suspected of having failed.
     pub(crate) failure_detector: Option<FailureDetector>,
+    /// Returns a replica of a key, given the number of nodes. `None` if every member that stores a key is one of its replicas.
+    pub(crate) replica_of: Option<fn(Key, usize) -> NodeId>,
 }
 
 impl Description {
@@ -63,6 +65,7 @@ impl Description {
             alternative: None,
             has_short_leases: false,
             failure_detector: None,
+            replica_of: None,
         }
     }
 

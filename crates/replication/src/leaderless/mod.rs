@@ -64,6 +64,7 @@ pub use extra_bugs::{InjectedBug as ExtraBug, InjectedBugs as ExtraBugs};
 pub use injected_bugs::{InjectedBug, InjectedBugs};
 pub use merkle::{LEAVES, Subtree};
 pub use messages::{Message, Record, Timer};
+pub use ring::first_replica;
 
 use crate::common::{
     DiskId, Extensible, LamportClock, LastWriterWins, PendingRequests, Registers, Settings, VersionVector,

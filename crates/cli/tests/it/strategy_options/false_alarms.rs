@@ -159,6 +159,11 @@ fn the_data_type_the_roles_and_the_fault_model_follow_the_options() {
             "lamport-one --nodes 5 --latency 20ms --seeds 0..10",
             "n=2 quorums=sloppy hint_after=100ms resend_interval=10ms",
         ),
+        // That fallback also keeps its old copy, and precedes the replicas in the list of nodes.
+        (
+            "lamport-one --nodes 3 --latency 20ms --seeds 16..17",
+            "n=2 quorums=sloppy hint_after=100ms resend_interval=10ms",
+        ),
         // No clock may drift.
         ("raft-lease --seeds 0..20", "clock_drift_bound_ppm=0"),
     ];

@@ -69,10 +69,11 @@ impl Promised {
             && !nodes.any(|node| environment.operator.iter().any(|action| removes(action, node)));
         let history = &run.history;
         let workload = workload_records(history, environment.duration).len();
+        let replica_of = experiment.strategy.declared().protocol.and_then(|protocol| protocol.replica_of);
         // Only such a final read shows the state of every replica. Any other node may serve old values for good.
         let shows_replicas = |index: usize| {
             let is_from_replica =
-                |state| reads_only_replicas || matches_state(&history.records[index], state);
+                |state| reads_only_replicas || matches_state(&history.records[index], state, replica_of);
             index >= workload && settled.is_some_and(is_from_replica)
         };
         let records = history.records.iter().enumerate();
@@ -117,9 +118,12 @@ impl Promised {
 }
 
 /// Returns whether a read returned the value on which the replicas have converged.
-fn matches_state(read: &Record, state: &FinalState) -> bool {
+fn matches_state(read: &Record, state: &FinalState, replica_of: Option<fn(Key, usize) -> NodeId>) -> bool {
     let Outcome::Ok(Reply::Value(result)) = &read.outcome else { return false };
-    let stored = state.contents.iter().flatten().find(|(key, _)| *key == read.key);
+    // A fallback may keep its own copy of a key, which is older or newer than that of the replicas.
+    let replica = replica_of.map(|replica_of| replica_of(read.key, state.contents.len()).index());
+    let replicas = replica.map_or(&state.contents[..], |node| &state.contents[node..=node]);
+    let stored = replicas.iter().flatten().find(|(key, _)| *key == read.key);
     siblings(result) == siblings(stored.map_or(&Value::Null, |(_, value)| value))
 }
 
@@ -224,5 +228,34 @@ impl Register<'_> {
 
     fn node_of(&self, record: &Record) -> Option<NodeId> {
         home(self.environment.clients.get(record.client.index())?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use anachron_history::Timestamp;
+    use anachron_replication::leaderless::first_replica;
+    use anachron_vocabulary::ClientId;
+
+    use super::*;
+
+    #[test]
+    fn the_copy_of_a_fallback_is_not_the_state_of_the_replicas() {
+        // The third node is the only replica of this key.
+        let key = Key(2);
+        let read = |value| Record {
+            client: ClientId(0),
+            key,
+            operation: Operation::Read,
+            call: Timestamp(0),
+            end: Some(Timestamp(1)),
+            outcome: Outcome::Ok(Reply::Value(value)),
+        };
+        for (replica, value) in [(vec![(key, 2.into())], 2.into()), (Vec::new(), Value::Null)] {
+            let contents = vec![vec![(key, 1.into())], Vec::new(), replica];
+            let state = FinalState { converged: true, contents, progressed: true };
+            assert!(matches_state(&read(value), &state, Some(first_replica)));
+            assert!(!matches_state(&read(1.into()), &state, Some(first_replica)));
+        }
     }
 }
