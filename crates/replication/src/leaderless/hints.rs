@@ -200,7 +200,7 @@ impl<V: Versioning> Leaderless<V> {
         for (id, replica, key, versions) in local_hints {
             self.store_hint(replica, key, &versions, cx);
             self.record_ack(cx.me(), id, versions.mark());
-            self.count_local_hint(id, key, cx);
+            self.count_local_hint(id, key, versions.mark(), cx);
         }
         if let Some(timeout) = self.config.hint_after.filter(|_| !self.unacknowledged.is_empty()) {
             cx.set_timer(Timer::Hint, timeout);
@@ -209,12 +209,14 @@ impl<V: Versioning> Leaderless<V> {
 
     /// With sloppy quorums, counts a hint stored by the coordinator towards the quorum, unless the
     /// coordinator already counts as a preferred replica.
-    fn count_local_hint(&mut self, id: RequestId, key: Key, cx: &mut Context<'_, Self>) {
+    fn count_local_hint(&mut self, id: RequestId, key: Key, mark: VersionsId<V>, cx: &mut Context<'_, Self>) {
         if !self.config.has_sloppy_quorums() || self.ring.is_preferred(cx.me(), key) {
             return;
         }
+        // The hint may belong to an earlier attempt of a read, which wrote back older versions.
         if let Some(request) = self.pending.get_mut(id)
-            && let Phase::Store { local_position, .. } = &mut request.work
+            && let Phase::Store { versions, local_position, .. } = &mut request.work
+            && versions.mark() == mark
         {
             *local_position = Some(cx.appended());
         }

@@ -176,6 +176,14 @@ fn the_data_type_the_roles_and_the_fault_model_follow_the_options() {
 }
 
 #[test]
+fn a_retried_read_does_not_count_the_hint_of_its_earlier_attempt() {
+    let options = "n=2 r=2 w=2 quorums=sloppy hint_after=40ms resend_interval=10ms"
+        .replace(' ', " --set strategy.options.");
+    let search = "campaign leaderless-majorities --chaos=3 --nodes 3 --latency 2ms --seeds 32247..32248";
+    anachron(&format!("{search} --set strategy.options.{options}")).run().assert_code(0);
+}
+
+#[test]
 fn what_the_options_do_not_promise_is_reported() {
     let campaign = |arguments: &str| {
         let output = anachron(&format!("campaign {arguments} --chaos --seed-count 20")).run().assert_code(0);
