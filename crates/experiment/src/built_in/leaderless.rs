@@ -193,6 +193,9 @@ fn promises(subject: Subject<'_>) -> Promises {
     });
     let eligible_nodes = if subject.is("quorums", "sloppy") { subject.nodes() } else { replicas };
     let reached_in_time = if reaches_fallbacks(subject, replicas) { eligible_nodes } else { replicas };
+    // A fallback deletes a hint once it has delivered it, so two quorums must have one of the key's own replicas in common.
+    let fallbacks = eligible_nodes.saturating_sub(replicas);
+    let quorums_overlap = r + w > replicas + 2 * fallbacks;
     // A message that outlasts the grace period undoes a delete.
     let purges = subject.option("tombstone_grace").is_some() && subject.has_operation(&["delete"]);
     // A coordinator remembers only in memory which replicas need a hint.
@@ -204,7 +207,7 @@ fn promises(subject: Subject<'_>) -> Promises {
     };
     Promises {
         writes_survive: if purges { Survives::Nothing } else { Survives::AnyCrashes },
-        fresh_reads: r + w > eligible_nodes && !purges,
+        fresh_reads: quorums_overlap && !purges,
         ordered_per_node: supersedes_stored && !purges,
         catches_up: subject.option("gossip_interval").is_some() || hints_suffice,
         reads_only_replicas: eligible_nodes <= replicas,

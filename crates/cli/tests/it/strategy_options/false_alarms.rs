@@ -164,6 +164,11 @@ fn the_data_type_the_roles_and_the_fault_model_follow_the_options() {
             "lamport-one --nodes 3 --latency 20ms --seeds 16..17",
             "n=2 quorums=sloppy hint_after=100ms resend_interval=10ms",
         ),
+        // Two quorums share only a fallback, which hands its hint to a replica that has already answered the read.
+        (
+            "lamport-one --nodes 3 --latency 2ms --seeds 66443..66444",
+            "n=2 r=2 w=2 quorums=sloppy hint_after=10ms resend_interval=50ms",
+        ),
         // No clock may drift.
         ("raft-lease --seeds 0..20", "clock_drift_bound_ppm=0"),
     ];
