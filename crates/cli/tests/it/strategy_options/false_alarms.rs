@@ -169,6 +169,11 @@ fn the_data_type_the_roles_and_the_fault_model_follow_the_options() {
             "lamport-one --nodes 3 --latency 2ms --seeds 66443..66444",
             "n=2 r=2 w=2 quorums=sloppy hint_after=10ms resend_interval=50ms",
         ),
+        // One step answers two reads, and a purge then cancels the late repair of the first.
+        (
+            "lamport-one --nodes 3 --latency 20ms --seeds 55887..55888",
+            "n=1 r=1 w=1 quorums=sloppy hint_after=40ms resend_interval=5ms read_repair=all-replicas",
+        ),
         // No clock may drift.
         ("raft-lease --seeds 0..20", "clock_drift_bound_ppm=0"),
     ];

@@ -73,8 +73,8 @@ struct Node {
     reads: BTreeMap<RequestId, OpenRead>,
     /// The number of reads that the node has answered with a repair in the background.
     answered: usize,
-    /// The read for which the current step owes repairs.
-    repairing: Option<RequestId>,
+    /// The reads for which the current step owes repairs.
+    repairing: Vec<RequestId>,
     /// The versions that each client has read through this node.
     contexts: BTreeMap<(ClientId, Key), Vec<VersionIndex>>,
 }
@@ -196,7 +196,8 @@ impl VersionAudit {
             }
         }
         self.on_synced(node, step.synced);
-        self.check_repairs(node)
+        let repairing = std::mem::take(&mut self.nodes[node.index()].repairing);
+        repairing.into_iter().try_for_each(|id| self.check_repairs(node, id))
     }
 
     /// Adds the version of a write to its key's lineage, and checks its timestamp or its values.

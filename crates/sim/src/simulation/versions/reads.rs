@@ -49,7 +49,7 @@ impl VersionAudit {
                 return;
             }
             result.extend(&versions);
-            state.repairing = Some(id);
+            state.repairing.push(id);
         }
         if counts_towards_quorum(&read.rules, from) {
             read.replies.insert(from, versions);
@@ -96,7 +96,7 @@ impl VersionAudit {
                 read.result = Some((result, state.answered));
                 state.answered += 1;
                 state.reads.insert(id, read);
-                state.repairing = Some(id);
+                state.repairing.push(id);
             }
         }
         Ok(())
@@ -111,9 +111,8 @@ impl VersionAudit {
     }
 
     /// Checks that the step which has answered a read, or handled a late reply to it, has repaired each stale node that replied.
-    pub(super) fn check_repairs(&mut self, node: NodeId) -> Result<(), Breach> {
+    pub(super) fn check_repairs(&mut self, node: NodeId, id: RequestId) -> Result<(), Breach> {
         let state = &mut self.nodes[node.index()];
-        let Some(id) = state.repairing.take() else { return Ok(()) };
         let Some(OpenRead { key, rules, replies, result: Some((result, _)) }) = state.reads.get(&id) else {
             return Ok(());
         };
