@@ -71,6 +71,12 @@ fn install_from_crates(root: &Path, work_dir: &Path) -> Result<PathBuf, String> 
 /// Installs the last commit with `cargo install --git` and with `pip install git+URL`, outside the checkout, and runs a
 /// scenario with each.
 pub(crate) fn check_git_installs(root: &Path, counts: &mut Counts) -> Result<(), String> {
+    // pip clones with `--filter=blob:none`. From a shallow local repository, Git then starts processes without end.
+    if !is_full_clone(root) {
+        counts.skip("installation from Git: this checkout is not a full clone; run `git fetch --unshallow`");
+        return Ok(());
+    }
+
     let work_dir = env::temp_dir().join(format!("anachron-git-{}", std::process::id()));
     create_empty_dir(&work_dir)?;
     let result = install_from_git(&format!("file://{}", root.display()), &work_dir);
@@ -78,6 +84,13 @@ pub(crate) fn check_git_installs(root: &Path, counts: &mut Counts) -> Result<(),
     result?;
     counts.passed += 2;
     Ok(())
+}
+
+/// Returns whether Git confirms that a checkout has its whole history.
+fn is_full_clone(root: &Path) -> bool {
+    let output =
+        Command::new("git").current_dir(root).args(["rev-parse", "--is-shallow-repository"]).output();
+    output.is_ok_and(|output| output.stdout.trim_ascii() == b"false")
 }
 
 fn install_from_git(url: &str, work_dir: &Path) -> Result<(), String> {
@@ -216,4 +229,23 @@ fn run_smoke_test(anachron: &mut Command) -> Result<(), String> {
 fn extract(archive: &Path, scripts: &Path, dir: &Path) -> Result<(), String> {
     let script = "import shutil, sys; shutil.unpack_archive(*sys.argv[1:])";
     run_command(tools::command_in(scripts, "python").args(["-c", script]).arg(archive).arg(dir))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_repository_with_its_history_is_a_full_clone() {
+        let dir = env::temp_dir().join(format!("anachron-full-clone-{}", std::process::id()));
+        create_empty_dir(&dir).unwrap();
+        assert!(!is_full_clone(&dir));
+
+        run_command(Command::new("git").current_dir(&dir).args(["init", "--quiet"])).unwrap();
+        assert!(is_full_clone(&dir));
+        // This file lists the commits whose parents a shallow clone lacks.
+        fs::write(dir.join(".git/shallow"), "1".repeat(40) + "\n").unwrap();
+        assert!(!is_full_clone(&dir));
+        fs::remove_dir_all(dir).unwrap();
+    }
 }
