@@ -15,9 +15,6 @@ const FIRST_RELEASES: [&str; 2] = ["7cbd060", "75e585e"];
 /// The first release whose scenarios passed `catalogue --strict`.
 const FIRST_STRICT_RELEASE: &str = "dceb7f4b";
 
-/// The last release whose scripts could not state the outcome of a step.
-const LAST_RELEASE_WITHOUT_OUTCOMES: &str = "85231092";
-
 const OUTDATED: &str = include_str!("../outdated-scenarios.txt");
 
 /// The entries of `scenarios/` that are not part of the catalogue. `anachron reproduce` runs the published experiments.
@@ -44,12 +41,7 @@ pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
             println!("   {commit}: {} distinct files", files.len());
             let (outdated, current): (Vec<_>, Vec<_>) =
                 files.into_iter().partition(|file| is_outdated(commit, file));
-            // `--strict` rejects a step that stays open without saying so, which these scripts could not say.
-            let (scripts, current): (Vec<_>, Vec<_>) = current
-                .into_iter()
-                .partition(|file| commit == LAST_RELEASE_WITHOUT_OUTCOMES && is_script(file));
             let mut passes = current.is_empty() || exits_with(&binary, &current, is_strict, &[0])?;
-            passes &= scripts.is_empty() || exits_with(&binary, &scripts, false, &[0])?;
             for file in outdated {
                 passes &= exits_with(&binary, &[file], is_strict, &[1, 6])?;
             }

@@ -50,6 +50,8 @@ pub enum StepProblem {
         found: String,
         /// The outcome that the step would have to state.
         statement: String,
+        /// Whether the step has had no effect at all.
+        is_idle: bool,
         /// A way to make the step work.
         hint: Option<String>,
     },

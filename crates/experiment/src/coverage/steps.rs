@@ -41,6 +41,9 @@ pub(super) struct StepCoverage {
     /// All findings, including those that deserve no warning. Only the report of a single run needs them.
     #[serde(skip)]
     findings: BTreeSet<StepFinding>,
+    /// The steps that qualify the verdict of a single run, although they have no warning.
+    #[serde(skip)]
+    doubtful_steps: BTreeSet<usize>,
 }
 
 impl StepCoverage {
@@ -86,8 +89,22 @@ impl StepChecklist {
     pub(super) fn account(&self, findings: Vec<StepFinding>) -> StepCoverage {
         let unaccepted =
             findings.iter().filter(|finding| !self.allowed.contains_key(&warning_name(finding.step)));
-        let warnings = unaccepted.filter_map(|finding| self.warning(finding)).collect();
-        StepCoverage { warnings, findings: findings.into_iter().collect() }
+        let mut coverage = StepCoverage::default();
+        for finding in unaccepted {
+            let Some(warning) = self.warning(finding) else { continue };
+            if self.needs_no_statement(finding) {
+                coverage.doubtful_steps.insert(finding.step);
+            } else {
+                coverage.warnings.insert(warning);
+            }
+        }
+        StepCoverage { findings: findings.into_iter().collect(), ..coverage }
+    }
+
+    /// A script that states no outcome at all must state only that a step has no effect.
+    fn needs_no_statement(&self, finding: &StepFinding) -> bool {
+        self.script.expectations.is_empty()
+            && matches!(finding.problem, StepProblem::Unstated { is_idle: false, .. })
     }
 
     fn warning(&self, &StepFinding { step, line, ref problem }: &StepFinding) -> Option<StepWarning> {
@@ -118,7 +135,7 @@ impl StepChecklist {
             {
                 None
             }
-            StepProblem::Unstated { found, statement, hint } => {
+            StepProblem::Unstated { found, statement, hint, .. } => {
                 let remedy = hint.as_ref().map(|hint| format!("{hint}; ")).unwrap_or_default();
                 let advice = if self.has_own_strategy {
                     format!("end the step with `: {statement}`")
@@ -162,12 +179,12 @@ impl Coverage {
         self.steps.warnings.iter()
     }
 
-    /// Returns the numbers of the steps that have a warning, in order.
+    /// Returns the numbers of the steps that qualify a pass, in order.
     #[doc(hidden)]
     pub fn warned_steps(&self) -> Vec<usize> {
-        let mut steps: Vec<usize> = self.step_warnings().map(|warning| warning.step).collect();
-        steps.dedup();
-        steps
+        let mut steps = self.steps.doubtful_steps.clone();
+        steps.extend(self.step_warnings().map(|warning| warning.step));
+        steps.into_iter().collect()
     }
 
     pub(super) fn describe_steps(&self) -> impl Iterator<Item = CoverageWarning> {

@@ -149,7 +149,9 @@ impl Keys {
             Some("stands for a node, not a key")
         } else if has_others && is_noun {
             Some("does not say which key it is")
-        } else if has_others && key.access == Access::Uses && usage.count == 1 {
+        } else if word.may_be_adverb() && (usage.count == 1 || !usage.is_updated) {
+            Some("looks like an adverb, and no other line updates such a key")
+        } else if has_others && key.access == Access::Uses && usage.count == 1 && self.is_stray(name) {
             Some("is a key that no other line names")
         } else {
             None
@@ -167,12 +169,25 @@ impl Keys {
         Err(error.with_repairs(intended.map(|intended| words.replaced(word, word, intended))))
     }
 
+    /// Returns whether the only use of a name is more likely a mistake than a read of a key that was never written. That is so for
+    /// a misspelling of another key, and for an English word among keys such as `X`, as in `B reads stale`.
+    fn is_stray(&self, name: &str) -> bool {
+        let others: Vec<&str> =
+            self.names.iter().map(String::as_str).filter(|other| !other.eq_ignore_ascii_case(name)).collect();
+        is_english_word(name)
+            && (!others.iter().copied().any(is_english_word) || nearest(name, others).is_some())
+    }
+
     /// Returns a hint that lists the keys other than `except`, or an empty string.
     pub(super) fn hint(&self, except: &str) -> String {
         let others = self.names.iter().filter(|name| !name.eq_ignore_ascii_case(except));
         let others: Vec<&str> = others.take(MAX_LISTED).map(String::as_str).collect();
         if others.is_empty() { String::new() } else { format!("\nhint: the script uses {}", join_or(others)) }
     }
+}
+
+fn is_english_word(name: &str) -> bool {
+    name.len() > 1 && name.bytes().all(|byte| byte.is_ascii_lowercase())
 }
 
 /// Formats a key for a place other than before `=`, so that it is read as the same key.

@@ -103,7 +103,7 @@ impl<'l> Operation<'l> {
     fn read_key(&mut self, words: &mut Words<'l>, place: Place) -> Result<(), LineError> {
         let has_article = words.accept("the");
         let word =
-            if place == Place::BeforeEquals { words.argument("a key")? } else { words.name("a key")? };
+            if place == Place::BeforeEquals { words.argument("a key")? } else { words.key("a key")? };
         self.add_key(word, place, has_article);
         Ok(())
     }
@@ -144,7 +144,7 @@ impl<'l> Operation<'l> {
         // Without the pronoun, the step is about the script's only key.
         let pronoun = words.peek(0).filter(|word| word.is_any(&["it", "again"]));
         let repair = pronoun.map(|word| words.replaced(word, word, ""));
-        let word = words.name("a key").map_err(|error| error.with_repairs(repair))?;
+        let word = words.key("a key").map_err(|error| error.with_repairs(repair))?;
         self.add_key(
             word,
             if has_preposition { Place::AfterPreposition } else { Place::AfterVerb },
@@ -195,8 +195,10 @@ impl<'l> Operation<'l> {
             return self.read_assigned_value(words);
         }
 
-        let first = words.name("a key and a value")?;
         let is_number = |word: Word<'_>| word.value().is_number();
+        let what = "a key and a value";
+        let has_value = words.peek(1).is_some_and(|next| is_number(next) || next.is("to"));
+        let first = if has_value { words.key(what)? } else { words.name(what)? };
         let is_write = self.verb.kind == OperationKind::Write;
         let starts_with_key = self.word.is_any(&["sets", "set", "updates"])
             || is_write && !is_number(first) && words.peek(1).is_some_and(is_number);

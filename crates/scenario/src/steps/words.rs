@@ -134,10 +134,14 @@ impl<'a> Word<'a> {
 
     /// Returns whether this is a word of the grammar, or an adverb such as `locally`.
     pub(super) fn is_reserved(self) -> bool {
-        let is_adverb = self.text.len() > "family".len()
+        self.may_be_adverb() || self.is_any(&RESERVED) || self.is_any(&OUTCOME_WORDS)
+    }
+
+    /// Returns whether the word is spelled like an adverb, as `locally` and `anomaly` both are.
+    pub(super) fn may_be_adverb(self) -> bool {
+        self.text.len() > "family".len()
             && self.text.ends_with("ly")
-            && self.text.bytes().all(|byte| byte.is_ascii_lowercase());
-        is_adverb || self.is_any(&RESERVED) || self.is_any(&OUTCOME_WORDS)
+            && self.text.bytes().all(|byte| byte.is_ascii_lowercase())
     }
 
     /// Returns whether the text is read as one name in any place, without quotes.
@@ -382,6 +386,12 @@ impl<'a> Words<'a> {
         Err(word.error(format!(
             "expected {what}, found `{text}`\nhint: to use that word as a key or a value, write it in quotes: `\"{text}\"`"
         )))
+    }
+
+    /// Like [`name`](Self::name), but accepts what may be an adverb, because only the other lines show whether it is a key.
+    pub(super) fn key(&mut self, what: &str) -> Result<Word<'a>, LineError> {
+        let may_be_key = self.peek(0).is_some_and(|word| word.may_be_adverb() && !word.is_any(&RESERVED));
+        if may_be_key { self.argument(what) } else { self.name(what) }
     }
 
     /// Returns an error at the next word, or at the end of the line.

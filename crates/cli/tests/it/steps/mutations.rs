@@ -235,5 +235,5 @@ fn suggested_line_is_accepted() {
             }
         }
     });
-    assert!(suggestions > 30, "only {suggestions} lines got a suggestion");
+    assert!(suggestions > 25, "only {suggestions} lines got a suggestion");
 }

@@ -116,7 +116,8 @@ fn stray_word_is_refused_with_a_line_that_works() {
         (register, "B reads it", Some("B reads X")),
         (register, "B reads again", Some("B reads X")),
         (register, "B reads 5 from n2", Some("B reads X at n2")),
-        (register, "B reads Y", Some("B reads X")),
+        (register, "B reads stale", Some("B reads X")),
+        (register, "B reads locally", Some("B reads X")),
         (register, "B writes X=10 only on n1", Some("B writes X=10 at n1 reaching nobody")),
         (register, "B writes X=10 on n2 only", Some("B writes X=10 at n2 reaching nobody")),
         (register, "B updates X from 5 to 3", Some("B changes X from 5 to 3")),
@@ -331,6 +332,26 @@ fn model_follows_from_the_operations() {
         ("strategy multi-leader\nnodes P Q\nQ writes X=1", "acknowledged by Q"),
     ] {
         assert_has(&run(script, "").assert_code(0), result);
+    }
+}
+
+#[test]
+fn key_may_end_like_an_adverb_or_never_be_written() {
+    for (script, result) in [
+        ("A writes anomaly=1\nB reads anomaly", "returns 1"),
+        ("A sets assembly to 2\nA writes assembly 3\nB reads assembly", "returns 3"),
+        ("A increments monopoly\nB reads monopoly", "returns 1"),
+        ("A writes X=1\nB reads Y", "returns nothing"),
+        ("A writes checking=1\nB reads savings", "returns nothing"),
+    ] {
+        assert_has(&run(script, "--strict").assert_code(0), result);
+    }
+    for script in [
+        "A writes checking=1\nB reads chekcing",
+        "A writes 1\nB reads locally\nC reads locally",
+        "A increments locally",
+    ] {
+        run(script, "").assert_code(2).assert_stderr_has("write it in quotes");
     }
 }
 

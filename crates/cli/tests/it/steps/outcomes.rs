@@ -85,7 +85,11 @@ fn unstated_problem_qualifies_the_verdict_and_fails_strict() {
         ("", "A retries", "has no effect", ""),
         ("", "partition n1 | n2 n3", "has no effect", "heal\nB reads X"),
     ] {
-        let start = format!("A writes X=1\n{start}\n");
+        let without_outcomes = run(format!("A writes X=1\n{start}\n{step}\n{end}"), "--strict");
+        let is_idle = ["has no effect", "cannot happen"].contains(&outcome);
+        without_outcomes.assert_code(if is_idle { 5 } else { 0 }).assert_stdout_has("BUT SEE STEP");
+
+        let start = format!("A writes X=1: is acknowledged\n{start}\n");
         let script = format!("{start}{step}\n{end}");
         run(&script, "").assert_code(0).assert_stdout_has("✓ LINEARIZABLE, BUT SEE STEP");
 
@@ -116,7 +120,7 @@ fn step_that_a_later_one_completes_needs_no_statement() {
 
 #[test]
 fn client_behind_a_partition_is_told_which_node_it_can_reach() {
-    let script = "strategy lamport\npartition A n1 | B n2 n3\nA writes X=1\nB reads X";
+    let script = "strategy lamport\npartition A n1 | B n2 n3\nA writes X=1: is acknowledged\nB reads X";
     assert_has(&run(script, "--strict").assert_code(5), "can reach, write `at n2`");
     run(format!("{script} at n2"), "").assert_code(1);
 }

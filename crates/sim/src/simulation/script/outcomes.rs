@@ -329,8 +329,12 @@ impl Driver<'_, '_> {
         }
         // The outcome to state is that at the end of the step, even if a later step brings the refusal.
         let statement = result.outcome.as_ref()?.to_string();
-        let problem =
-            StepProblem::Unstated { found: outcome.to_string(), statement, hint: result.hint.clone() };
+        let problem = StepProblem::Unstated {
+            found: outcome.to_string(),
+            statement,
+            is_idle: outcome == StepOutcome::NoEffect,
+            hint: result.hint.clone(),
+        };
         Some(StepFinding { step: index + 1, line: step.line, problem })
     }
 }
