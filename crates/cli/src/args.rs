@@ -52,7 +52,6 @@ pub(crate) use guess::suggest;
 pub(crate) use overview::command;
 pub(crate) use program::ProgramArgs;
 pub(crate) use run::{OverrideArgs, RunArgs};
-pub(crate) use search::SearchArgs;
 pub(crate) use serve::ServeArgs;
 pub(crate) use shrink::{ArtefactArgs, MutantsArgs, ReproduceArgs, ShrinkArgs};
 pub(crate) use site::SiteArgs;

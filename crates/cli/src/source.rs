@@ -1,13 +1,14 @@
 //! Loads the scenario named on the command line, prints its warnings, and adds hints to its errors.
 
 use std::ffi::OsStr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use anachron::Variant;
 use anachron::scenarios::{self, Error, Flags, Source, Suggestion};
 pub(crate) use anachron::scenarios::{quote, quote_path};
 use anachron::strategy::StrategyEntry;
+use anachron::sweeps::Results;
 use anachron_report::{Style, text};
 
 use crate::args::ChaosArg;
@@ -19,12 +20,23 @@ use crate::output::note;
 /// The maximum number of related scenarios to list for an unknown name.
 const MAX_RELATED: usize = 3;
 
+/// What follows the path of a sweep file to name its copy of the scenario.
+const COPY_SUFFIX: &str = ":scenario";
+
 /// Loads a scenario that may use any strategy of this executable.
 pub(crate) fn open(name: &OsStr, style: Style) -> Result<Source, Error> {
     open_with(name, crate::strategies(), style)
 }
 
 fn open_with(name: &OsStr, table: &'static [StrategyEntry], style: Style) -> Result<Source, Error> {
+    if let Some(file) = sweep_file_of_copy(name.as_ref()) {
+        let mut source =
+            Results::open_scenario_copy(file, table).map_err(|error| Error::Flag(error.to_string()))?;
+        source.executable = executable(style);
+        source.name = quote(name, style);
+        return Ok(source);
+    }
+
     // The file may be a pipe, and reading one can block, so let a signal exit immediately.
     let mut source = exit_on_signal(|| Source::load_with(name, table))?;
     source.executable = executable(style);
@@ -44,9 +56,22 @@ fn open_with(name: &OsStr, table: &'static [StrategyEntry], style: Style) -> Res
     Ok(source)
 }
 
-/// Returns whether another process finds the same contents at a path. `/dev/stdin` is a regular file if the input is redirected.
-fn is_readable_again(path: &Path) -> bool {
-    path.is_file() && !path.starts_with("/dev/stdin") && !path.starts_with("/dev/fd")
+/// Returns the name by which commands load the copy of a scenario that a sweep file holds.
+pub(crate) fn copy_name(sweep_file: &Path) -> PathBuf {
+    let mut name = sweep_file.as_os_str().to_owned();
+    name.push(COPY_SUFFIX);
+    name.into()
+}
+
+/// The inverse of [`copy_name`]. A file that has the whole name takes precedence.
+pub(crate) fn sweep_file_of_copy(name: &Path) -> Option<&Path> {
+    let file = name.to_str()?.strip_suffix(COPY_SUFFIX)?;
+    if name.exists() { None } else { Some(Path::new(file)) }
+}
+
+/// Returns whether another process finds the same contents at a path. A standard stream is a regular file if it is redirected.
+pub(crate) fn is_readable_again(path: &Path) -> bool {
+    path.is_file() && !["/dev/stdin", "/dev/stdout", "/dev/fd"].iter().any(|stream| path.starts_with(stream))
 }
 
 /// Returns JSON without its layout, because a replay command may have it in place of a path. Invalid text becomes empty.

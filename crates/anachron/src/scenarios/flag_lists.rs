@@ -9,7 +9,8 @@ use anachron_report::number::thousands;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
-use super::{Change, Error, Flags, Source};
+use super::delays::DelayFiles;
+use super::{Change, Delays, Error, Flags, Source};
 
 /// The maximum number of combinations, each of which holds a whole scenario.
 const MAX_COMBINATIONS: usize = 1_000;
@@ -72,6 +73,19 @@ impl Source {
             first.flag_lists = Arc::new(FlagLists { lists: lists.to_vec(), sources });
         }
         Ok(first)
+    }
+
+    /// Stops further overrides from reading delay files. They may name only those already read, and the `copies`.
+    pub(crate) fn restrict_delays(&mut self, copies: &Delays) {
+        let mut delays = copies.clone();
+        delays.extend(self.delay_files.contents());
+        self.delay_files = Arc::new(DelayFiles::Saved(delays));
+
+        let mut sources = self.flag_lists.sources.clone();
+        for source in &mut sources {
+            source.restrict_delays(copies);
+        }
+        self.flag_lists = Arc::new(FlagLists { lists: self.flag_lists.lists.clone(), sources });
     }
 
     pub(crate) fn flag_lists(&self) -> &[FlagList] {

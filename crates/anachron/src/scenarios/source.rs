@@ -172,9 +172,32 @@ impl Source {
         })?;
         // Positions count line feeds, but some editors end lines with only a carriage return.
         let text = &if text.contains('\n') { text.to_owned() } else { text.replace('\r', "\n") };
-        let text = delays::inline(text, path)?;
+        // A sweep file may be untrusted, so the delay files that it names must not be read.
+        if is_sweep_text(text) {
+            return Err(Error::Flag(format!(
+                "{name} is a sweep file, not a scenario\n\
+                 hint: open one of its runs with `run`, read it with `merge`, or continue it with `--resume`"
+            )));
+        }
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-        let scenario = Scenario::parse_named(&text, &stem).map_err(|errors| invalid(&name, &errors))?;
+        Self::from_file(path, delays::inline(text, path)?, &stem)
+    }
+
+    /// Parses the copy of a scenario that the sweep file at `path` holds. `id` applies unless the text has one.
+    pub(crate) fn from_copy(
+        path: &Path,
+        text: String,
+        id: &str,
+        strategies: &'static [StrategyEntry],
+    ) -> Result<Self, Error> {
+        let mut source = Self { strategies, ..Self::from_file(path, text, id)? };
+        source.resolve_strategy_names();
+        Ok(source)
+    }
+
+    fn from_file(path: &Path, text: String, default_id: &str) -> Result<Self, Error> {
+        let name = quote_path(path, Style::default());
+        let scenario = Scenario::parse_named(&text, default_id).map_err(|errors| invalid(&name, &errors))?;
         refuse_ignored_lines(&name, &scenario, &text)?;
         Ok(Self {
             file: path.display().to_string(),
@@ -453,6 +476,12 @@ fn suggest(path: &Path, name: &str, strategies: &[StrategyEntry]) -> Option<Sugg
                 .or_else(|| related(name).first().copied())
                 .map(Suggestion::Scenario)
         })
+}
+
+/// Returns whether a text starts with the header of a sweep file.
+fn is_sweep_text(text: &str) -> bool {
+    let first_line = text.trim_start_matches(['\u{feff}', '#']).lines().next().unwrap_or_default();
+    serde_json::from_str::<serde_json::Value>(first_line).is_ok_and(|record| record["kind"] == "header")
 }
 
 /// Returns the built-in scenario with the same ID, if `text` differs from it.

@@ -10,6 +10,7 @@
 //! A running sweep appends a `checkpoint` every second, with the same fields as `end`. Lines after the last
 //! checkpoint are ignored, and resuming truncates them. A complete file is rewritten without checkpoints,
 //! which makes it deterministic. A `checksum` covers all earlier lines, and its own line up to that field.
+//! It ignores a carriage return before a line feed, which Git adds on Windows.
 //!
 //! A CSV file holds only records. Its header and checkpoints are in `FILE.csv.state`, with the length and
 //! checksum of the records that they cover. Files from engine versions 1 and 2 have no checksums, and their
@@ -60,10 +61,19 @@ impl Format {
     }
 }
 
+/// The characters that follow a line in a file.
+#[derive(Clone, Copy, Default)]
+struct LineEnd {
+    has_carriage_return: bool,
+    has_line_feed: bool,
+}
+
 /// The length and running checksum of the first lines of a file.
 #[derive(Clone, Default)]
 struct Prefix {
+    /// The length without the carriage returns.
     bytes: u64,
+    carriage_returns: u64,
     hasher: FingerprintHasher,
 }
 
@@ -77,6 +87,16 @@ impl Prefix {
     fn add_line(&mut self, line: &[u8]) {
         self.hasher.write(line);
         self.bytes += line.len() as u64 + 1;
+    }
+
+    /// Adds a line that has been read from a file.
+    fn add_read_line(&mut self, line: &[u8], end: LineEnd) {
+        self.add_line(line);
+        self.carriage_returns += u64::from(end.has_carriage_return);
+    }
+
+    fn length_in_file(&self) -> u64 {
+        self.bytes + self.carriage_returns
     }
 
     fn checksum(&self) -> String {

@@ -152,9 +152,7 @@ impl Merge {
 
     /// Sets the path of the scenario's file in replay commands, for shards that ran in another directory.
     pub fn set_scenario_path(&mut self, path: &Path) {
-        if let Some(replay) = &mut self.results.header.replay {
-            replay.relocate(path);
-        }
+        self.results.set_scenario_path(path);
     }
 
     /// Reads the results by seed, for [`Results::grid`].

@@ -1,5 +1,6 @@
 //! Plans a sweep: validates its options, prepares its rows and opens its file.
 
+use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -25,7 +26,7 @@ use super::{
     Sweep, identity,
 };
 use crate::output::{Outputs, display_path};
-use crate::scenarios::{PROGRAM_STRATEGY, Source, ensure_memory};
+use crate::scenarios::{Delays, PROGRAM_STRATEGY, Source, ensure_memory};
 use crate::studies::{Evaluator, StrategyMode};
 
 impl Sweep {
@@ -36,6 +37,16 @@ impl Sweep {
     pub fn new(source: &Source, options: &Options) -> Result<Self, Error> {
         let resumed = read_resumed(options)?;
         let mut header = Header::new(source, options, resumed.as_ref().map(|stored| &stored.header))?;
+        if let Some(version) = finished_chaos_version(options).filter(|_| header.chaos.is_some()) {
+            header.chaos = Some(source.chaos_version(Some(version)));
+        }
+        // The varied values of a resumed file may name any path, so their delays come from its copies.
+        let mut source = Cow::Borrowed(source);
+        if let Some(stored) = resumed.as_ref().filter(|_| options.parameters.is_empty()) {
+            let copies = stored.header.replay.as_ref().map(Replay::delays);
+            source.to_mut().restrict_delays(copies.unwrap_or(&Delays::new()));
+        }
+        let source = &*source;
         let rows = prepare_rows(source, &header)?;
 
         let mut warnings = Vec::new();
@@ -309,6 +320,14 @@ fn read_resumed(options: &Options) -> Result<Option<StoredSweep>, Error> {
     match &options.storage {
         Storage::Resume(path) => StoredSweep::read(path),
         _ => Ok(None),
+    }
+}
+
+/// Returns the version of `--chaos` in the output file, which a sweep that is repeated adopts.
+fn finished_chaos_version(options: &Options) -> Option<u32> {
+    match &options.storage {
+        Storage::Create(path) if options.chaos => StoredSweep::read_existing_output(path).ok()??.header.chaos,
+        _ => None,
     }
 }
 

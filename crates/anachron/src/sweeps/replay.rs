@@ -13,6 +13,7 @@ use super::fixed::FixedRow;
 use super::selection::pick;
 use super::{Error, ModeSettings, Results, Row};
 use crate::scenarios::{Delays, FlagList, Flags, Source, quote, split_quoted};
+use crate::strategy::StrategyEntry;
 use crate::studies::Evaluator;
 
 /// The options that a replay may have, besides the [`Flags`] that set one field. A sweep file may be untrusted, so
@@ -94,11 +95,8 @@ impl Replay {
         self.rows = pick(&self.rows, kept);
     }
 
-    /// Replaces the scenario by a file, unless flags have built it.
-    pub(super) fn relocate(&mut self, path: &Path) {
-        if let ([scenario], Some(path)) = (&mut self.scenario[..], path_argument(path)) {
-            *scenario = path;
-        }
+    pub(super) fn delays(&self) -> &Delays {
+        &self.delays
     }
 }
 
@@ -131,6 +129,34 @@ impl Results {
             delays: &replay.delays,
             flag_lists,
         }
+    }
+
+    /// Sets the path of the scenario's file in replay commands, unless flags have built the scenario.
+    #[doc(hidden)]
+    pub fn set_scenario_path(&mut self, path: &Path) {
+        let Some(replay) = &mut self.header.replay else { return };
+        if let ([scenario], Some(path)) = (&mut replay.scenario[..], path_argument(path)) {
+            *scenario = path;
+        }
+    }
+
+    /// Loads the copy of the scenario's file that the sweep file at `path` holds, without any option of the sweep.
+    ///
+    /// # Errors
+    /// Fails if that is not a sweep file, or has no such copy.
+    #[doc(hidden)]
+    pub fn open_scenario_copy(path: &Path, strategies: &'static [StrategyEntry]) -> Result<Source, Error> {
+        let header = StoredSweep::open(path)?.header;
+        let Some(Replay { text: Some(text), delays, .. }) = header.replay else {
+            let reason = "it has no copy of a scenario's file".to_owned();
+            return Err(Error::Invalid { path: path.to_owned(), reason });
+        };
+
+        let mut source = Source::from_copy(path, text, &header.scenario, strategies)?;
+        if !delays.is_empty() {
+            source.restrict_delays(&delays);
+        }
+        Ok(source)
     }
 
     /// Returns whether the sweep runs a node program or a cluster.

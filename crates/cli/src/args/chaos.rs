@@ -13,14 +13,14 @@ pub(crate) struct ChaosArg {
     /// Draw everything that you do not name from the seed
     ///
     /// That includes the delays, faults, workload, retries, membership and strategy options. Each run is also checked against
-    /// everything that its configuration promises. A later release may draw other runs, so replay commands include the version.
+    /// everything that its configuration promises. Without a version, the flag means version 3, also in later releases.
     #[arg(long, value_name = "VERSION", num_args = 0..=1, require_equals = true, default_missing_value = CURRENT, value_parser = parse_version)]
     chaos: Option<Version>,
 }
 
 #[derive(Clone, Copy, Debug)]
 enum Version {
-    /// That of a saved sweep, or else the current one.
+    /// That of a saved sweep, or else 3.
     Any,
     Numbered(u32),
 }

@@ -136,6 +136,12 @@ impl SearchArgs {
         Ok(Results::open_header(path)?.map(|results| (path, results)))
     }
 
+    /// Returns the description of the sweep whose results are kept, because it is resumed or because `--out` does not replace it.
+    pub(crate) fn kept(&self) -> Option<Results> {
+        let path = self.file().filter(|path| path.is_file() && !self.replace)?;
+        Results::open_header(path).ok().flatten()
+    }
+
     /// Returns the options for `sweep`.
     pub(crate) fn sweep_options(&self, seeds: Option<Seeds>) -> Options {
         let mut options = Options::default();

@@ -59,8 +59,7 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
             view = View::take_from(&mut options);
         }
     }
-    let search = Search { target, options, view, requested, cases, examples: Examples::None, advice: None };
-    saved::resuming(&args.search, || search.run(output))
+    Search { target, options, view, requested, cases, examples: Examples::None, advice: None }.run(output)
 }
 
 /// Returns the arguments that describe a scenario, apart from the names, which may be modes.
@@ -85,9 +84,9 @@ fn accepts_warnings_in_scenario(args: &CampaignArgs) -> bool {
     else {
         return false;
     };
-    match args.search.saved() {
-        Ok(Some((_, results))) => !matches!(results.recorded(), Recorded::Modes(_)),
-        _ => generator != Generator::Chaos,
+    match args.search.kept() {
+        Some(results) => !matches!(results.recorded(), Recorded::Modes(_)),
+        None => generator != Generator::Chaos,
     }
 }
 
@@ -131,7 +130,7 @@ fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output)
     let is_strategy = |name: &&OsString| Flags::is_strategy(&name.to_string_lossy(), crate::strategies());
     let are_strategies = !are_modes && args.chaos.is_set() && names.iter().all(is_strategy);
     if subject.is_unspecified() && !are_strategies && !accepts_warnings_in_scenario(args) {
-        if let Ok(Some((_, results))) = args.search.saved()
+        if let Some(results) = args.search.kept()
             && let Recorded::Modes(recorded) = results.recorded()
         {
             settings.generator = args.chaos.generator(Some(recorded.generator)).unwrap_or(settings.generator);

@@ -1,6 +1,7 @@
 //! `anachron merge`: combines the files of several sweeps.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use anachron::scenarios::{Change, quote};
 use anachron::studies::Severity;
@@ -35,12 +36,12 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     }
     protect_scenario(args, merge.results())?;
     merge.accept_warnings(accepted_warnings(&args.set)?);
-    let stale_path = saved::stale_path(&args.files[0], merge.results()).filter(|_| args.scenario.is_none());
-    let replays_source = args.report.is_some() || stale_path.is_some();
-    let needs_source = replays_source || args.files.len() > 1;
-    let file = args.scenario.as_ref().unwrap_or(&args.files[0]);
-    let source = if needs_source {
-        saved::load(file, merge.results(), None, output.style).ok().flatten()
+    let file = file_to_name(args);
+    let has_copy = saved::has_copy(merge.results());
+    let replays_source = args.report.is_some() || has_copy;
+    let confirms_runs = args.report.is_some() || args.files.len() > 1;
+    let source = if replays_source || confirms_runs {
+        saved::load(file, args.scenario.as_deref(), merge.results(), None, output.style).ok().flatten()
     } else {
         None
     };
@@ -53,7 +54,11 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
             error => error.into(),
         })?;
     }
-    let results = merge.results().with_metrics(&args.metrics)?;
+    let mut results = merge.results().with_metrics(&args.metrics)?;
+    // The scenario of a program is not loaded, so its commands come from the recorded arguments.
+    if has_copy && results.has_programs() && args.scenario.is_none() {
+        results.set_scenario_path(&source::copy_name(file));
+    }
     let requested = Requested {
         command: "merge",
         markdown: None,
@@ -64,11 +69,9 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
         is_strict: args.strict,
     };
     let reports = Reports::open(&requested, &results, merge.outputs())?;
-    merge.confirm(source.as_ref(), &study::evaluator())?.inspect(|warning| note(warning));
+    let confirmed_source = if confirms_runs { source.as_ref() } else { None };
+    merge.confirm(confirmed_source, &study::evaluator())?.inspect(|warning| note(warning));
     merge.write(Some(&INTERRUPTED))?;
-    if let Some((file, scenario)) = args.out.as_ref().zip(stale_path) {
-        saved::keep_older(file, &scenario);
-    }
 
     let seeds = count(results.seeds().end - results.seeds().start, "seed");
     let files = count(args.files.len() as u64, "file");
@@ -88,6 +91,12 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     }
     let exit = if args.strict { Exit::of_search(&results) } else { Exit::Success };
     reports.write(&results, source.as_ref(), None, exit, output.style)
+}
+
+/// Returns the sweep file that replay commands name: the merged one if it can be read again, or else the first input.
+fn file_to_name(args: &MergeArgs) -> &Path {
+    let out = args.out.as_deref().filter(|path| !path.exists() || source::is_readable_again(path));
+    out.unwrap_or(&args.files[0])
 }
 
 /// Returns the names of the warnings that `--set` accepts. No other field can change after the runs.

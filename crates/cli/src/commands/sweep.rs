@@ -72,7 +72,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         examples,
         advice,
     };
-    saved::resuming(&args.search, || search.run(output))
+    search.run(output)
 }
 
 fn is_measurement(args: &SweepArgs) -> bool {

@@ -171,7 +171,7 @@ fn a_merged_report_embeds_only_the_scenario_that_was_swept() {
         assert!(dir.read("r.html").contains("<script id=\"engine\""), "{}", merged.stderr);
         !merged.stderr.contains("the sweep's own copy")
     };
-    assert!(uses_file(""));
+    assert!(uses_file("--scenario scenario.json"));
     for command in ["merge s.jsonl --out all.jsonl", "sweep scenario.json", "catalogue scenario.json"] {
         dir.anachron(&format!("{command} --report scenario.json")).run().assert_code(2);
         dir.anachron(&format!("{command} --report figure.svg"))
@@ -181,7 +181,7 @@ fn a_merged_report_embeds_only_the_scenario_that_was_swept() {
     }
     let original = dir.read("scenario.json");
     dir.write("moved.json", &original).write("scenario.json", original.replace("\"leader\"", "\"any\""));
-    assert!(!uses_file(""));
+    assert!(!uses_file("--scenario scenario.json"));
     for option in ["--report", "--junit"] {
         dir.anachron(&format!("merge s.jsonl --out all.jsonl {option} scenario.json"))
             .run()

@@ -34,16 +34,16 @@ pub enum Generator {
     #[default]
     Full,
     /// Extends `Full` with the strategy's options, with runs in which only a quorum is healthy, and with checks of everything that
-    /// the drawn configuration promises. Unlike the others, it may change between releases, so its name ends with a version.
+    /// the drawn configuration promises. This is version 3, also in later releases.
     Chaos,
-    /// Version 1 of `Chaos`, whose runs never change. It does not adapt to a custom strategy.
+    /// Version 1 of `Chaos`, which does not adapt to a custom strategy.
     Chaos1,
-    /// Version 2 of `Chaos`, whose runs never change. It has no ambushes.
+    /// Version 2 of `Chaos`, which has no ambushes.
     Chaos2,
 }
 
 impl Generator {
-    /// The generators whose runs never change, with their names on the command line and in JSON.
+    /// The generators that have no versions, with their names on the command line and in JSON.
     pub const NAMED: [(&'static str, Self); 3] = [("full", Self::Full), Self::ALL[0], Self::ALL[1]];
 
     /// The generators that differ in how they schedule faults.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anachron_report::jsonl;
 use serde::Deserialize;
 
-use super::{CHECKSUM_FIELD, Format, LineWriter, Prefix, StoredPrefix};
+use super::{CHECKSUM_FIELD, Format, LineEnd, LineWriter, Prefix, StoredPrefix};
 use crate::output::sweep_state_path;
 use crate::sweeps::header::{Case, Header};
 use crate::sweeps::results::Progress;
@@ -102,21 +102,20 @@ impl StoredSweep {
         let read_error = Error::reading(path);
         let mut reader = BufReader::with_capacity(1 << 20, File::open(path).map_err(read_error)?);
         let mut line = Vec::new();
-        read_line(&mut reader, &mut line).map_err(read_error)?;
+        let mut prefix = read_first_line(&mut reader, &mut line).map_err(read_error)?;
         let header = parse_header(path, &line, format)?;
-        let mut prefix = Prefix::default().with_line(&line);
         let (path, log) = (path.to_owned(), prefix.clone());
         let mut stored =
             Self { path, format, header, progress: None, corruption: None, has_end: false, log, csv: None };
         let (mut number, mut last_intact, mut covered) = (1_u64, 1_u64, None);
-        while let Some(is_terminated) = read_line(&mut reader, &mut line).map_err(read_error)? {
+        while let Some(end) = read_line(&mut reader, &mut line).map_err(read_error)? {
             number += 1;
             match parse_line(&line, format, &prefix) {
                 // A killed process can leave a partial line.
-                Line::Record | Line::Incomplete if !is_terminated => break,
-                Line::Record => prefix.add_line(&line),
+                Line::Record | Line::Incomplete if !end.has_line_feed => break,
+                Line::Record => prefix.add_read_line(&line, end),
                 Line::Checkpoint(mut checkpoint) => {
-                    prefix.add_line(&line);
+                    prefix.add_read_line(&line, end);
                     (stored.log, stored.has_end) = (prefix.clone(), checkpoint.kind == "end");
                     (last_intact, covered) = (number, checkpoint.table.take());
                     let progress = checkpoint.into_progress(&stored.header);
@@ -249,7 +248,7 @@ fn for_each_run(
     header: &Header,
     visit: &mut dyn FnMut(&[u8]) -> io::Result<()>,
 ) -> io::Result<()> {
-    let mut reader = BufReader::with_capacity(1 << 20, File::open(path)?.take(prefix.bytes));
+    let mut reader = BufReader::with_capacity(1 << 20, File::open(path)?.take(prefix.length_in_file()));
     let (mut line, upgrade, mut has_header_row) = (Vec::new(), records::csv_upgrader(header), false);
     while read_line(&mut reader, &mut line)?.is_some() {
         let is_run = match format {
@@ -269,12 +268,21 @@ fn for_each_run(
     Ok(())
 }
 
-/// Reads a line without its line feed. Returns whether it had one, or `None` at the end of the input.
-fn read_line(reader: &mut impl BufRead, line: &mut Vec<u8>) -> io::Result<Option<bool>> {
+/// Reads a line without its end. Returns `None` at the end of the input.
+fn read_line(reader: &mut impl BufRead, line: &mut Vec<u8>) -> io::Result<Option<LineEnd>> {
     line.clear();
     let length = reader.read_until(b'\n', line)?;
-    let is_terminated = line.pop_if(|last| *last == b'\n').is_some();
-    Ok((length > 0).then_some(is_terminated))
+    let has_line_feed = line.pop_if(|last| *last == b'\n').is_some();
+    let has_carriage_return = line.pop_if(|last| *last == b'\r').is_some();
+    Ok((length > 0).then_some(LineEnd { has_carriage_return, has_line_feed }))
+}
+
+/// Reads the first line of a file, and returns the prefix that consists of it.
+fn read_first_line(reader: &mut impl BufRead, line: &mut Vec<u8>) -> io::Result<Prefix> {
+    let end = read_line(reader, line)?.unwrap_or_default();
+    let mut prefix = Prefix::default();
+    prefix.add_read_line(line, end);
+    Ok(prefix)
 }
 
 /// Returns the JSON in a line, or `None` for a CSV record.
@@ -325,16 +333,17 @@ fn parse_line(line: &[u8], format: Format, before: &Prefix) -> Line {
 fn verify_csv(path: &Path, covered: Option<&StoredPrefix>, header: &Header) -> io::Result<Option<Prefix>> {
     let mut reader = BufReader::with_capacity(1 << 20, File::open(path)?);
     let mut line = Vec::new();
-    read_line(&mut reader, &mut line)?;
-    let mut prefix = Prefix::default().with_line(&line);
+    let mut prefix = read_first_line(&mut reader, &mut line)?;
     let Some(covered) = covered else {
         // Earlier releases lacked the last column.
         let columns = records::csv_header_row(header);
         let known = [&*columns, columns.trim_end_matches(",broken_guarantees")];
         return Ok(known.iter().any(|row| line == row.as_bytes()).then_some(prefix));
     };
-    while prefix.bytes < covered.bytes && read_line(&mut reader, &mut line)?.is_some() {
-        prefix.add_line(&line);
+    while prefix.bytes < covered.bytes
+        && let Some(end) = read_line(&mut reader, &mut line)?
+    {
+        prefix.add_read_line(&line, end);
     }
     Ok((prefix.to_stored() == *covered).then_some(prefix))
 }

@@ -151,8 +151,9 @@ fn start(file: &OutputFile, format: Format, header: &Header) -> Result<Log, Erro
 
 fn resume(file: &OutputFile, intact: &Prefix) -> Result<Log, Error> {
     // An editor may have removed the last line feed.
-    let lacks_line_feed = fs::metadata(file.path()).is_ok_and(|metadata| metadata.len() < intact.bytes);
-    let mut out = BufWriter::new(file.resume_log(intact.bytes - u64::from(lacks_line_feed))?);
+    let length = intact.length_in_file();
+    let lacks_line_feed = fs::metadata(file.path()).is_ok_and(|metadata| metadata.len() < length);
+    let mut out = BufWriter::new(file.resume_log(length - u64::from(lacks_line_feed))?);
     if lacks_line_feed {
         out.write_all(b"\n").map_err(|error| file.io_error(error))?;
     }

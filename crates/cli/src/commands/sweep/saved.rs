@@ -1,24 +1,23 @@
 //! Recovers the scenario of a sweep from its file, which has a copy of the scenario and of its delays.
 //!
 //! The file may be untrusted, so the paths that it names are not opened. The only exception is the regular file of a scenario
-//! of which an earlier release has saved no usable copy.
+//! of which an earlier release has saved no usable copy. Printed commands name the copy, as in `all.jsonl:scenario`.
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
 
 use anachron::scenarios::{Delays, FlagList, Source, built_in, delay_files};
 use anachron::sweeps::{Recorded, Results};
 use anachron_report::Style;
 
 use super::Subject;
-use crate::args::{Command, ProgramArgs, RunArgs, SearchArgs};
+use crate::args::{Command, ProgramArgs, RunArgs};
 use crate::exit::CliError;
 use crate::output::note;
 use crate::output_target::display_path;
 use crate::program::Placement;
-use crate::source::{on_one_line, quote_path};
+use crate::source::{copy_name, on_one_line, quote_path, sweep_file_of_copy};
 
 /// The arguments with which a saved sweep loaded its scenario.
 struct Arguments<'a> {
@@ -53,37 +52,18 @@ pub(crate) fn scenario_path(results: &Results) -> Option<PathBuf> {
     arguments(results)?.run.scenario.map(PathBuf::from)
 }
 
-/// Returns the recorded path of a scenario that is missing or has changed, if the sweep `file` has a copy of it.
-pub(crate) fn stale_path(file: &Path, results: &Results) -> Option<PathBuf> {
-    let Arguments { run, text, .. } = arguments(results)?;
-    text.and(run.scenario).map(PathBuf::from).filter(|path| !is_unchanged_since(path, file))
+/// Returns whether a sweep file has a copy of a scenario's file.
+pub(crate) fn has_copy(results: &Results) -> bool {
+    matches!(results.recorded(), Recorded::Scenario { text: Some(_), .. })
 }
 
-/// Dates a sweep file that has just been written before its edited scenario, which would otherwise pass for unchanged.
-pub(crate) fn keep_older(file: &Path, scenario: &Path) {
-    // Some file systems round times to two seconds.
-    let earlier = modified(scenario).and_then(|time| time.checked_sub(Duration::from_secs(2)));
-    if let Some(time) = earlier.filter(|_| file.is_file() && scenario.is_file()) {
-        // If this fails, a replay still detects the edit by its fingerprint.
-        let _ = fs::File::options().write(true).open(file).and_then(|file| file.set_modified(time));
-    }
-}
-
-/// Calls `run` for a search. If that resumes a file, the file stays older than an edited scenario.
-pub(crate) fn resuming<T>(search: &SearchArgs, run: impl FnOnce() -> T) -> T {
-    let saved = search.saved().ok().flatten();
-    let stale = saved.and_then(|(file, results)| Some((file, stale_path(file, &results)?)));
-    let result = run();
-    if let Some((file, scenario)) = stale {
-        keep_older(file, &scenario);
-    }
-    result
-}
-
-/// Loads the scenario of a saved sweep. `file` is the sweep file, or the scenario's if the user has named that. `program` is the node
-/// program that the user has named, if any.
+/// Loads the scenario of a saved sweep. `file` is the sweep file that printed commands will name, and `program` is the node program
+/// that the user has named, if any.
+///
+/// If the user has `named` a scenario's file, that must be the recorded path. Commands then name it, provided that its contents match.
 pub(crate) fn load(
     file: &Path,
+    named: Option<&Path>,
     results: &Results,
     program: Option<(&ProgramArgs, Placement)>,
     style: Style,
@@ -116,9 +96,9 @@ pub(crate) fn load(
         })?;
         Ok::<_, CliError>(Some(source).filter(|source| results.is_sweep_of(source)))
     };
-    let is_safe = |path: &Path| path == file || is_self_contained(path);
+    let is_safe = |path: &Path| named == Some(path) || is_self_contained(path);
     let (Some(text), Some(path)) = (text, path) else {
-        let can_load = path.is_none_or(|path| !path.exists() || is_safe(path));
+        let can_load = path.is_none_or(|path| is_built_in_name(path) || is_safe(path));
         return if can_load { load(run.scenario.as_deref(), &|_| {}) } else { Ok(None) };
     };
 
@@ -127,19 +107,15 @@ pub(crate) fn load(
     if !copy.starts_with('{') || Path::new(&copy).exists() {
         return Ok(None);
     }
-    let is_current = if path == file {
-        load(Some(path.as_ref()), &|_| {}).is_ok_and(|source| source.is_some())
-    } else {
-        is_unchanged_since(path, file)
-    };
+    let matching =
+        named.filter(|path| load(Some(path.as_ref()), &|_| {}).is_ok_and(|source| source.is_some()));
+    let name = matching.map_or_else(|| copy_name(file), Path::to_owned);
     let from_copy = load(Some(copy.as_ref()), &|source| {
         source.file = path.display().to_string();
-        if is_current {
-            source.name = quote_path(path, style);
-        }
+        source.name = quote_path(&name, style);
     });
     match from_copy {
-        Ok(Some(_)) if !is_current => note(&format!(
+        Ok(Some(_)) if named != matching => note(&format!(
             "note: `{}` is missing or has changed, so the sweep's own copy of it is used",
             display_path(path)
         )),
@@ -157,13 +133,9 @@ fn is_self_contained(path: &Path) -> bool {
         && Source::load(path).is_ok()
 }
 
-/// Returns whether a scenario's file is no newer than `reference`, so that replay commands may name it.
-fn is_unchanged_since(scenario: &Path, reference: &Path) -> bool {
-    scenario.is_file() && modified(scenario) <= modified(reference)
-}
-
-fn modified(path: &Path) -> Option<SystemTime> {
-    path.metadata().and_then(|metadata| metadata.modified()).ok()
+/// Returns whether a scenario with this name can be loaded without opening a file.
+fn is_built_in_name(name: &Path) -> bool {
+    !name.exists() && sweep_file_of_copy(name).is_none()
 }
 
 /// Like [`load`], but fails without the scenario. `action` is what the command does to the file, such as `resume`.
@@ -179,7 +151,7 @@ pub(crate) fn require(
         let hint = format!("continue it with `anachron campaign --resume {}`", quote_path(path, style));
         return Err(error("it was created by a campaign").with_hint(hint));
     }
-    match load(path, results, Some(program), style)? {
+    match load(path, None, results, Some(program), style)? {
         Some(source) => Ok(source),
         None if results.has_programs() && program.0.bin.is_none() => {
             Err(error("it tests a program, which a file cannot start")

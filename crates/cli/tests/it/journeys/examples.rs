@@ -2,6 +2,8 @@
 
 use std::fs;
 use std::process::Command;
+#[cfg(unix)]
+use std::time::{Duration, SystemTime};
 
 use anachron::Scenario;
 use anachron::scenarios::Source;
@@ -108,6 +110,19 @@ fn sweep_file_opens_no_path_that_it_names() {
     lines.last_mut().unwrap().as_object_mut().unwrap().remove("checksum");
     dir.write("bare.jsonl", lines.iter().map(|line| line.to_string() + "\n").collect::<String>());
     dir.anachron("sweep --resume bare.jsonl").run().assert_code(2).assert_stderr_has("no copy of the delays");
+
+    // Neither a row's values nor the search for a suggested command may lead to the path.
+    lines[0]["arms"][0]["point"] =
+        serde_json::json!({"cluster.network.latency": {"empirical": {"file": "delays"}}});
+    dir.write("edited.jsonl", lines.iter().map(|line| line.to_string() + "\n").collect::<String>());
+    for command in [
+        "run edited.jsonl --sede 1",
+        "sweep edited.jsonl",
+        "sweep --resume edited.jsonl --sede 1",
+        "sweep --strategy abd --resume edited.jsonl",
+    ] {
+        dir.anachron(command).run().assert_code(2);
+    }
 }
 
 #[cfg(unix)]
@@ -135,9 +150,6 @@ fn a_replay_does_not_name_a_scenario_that_is_edited_missing_or_piped() {
     dir.anachron("sweep s.json --seed-count 2 --out resumed.jsonl").run().assert_code(1);
 
     dir.write("s.json", STALE_READS.replace("90ms", "80ms"));
-    let earlier = std::time::UNIX_EPOCH;
-    let resumed = fs::File::options().write(true).open(dir.path().join("resumed.jsonl"));
-    resumed.unwrap().set_modified(earlier).unwrap();
     dir.anachron("merge resumed.jsonl --out merged.jsonl").run().assert_code(0);
     assert_replays(&dir, &dir.anachron("run merged.jsonl").run());
     dir.anachron("sweep --resume resumed.jsonl --seed-count 3").run().assert_code(1);
@@ -147,6 +159,83 @@ fn a_replay_does_not_name_a_scenario_that_is_edited_missing_or_piped() {
     fs::remove_file(dir.path().join("s.json")).unwrap();
     assert_replays(&dir, &dir.anachron("merge first.jsonl").run());
     assert_replays(&dir, &dir.anachron("sweep /dev/stdin --seed-count 2").stdin(STALE_READS).run());
+}
+
+#[cfg(unix)]
+#[test]
+fn dates_change_no_output_and_are_never_set() {
+    let dir = TestDir::new();
+    dir.write("s.json", STALE_READS);
+    dir.anachron("sweep s.json --seed-count 2 --out all.jsonl").run().assert_code(1);
+    let modified = |name: &str| fs::metadata(dir.path().join(name)).unwrap().modified().unwrap();
+
+    let mut outputs = Vec::new();
+    for date in [SystemTime::UNIX_EPOCH, SystemTime::now() + Duration::from_hours(1)] {
+        fs::File::options().write(true).open(dir.path().join("s.json")).unwrap().set_modified(date).unwrap();
+        let merged = dir.anachron("merge all.jsonl --out copy.jsonl --replace --strict").run().assert_code(1);
+        assert!(merged.find_line("Replay: ").contains(" run copy.jsonl:scenario "), "{}", merged.stdout);
+        assert!(modified("copy.jsonl") >= modified("all.jsonl"));
+        assert_replays(&dir, &merged);
+        outputs.push((merged.stdout, merged.stderr));
+    }
+    assert_eq!(outputs[0], outputs[1]);
+}
+
+#[test]
+fn copy_of_a_scenario_is_an_ordinary_scenario() {
+    let dir = TestDir::new();
+    dir.write("s.json", r#"{"strategy": "abd", "clients": [{"name": "c", "workload": {"operations": 5}}]}"#);
+    dir.anachron("sweep s.json --seed-count 2 --out all.jsonl").run().assert_code(0);
+    fs::remove_file(dir.path().join("s.json")).unwrap();
+
+    dir.anachron("sweep all.jsonl:scenario --seed-count 2 --out again.jsonl").run().assert_code(0);
+    assert_eq!(
+        records(&dir.read("again.jsonl"), "end")[0]["sums"],
+        records(&dir.read("all.jsonl"), "end")[0]["sums"]
+    );
+    dir.anachron("run all.jsonl:scenario --history all.jsonl").run().assert_code(2);
+    fs::remove_file(dir.path().join("all.jsonl")).unwrap();
+    dir.anachron("run again.jsonl").run().assert_code(0);
+
+    dir.anachron("sweep --strategy abd --seed-count 1 --out flags.jsonl").run().assert_code(0);
+    dir.anachron("run flags.jsonl:scenario").run().assert_code(2).assert_stderr_has("has no copy");
+    dir.anachron("run missing.jsonl:scenario").run().assert_code(2).assert_stderr_has("missing.jsonl");
+}
+
+#[test]
+fn sweep_file_with_the_line_ends_of_windows_resumes() {
+    for files in [&["all.jsonl"][..], &["all.csv", "all.csv.state"]] {
+        let (dir, whole) = (TestDir::new(), TestDir::new());
+        let search = format!("sweep --strategy lamport --operations 6 --every-run --out {}", files[0]);
+        dir.anachron(&format!("{search} --seed-count 2")).run();
+        whole.anachron(&format!("{search} --seed-count 4")).run();
+        for file in files {
+            dir.write(file, dir.read(file).replace('\n', "\r\n"));
+        }
+
+        let output = dir.anachron(&format!("sweep --resume {} --seed-count 4", files[0])).run();
+        assert!(!output.stderr.contains("corrupted"), "{}", output.stderr);
+        assert_eq!(dir.read(files[0]), whole.read(files[0]));
+    }
+}
+
+#[test]
+fn repeated_search_adopts_the_version_of_its_file() {
+    for search in ["sweep --strategy abd", "campaign abd", "campaign --strategy abd --nodes 3"] {
+        let dir = TestDir::new();
+        let search = format!("{search} --seed-count 1 --out all.jsonl");
+        dir.anachron(&format!("{search} --chaos=2")).run().assert_code(0);
+        let saved = dir.read("all.jsonl");
+
+        dir.anachron(&format!("{search} --chaos")).run().assert_code(0).assert_stderr_has("already contains");
+        dir.anachron(&format!("{search} --chaos=3")).run().assert_code(2);
+        assert_eq!(dir.read("all.jsonl"), saved);
+        dir.anachron(&format!("{search} --chaos --replace")).run().assert_code(0);
+        dir.anachron(&format!("{search} --chaos=3"))
+            .run()
+            .assert_code(0)
+            .assert_stderr_has("already contains");
+    }
 }
 
 #[test]
