@@ -16,6 +16,7 @@ mod installation;
 mod page;
 mod portability;
 mod python;
+mod released_binary;
 mod released_scenarios;
 mod renew;
 mod semver;

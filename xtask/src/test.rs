@@ -11,7 +11,7 @@ use crate::step::{Counts, OnFailure, Phase, Step, run_all, run_command};
 use crate::tools::{Tool, succeeds};
 use crate::{
     cargo, cargo_tests, compatibility, dependencies, determinism_rules, dist, emulation, fingerprints,
-    installation, page, portability, python, released_scenarios, semver, tools,
+    installation, page, portability, python, released_binary, released_scenarios, semver, tools,
 };
 
 /// The first step of every tier.
@@ -142,6 +142,11 @@ const RELEASE_TEST_STEPS: &[Step] = &[Step {
 
 /// The last phase of the release tier.
 const PLATFORM_STEPS: &[Step] = &[
+    Step {
+        name: "last release's binary",
+        hint: "restore the released behaviour, or list the correction in crates/cli/tests/it/journeys/released.rs",
+        run: released_binary::check,
+    },
     Step {
         name: "every scenario in a browser",
         hint: "the tests are in crates/page/web/test, and need `ANACHRON_ALL_CASES=1` to visit every scenario",

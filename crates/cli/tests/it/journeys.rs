@@ -8,6 +8,7 @@
 //!    `catalogue --strict`.
 //! 4. The text, JSON, CSV, JUnit, plots, HTML, `merge`, the Rust library and Python agree on the findings and their counts.
 //! 5. A run that was cut short never passes `--strict`. Every other warning can be accepted by a name that it prints.
+//! 6. Changing the ID, name, directory, date or line ends of a saved file changes no result.
 //!
 //! `ANACHRON_JOURNEYS=0..10000` selects the seeds.
 
@@ -15,6 +16,7 @@ mod draw;
 mod examples;
 mod laws;
 mod options;
+mod released;
 mod shell;
 
 use std::collections::BTreeMap;
@@ -24,19 +26,17 @@ use std::sync::Mutex;
 use draw::{Journey, Step};
 use laws::Ending;
 
-use crate::harness::{anachron, runs_all_cases};
+use crate::harness::{TestDir, anachron, runs_all_cases};
 
-fn seeds() -> Range<u64> {
-    let Ok(text) = std::env::var("ANACHRON_JOURNEYS") else {
-        return if runs_all_cases() { 0..2_000 } else { 0..24 };
-    };
+fn selected_seeds() -> Option<Range<u64>> {
+    let text = std::env::var("ANACHRON_JOURNEYS").ok()?;
     let (first, end) = text.split_once("..").expect("a range such as 0..100");
-    first.parse().unwrap()..end.parse().unwrap()
+    Some(first.parse().unwrap()..end.parse().unwrap())
 }
 
 #[test]
 fn random_journeys_break_no_law() {
-    let seeds = seeds();
+    let seeds = selected_seeds().unwrap_or(if runs_all_cases() { 0..2_000 } else { 0..24 });
     let total = seeds.end - seeds.start;
     let remaining = Mutex::new(seeds);
     let endings = Mutex::new(BTreeMap::<&str, u64>::new());
@@ -106,6 +106,25 @@ fn broken_guarantees_are_exported_and_their_cases_pass_the_catalogue() {
 fn a_shrunk_case_keeps_the_obligation_that_it_breaks() {
     let search = "campaign raft-log --chaos --inject-bug raft-term-not-persisted --seeds 0..12";
     assert_lawful(search, &[Step::Shrink]);
+}
+
+#[test]
+fn saved_cases_of_every_generator_keep_their_result_when_moved() {
+    for generator in [
+        "--generator classic",
+        "--generator swarm",
+        "--generator full",
+        "--chaos=1",
+        "--chaos=2",
+        "--chaos=3",
+    ] {
+        let search = format!(
+            "campaign abd --inject-bug abd-writer-skips-query {generator} --seeds 0..6 --cases cases"
+        );
+        let output = TestDir::new().anachron(&search).run().assert_code(1);
+        assert!(output.stderr.contains("cases/"), "{search} saves no case: {}", output.stderr);
+        assert_lawful(&search, &[Step::Move]);
+    }
 }
 
 #[test]

@@ -445,6 +445,7 @@ fn old_scenarios_meet_their_expectations() {
     for (name, scenario) in [
         ("first.json", include_str!("../data/scenarios/7cbd060.json")),
         ("second.json", include_str!("../data/scenarios/75e585e.json")),
+        ("outcomes.steps", include_str!("../data/scenarios/78a96d8f.steps")),
     ] {
         dir.write(name, scenario).anachron(&format!("catalogue {name}")).run().assert_code(0);
     }

@@ -32,10 +32,12 @@ pub(super) enum Step {
     Python,
     /// Edits the scenario's file, and then resumes or merges the sweep file.
     Edit,
+    /// Copies the sweep file to another directory, with another name, date and line ends.
+    Move,
 }
 
 /// The share of the journeys that take each step, in percent.
-const STEP_PERCENT: [(Step, u64); 11] = [
+const STEP_PERCENT: [(Step, u64); 12] = [
     (Step::PrintedCommands, 60),
     (Step::Merge, 50),
     (Step::Plot, 10),
@@ -47,6 +49,7 @@ const STEP_PERCENT: [(Step, u64); 11] = [
     (Step::Resume, 20),
     (Step::OpenRun, 50),
     (Step::Edit, 60),
+    (Step::Move, 30),
 ];
 
 /// The share of the searches that print JSON, and of those that use `--chaos` besides drawing it as an option.

@@ -95,6 +95,7 @@ pub(super) fn travel(Journey { search, steps, random }: &Journey) -> Result<Endi
             Step::Strict => trip.accept_warnings(),
             Step::Python => trip.python(),
             Step::Edit => trip.edit(),
+            Step::Move => trip.move_sweep_file(),
         }?;
     }
     Ok(Ending::Completed)
@@ -227,6 +228,7 @@ impl Trip<'_> {
         let verified =
             self.shell.call(&format!("catalogue {name} --strict --max-seeds 3 {}", self.program))?;
         ensure(3, verified.code == 0, "a saved case fails the catalogue", &verified)?;
+        self.move_case(name, &run, output.code)?;
 
         if self.program.is_empty() && !self.search.contains(CUSTOM) {
             let scenario = anachron::Scenario::parse(&self.shell.dir.read(name)).unwrap();
@@ -242,6 +244,39 @@ impl Trip<'_> {
             )?;
         }
         Ok(run)
+    }
+
+    /// Checks that a copy of a case with another ID has the `run` record and the exit code of the original.
+    fn move_case(&self, name: &str, run: &Json, code: i32) -> Result<(), Breach> {
+        let text = self.shell.dir.read(name);
+        let id = anachron::Scenario::parse(&text).unwrap().id;
+        let renamed = text.replacen(&format!("\"{id}\""), "\"my-regression\"", 1);
+        assert_eq!(anachron::Scenario::parse(&renamed).unwrap().id, "my-regression");
+        let moved = self.shell.write_moved("other.json", &renamed);
+
+        let output = self.shell.call(&format!("run {moved} --output jsonl {}", self.program))?;
+        ensure_equal(6, "the exit code", [output.code, code], &output)?;
+        let copy = records(&output.stdout, "run").remove(0);
+        ensure_equal(6, "the fingerprint", [&copy["fingerprint"], &run["fingerprint"]], &output)?;
+        ensure_equal(6, "the findings", [findings(&copy), findings(run)], &output)?;
+
+        let verified =
+            self.shell.call(&format!("catalogue {moved} --strict --max-seeds 3 {}", self.program))?;
+        ensure(6, verified.code == 0, "a moved case fails the catalogue", &verified)
+    }
+
+    /// Checks that a moved sweep file gives the output of the original, apart from its path.
+    fn move_sweep_file(&self) -> Result<(), Breach> {
+        let moved = self.shell.write_moved("other.jsonl", &self.shell.dir.read("all.jsonl"));
+        let run = format!("run FILE --output jsonl {}", self.program_arguments());
+        for (command, kind) in [("merge FILE --strict --output jsonl", "sweep"), (&run, "run")] {
+            let original = self.shell.call(&command.replace("FILE", "all.jsonl"))?;
+            let output = self.shell.call(&command.replace("FILE", &moved))?;
+            ensure_equal(6, "the exit code", [output.code, original.code], &output)?;
+            let found = records(&output.stdout.replace(&moved, "all.jsonl"), kind);
+            ensure_equal(6, "the records", [found, records(&original.stdout, kind)], &output)?;
+        }
+        Ok(())
     }
 
     fn commands(&self) -> Vec<String> {
@@ -485,7 +520,7 @@ impl Trip<'_> {
             return Ok(());
         }
         let Some((run, label)) = self.choose_run(|_| true) else { return Ok(()) };
-        self.shell.edit_scenarios("all.jsonl");
+        self.shell.edit_scenarios();
         let (rewrite, file) = if self.random.percent(50) {
             ("merge all.jsonl --out edited.jsonl".to_owned(), "edited.jsonl")
         } else {

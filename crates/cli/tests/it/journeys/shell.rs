@@ -94,14 +94,26 @@ impl Shell {
         }
     }
 
-    /// Changes the runs of the scenario files, a while after `sweep_file` was written.
-    pub(super) fn edit_scenarios(&self, sweep_file: &str) {
-        let file = fs::File::options().write(true).open(self.dir.path().join(sweep_file)).unwrap();
-        file.set_modified(SystemTime::now() - Duration::from_mins(1)).unwrap();
+    /// Changes the runs of the scenario files, and dates them before any sweep file.
+    pub(super) fn edit_scenarios(&self) {
         for (name, text) in [("timed.json", TIMED), ("lossy.json", LOSSY)] {
             assert!(text.contains("20ms"));
             self.dir.write(name, text.replace("20ms", "35ms"));
+            self.set_date(name, SystemTime::UNIX_EPOCH);
         }
+    }
+
+    /// Writes a text to another directory, with the line ends of Windows and a date in the future. Returns its path.
+    pub(super) fn write_moved(&self, name: &str, text: &str) -> String {
+        let path = format!("elsewhere/{name}");
+        fs::create_dir_all(self.dir.path().join("elsewhere")).unwrap();
+        self.dir.write(&path, text.replace('\n', "\r\n"));
+        self.set_date(&path, SystemTime::now() + Duration::from_hours(24));
+        path
+    }
+
+    fn set_date(&self, name: &str, date: SystemTime) {
+        fs::File::options().write(true).open(self.dir.path().join(name)).unwrap().set_modified(date).unwrap();
     }
 
     pub(super) fn has(&self, name: &str) -> bool {

@@ -182,13 +182,13 @@ fn files_of_every_release_open_merge_and_resume() {
         search("--seeds 3..5 --out new.jsonl");
         assert_eq!(totals("old.jsonl new.jsonl"), totals("whole.jsonl"), "{name}");
         let resumed = search("--seeds 0..5 --resume old.jsonl").assert_code(whole.code);
-        // The files of that release name only their version, as does a build without optimization.
-        if !name.starts_with("85231092") {
+        // The files of those releases name only their version, as does a build without optimization.
+        if !name.starts_with("85231092") && !name.starts_with("78a96d8f") {
             resumed.assert_stderr_has("a sample of its seeds runs again");
         }
         assert_eq!(totals("old.jsonl"), totals("whole.jsonl"), "{name}");
     }
-    assert_eq!(files, 20);
+    assert_eq!(files, 23);
 }
 
 #[test]

@@ -1,0 +1,251 @@
+//! Compares this build with the last release: what that accepted has the same exit code and JSON values, apart from [`CORRECTIONS`].
+//!
+//! `cargo xtask test "last release's binary"` builds the release, and names it and its `scenarios/` in the variables below.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+
+use serde_json::Value as Json;
+
+use super::draw::{CUSTOM, Journey, with_options};
+use super::shell::{Output, Shell, records, standard_executable};
+use crate::harness::report_skip;
+
+const PROGRAM_VAR: &str = "ANACHRON_RELEASED_PROGRAM";
+const SCENARIOS_VAR: &str = "ANACHRON_RELEASED_SCENARIOS";
+
+/// The number of journeys, unless `ANACHRON_JOURNEYS` selects them.
+const JOURNEYS: u64 = 1_000;
+
+/// The fields whose values are text for people, or depend on the machine.
+const UNPROMISED_FIELDS: &str = "text hint headline sentences summary title notes seconds elapsed_ms";
+
+/// A difference from the release that is intended.
+struct Correction {
+    /// Words that the command contains.
+    command: &'static [&'static str],
+    /// The starts of the [`Difference::path`]s that may differ.
+    paths: &'static [&'static str],
+    /// What the release got wrong.
+    wrong_result: &'static str,
+}
+
+const CORRECTIONS: &[Correction] = &[Correction {
+    command: &["run all.jsonl", ".json "],
+    paths: &["run.replay"],
+    wrong_result: "The replay of a sweep file named the scenario's path, whose contents could have changed.",
+}];
+
+struct Difference {
+    /// `exit`, or the kind of a record followed by its fields, as in `run.verdict`.
+    path: String,
+    released: String,
+    current: String,
+}
+
+/// Adds the values that the release has printed, and that are missing or different. This build may have further fields.
+fn compare_values(path: &str, released: &Json, current: &Json, differences: &mut Vec<Difference>) {
+    match (released, current) {
+        (Json::Object(fields), Json::Object(_)) => {
+            for (name, value) in fields {
+                if !UNPROMISED_FIELDS.split(' ').any(|field| field == name) {
+                    compare_values(&format!("{path}.{name}"), value, &current[name], differences);
+                }
+            }
+        }
+        (Json::Array(items), Json::Array(others)) if items.len() == others.len() => {
+            for (item, other) in items.iter().zip(others) {
+                compare_values(path, item, other, differences);
+            }
+        }
+        _ if released == current => {}
+        _ => differences.push(Difference {
+            path: path.to_owned(),
+            released: released.to_string(),
+            current: current.to_string(),
+        }),
+    }
+}
+
+fn records_by_kind(stdout: &str) -> BTreeMap<String, Vec<Json>> {
+    let mut by_kind = BTreeMap::<String, Vec<Json>>::new();
+    for record in stdout.lines().filter_map(|line| serde_json::from_str::<Json>(line).ok()) {
+        by_kind.entry(record["kind"].as_str().unwrap_or_default().to_owned()).or_default().push(record);
+    }
+    by_kind
+}
+
+fn compare_outputs(released: &Output, current: &Output) -> Vec<Difference> {
+    let mut differences = Vec::new();
+    compare_values("exit", &released.code.into(), &current.code.into(), &mut differences);
+
+    let mut current = records_by_kind(&current.stdout);
+    for (kind, records) in records_by_kind(&released.stdout) {
+        let others = current.remove(&kind).unwrap_or_default();
+        compare_values(&kind, &records.into(), &others.into(), &mut differences);
+    }
+    differences
+}
+
+#[derive(Default, Debug)]
+struct Totals {
+    compared: u64,
+    refused: u64,
+    /// The number of commands that each correction has changed.
+    corrected: BTreeMap<&'static str, u64>,
+    unexplained: u64,
+}
+
+/// Runs commands with both binaries, each in a directory of its own.
+struct Comparison<'a> {
+    released: Shell,
+    current: Shell,
+    /// The command that has created the files on which later ones work.
+    origin: &'a str,
+    totals: &'a Mutex<Totals>,
+}
+
+impl<'a> Comparison<'a> {
+    fn new(program: &Path, origin: &'a str, totals: &'a Mutex<Totals>) -> Self {
+        let released = Shell::new(program.to_owned(), origin);
+        Self { released, current: Shell::new(standard_executable(), origin), origin, totals }
+    }
+
+    /// Returns the output of the release, if that has accepted the command.
+    fn run(&self, command: &str) -> Option<Output> {
+        let Some(released) = self.released.call(command).ok().filter(|output| output.code != 2) else {
+            self.totals.lock().unwrap().refused += 1;
+            return None;
+        };
+        let current = self.current.call(command).unwrap_or_else(|breach| panic!("{}", breach.text));
+
+        let context = format!("{} ; {command} ", self.origin);
+        let mut corrected = BTreeMap::new();
+        let mut totals = self.totals.lock().unwrap();
+        totals.compared += 1;
+        for Difference { path, released, current } in compare_outputs(&released, &current) {
+            let correction = CORRECTIONS.iter().find(|correction| {
+                correction.command.iter().all(|word| context.contains(word))
+                    && correction.paths.iter().any(|start| path.starts_with(start))
+            });
+            if let Some(correction) = correction {
+                corrected.insert(correction.wrong_result, ());
+            } else {
+                totals.unexplained += 1;
+                println!(
+                    "`{path}` differs: {context}\n  released: {released:.300}\n  current:  {current:.300}"
+                );
+            }
+        }
+        for wrong_result in corrected.into_keys() {
+            *totals.corrected.entry(wrong_result).or_default() += 1;
+        }
+        Some(released)
+    }
+}
+
+fn released_path(variable: &str) -> Option<PathBuf> {
+    let path = std::env::var_os(variable).map(PathBuf::from);
+    if path.is_none() {
+        report_skip("only `cargo xtask test \"last release's binary\"` builds the last release");
+    }
+    path
+}
+
+/// Calls `compare` with each item on all cores, and fails if a difference is not a listed correction.
+fn compare_all<T: Send>(items: Vec<T>, compare: impl Fn(T, &Mutex<Totals>) + Sync) -> Totals {
+    let remaining = Mutex::new(items.into_iter());
+    let totals = Mutex::new(Totals::default());
+    std::thread::scope(|scope| {
+        for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(|| {
+                while let Some(item) = { || remaining.lock().unwrap().next() }() {
+                    compare(item, &totals);
+                }
+            });
+        }
+    });
+
+    let totals = totals.into_inner().unwrap();
+    println!("{totals:#?}");
+    assert_eq!(totals.unexplained, 0, "the messages above list the differences");
+    totals
+}
+
+#[test]
+fn journeys_give_the_results_of_the_last_release() {
+    let Some(program) = released_path(PROGRAM_VAR) else { return };
+    // The release's executable has no custom strategy.
+    let searches = super::selected_seeds().unwrap_or(0..u64::MAX).map(|seed| Journey::draw(seed).search);
+    let limit = if super::selected_seeds().is_some() { usize::MAX } else { JOURNEYS.try_into().unwrap() };
+    let searches: Vec<String> = searches.filter(|search| !search.contains(CUSTOM)).take(limit).collect();
+
+    let count = searches.len() as u64;
+    let totals = compare_all(searches, |search, totals| {
+        let search = with_options(&search, "--output jsonl");
+        let comparison = Comparison::new(&program, &search, totals);
+        if comparison.run(&format!("{search} --out all.jsonl")).is_some() {
+            // This build must also read the release's file as the release does.
+            comparison.run("merge all.jsonl --strict --output jsonl");
+            comparison.current.dir.write("all.jsonl", comparison.released.dir.read("all.jsonl"));
+            comparison.run("run all.jsonl --strict --output jsonl");
+        }
+    });
+    assert!(totals.compared >= 2 * count, "the release refuses too much");
+}
+
+fn add_scenario_files(directory: &Path, files: &mut Vec<PathBuf>) {
+    for path in fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()) {
+        if path.is_dir() {
+            add_scenario_files(&path, files);
+        } else if path.extension().is_some_and(|extension| extension == "json" || extension == "steps") {
+            files.push(path);
+        }
+    }
+}
+
+#[test]
+fn shipped_scenarios_give_the_results_of_the_last_release() {
+    let Some((program, directory)) = released_path(PROGRAM_VAR).zip(released_path(SCENARIOS_VAR)) else {
+        return;
+    };
+    let mut files = Vec::new();
+    add_scenario_files(&directory, &mut files);
+    files.retain(|file| !file.ends_with("schema.json"));
+
+    let count = files.len() as u64;
+    let totals = compare_all(files, |file, totals| {
+        let comparison = Comparison::new(&program, "", totals);
+        let file = file.display();
+        let verified = comparison.run(&format!("catalogue {file} --max-seeds 1 --strict --output jsonl"));
+        for record in records(&verified.map(|output| output.stdout).unwrap_or_default(), "expectation") {
+            let variant = record["variant"].as_str().unwrap();
+            comparison.run(&format!("run {file} --variant {variant} --strict --output jsonl"));
+        }
+    });
+    assert!(count > 100 && totals.compared >= 2 * count, "too few scenarios have run");
+}
+
+#[test]
+fn comparison_with_a_release_notices_every_change_but_text_and_new_fields() {
+    let paths = |code: i32, stdout: &str| -> Vec<String> {
+        let output = |code, stdout: &str| Output {
+            command: String::new(),
+            code,
+            stdout: stdout.to_owned(),
+            stderr: String::new(),
+        };
+        let released = output(0, r#"{"kind":"run","verdict":"linearizable","troubles":[],"text":"a"}"#);
+        compare_outputs(&released, &output(code, stdout))
+            .into_iter()
+            .map(|difference| difference.path)
+            .collect()
+    };
+    assert!(
+        paths(0, r#"{"kind":"run","verdict":"linearizable","troubles":[],"text":"b","new":1}"#).is_empty()
+    );
+    assert_eq!(paths(1, r#"{"kind":"run","troubles":[1]}"#), ["exit", "run.verdict", "run.troubles"]);
+    assert_eq!(paths(0, ""), ["run"]);
+}
