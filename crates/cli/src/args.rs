@@ -1,6 +1,7 @@
 //! The command-line arguments.
 //!
-//! The first paragraph of a doc comment appears in `-h`, and the entire comment in `--help` and the manual pages.
+//! The first paragraph of a doc comment appears in `-h` if [`short_help`] keeps the option, and the entire comment in `--help` and
+//! the manual pages.
 
 use std::ffi::OsString;
 use std::num::NonZeroUsize;
@@ -32,6 +33,7 @@ mod program;
 mod run;
 mod search;
 mod serve;
+mod short_help;
 mod shrink;
 mod site;
 mod sweep;
@@ -85,6 +87,9 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli
     let arguments = typed_values::protect(arguments);
     let matches = match check_matches(&arguments) {
         Some(matches) => matches,
+        None if arguments.iter().any(|word| word == "-h") => {
+            overview::with_short_help().try_get_matches_from(arguments)?
+        }
         None => command().try_get_matches_from(arguments).map_err(test::explain_maelstrom_command)?,
     };
     let mut cli = Cli::from_arg_matches(&matches)?;

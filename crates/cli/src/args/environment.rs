@@ -3,6 +3,7 @@
 use anachron::programs::Program;
 use clap::Args;
 
+use super::program::HEADING;
 use crate::exit::CliError;
 
 #[derive(Args, Debug)]
@@ -10,12 +11,12 @@ pub(crate) struct EnvironmentArgs {
     /// Give the program a fixed environment, so that its runs replay in any shell
     ///
     /// It then inherits only PATH, LD_LIBRARY_PATH, PYTHONPATH, JAVA_HOME and NODE_PATH.
-    #[arg(long, requires = "bin")]
+    #[arg(long, requires = "bin", help_heading = HEADING)]
     clean_env: bool,
     /// Set an environment variable of the program
     ///
     /// May be repeated. Without a value, the program inherits the variable, and the value is never saved.
-    #[arg(long, value_name = "NAME[=VALUE]", requires = "bin", value_parser = parse_variable)]
+    #[arg(long, value_name = "NAME[=VALUE]", requires = "bin", value_parser = parse_variable, help_heading = HEADING)]
     env: Vec<Variable>,
 }
 

@@ -21,13 +21,27 @@ const GROUPS: [(&str, &[&str]); 5] = [
 /// Commands that are listed without a description.
 const OTHERS: [&str; 3] = ["completions", "man", "help"];
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Length {
+    /// Without blank lines between the groups.
+    Short,
+    Full,
+}
+
 /// Returns the parser, with a help template that groups the commands. clap has no built-in support for such groups.
 pub(crate) fn command() -> Command {
     let cli = Cli::command();
     let cli =
         if program_name() == DEFAULT_NAME { cli } else { substitute_program_name(cli).name(program_name()) };
-    let template = template(&cli);
+    let template = template(&cli, Length::Full);
     cli.help_template(template)
+}
+
+/// Like [`command`], but for a command line that has `-h`, whose output must fit on one screen.
+pub(super) fn with_short_help() -> Command {
+    let cli = command();
+    let template = template(&cli, Length::Short);
+    super::short_help::shorten(cli.help_template(template))
 }
 
 /// Substitutes this executable's name in the help texts of a command, its arguments and its subcommands.
@@ -44,13 +58,14 @@ fn substitute_program_name(command: Command) -> Command {
     })
 }
 
-fn template(cli: &Command) -> String {
+fn template(cli: &Command, length: Length) -> String {
+    let gap = if length == Length::Full { "\n" } else { "" };
     let (header, literal) = (cli.get_styles().get_header(), cli.get_styles().get_literal());
     let names = GROUPS.iter().flat_map(|(_, names)| *names);
     let width = names.map(|name| name.len()).max().unwrap_or(0);
     let mut groups = String::new();
     for (heading, names) in GROUPS {
-        writeln!(groups, "\n{header}{heading}:{header:#}").expect("writing to a String cannot fail");
+        writeln!(groups, "{gap}{header}{heading}:{header:#}").expect("writing to a String cannot fail");
         for name in names {
             let about = cli.find_subcommand(name).and_then(Command::get_about).expect("a documented command");
             writeln!(groups, "  {literal}{name:<width$}{literal:#}  {about}")
@@ -65,15 +80,15 @@ fn template(cli: &Command) -> String {
     let custom: Vec<&str> =
         crate::strategies().iter().filter(|entry| is_custom(entry)).map(|entry| entry.name).collect();
     if !custom.is_empty() {
-        writeln!(groups, "\n{header}Custom strategies:{header:#} {}", custom.join(", "))
+        writeln!(groups, "{gap}{header}Custom strategies:{header:#} {}", custom.join(", "))
             .expect("writing to a String cannot fail");
     }
     let name = program_name();
     let (others, options) = (OTHERS.join(", "), options.collect::<Vec<_>>().join(", "));
     format!(
-        "{{about}}\n\n{{usage-heading}} {name} [OPTIONS] <COMMAND>{{after-help}}\n{groups}\n\
+        "{{about}}\n\n{{usage-heading}} {name} [OPTIONS] <COMMAND>{{after-help}}\n{groups}{gap}\
          {header}Other commands:{header:#} {others}\n\
-         {header}Options:{header:#} {options}, -h, -V\n\n\
+         {header}Options:{header:#} {options}, -h, -V\n{gap}\
          For the course, run `{name} list course` or `{name} site <DIR>`.\n\
          See `{name} help <COMMAND>` for details and `{name} man` for exit codes."
     )

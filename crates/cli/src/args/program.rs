@@ -8,24 +8,27 @@ use clap::Args;
 
 use super::Command;
 
+/// The heading of these options in `--help`.
+pub(super) const HEADING: &str = "Node program";
+
 /// A node program.
 #[derive(Args, Debug)]
 pub(crate) struct ProgramArgs {
     /// Node program to run; its arguments follow `--`
     ///
     /// The program must implement the Maelstrom protocol. In a scenario, it is the strategy `program`.
-    #[arg(long, value_name = "PROGRAM")]
+    #[arg(long, value_name = "PROGRAM", help_heading = HEADING)]
     pub bin: Option<PathBuf>,
     /// Run the program in virtual time without the supervisor, as on macOS, Windows and Arm
     ///
     /// The program must take its time from Anachron's lockstep protocol, as the assignments' runtime does. This is the default
     /// where the supervisor is unavailable.
-    #[arg(long, requires = "bin")]
+    #[arg(long, requires = "bin", help_heading = HEADING)]
     pub lockstep: bool,
     /// Use these results of the program's trial runs, instead of repeating them
     ///
     /// Replay commands have this option. Omit it if the program's timeouts or its use of the disk have changed.
-    #[arg(long, value_name = "RESULTS", requires = "bin")]
+    #[arg(long, value_name = "RESULTS", requires = "bin", help_heading = HEADING)]
     pub trial: Option<String>,
     #[command(flatten)]
     pub environment: super::environment::EnvironmentArgs,

@@ -22,6 +22,17 @@ fn help_matches_golden() {
 }
 
 #[test]
+fn short_help_fits_on_a_screen() {
+    let overview = anachron("--output jsonl").run().json_objects();
+    let commands = overview[0]["commands"].as_array().expect("a list");
+    assert!(commands.len() > 20);
+    for command in commands.iter().map(|name| name.as_str().expect("a name")).chain(["--ascii"]) {
+        let help = anachron(&format!("{command} -h")).run().assert_code(0).stdout;
+        assert!(help.lines().count() <= 40, "{help}");
+    }
+}
+
+#[test]
 fn version_flags() {
     let version = concat!("anachron ", env!("CARGO_PKG_VERSION"), "\n");
     assert_eq!(anachron("-V").run().assert_code(0).stdout, version);
