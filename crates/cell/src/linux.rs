@@ -1,6 +1,7 @@
 //! The supervisor for Linux on x86-64.
 
 mod arguments;
+mod blocked_threads;
 mod buffers;
 mod call_counter;
 mod call_sites;

@@ -57,6 +57,11 @@ impl Supervisor {
         match self.0 {}
     }
 
+    #[doc(hidden)]
+    pub fn describe_threads(&self) -> Vec<String> {
+        match self.0 {}
+    }
+
     pub fn take_stdout(&mut self) -> Vec<String> {
         match self.0 {}
     }

@@ -7,10 +7,12 @@ use anachron::Scenario;
 use anachron::programs::{self, Error, Program, Workload};
 use anachron::runs::Size;
 use anachron::scenarios::{self, Change, Flags, Source, built_in, closest};
+use anachron::studies::Severity;
+use anachron::sweeps::Criterion;
 use anachron_report::Style;
 
 use crate::args::{ChaosArg, Command, OverrideArgs, ProgramArgs};
-use crate::exit::{CliError, Exit};
+use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::{INTERRUPTED, interrupted};
 use crate::output::{Output, note};
 use crate::progress::Progress;
@@ -44,11 +46,22 @@ impl ProgramArgs {
 pub(crate) fn run_trial(
     program: Program,
     workload: Workload,
+    nodes: Option<&[String]>,
     is_search: bool,
     style: Style,
 ) -> Result<Program, Error> {
     let progress = Progress::start("trying the program", style);
-    program.run_trial(workload, is_search, &INTERRUPTED, &|phase| progress.set_message(phase))
+    program.run_trial(workload, nodes, is_search, &INTERRUPTED, &|phase| progress.set_message(phase))
+}
+
+/// Fails if the trial has shown that the program's nodes do not start, so that every run of a search would fail alike.
+pub(crate) fn ensure_start_succeeded(criterion: Criterion, style: Style) -> Result<(), CliError> {
+    let Some(failure) = PROGRESS.get().and_then(|progress| progress.failed_start(style)) else {
+        return Ok(());
+    };
+    let message = format!("the program's nodes do not start, so no seed was run\n{}", failure.trim_end());
+    let context = (criterion == Criterion::Guarantees).then_some(Context::Campaign);
+    Err(CliError::Message(Exit::of(Severity::Failure, &[context]), message))
 }
 
 /// Prints what the program's runs have shown and a command's own results lack: the output of a node that exited during a search,
@@ -136,7 +149,7 @@ impl Request<'_> {
         let (mut source, mut flags) = match open(&flags, table) {
             // The name may be that of a case of the program's campaign.
             Err(scenarios::Error::NotFound { name, .. }) if name.contains(NAME) => {
-                program = run_trial(program, Workload::LinKv, true, style)?;
+                program = run_trial(program, Workload::LinKv, None, true, style)?;
                 open(&flags, program.evaluator(&study::evaluator(), style)?.strategies)?
             }
             opened => opened?,
@@ -145,7 +158,8 @@ impl Request<'_> {
             && (chaos.is_set() || program.needs_trial(&source))
             && !source.scenario.has_steps()
         {
-            program = run_trial(program, workload, chaos.is_set(), style)?;
+            program =
+                run_trial(program, workload, Some(&source.scenario.cluster.nodes), chaos.is_set(), style)?;
         }
         if source.program_variants().next().is_none() {
             warn_if_inapplicable(&source);

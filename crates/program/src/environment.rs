@@ -57,12 +57,6 @@ impl NodeEnvironment {
         } else {
             inherit(&mut command, disk);
         }
-        if self.is_clean || env::var_os("GOMAXPROCS").is_none() {
-            // With more than one processor, Go schedules new work immediately. With only one, the work may
-            // wait for the `sysmon` thread, which delays a response by up to 10 ms compared with a real
-            // machine.
-            command.env("GOMAXPROCS", "2");
-        }
         for (name, value) in &self.variables {
             if let Some(value) = value.as_ref().map(OsString::from).or_else(|| env::var_os(name)) {
                 command.env(name, &value);

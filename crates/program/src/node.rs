@@ -70,6 +70,8 @@ pub struct Message {
     journal_ref: JournalRef,
     /// The message's position in its causal chain. See [`crate::storm`].
     depth: u64,
+    /// The length of the shortest chain that may have led to the message. See [`crate::storm`].
+    generation: u8,
 }
 
 impl PartialEq for Message {
@@ -132,6 +134,8 @@ pub struct Program {
     inputs: Vec<JournalRef>,
     /// The greatest chain depth among `inputs`.
     depth: u64,
+    /// The lowest generation among the inputs that the program is still handling.
+    generation: Option<u8>,
     /// The depths of the inputs that a stalled program has not answered yet, because it writes that output in a
     /// later step. Which input caused that output is a guess, so these are capped at [`MAX_BATCHED_DEPTH`].
     stalled_depths: Vec<u64>,
@@ -178,6 +182,7 @@ impl Program {
         process.write(message.envelope.encode(shared.last_message_id).as_bytes());
         self.inputs.push(message.journal_ref);
         self.depth = self.depth.max(message.depth);
+        self.generation = Some(self.generation.unwrap_or(u8::MAX).min(message.generation));
         if self.unfinished_inputs.len() == MAX_BATCH_SIZE {
             self.unfinished_inputs.pop_front();
         }
@@ -242,6 +247,7 @@ impl Program {
             } else {
                 self.stalled_depths.clear();
                 self.unfinished_inputs.clear();
+                self.generation = None;
             }
             self.inputs.clear();
             self.depth = 0;
@@ -340,10 +346,11 @@ impl Program {
 
     /// Stops the process and reports a violation. A failure of the initial setup aborts the run.
     fn fail(&mut self, invariant: &'static str, text: String, cx: &mut Context<'_, Self>) {
-        if self.is_initial && self.phase != Phase::Ready {
-            self.shared.lock().is_aborted = true;
-        }
         let mut shared = self.shared.lock();
+        if self.is_initial && self.phase != Phase::Ready {
+            shared.is_aborted = true;
+            shared.failed_setup.get_or_insert_with(|| format!("{} {text}", self.me));
+        }
         let now = shared.now;
         shared.first_stop.get_or_insert_with(|| (now, format!("{} {text}", self.me)));
         drop(shared);
@@ -442,6 +449,7 @@ impl Replica for Program {
             held_requests: Vec::new(),
             inputs: Vec::new(),
             depth: 0,
+            generation: None,
             stalled_depths: Vec::new(),
             unfinished_inputs: VecDeque::new(),
             incarnation: 0,

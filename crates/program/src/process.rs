@@ -116,6 +116,11 @@ impl Process {
         matches!(self, Self::Supervised(process) if process.supervisor.is_stalled())
     }
 
+    /// Returns what the threads are waiting for, if a supervisor knows that.
+    pub(crate) fn describe_threads(&self) -> Vec<String> {
+        if let Self::Supervised(process) = self { process.supervisor.describe_threads() } else { Vec::new() }
+    }
+
     /// Returns the limitations that the supervisor has noted since the last call.
     pub(crate) fn take_limitations(&mut self) -> Vec<String> {
         if let Self::Supervised(process) = self { process.supervisor.take_limitations() } else { Vec::new() }

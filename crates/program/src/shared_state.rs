@@ -92,6 +92,10 @@ pub(crate) struct Inner {
     pub(crate) is_aborted: bool,
     /// The time at which a node first exited or was stopped, and a description that starts with its name.
     pub(crate) first_stop: Option<(VirtualTime, String)>,
+    /// A description of the first error in the initial setup, which starts with the node's name.
+    pub(crate) failed_setup: Option<String>,
+    /// Whether a storm or a loop of messages has aborted the run.
+    pub(crate) has_storm: bool,
     /// The policy violations that have been reported.
     pub(crate) violations: SortedSet<(NodeId, PolicyViolation)>,
     pub(crate) warnings: Vec<String>,
@@ -175,6 +179,18 @@ impl SharedState {
     #[doc(hidden)]
     pub fn first_stop(&self) -> Option<(VirtualTime, String)> {
         self.lock().first_stop.clone()
+    }
+
+    /// Describes the first node that failed before it had answered `init` and `topology` at the start of the run.
+    #[doc(hidden)]
+    pub fn failed_setup(&self) -> Option<String> {
+        self.lock().failed_setup.clone()
+    }
+
+    /// Returns whether the run was stopped because of a storm or an endless loop of messages.
+    #[doc(hidden)]
+    pub fn has_storm(&self) -> bool {
+        self.lock().has_storm
     }
 
     /// Returns whether the nodes were stopped early, because of a failed or late setup or a message storm. All

@@ -26,6 +26,8 @@ struct State {
     first_loop: Option<String>,
     /// The lowest seed in which a node exited or was stopped, with the time and the description.
     first_stop: Option<(u64, VirtualTime, String)>,
+    /// The reason that the nodes of the trial did not start.
+    failed_start: Option<String>,
 }
 
 /// How far one run has come.
@@ -67,9 +69,17 @@ impl Progress {
         state.first_stop = state.first_stop.take().into_iter().chain(stop).min();
     }
 
-    /// Forgets the runs so far, such as those of a trial.
-    pub(super) fn reset(&self) {
-        *self.lock() = State::default();
+    /// Forgets the runs of a trial, apart from a failed start in this trial or an earlier one.
+    pub(super) fn end_trial(&self, failed_start: Option<String>) {
+        let mut state = self.lock();
+        *state = State { failed_start: failed_start.or(state.failed_start.take()), ..State::default() };
+    }
+
+    /// Describes the failure of a node that did not start in the trial, which makes a search pointless.
+    #[doc(hidden)]
+    pub fn failed_start(&self, style: Style) -> Option<String> {
+        let text = self.lock().failed_start.clone()?;
+        Some(anachron_report::text::paragraph("", &text, style))
     }
 
     /// Describes the first loop of messages that any run has had.

@@ -135,8 +135,11 @@ impl Observer for Observers {
 impl TestRun<'_> {
     /// Simulates the seed a second time, to test [determinism](Self::is_deterministic) and to record as many
     /// messages as the memory limit allows. Later calls do nothing. Methods that need the second run call this
-    /// themselves.
+    /// themselves. A run that ended in a storm of messages is too slow to repeat.
     pub fn repeat(&self) {
+        if self.shared_state.has_storm() {
+            return;
+        }
         self.second.get_or_init(|| {
             let input = (&self.environment, &self.settings);
             let second =

@@ -98,7 +98,7 @@ impl Program {
     /// # Errors
     /// Fails if the program does not start.
     pub fn evaluator<'a>(&self, base: &Evaluator<'a>, style: Style) -> Result<Evaluator<'a>, Error> {
-        let tried = self.clone().run_trial(Workload::LinKv, true, base.interrupted, &|_| {})?;
+        let tried = self.clone().run_trial(Workload::LinKv, None, true, base.interrupted, &|_| {})?;
         Ok(Evaluator {
             strategies: tried.table(base.strategies, tried.measurements(Workload::LinKv)?),
             program_command: tried.info(style).command.leak(),

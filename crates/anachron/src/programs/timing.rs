@@ -20,6 +20,9 @@ use serde_json::{Map, Value as Json, json};
 use super::strategy::{CLOCK_SPEED, INITIAL_LEADER, INTEGERS, MAX_CLOCK_SPEED, RETRY_UNAVAILABLE, WARM_UP};
 use super::{Error, Program, Topology, Workload};
 
+/// The number of nodes in a trial that has no scenario, and of those that get requests while the startup is measured.
+const DEFAULT_NODES: usize = 3;
+
 /// The time of the trial's first requests, in milliseconds. Each further round is a fifth later.
 const FIRST_ROUND: u64 = 10;
 
@@ -88,7 +91,8 @@ impl Program {
     }
 
     /// Runs the trials that a scenario needs and that have no results yet, calling `on_phase` before each run. `is_search` is set
-    /// if seeds will draw the faults. Replay commands then carry the results.
+    /// if seeds will draw the faults. Replay commands then carry the results. The trials have three nodes, unless `nodes` names
+    /// those of the scenario.
     ///
     /// # Errors
     /// Fails if the program does not start, or on an interrupt.
@@ -96,14 +100,22 @@ impl Program {
     pub fn run_trial(
         mut self,
         workload: Workload,
+        nodes: Option<&[String]>,
         is_search: bool,
         interrupted: &AtomicBool,
         on_phase: &dyn Fn(&str),
     ) -> Result<Self, Error> {
         let mut measured = self.measured.unwrap_or_default();
+        let nodes = nodes.map_or_else(|| numbered_nodes(1, DEFAULT_NODES), <[String]>::to_vec);
+        let mut failed_start = None;
         if self.measured.is_none() {
             on_phase("measuring its startup");
-            measured.startup = self.startup_time(workload, interrupted)?;
+            (measured.startup, failed_start) = self.try_start(workload, &nodes, interrupted)?;
+        }
+        // A search names the nodes from `n0` if the program needs that.
+        if is_search && failed_start.is_some() {
+            (measured.startup, failed_start) =
+                self.try_start(workload, &numbered_nodes(0, nodes.len()), interrupted)?;
         }
         if is_search && workload == Workload::LinKv && measured.search.is_none() {
             let prepare = |scenario: &Scenario, variant: &Variant| {
@@ -111,12 +123,15 @@ impl Program {
                 let strategy = strategy.map_err(|error| ExperimentError::World(error.to_string()))?;
                 Experiment::with_strategy(Box::new(strategy), scenario, variant)
             };
-            measured.search = Some(ProgramTrial::run(&variant(0), &prepare, interrupted, on_phase));
+            measured.search =
+                Some(ProgramTrial::run(&variant(0), nodes.len(), &prepare, interrupted, on_phase));
         }
         if interrupted.load(Ordering::Relaxed) {
             return Err(Error::Interrupted);
         }
-        self.progress.reset();
+        // The trial has the program's own arguments, and it may start with those that `--set` or `--vary` give it.
+        let has_other_arguments = !self.trusted_options.is_empty();
+        self.progress.end_trial(if has_other_arguments { None } else { failed_start });
         self.measured = Some(measured);
         Ok(self)
     }
@@ -125,21 +140,31 @@ impl Program {
     pub(super) fn measurements(&self, workload: Workload) -> Result<Measurements, Error> {
         match self.measured {
             Some(measured) => Ok(measured),
-            None => Ok(Measurements {
-                startup: self.startup_time(workload, &AtomicBool::new(false))?,
-                search: None,
-            }),
+            None => Ok(Measurements { startup: self.startup_time(workload)?, search: None }),
         }
     }
 
-    /// Runs three nodes without faults, once for each workload.
-    fn startup_time(&self, workload: Workload, interrupted: &AtomicBool) -> Result<StartupTime, Error> {
+    /// Measures the startup of three nodes, once for each workload.
+    fn startup_time(&self, workload: Workload) -> Result<StartupTime, Error> {
         let mut known = self.startup_times.lock().unwrap_or_else(PoisonError::into_inner);
         let key = (workload.name(), self.command_line(anachron_report::Style::default()));
         if let Some(&time) = known.get(&key) {
             return Ok(time);
         }
-        let Some(scenario) = trial(workload) else { return Ok(StartupTime::default()) };
+        let (time, _) =
+            self.try_start(workload, &numbered_nodes(1, DEFAULT_NODES), &AtomicBool::new(false))?;
+        known.insert(key, time);
+        Ok(time)
+    }
+
+    /// Runs some nodes without faults. Also describes the first that fails during its setup.
+    fn try_start(
+        &self,
+        workload: Workload,
+        nodes: &[String],
+        interrupted: &AtomicBool,
+    ) -> Result<(StartupTime, Option<String>), Error> {
+        let Some(scenario) = trial(workload, nodes) else { return Ok((StartupTime::default(), None)) };
         let strategy = self.strategy(&scenario, &scenario.variants[0], workload, Topology::Grid, None)?;
         let (environment, settings) = scenario.environment_and_settings(&variant(0));
         let is_done = AtomicBool::new(false);
@@ -150,14 +175,16 @@ impl Program {
         if interrupted.load(Ordering::Relaxed) {
             return Err(Error::Interrupted);
         }
-        let time = StartupTime::new(observer.time.unwrap_or_default());
-        known.insert(key, time);
-        Ok(time)
+        Ok((StartupTime::new(observer.time.unwrap_or_default()), shared_state.failed_setup()))
     }
 }
 
-/// Returns a scenario that keeps sending updates to every node. Each has its own client, because a node may drop or hold it.
-fn trial(workload: Workload) -> Option<Scenario> {
+fn numbered_nodes(first: usize, count: usize) -> Vec<String> {
+    (first..first + count).map(|number| format!("n{number}")).collect()
+}
+
+/// Returns a scenario that keeps sending updates to the first nodes. Each has its own client, because a node may drop or hold it.
+fn trial(workload: Workload, nodes: &[String]) -> Option<Scenario> {
     let update = match workload {
         Workload::LinKv => "write",
         Workload::GSet => "add",
@@ -168,10 +195,10 @@ fn trial(workload: Workload) -> Option<Scenario> {
     let mut clients = Vec::new();
     let mut time = FIRST_ROUND;
     while time < TRIAL_LENGTH {
-        for node in ["n1", "n2", "n3"] {
+        for node in nodes.iter().take(DEFAULT_NODES) {
             let number = clients.len() + 1;
             clients.push(json!({
-                "name": format!("c{number}"), "node": node, "timeout": duration, "retry": {"attempts": 1},
+                "name": format!("trial-client-{number}"), "node": node, "timeout": duration, "retry": {"attempts": 1},
                 "operations": [{"at": format!("{time}ms"), "f": update, "key": "0", "arg": number}],
             }));
         }
@@ -179,7 +206,7 @@ fn trial(workload: Workload) -> Option<Scenario> {
     }
     let file = json!({
         "model": workload.model().to_string(), "strategy": "program", "duration": duration, "clients": clients,
-        "cluster": {"nodes": 3, "network": {"latency": "500us"}}, "recovery": {"heal": false},
+        "cluster": {"nodes": nodes, "network": {"latency": "500us"}}, "recovery": {"heal": false},
     });
     Some(Scenario::parse(&file.to_string()).expect("the trial is a valid scenario"))
 }

@@ -2,6 +2,9 @@
 
 use crate::MAX_SYSCALLS;
 
+/// The CPUs that every program sees, as a mask for `sched_getaffinity`.
+pub(crate) const CPU_MASK: u64 = 0b11;
+
 /// A column of the [table of system calls](super::table).
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mode {

@@ -27,7 +27,7 @@ use crate::linux::host::{
 };
 use crate::linux::kernel::{DIRECT_CALL_MARK, STARTUP_WRITE_MARK};
 use crate::linux::memory::Resolution::{Microseconds, Nanoseconds};
-use crate::linux::policy::Mode;
+use crate::linux::policy::{CPU_MASK, Mode};
 use crate::linux::poll::{epoll_fd, from_millis, poll_fds, read_timeout, select_fds};
 use crate::linux::sockets::{check_socket_type, is_ignored_option};
 use crate::linux::syscalls::{Caller, Context, Decision, Outcome, succeed};
@@ -100,7 +100,7 @@ fn unhandled(number: i64) -> Class {
         // Extended attributes, which a power loss never reverts.
         | SYS_setxattr..=SYS_fremovexattr => Class::PassThrough,
 
-        // A host has one CPU, one scheduling policy and no swap.
+        // A host has one memory node, one scheduling policy and no swap.
         SYS_sched_setparam | SYS_sched_setscheduler | SYS_sched_getscheduler | SYS_setpriority
         | SYS_ioprio_set | SYS_ioprio_get | SYS_mbind | SYS_set_mempolicy | SYS_mlock..=SYS_munlockall | SYS_mlock2
         // It has one user.
@@ -271,8 +271,8 @@ calls! { process_calls(cx):
     SYS_getsid | SYS_getpgid(pid) host => cx.group(pid);
     SYS_getpgrp() host => cx.group(0);
 
-    // Only one thread runs at a time, so there is one CPU and one scheduling policy.
-    SYS_sched_getaffinity(id, length: u32, mask: Pointer) all => cx.find_process(id).and(mask.write_words(&[1])).map(|()| succeed(8));
+    // Only one thread runs at a time, but runtimes size their pools by the CPUs, and many programs need more than one worker.
+    SYS_sched_getaffinity(id, length: u32, mask: Pointer) all => cx.find_process(id).and(mask.write_words(&[CPU_MASK])).map(|()| succeed(8));
     SYS_sched_setaffinity(id, length: u32, mask: Pointer) node => Ok(cx.ignore_if_virtual(id)), host => cx.set_affinity(id, length, mask);
     SYS_sched_setparam | SYS_sched_setscheduler | SYS_sched_getscheduler(id) node => Ok(cx.ignore_if_virtual(id));
     SYS_sched_getparam(id, priority) all => cx.find_process(id).and_then(|_| fill(&[priority], 0));

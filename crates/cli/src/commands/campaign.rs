@@ -188,7 +188,8 @@ fn select_modes(
     }
     if let Some(program) = program {
         program.lockstep_notice().inspect(|notice| note(notice));
-        let program = program::run_trial(program, anachron::programs::Workload::LinKv, true, output.style)?;
+        let program =
+            program::run_trial(program, anachron::programs::Workload::LinKv, None, true, output.style)?;
         evaluator = program.evaluator(&evaluator, output.style)?;
         modes.extend(evaluator.modes_named(&[program::NAME])?);
     }

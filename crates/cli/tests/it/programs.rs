@@ -6,6 +6,7 @@ mod chaos;
 mod diagnostics;
 mod environment;
 mod faults;
+mod first_attempts;
 mod grade;
 mod invariants;
 mod lockstep;

@@ -249,7 +249,7 @@ impl<'a> Runner<'a> {
             let option = self.templates[0].variant().strategy.options.get(ProgramTrial::OPTION);
             match option.and_then(|option| option.as_str()?.parse().ok()) {
                 Some(known) if program::arguments(variant).is_empty() => known,
-                _ => ProgramTrial::run(variant, &*self.prepare, &AtomicBool::new(false), &|_| {}),
+                _ => ProgramTrial::run(variant, 3, &*self.prepare, &AtomicBool::new(false), &|_| {}),
             }
         })
     }

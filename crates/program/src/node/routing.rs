@@ -113,6 +113,7 @@ impl Program {
         let is_fast = self.config.latency.mean() <= MAX_LOOP_LATENCY_NS;
         let cause_depth = self.depth.max(self.stalled_depths.pop().unwrap_or(0));
         let depth = if is_fast { cause_depth + 1 } else { 0 };
+        let generation = self.generation.unwrap_or(0).saturating_add(1);
         if !dest.is_client() {
             let mut shared = self.shared.lock();
             if shared.journal.stats.servers.sent < SAMPLED_MESSAGES {
@@ -124,10 +125,15 @@ impl Program {
             let window = (&mut self.storm_window, cx.now());
             let verdict = {
                 let shared = &mut *self.shared.lock();
-                shared.storms.on_message(&envelope, depth, window, cx.nodes() as u64, &shared.disruptions)
+                let nodes = cx.nodes() as u64;
+                let verdict = shared.storms.on_message(&envelope, depth, window, nodes, &shared.disruptions);
+                verdict.and_then(|()| {
+                    shared.storms.check_growth(&envelope, generation, &self.storm_window, nodes)
+                })
             };
             if let Err(text) = verdict {
                 self.shared.lock().is_aborted = true;
+                self.shared.lock().has_storm = true;
                 return self.fail("no message storm", text, cx);
             }
         }
@@ -135,7 +141,7 @@ impl Program {
         let involves_client = src.is_client() || dest.is_client();
         let origin = Origin { sender: &self.me, causes: &self.inputs, involves_client };
         let journal_ref = self.shared.lock().journal.send(&envelope, &origin);
-        self.transmit(dest, Message { envelope, journal_ref, depth }, cx);
+        self.transmit(dest, Message { envelope, journal_ref, depth, generation }, cx);
     }
 
     fn transmit(&mut self, dest: Address, message: Message, cx: &mut Context<'_, Self>) {
@@ -240,6 +246,7 @@ impl Program {
             journal_ref: shared.journal.send(&envelope, &origin),
             envelope,
             depth: request.depth + 1,
+            generation: request.generation,
         };
         drop(shared);
         match requester {
@@ -278,7 +285,7 @@ impl Program {
         let envelope = Envelope { src: client.into(), dest: Arc::clone(&self.me), body };
         let origin = Origin { sender: &envelope.src, causes, involves_client: true };
         let journal_ref = self.shared.lock().journal.send(&envelope, &origin);
-        Message { envelope, journal_ref, depth: 0 }
+        Message { envelope, journal_ref, depth: 0, generation: 0 }
     }
 
     fn write_client_message(

@@ -323,8 +323,10 @@ impl Program {
             }
             return;
         }
+        let threads = self.process.as_ref().map(Process::describe_threads).unwrap_or_default();
+        let waits = if threads.is_empty() { String::new() } else { format!(": {}", threads.join("; ")) };
         let description = format!(
-            "did not respond to `{request}` within {timeout}. It must write the line \
+            "did not respond to `{request}` within {timeout}{waits}. It must write the line \
              {{\"src\":\"{}\",\"dest\":\"{SETUP_CLIENT}\",\"body\":{{\"type\":\"{request}_ok\",\"in_reply_to\":{id}}}}} and \
              flush standard output",
             self.me

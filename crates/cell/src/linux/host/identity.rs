@@ -1,6 +1,6 @@
 //! Handles the calls that describe a host's hardware, its user and the limits of its processes.
 //!
-//! Every host has one CPU, 4 GiB of memory and an unprivileged user. The real values differ between machines, and servers put
+//! Every host has two CPUs, 4 GiB of memory and an unprivileged user. The real values differ between machines, and servers put
 //! them into messages or size their buffers by them.
 
 use std::fs;
@@ -12,6 +12,7 @@ use super::dispatch::{Context, Outcome};
 use crate::linux::arguments::Pointer;
 use crate::linux::cycles::find_all;
 use crate::linux::kernel::set_soft_limit;
+use crate::linux::policy::CPU_MASK;
 use crate::linux::proc::{mappings, open_memory};
 use crate::linux::syscalls::succeed;
 
@@ -90,10 +91,14 @@ impl Context<'_> {
         Ok(succeed(0))
     }
 
-    /// Handles `sched_setaffinity`, whose mask must include the only CPU.
+    /// Handles `sched_setaffinity`, whose mask must include one of the CPUs.
     pub(crate) fn set_affinity(&mut self, pid: u32, length: u32, mask: Pointer) -> Outcome {
         self.find_process(pid)?;
-        if length == 0 || mask.read_bytes(1)?[0] & 1 == 0 { Err(Errno::EINVAL) } else { Ok(succeed(0)) }
+        if length == 0 || u64::from(mask.read_bytes(1)?[0]) & CPU_MASK == 0 {
+            Err(Errno::EINVAL)
+        } else {
+            Ok(succeed(0))
+        }
     }
 
     /// Handles `adjtimex`, which reports a synchronized clock.

@@ -35,7 +35,7 @@ type Generator = fn(&Context<'_>) -> String;
 
 /// The files that do not belong to a process.
 const KERNEL_FILES: &[(&str, Generator)] = &[
-    ("/proc/cpuinfo", |_| "processor\t: 0\nmodel name\t: Simulated CPU\ncpu cores\t: 1\n\n".to_owned()),
+    ("/proc/cpuinfo", |_| [0, 1].map(describe_cpu).concat()),
     ("/proc/loadavg", |_| "0.00 0.00 0.00 1/1 1\n".to_owned()),
     ("/proc/meminfo", |_| {
         let (total, free) = (MEMORY_BYTES >> 10, MEMORY_BYTES >> 11);
@@ -61,7 +61,9 @@ const KERNEL_FILES: &[(&str, Generator)] = &[
     }),
     ("/proc/net/tcp", |cx| cx.host.socket_table(false)),
     ("/proc/net/udp", |cx| cx.host.socket_table(true)),
-    ("/proc/stat", |_| "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 0\n".to_owned()),
+    ("/proc/stat", |_| {
+        "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\ncpu1 0 0 0 0 0 0 0 0 0 0\nbtime 0\n".to_owned()
+    }),
     ("/proc/sys/kernel/hostname", |cx| format!("{}\n", cx.host.name)),
     // `cycles.rs` relies on this file.
     ("/proc/sys/kernel/ngroups_max", |_| "65536\n".to_owned()),
@@ -70,9 +72,18 @@ const KERNEL_FILES: &[(&str, Generator)] = &[
     ("/proc/sys/vm/overcommit_memory", |_| "1\n".to_owned()),
     ("/proc/uptime", |cx| format!("{}.00 0.00\n", cx.program.clock.now().monotonic / 1_000_000_000)),
     ("/sys/devices/system/cpu/cpu0/online", |_| "1\n".to_owned()),
-    ("/sys/devices/system/cpu/online", |_| "0\n".to_owned()),
-    ("/sys/devices/system/cpu/possible", |_| "0\n".to_owned()),
+    ("/sys/devices/system/cpu/cpu1/online", |_| "1\n".to_owned()),
+    ("/sys/devices/system/cpu/online", |_| "0-1\n".to_owned()),
+    ("/sys/devices/system/cpu/possible", |_| "0-1\n".to_owned()),
+    ("/sys/devices/system/cpu/present", |_| "0-1\n".to_owned()),
 ];
+
+/// Returns the entry of `/proc/cpuinfo` for one of the two cores.
+fn describe_cpu(number: u8) -> String {
+    format!(
+        "processor\t: {number}\nmodel name\t: Simulated CPU\nphysical id\t: 0\nsiblings\t: 2\ncore id\t\t: {number}\ncpu cores\t: 2\n\n"
+    )
+}
 
 pub(super) enum SystemEntry {
     Text(String),
@@ -202,7 +213,8 @@ impl Context<'_> {
             "statm" => "0 0 0 0 0 0 0\n".to_owned(),
             "status" => format!(
                 "Name:\t{name}\nState:\t{state}\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\nTracerPid:\t0\n\
-                 Uid:{users}\nGid:{users}\nVmSize:\t0 kB\nVmRSS:\t0 kB\nThreads:\t{count}\n"
+                 Uid:{users}\nGid:{users}\nVmSize:\t0 kB\nVmRSS:\t0 kB\nThreads:\t{count}\n\
+                 Cpus_allowed:\t3\nCpus_allowed_list:\t0-1\n"
             ),
             _ => return None,
         })

@@ -90,6 +90,7 @@ impl Search<'_> {
             }
         })?;
         let planned = view.of(sweep.results())?;
+        crate::program::ensure_start_succeeded(planned.criterion(), output.style)?;
         let mut reports = Reports::open(requested, &planned, sweep.outputs())?;
         if reports.needs_seeds() {
             sweep.map_seeds()?;

@@ -78,14 +78,15 @@ impl ProgramTrial {
         restart: Restart::Unknown,
     };
 
-    /// Tries a variant on three nodes, calling `on_phase` before each run. The results are meaningless after an interrupt.
+    /// Tries a variant on a number of nodes, calling `on_phase` before each run. The results are meaningless after an interrupt.
     pub fn run(
         variant: &Variant,
+        nodes: usize,
         prepare: Prepare<'_>,
         interrupted: &AtomicBool,
         on_phase: &dyn Fn(&str),
     ) -> Self {
-        let mut scenario = Scenario::new(Model::Register, 3, &variant.strategy.name);
+        let mut scenario = Scenario::new(Model::Register, nodes, &variant.strategy.name);
         scenario.engine = Some(anachron_scenario::LATEST_ENGINE);
         scenario.keys = vec!["0".to_owned()];
         let network = &mut scenario.cluster.network;
@@ -101,7 +102,8 @@ impl ProgramTrial {
         number_from_zero(&mut scenario);
         match Self::run_on(&scenario, prepare, interrupted, on_phase) {
             (other, false) if other.response.is_some() => Self { needs_node_zero: true, ..other },
-            _ => trial,
+            // A trial that has learned nothing keeps Maelstrom's names.
+            _ => Self { needs_node_zero: trial.response.is_none(), ..trial },
         }
     }
 

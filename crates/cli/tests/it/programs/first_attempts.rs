@@ -1,0 +1,113 @@
+//! What a newcomer's first node meets: a pool that is sized by the CPUs, a failed start, a storm and fixed roles.
+
+use std::fs;
+use std::process::Command;
+
+use super::{PYTHON, run_or_skip, source_path, test_python};
+use crate::harness::{TestDir, TestOutput, anachron, report_skip};
+
+const ECHO: &str = "test --no-store -w echo --nodes 1 --time-limit 1 --output jsonl";
+
+fn has_phrase(text: &str, phrase: &str) -> bool {
+    text.split_whitespace().collect::<Vec<_>>().join(" ").contains(phrase)
+}
+
+/// Runs a compiler, and returns false if it is not installed.
+fn build(dir: &TestDir, command: &mut Command) -> bool {
+    let Ok(output) = command.current_dir(dir.path()).output() else {
+        report_skip(&format!(
+            "the optional toolchain `{}` is not installed",
+            command.get_program().display()
+        ));
+        return false;
+    };
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    true
+}
+
+/// Asserts that an echo node passes, and has the same run twice.
+fn assert_echoes(dir: &TestDir, program: &str) {
+    let mut fingerprints = Vec::new();
+    for _ in 0..2 {
+        let Some(output) = run_or_skip(dir.anachron(&format!("{ECHO} --bin {program}"))) else { return };
+        let records = output.assert_code(0).json_objects();
+        fingerprints.push(records.iter().find_map(|record| record.get("fingerprint").cloned()).unwrap());
+    }
+    assert_eq!(fingerprints[0], fingerprints[1]);
+}
+
+#[test]
+fn python_executor_has_a_second_worker() {
+    assert_echoes(&TestDir::new(), &format!("{} -- {}", *PYTHON, source_path("pools/pool.py").display()));
+}
+
+#[test]
+fn go_pool_has_a_second_worker() {
+    let dir = TestDir::new();
+    if build(&dir, Command::new("go").args(["build", "-o", "pool"]).arg(source_path("pools/pool.go"))) {
+        assert_echoes(&dir, "./pool");
+    }
+}
+
+#[test]
+fn java_pool_has_a_second_worker() {
+    let dir = TestDir::new();
+    if build(&dir, Command::new("javac").args(["-d", "."]).arg(source_path("pools/Pool.java"))) {
+        assert_echoes(&dir, "java -- -XX:-UseContainerSupport -cp . Pool");
+    }
+}
+
+#[test]
+fn tokio_runtime_has_a_second_worker() {
+    let dir = TestDir::new();
+    fs::create_dir(dir.path().join("src")).unwrap();
+    for file in ["Cargo.toml", "src/main.rs"] {
+        dir.write(file, fs::read(source_path("pools/tokio").join(file)).unwrap());
+    }
+    if build(&dir, Command::new("cargo").args(["build", "--quiet", "--target-dir", "."])) {
+        assert_echoes(&dir, "./debug/pool");
+    }
+}
+
+#[test]
+fn failed_start_shows_what_each_thread_waits_for() {
+    let Some(output) = test_python(&source_path("pools/pool.py"), "-w echo --nodes 1", "1") else { return };
+    let output = output.assert_code(6);
+    for wait in ["waits for another thread", "waits for more standard input"] {
+        assert!(has_phrase(&output.stdout, wait), "{}", output.stdout);
+    }
+}
+
+fn search(command: &str, script: &str, argument: &str) -> Option<TestOutput> {
+    let command = anachron(&format!("{command} --bin")).arg(&PYTHON).arg("--");
+    run_or_skip(command.arg(&source_path(script).to_string_lossy()).arg(argument))
+}
+
+#[test]
+fn failed_start_ends_a_search_before_its_first_seed() {
+    for (command, code) in [("campaign --chaos --seed-count 2", 1), ("sweep --nodes 2 --seed-count 2", 6)] {
+        let Some(output) = search(command, "pools/pool.py", "1") else { return };
+        let output = output.assert_code(code).assert_stderr_has("no seed was run");
+        assert!(has_phrase(&output.stderr, "did not respond to `init`"), "{}", output.stderr);
+        assert_eq!(output.stdout, "");
+    }
+}
+
+#[test]
+fn trial_has_the_nodes_of_the_search() {
+    let command = "campaign --chaos --nodes 4 --operations 5 --seed-count 1";
+    let Some(output) = search(command, "first_attempts.py", "fixed-roles") else { return };
+    output.assert_code(0);
+}
+
+#[test]
+fn flood_without_deduplication_is_stopped_by_its_growth() {
+    let node = source_path("first_attempts.py");
+    for latency in [0, 20] {
+        let flags = format!("-w broadcast --nodes 5 --time-limit 1 --latency {latency}");
+        let Some(flood) = test_python(&node, &flags, "flood") else { return };
+        let flood = flood.assert_code(6);
+        assert!(has_phrase(&flood.stdout, "Messages kept causing more messages"), "{}", flood.stdout);
+        test_python(&node, &flags, "deduplicate").unwrap().assert_code(0);
+    }
+}
