@@ -53,8 +53,6 @@ use crate::scenarios::{self, Source};
 #[doc(hidden)]
 pub use advice::{Advice, MAX_OTHER_VARIANTS};
 pub use anachron_experiment::metrics::CustomMetric;
-#[doc(hidden)]
-pub use anachron_experiment::shrink::REDUCED_SUFFIX;
 pub use anachron_experiment::shrink::{ShrinkError, Shrunk, Size};
 pub use anachron_experiment::watch::invariant_title;
 pub use anachron_experiment::{Coverage, CoverageWarning};

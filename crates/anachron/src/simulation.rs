@@ -104,8 +104,7 @@ pub fn fault(at: VirtualTime, until: Option<VirtualTime>, fault: Fault) -> Sched
 
 fn prepare<'s>(scenario: &'s Scenario, variant: &str) -> Result<(&'s Variant, Experiment), Error> {
     let variant = scenario.variant(variant).ok_or_else(|| Error::NoVariant(variant.to_owned()))?;
-    let mut experiment =
-        Experiment::with_requirements(built_in_strategies(), scenario, variant).map_err(Error::Experiment)?;
+    let mut experiment = Experiment::new(scenario, variant).map_err(Error::Experiment)?;
     // The caller may compute any metric, including those that need message sizes.
     experiment.weighs_messages = true;
     Ok((variant, experiment))

@@ -13,6 +13,7 @@ pub(crate) mod convergence;
 mod driver;
 mod policy;
 mod promised;
+mod requirements;
 mod simulation;
 
 use anachron_checker::VerdictKind;
@@ -29,8 +30,9 @@ pub use assessor::{AssessedRun, Assessor, Explain, Observed, Recording, Variants
 pub use driver::{Retry, SeedSearch, Subject, assess_with_retry};
 pub use policy::{Policy, UNANSWERED};
 pub use promised::Promised;
-pub(crate) use promised::Review;
-pub use simulation::{Checked, Requirements};
+pub(crate) use promised::{Review, may_lose_synced_data};
+pub use requirements::Requirements;
+pub use simulation::Checked;
 
 /// The rule of a finding about the linearizability verdict.
 pub const LINEARIZABILITY: &str = "Linearizability";

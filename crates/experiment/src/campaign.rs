@@ -50,14 +50,10 @@ pub use check::{Cause, SeedReport, incomplete_after_healing};
 pub(crate) use coverage::CoverageObserver;
 pub use generator::Generator;
 pub(crate) use generator::removes;
-#[doc(hidden)]
-pub use id::is_case_id;
+pub use id::{builtin_scenario_text, scenario_text, with_stated_checks};
 pub(crate) use recovery::with_longer_deadlines;
 pub use runner::{Case, Runner};
-pub use scenario::{
-    ClusterConfig, builtin_scenario_text, cluster_configs, cluster_scenario_id, find, find_mode,
-    scenario_text, scenarios,
-};
+pub use scenario::{ClusterConfig, cluster_configs, cluster_scenario_id, find, find_mode, scenarios};
 pub(crate) use scenario::{options, with_value};
 pub use tally::{REPORT_HEAD, Tally, report};
 #[doc(hidden)]
@@ -152,9 +148,11 @@ impl SeedResult {
 
 impl CampaignScenario {
     fn new(entry: &StrategyEntry, mode: &Mode, cluster: ClusterConfig) -> Result<Self, ExperimentError> {
-        let scenario = scenario::parse(&scenario::mode_scenario_text(entry, mode, cluster, None))?;
-        let experiment =
+        let scenario =
+            scenario::parse_template(&scenario::mode_scenario_text(entry, mode, cluster, None), mode)?;
+        let mut experiment =
             Experiment::with_strategies(std::slice::from_ref(entry), &scenario, &scenario.variants[0])?;
+        experiment.hold_to(mode, &scenario);
         Ok(Self { scenario, experiment })
     }
 
@@ -200,7 +198,12 @@ impl Campaign {
 
     /// Runs and checks one seed. A panic in a replica counts as an invariant violation.
     pub fn run_seed(&self, seed: u64, limits: Limits, interrupted: &AtomicBool) -> SeedResult {
-        check::check_seed(self.mode, &self.scenario_for(seed).experiment, seed, false, limits, interrupted)
-            .result
+        let experiment = &self.scenario_for(seed).experiment;
+        SeedReport::assessed_by(
+            crate::assess::Assessor::new(experiment, limits, interrupted),
+            experiment,
+            seed,
+        )
+        .result
     }
 }

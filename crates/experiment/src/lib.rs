@@ -6,12 +6,13 @@
 //! |---|---|
 //! | Running and assessing a seed, and what counts as a pass | `assess/assessor.rs` and `assess/policy.rs` |
 //! | The findings of a strategy's run | `assess/simulation.rs` |
-//! | The requirements of a scenario's `checks` object | `assess/promised.rs` |
+//! | The requirements of a scenario's `checks` object | `assess/requirements.rs` and `assess/promised.rs` |
 //! | Retries, the order of seeds and the time budget | `assess/driver.rs` |
 //! | What runs have exercised | `coverage.rs` |
 //! | Checking independent objects in parallel | `check.rs` |
 //! | Random fault schedules | `swarm.rs` |
-//! | Turning a seed into a scenario, and parsing its ID | `campaign.rs` and `campaign/id.rs` |
+//! | Turning a seed into a scenario | `campaign.rs` |
+//! | Generating a scenario by name, and the checks that the ID of an older file implies | `campaign/id.rs` |
 //! | Drawing a chaos run, and overriding it with the user's values | `campaign/chaos.rs` and `campaign/chaos/given.rs` |
 //! | Ambushes, and the features of a strategy that they draw | `campaign/chaos/ambush.rs` and `strategy/feature.rs` |
 //! | What each kind of chaos run assumes about those values | `campaign/chaos/given/assumptions.rs` |

@@ -357,6 +357,8 @@ impl<'a> MutantSearch<'a> {
         }
         let mut smallest = best?;
         smallest.scenario.id = mutant.id();
+        // The scenario becomes an ordinary one of the catalogue, whose `expect` lists what the bug breaks.
+        smallest.scenario.set_checks(None);
         Some(smallest)
     }
 

@@ -14,8 +14,8 @@ use anachron_vocabulary::{Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use anachron_watch::RunObserver;
 use anachron_watch::metrics::{MetricsCollector, TraceDetails};
 
-use crate::assess::{Observed, convergence};
-use crate::campaign::CoverageObserver;
+use crate::assess::{Observed, Requirements, convergence};
+use crate::campaign::{CoverageObserver, with_stated_checks};
 use crate::check::{Limits, check_history};
 use crate::coverage::{ActivityObserver, Checklist, Coverage};
 use crate::metrics::observed::{Setup, workload_end};
@@ -42,9 +42,9 @@ pub struct Experiment {
     pub weighs_messages: bool,
     /// The custom metrics.
     pub own: Vec<CustomMetric>,
-    /// What a campaign requires of the runs, if the scenario is one of its cases.
+    /// What the runs must satisfy, if the scenario is checked against a mode.
     #[doc(hidden)]
-    pub requirements: Option<crate::assess::Requirements>,
+    pub requirements: Option<Requirements>,
     /// The node names.
     pub(crate) nodes: Vec<String>,
     /// The members of each region.
@@ -221,7 +221,7 @@ impl Experiment {
             .map(|strategy| Variant { strategy, ..variant.clone() });
         let variant = resolved.as_ref().unwrap_or(variant);
         let entry = strategies.iter().find(|entry| entry.name == variant.strategy.name).copied();
-        Self::build(scenario, variant, entry, || configure(strategies, scenario, &variant.strategy))
+        Self::build(scenario, variant, entry, |scenario| configure(strategies, scenario, &variant.strategy))
     }
 
     /// Returns what a variant's `strategy` stands for, if it names a mode or an alias. In a script, all names of a strategy give
@@ -250,15 +250,17 @@ impl Experiment {
         scenario: &Scenario,
         variant: &Variant,
     ) -> Result<Self, ExperimentError> {
-        Self::build(scenario, variant, None, || bind(strategy, scenario))
+        Self::build(scenario, variant, None, |scenario| bind(strategy, scenario))
     }
 
+    /// Builds every experiment, and attaches the checks that its scenario states.
     fn build(
         scenario: &Scenario,
         variant: &Variant,
         entry: Option<StrategyEntry>,
-        configure: impl FnOnce() -> Result<Box<dyn Strategy>, OptionError>,
+        configure: impl FnOnce(&Scenario) -> Result<Box<dyn Strategy>, OptionError>,
     ) -> Result<Self, ExperimentError> {
+        let scenario = &*with_stated_checks(entry.as_ref(), scenario, variant);
         if let Some(kind) = variant.expect.kind.as_ref().filter(|kind| find_anomaly(kind).is_none()) {
             return Err(ExperimentError::Kind(kind.clone()));
         }
@@ -270,7 +272,7 @@ impl Experiment {
             && settings.script.is_none()
             && entry.is_some()
             && !declares_silence(&variant.expect, scenario.duration);
-        let strategy = configure().map_err(ExperimentError::Strategy)?;
+        let strategy = configure(scenario).map_err(ExperimentError::Strategy)?;
         let declared = strategy.declared();
         crate::strategy::lists::validate(declared, scenario).map_err(ExperimentError::World)?;
         let mut experiment = Self {
@@ -282,7 +284,8 @@ impl Experiment {
             options: check_options(scenario),
             weighs_messages: false,
             own: Vec::new(),
-            requirements: None,
+            requirements: entry
+                .and_then(|entry| Requirements::of_variant(&entry, declared, scenario, variant)),
             nodes: scenario.cluster.nodes.clone(),
             regions: scenario.cluster.network.regions.members.clone(),
             entry,

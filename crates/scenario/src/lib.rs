@@ -57,7 +57,7 @@ pub use canonical::canonical_json;
 pub use canonical::documented_name;
 pub use change::Change;
 #[doc(hidden)]
-pub use checks::{Check, Checks};
+pub use checks::{Against, Check, Checks};
 pub use claims::Claims;
 pub use cluster::{Cluster, LinkChange, Network};
 pub use error::{ScenarioError, ScenarioErrors};

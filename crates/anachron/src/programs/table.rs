@@ -1,6 +1,6 @@
 //! Adds a program to the table of strategies, and to the variants of a scenario.
 
-use anachron_experiment::campaign::{ProgramTrial, is_case_id};
+use anachron_experiment::campaign::ProgramTrial;
 use anachron_experiment::strategy::mode::{Convergence, Retries};
 use anachron_experiment::strategy::{Mode, OptionDoc, Options, StrategyEntry};
 use anachron_program::{NOTICE, Recording};
@@ -115,7 +115,7 @@ impl Program {
             let workload = workload_of(scenario).map_err(error)?;
             // A campaign tries every model on a custom strategy, but a program implements one workload, which cannot delete keys.
             let is_register = matches!(scenario.model, Model::Register | Model::CasRegister);
-            if is_case_id(&scenario.id) && !is_register {
+            if scenario.checked_against() == anachron_scenario::Against::Mode && !is_register {
                 return Err(error("a campaign tests a program only on registers".to_owned()));
             }
             let config = program.node_config(scenario, workload, Topology::Grid, None).map_err(error)?;

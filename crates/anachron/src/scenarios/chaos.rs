@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
 
-use anachron_experiment::campaign::{CHAOS_VERSION, Generator, Runner, find_mode, is_case_id};
+use anachron_experiment::campaign::{CHAOS_VERSION, Generator, Runner, find_mode, with_stated_checks};
 use anachron_scenario::{Change, Variant, canonical_json};
 use anachron_sorted::SortedMap;
 use anachron_trace::Fingerprint;
@@ -205,7 +205,8 @@ impl Source {
         let scenario = &self.scenario;
         let is_random =
             scenario.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
-        if !is_random || is_case_id(&scenario.id) {
+        let against = with_stated_checks(None, scenario, &scenario.variants[0]).checked_against();
+        if !is_random || against != anachron_scenario::Against::Expect {
             return None;
         }
         let named = self.named_paths(&scenario.variants[0]);
@@ -249,7 +250,7 @@ impl Source {
 
     /// Fails if the scenario's `checks` name an unknown mode, which would leave them unchecked.
     pub(super) fn validate_checks(&self) -> Result<(), Error> {
-        match self.scenario.checks() {
+        match self.scenario.stated_checks().filter(|checks| !checks.mode.is_empty()) {
             Some(checks) if find_mode(self.strategies, &checks.mode).is_none() => Err(Error::Flag(format!(
                 "checks.mode: unknown mode `{}`\nhint: run `anachron list --modes` to see them",
                 checks.mode.escape_debug()

@@ -266,7 +266,7 @@ impl Source {
         {
             return Err(Error::UnknownBug { strategy: strategy.clone(), name: name.clone(), available });
         }
-        let experiment = Experiment::with_requirements(self.strategies, &self.scenario, variant);
+        let experiment = self.prepare(&self.scenario, variant);
         let mut experiment = experiment.map_err(|error| {
             let errors = vec![self.locate(variant, &error.fields(), error.message())];
             Error::Invalid { name: self.name.clone(), errors }

@@ -6,12 +6,13 @@ use std::sync::mpsc;
 use std::time::Duration;
 use std::{env, fs, thread};
 
-use anachron_experiment::assess::Requirements;
-use anachron_experiment::shrink::{Settings, Shrinker, Shrunk};
+use anachron_experiment::assess::{Assessment, Requirements};
+use anachron_experiment::shrink::{Settings, Shrinker, Shrunk, declare_failure};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_page::{Page, ScenarioRun, node_names};
 use anachron_report::number::count;
 use anachron_report::{Cause, FailureTrace, ReportInput, Style, Window, timeline};
+use anachron_scenario::{Against, Checks};
 
 use super::campaign::Plan;
 use super::{Campaign, Failure, FailureKind, Findings, Generator, Scenario};
@@ -116,7 +117,9 @@ impl Campaign {
         // A shrunk safety violation may leave the nodes no time to recover.
         let requirements =
             matches!(failure.kind, FailureKind::Liveness | FailureKind::Divergence).then_some(requirements);
-        let result = experiment.assess(result, requirements, self.limits, &AtomicBool::new(false)).0.result;
+        let (checked, assessment) =
+            experiment.assess(result, requirements, self.limits, &AtomicBool::new(false));
+        let result = checked.result;
         // A weaker guarantee may allow the history not to be linearizable, which is then not the failure.
         let is_consistent =
             matches!(failure.kind, FailureKind::Invariant | FailureKind::Liveness | FailureKind::Divergence);
@@ -143,7 +146,7 @@ impl Campaign {
         let page = Page { title: scenario.title.clone(), views: vec![view], open: 0, source: None };
         let files = [
             save_report(|file| page.write_with(&[coverage], file)),
-            save_scenario(scenario, seed),
+            save_scenario(&self.saved_case(scenario, seed, &assessment)),
             format!("Replay: {replay}"),
         ];
         let input = run.report_input(&nodes);
@@ -182,6 +185,21 @@ impl Campaign {
             steps,
             files.join("\n"),
         ]
+    }
+
+    /// Returns the scenario of a failed run as it is saved, with its seed, its checks and its failure.
+    fn saved_case(&self, scenario: &Scenario, seed: u64, assessment: &Assessment) -> Scenario {
+        let mut case = scenario.clone();
+        case.variants[0].seed = seed;
+
+        let mut checks = scenario.stated_checks().unwrap_or_else(|| Checks::of_expect(false));
+        if checks.against() != Against::Expect {
+            // In a table of strategies, the default mode has the name of its strategy.
+            checks.mode.clone_from(&self.name);
+        }
+        case.set_checks(Some(checks));
+        declare_failure(&mut case, assessment);
+        case
     }
 
     /// Returns a smaller scenario with the same kind of failure, if one can be found.
@@ -260,9 +278,7 @@ fn evidence(input: &ReportInput<'_>, result: &RunResult, style: Style) -> String
 }
 
 /// Writes the scenario next to the report, and returns a line with its path or the error.
-fn save_scenario(scenario: &Scenario, seed: u64) -> String {
-    let mut scenario = scenario.clone();
-    scenario.variants[0].seed = seed;
+fn save_scenario(scenario: &Scenario) -> String {
     let save = || -> Result<_, Box<dyn std::error::Error>> {
         let path = report_path()?.with_extension("json");
         fs::write(&path, scenario.to_json()?)?;

@@ -5,11 +5,11 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anachron_experiment::assess::{Assessor, Requirements, SeedSearch};
-use anachron_experiment::campaign::{Case, Generator, Runner, SeedReport, is_case_id, scenarios};
+use anachron_experiment::campaign::{Case, Generator, Runner, SeedReport, scenarios, with_stated_checks};
 use anachron_experiment::check::Limits;
 use anachron_experiment::strategy::mode::Convergence;
 use anachron_experiment::{Experiment, ExperimentError};
-use anachron_scenario::{Expectation, ExpectedVerdict, Variant};
+use anachron_scenario::{Against, Expectation, ExpectedVerdict, Variant};
 use anachron_sim::Environment;
 use anachron_trace::NoopObserver;
 
@@ -55,7 +55,7 @@ where
 #[must_use = "a campaign does nothing until `assert` or `run` is called"]
 pub struct Campaign {
     pub(super) replica: Box<dyn AnyReplica>,
-    name: String,
+    pub(super) name: String,
     seeds: Option<Range<u64>>,
     time: Option<Duration>,
     /// The generator, if the user chose one.
@@ -111,12 +111,16 @@ impl Campaign {
         Self { model: Some(model), ..self }
     }
 
-    /// Uses the cluster, clients and faults of `scenario` and its first variant instead of generated ones.
+    /// Uses the cluster, clients, faults and `checks` of `scenario` and its first variant instead of generated ones.
     ///
     /// The variant's strategy and expectations are ignored, so a shrunk scenario works as a regression test. If the scenario sets
     /// initial values, the replica's configuration must match them.
     pub fn scenario(self, scenario: Scenario) -> Self {
-        Self { scenario: Some(scenario), ..self }
+        let stated = match scenario.variants.first() {
+            Some(variant) => with_stated_checks(None, &scenario, variant).into_owned(),
+            None => scenario,
+        };
+        Self { scenario: Some(stated), ..self }
     }
 
     /// Stops clients from resending a request that timed out while faults are injected. Use this if the strategy does not
@@ -246,7 +250,8 @@ impl Campaign {
     pub(super) fn requirements(&self, plan: &Plan<'_>, case: &Case<'_>) -> Requirements {
         // A generated scenario keeps its probes when it is saved, unless it was shrunk to a safety violation.
         let mut requirements = Requirements { serves_every_client: true, ..plan.runner.requirements(case) };
-        requirements.has_probes &= self.scenario.as_ref().is_none_or(|given| is_case_id(&given.id));
+        requirements.has_probes &=
+            self.scenario.as_ref().is_none_or(|given| given.checked_against() != Against::Expect);
         requirements.mode.at_rest =
             if self.convergence { Convergence::AllAgree } else { Convergence::MayDiffer };
         requirements

@@ -77,7 +77,6 @@ impl DrawnRow {
         let case = self.draw(seed)?;
         let names_faults = matches!(self.origin, Origin::Scenario { names_faults: true, .. });
         let assessor = Assessor {
-            requirements: Some(self.runner.requirements(&case)),
             recording: if names_faults { Recording::AccountAndStates } else { Recording::States },
             determinism_index: settings.determinism_index(self.strategy, seed),
             ..Assessor::new(&case.experiment, settings.limits, settings.interrupted)

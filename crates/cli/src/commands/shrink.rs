@@ -106,7 +106,7 @@ impl ShrinkJob<'_> {
             ShrinkError::Interrupted => CliError::Message(Exit::Interrupted, error.to_string()),
             ShrinkError::Experiment(_) => CliError::usage(error.to_string()),
         })?;
-        if let Some((path, _)) = out.as_ref().filter(|_| !shrunk.needs_its_id()) {
+        if let Some((path, _)) = &out {
             name_after_file(&mut shrunk.scenario, path);
         }
         let text = shrunk.scenario.to_json().map_err(CliError::internal)?;

@@ -14,25 +14,7 @@ use super::{Assessment, Checked, Finding, Requirements};
 use crate::check::Limits;
 use crate::run_failure::{RunFailure, Unanswered};
 use crate::shrink::Prepare;
-use crate::strategy::StrategyEntry;
-use crate::{Coverage, Experiment, ExperimentError, RunResult, determinism};
-
-impl Experiment {
-    /// Prepares a variant together with what its scenario requires of a run. Every command and the library start here.
-    ///
-    /// # Errors
-    /// See [`with_strategies`](Self::with_strategies).
-    #[doc(hidden)]
-    pub fn with_requirements(
-        strategies: &[StrategyEntry],
-        scenario: &Scenario,
-        variant: &Variant,
-    ) -> Result<Self, ExperimentError> {
-        let mut experiment = Self::with_strategies(strategies, scenario, variant)?;
-        experiment.requirements = Requirements::of_scenario(strategies, scenario, variant);
-        Ok(experiment)
-    }
-}
+use crate::{Coverage, Experiment, RunResult, determinism};
 
 /// What to observe during a simulation. This affects neither the run nor its findings.
 #[derive(Clone, Copy)]

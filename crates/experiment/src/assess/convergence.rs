@@ -2,14 +2,13 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_scenario::{Scenario, Variant, parse_duration};
+use anachron_scenario::{Against, Scenario, Variant, parse_duration};
 use anachron_sim::{Distribution, Fault, Run};
 use anachron_trace::NoopObserver;
 use anachron_vocabulary::{Ratio, VirtualDuration};
 use serde_json::Value as Json;
 
 use crate::Experiment;
-use crate::campaign::is_case_id;
 use crate::strategy::mode::Convergence;
 use crate::strategy::{Declared, StrategyEntry};
 
@@ -30,8 +29,7 @@ pub(crate) fn is_implied(
     let max_loss = Ratio::new(1, 3).expect("a third is a probability");
     let network = &scenario.cluster.network;
     let mut links = network.exceptions.values().chain([&network.between_nodes]);
-    let has_own_checks =
-        variant.expect.converges.is_some() || is_case_id(&scenario.id) || scenario.checks().is_some();
+    let has_own_checks = variant.expect.converges.is_some() || scenario.checked_against() != Against::Expect;
     !has_own_checks
         && !variant.expect.is_anomaly()
         && scenario.simulation_settings().final_reads

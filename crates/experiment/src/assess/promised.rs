@@ -1,4 +1,4 @@
-//! Derives the checks of a scenario that has a `checks` object from its configuration.
+//! Derives the checks of a scenario that is checked against its options.
 
 mod history;
 mod progress;
@@ -12,6 +12,7 @@ use anachron_vocabulary::Operation;
 use super::{Kind, Requirements};
 use crate::strategy::mode::{Consistency, Convergence, Level, Retries, Violation};
 use crate::strategy::{Declared, Mode, Promises};
+pub(crate) use history::may_lose_synced_data;
 pub(crate) use review::Review;
 
 /// What a configuration promises beyond the guarantee of its mode.
@@ -82,7 +83,7 @@ impl Promised {
 
 impl Requirements {
     /// Returns the requirements of a variant that resembles `mode`, but may have other options and clients.
-    pub(crate) fn of_checks(
+    pub(super) fn of_checks(
         mode: &Mode,
         declared: Declared,
         checks: &Checks,

@@ -9,54 +9,17 @@ use anachron_checker::levels::{Level, State};
 use anachron_checker::{Budget, CheckOptions, Guarantee, HistoryVerdict, VerdictKind};
 use anachron_history::{History, Record};
 use anachron_sim::{Environment, FinalState};
-use anachron_vocabulary::{Key, Value, VirtualTime};
+use anachron_vocabulary::{Key, Value};
 
-use super::{Assessment, Finding, Kind, LINEARIZABILITY, Promised, Retry, Subject, assess_with_retry};
+use super::{Assessment, Finding, Kind, LINEARIZABILITY, Requirements, Retry, Subject, assess_with_retry};
 use crate::campaign::{incomplete_after_healing, is_probe_client};
 use crate::check::Limits;
 use crate::run_failure::{RunFailure, summary_lines};
-use crate::strategy::Mode;
 use crate::strategy::mode::Convergence;
 use crate::{Experiment, RunResult};
 
 /// The rule of a finding about a guarantee that is weaker than linearizability.
 const GUARANTEE: &str = "Consistency guarantee";
-
-/// What a campaign requires of one of its scenarios. Any other scenario is held to linearizability and its own expectations.
-#[derive(Clone, Copy, Debug)]
-#[allow(clippy::struct_excessive_bools)] // the requirements are independent
-pub struct Requirements {
-    /// The mode, whose consistency and convergence guarantees must hold.
-    pub mode: Mode,
-    /// Whether a mode that is linearizable only under timing assumptions must be linearizable.
-    pub meets_timing_assumptions: bool,
-    /// The time at which the random faults end. Without it, a run is never given longer to recover.
-    pub faults_end: Option<VirtualTime>,
-    /// Whether the scenario's probe clients must complete all their operations.
-    pub has_probes: bool,
-    /// Whether every client that has had a response must get another after healing.
-    pub serves_every_client: bool,
-    /// Whether `run` and `sweep` fail a history that meets the mode's guarantee but is not linearizable. Released exit codes
-    /// require this for the scenarios of the swarm and classic generators.
-    pub rejects_weak_histories: bool,
-    /// The further checks of a scenario that has a `checks` object.
-    pub promised: Option<Promised>,
-}
-
-impl Requirements {
-    /// Returns the requirements for the classic scenarios of a mode.
-    pub fn of_mode(mode: &Mode) -> Self {
-        Self {
-            mode: *mode,
-            meets_timing_assumptions: false,
-            faults_end: None,
-            has_probes: true,
-            serves_every_client: false,
-            rejects_weak_histories: false,
-            promised: None,
-        }
-    }
-}
 
 /// A run with the results of all its checks.
 pub struct Checked {

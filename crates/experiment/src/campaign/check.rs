@@ -1,7 +1,6 @@
 //! The public form of a run that was checked against the guarantees of its mode.
 
 use std::fmt;
-use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
@@ -12,12 +11,9 @@ use anachron_vocabulary::Outcome;
 use super::scenario::PROBE_CLIENTS;
 use super::{Coverage, SeedResult};
 use crate::assess::{
-    AssessedRun, Assessment, Assessor, Finding, Kind, LINEARIZABILITY, Policy, Recording, Requirements,
-    Severity,
+    AssessedRun, Assessment, Assessor, Finding, Kind, LINEARIZABILITY, Policy, Recording, Severity,
 };
-use crate::check::Limits;
 use crate::run_failure::RunFailure;
-use crate::strategy::Mode;
 use crate::watch::invariant_title;
 use crate::{Experiment, RunResult};
 
@@ -40,20 +36,6 @@ pub struct SeedReport {
 }
 
 impl SeedReport {
-    /// Runs one seed of `experiment`, and checks it against `requirements`.
-    #[doc(hidden)]
-    pub fn new(
-        experiment: &Experiment,
-        requirements: Requirements,
-        seed: u64,
-        limits: Limits,
-        interrupted: &AtomicBool,
-    ) -> Self {
-        let assessor =
-            Assessor { requirements: Some(requirements), ..Assessor::new(experiment, limits, interrupted) };
-        Self::assessed_by(assessor, experiment, seed)
-    }
-
     /// Runs one seed.
     ///
     /// # Errors
@@ -154,20 +136,6 @@ impl fmt::Display for Cause {
             Self::Undecided => f.write_str("undecided"),
         }
     }
-}
-
-/// Runs and checks one seed. If `meets_timing_assumptions` is set, a mode that is linearizable only under
-/// timing assumptions must produce a linearizable history.
-pub(super) fn check_seed(
-    mode: &Mode,
-    experiment: &Experiment,
-    seed: u64,
-    meets_timing_assumptions: bool,
-    limits: Limits,
-    interrupted: &AtomicBool,
-) -> SeedReport {
-    let requirements = Requirements { meets_timing_assumptions, ..Requirements::of_mode(mode) };
-    SeedReport::new(experiment, requirements, seed, limits, interrupted)
 }
 
 fn seed_result(AssessedRun { result, anomaly, level, observed, .. }: &AssessedRun) -> SeedResult {

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::OnceLock;
 
-use anachron_scenario::{Expectation, ExpectedVerdict, Model, Scenario, Variant};
+use anachron_scenario::{Check, Checks, Expectation, ExpectedVerdict, Model, Scenario, Variant};
 use anachron_sim::{
     Distribution, Fault, NodeChoice, OperationKind, OperatorAction, ScheduledFault, Workload,
 };
@@ -134,16 +134,6 @@ impl Shape {
 /// The time that the operator gets to restore the membership after the faults.
 const RESTORE_PERIOD: VirtualDuration = VirtualDuration::millis(1_400);
 
-/// What a campaign must know about a generated scenario in order to check it.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Conditions {
-    /// Whether the scenario satisfies the timing assumptions of a [`Level::OnTime`] mode, so that it must be
-    /// linearizable.
-    pub(super) meets_timing_assumptions: bool,
-    /// The time at which the random faults end, if it is known.
-    pub(super) faults_end: Option<VirtualTime>,
-}
-
 /// Values that are computed on first use and shared by all seeds.
 #[derive(Default)]
 pub(super) struct Cache {
@@ -173,24 +163,27 @@ pub(super) struct SwarmScenarios<'a> {
 }
 
 impl SwarmScenarios<'_> {
-    /// Returns the scenario of a seed, and the conditions under which it is checked.
-    pub(super) fn generate(
-        &self,
-        generator: Generator,
-        seed: u64,
-        prepare: Prepare<'_>,
-    ) -> (Scenario, Conditions) {
-        let (mut scenario, conditions, swarm) = self.generate_swarm(seed);
+    /// Returns the scenario of a seed, which states its checks.
+    pub(super) fn generate(&self, generator: Generator, seed: u64, prepare: Prepare<'_>) -> Scenario {
+        let (mut scenario, mut checks, swarm) = self.generate_swarm(seed);
         scenario.id = format!("{}-{}-{seed}", generator.name(), scenario.variants[0].name);
-        if generator != Generator::Full {
-            return (scenario, conditions);
+        if generator == Generator::Full {
+            let support = self.support(prepare);
+            self.vary_workload(&mut scenario, support, self.mode_seed(seed));
+            if let Some(swarm) = swarm.filter(|_| !checks.require.contains(&Check::Timing)) {
+                support.add_restarts(&mut scenario, &swarm, self.mode_seed(seed));
+            }
+        } else {
+            // `run` and `sweep` fail a swarm scenario that is not linearizable, as they do a classic one.
+            checks.require.insert(0, Check::Linearizable);
         }
-        let support = self.support(prepare);
-        self.vary_workload(&mut scenario, support, self.mode_seed(seed));
-        if let Some(swarm) = swarm.filter(|_| !conditions.meets_timing_assumptions) {
-            support.add_restarts(&mut scenario, &swarm, self.mode_seed(seed));
-        }
-        (scenario, conditions)
+        scenario.set_checks(Some(checks));
+        scenario
+    }
+
+    /// Returns the checks of a scenario whose random faults end at this time, if that is known.
+    fn checks(&self, faults_end: Option<VirtualTime>) -> Checks {
+        Checks::of_mode(self.mode.name, faults_end, vec![Check::Probes, Check::Promises])
     }
 
     pub(super) fn support(&self, prepare: Prepare<'_>) -> &Support {
@@ -224,8 +217,8 @@ impl SwarmScenarios<'_> {
         }
     }
 
-    /// Returns the swarm scenario of a seed, its conditions and, unless it has a fault plan, the limits of its faults.
-    fn generate_swarm(&self, seed: u64) -> (Scenario, Conditions, Option<Swarm>) {
+    /// Returns the swarm scenario of a seed, its checks and, unless it has a fault plan, the limits of its faults.
+    fn generate_swarm(&self, seed: u64) -> (Scenario, Checks, Option<Swarm>) {
         let mode_seed = self.mode_seed(seed);
         let rng = &mut Rng::unscaled(mode_seed, Stream::Scenario);
         let shape = self.sample_shape(rng);
@@ -236,7 +229,7 @@ impl SwarmScenarios<'_> {
             // Clock skew alone says nothing about when faults end.
             let random_faults = scenario.random_faults();
             let faults_end = random_faults.has_recurring().then_some(random_faults.until);
-            return (scenario, Conditions { meets_timing_assumptions: false, faults_end }, None);
+            return (scenario, self.checks(faults_end), None);
         }
         let mut swarm = self.swarm(&scenario, shape, window, self.behavior(), rng);
         vary_options(&mut scenario.variants[0], shape.profile, rng);
@@ -250,7 +243,9 @@ impl SwarmScenarios<'_> {
         scenario.story = describe_setup(&scenario, shape.profile, swarm.window.end);
         "The scenario depends on the seed in its ID. Another `--seed` changes only latencies and timeouts."
             .clone_into(&mut scenario.notice);
-        (scenario, Conditions { meets_timing_assumptions, faults_end: Some(swarm.window.end) }, Some(swarm))
+        let mut checks = self.checks(Some(swarm.window.end));
+        checks.require.extend(meets_timing_assumptions.then_some(Check::Timing));
+        (scenario, checks, Some(swarm))
     }
 
     pub(super) fn sample_shape(&self, rng: &mut Rng) -> Shape {

@@ -4,19 +4,18 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::atomic::AtomicBool;
 
-use anachron_scenario::{Model, Scenario, Variant};
+use anachron_scenario::{Check, Model, Scenario, Variant};
 
 use super::chaos::{Chaos, Drawn, Given, Version, find_excess};
 use super::check::SeedReport;
-use super::generator::{Cache, Conditions, SwarmScenarios, without_bugs};
-use super::id::CaseId;
+use super::generator::{Cache, SwarmScenarios, without_bugs};
 use super::program::{self, CLOCK_SPEED};
 use super::trial::{ProgramTrial, Trial};
 use super::{CampaignScenario, ClusterConfig, Generator, cluster_configs, scenario, scenario_index};
-use crate::assess::Requirements;
+use crate::assess::{Assessor, Requirements, may_lose_synced_data};
 use crate::check::Limits;
-use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size, expecting_success};
-use crate::strategy::{Declared, Mode, StrategyEntry, configure, modes_in};
+use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size};
+use crate::strategy::{Declared, Mode, StrategyEntry, configure};
 use crate::{Experiment, ExperimentError};
 
 type Prepare<'a> = Box<dyn Fn(&Scenario, &Variant) -> Result<Experiment, ExperimentError> + Send + Sync + 'a>;
@@ -51,7 +50,6 @@ pub struct Runner<'a> {
 pub struct Case<'r> {
     seed: u64,
     prepared: Prepared<'r>,
-    conditions: Conditions,
 }
 
 enum Prepared<'r> {
@@ -110,7 +108,9 @@ impl<'a> Runner<'a> {
         prepare: impl Fn(&Scenario, &Variant) -> Result<Experiment, ExperimentError> + Send + Sync + 'a,
     ) -> Result<Self, ExperimentError> {
         let template = |scenario: Scenario| {
-            Ok(CampaignScenario { experiment: prepare(&scenario, &scenario.variants[0])?, scenario })
+            let mut experiment = prepare(&scenario, &scenario.variants[0])?;
+            experiment.hold_to(mode, &scenario);
+            Ok(CampaignScenario { scenario, experiment })
         };
         let templates = scenarios.into_iter().map(template).collect::<Result<_, ExperimentError>>()?;
         Ok(Self {
@@ -157,7 +157,7 @@ impl<'a> Runner<'a> {
     /// Returns the scenario in which `seed` runs.
     pub fn case(&self, seed: u64) -> Case<'_> {
         let classic = &self.templates[scenario_index(seed, self.templates.len())];
-        let classic = Case { seed, prepared: Prepared::Shared(classic), conditions: Conditions::default() };
+        let classic = Case { seed, prepared: Prepared::Shared(classic) };
         if self.generator == Generator::Classic {
             return classic;
         }
@@ -191,12 +191,12 @@ impl<'a> Runner<'a> {
             trial,
         };
         if !self.generator.is_chaos() {
-            let (mut scenario, conditions) = scenarios.generate(self.generator, seed, &*self.prepare);
+            let mut scenario = scenarios.generate(self.generator, seed, &*self.prepare);
             if let Some(trial) = trial.program {
                 self.fit_program(&mut scenario, trial, &|_| false);
                 self.cache.notes.get_or_init(|| trial.notes().into());
             }
-            return self.prepare_case(scenario, seed, conditions);
+            return self.prepare_case(scenario, seed);
         }
 
         let chaos = Chaos {
@@ -213,17 +213,25 @@ impl<'a> Runner<'a> {
         if let Some(trial) = trial.program {
             self.fit_program(&mut scenario, trial, &|field| chaos.names(field));
         }
+
+        let mut checks = scenario.checks().expect("a drawn scenario has checks");
+        // The first version does not draw this check, and a user's own faults may replace those that ruled it out.
+        let may_lack_promises = self.generator == Generator::Chaos1 || self.given.is_some();
+        if may_lack_promises && !checks.require.contains(&Check::Promises) && !may_lose_synced_data(&scenario)
+        {
+            checks.require.push(Check::Promises);
+        }
         if chaos.has_named_faults() {
             let experiment = (self.prepare)(&scenario, &scenario.variants[0])?;
-            let mut checks = scenario.checks().expect("a drawn scenario has checks");
             checks.outside_fault_model = find_excess(&self.mode, &experiment, seed, trial.is_persistent);
-            scenario.set_checks(Some(checks));
         }
+        scenario.set_checks(Some(checks));
+
         self.cache.notes.get_or_init(|| {
             let restrictions = trial.program.filter(|_| !chaos.has_named_faults()).map(ProgramTrial::notes);
             restrictions.into_iter().flatten().chain(chaos.notes()).collect()
         });
-        let mut case = self.prepare_case(scenario, seed, Conditions::default())?;
+        let mut case = self.prepare_case(scenario, seed)?;
         if let Prepared::Generated(generated) = &mut case.prepared {
             generated.experiment.review.states = states;
         }
@@ -270,25 +278,17 @@ impl<'a> Runner<'a> {
         };
     }
 
-    fn prepare_case(
-        &self,
-        scenario: Scenario,
-        seed: u64,
-        conditions: Conditions,
-    ) -> Result<Case<'_>, ExperimentError> {
+    fn prepare_case(&self, scenario: Scenario, seed: u64) -> Result<Case<'_>, ExperimentError> {
         let mut experiment = (self.prepare)(&scenario, &scenario.variants[0])?;
+        experiment.hold_to(&self.mode, &scenario);
         experiment.review.notes = self.cache.notes.get().cloned().unwrap_or_default();
-        Ok(Case {
-            seed,
-            prepared: Prepared::Generated(Box::new(CampaignScenario { scenario, experiment })),
-            conditions,
-        })
+        Ok(Case { seed, prepared: Prepared::Generated(Box::new(CampaignScenario { scenario, experiment })) })
     }
 
     /// Returns the same case without its injected bug, or `None` if the strategy rejects the resulting scenario.
     pub fn without_bug(&self, case: &Case<'_>) -> Option<Case<'_>> {
         let scenario = Scenario { variants: vec![without_bugs(case.variant())], ..case.scenario.clone() };
-        self.prepare_case(scenario, case.seed, case.conditions).ok()
+        self.prepare_case(scenario, case.seed).ok()
     }
 
     /// Runs a case and checks the mode's guarantees. A panic in a replica counts as an invariant violation.
@@ -296,23 +296,17 @@ impl<'a> Runner<'a> {
     /// Except with the classic generator, a liveness or convergence failure of a run that may merely be slow to recover counts
     /// only if it recurs in a second run that has longer.
     pub fn run(&self, case: &Case<'_>, limits: Limits, interrupted: &AtomicBool) -> SeedReport {
-        SeedReport::new(&case.experiment, self.requirements(case), case.seed, limits, interrupted)
+        SeedReport::assessed_by(
+            Assessor::new(&case.experiment, limits, interrupted),
+            &case.experiment,
+            case.seed,
+        )
     }
 
     /// Returns what the campaign requires of a case.
     #[doc(hidden)]
     pub fn requirements(&self, case: &Case<'_>) -> Requirements {
-        if self.generator.is_chaos()
-            && let Some(checks) = case.scenario.checks()
-        {
-            let declared = case.experiment.strategy.declared();
-            return Requirements::of_checks(&self.mode, declared, &checks, &case.scenario, case.variant());
-        }
-        Requirements {
-            meets_timing_assumptions: case.conditions.meets_timing_assumptions,
-            faults_end: case.conditions.faults_end,
-            ..Requirements::of_mode(&self.mode)
-        }
+        case.experiment.requirements.unwrap_or_else(|| Requirements::of_mode(&self.mode))
     }
 
     /// Returns whether a case is a classic scenario only because the strategy rejected the generated one.
@@ -373,7 +367,7 @@ fn templates(
             scenario::mode_scenario_text(entry, mode, cluster, bug)
         }
     });
-    texts.map(|text| scenario::parse(&text)).collect()
+    texts.map(|text| scenario::parse_template(&text, mode)).collect()
 }
 
 fn declared_by(table: &[StrategyEntry], scenario: &Scenario, variant: &Variant) -> Declared {
@@ -381,45 +375,9 @@ fn declared_by(table: &[StrategyEntry], scenario: &Scenario, variant: &Variant) 
         .map_or_else(|_| Declared::of_name(&variant.strategy.name), |strategy| strategy.declared())
 }
 
-impl Requirements {
-    /// Returns the requirements that a scenario's `checks` list or of the campaign case that its ID names, if there is one for the variant's strategy.
-    ///
-    /// A variant whose expectation is not the one that the campaign wrote has none, so that its own expectation applies.
-    pub fn of_scenario(table: &[StrategyEntry], scenario: &Scenario, variant: &Variant) -> Option<Self> {
-        if let Some(checks) = scenario.checks() {
-            let (entry, mode) = super::find_mode(table, &checks.mode)?;
-            return (entry.name == variant.strategy.name).then(|| {
-                Self::of_checks(mode, declared_by(table, scenario, variant), &checks, scenario, variant)
-            });
-        }
-        let CaseId { generator, name, seed, is_reduced } =
-            CaseId::parse(&scenario.id).filter(|id| !id.generator.is_chaos())?;
-        let mut modes = modes_in(table).filter(|(entry, _)| entry.name == variant.strategy.name);
-        let (entry, mode, cluster) = modes.find_map(|(entry, mode)| {
-            let suffix = name.strip_prefix(mode.name)?;
-            let cluster = match seed {
-                Some(_) => suffix.is_empty().then_some(0),
-                None => cluster_configs(entry).iter().position(|cluster| cluster.suffix == suffix),
-            };
-            Some((entry, mode, cluster?))
-        })?;
-        let runner = Runner::new(entry, mode, None, generator).ok()?;
-        let case = runner.case(seed.unwrap_or(0));
-        let generated = if seed.is_some() { case.variant() } else { runner.templates[cluster].variant() };
-        let is_unchanged = if is_reduced {
-            // This expectation may equal the default, so the variant's name must confirm the ID.
-            variant.expect == expecting_success(generated).expect
-                && scenario.variant(&generated.name).is_some()
-        } else {
-            variant.expect == generated.expect
-        };
-        let rejects_weak_histories = generator != Generator::Full && !is_reduced;
-        is_unchanged.then(|| Self { rejects_weak_histories, ..runner.requirements(&case) })
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use anachron_scenario::Checks;
     use anachron_vocabulary::VirtualTime;
 
     use super::*;
@@ -438,9 +396,13 @@ mod tests {
             let (entry, mode) = crate::campaign::find(&scenario.variants[0].name).unwrap();
             let runner = Runner::new(entry, mode, None, Generator::Swarm).unwrap();
             let cause = |faults_end| {
-                let conditions = Conditions { faults_end, ..Conditions::default() };
-                let case =
-                    runner.prepare_case(scenario.clone(), scenario.variants[0].seed, conditions).unwrap();
+                let mut stated = scenario.clone();
+                stated.set_checks(Some(Checks::of_mode(
+                    mode.name,
+                    faults_end,
+                    vec![Check::Probes, Check::Promises],
+                )));
+                let case = runner.prepare_case(stated, scenario.variants[0].seed).unwrap();
                 runner.run(&case, Limits::default(), &AtomicBool::new(false)).cause
             };
             // In one Raft run, the only replica that lags is not a member. In the other, the snapshot is resent in time.

@@ -18,10 +18,9 @@
 //!
 //! These scenarios inject no lying syncs, lost disks or undetected corruption.
 
-use anachron_scenario::{Model, Scenario};
+use anachron_scenario::{Check, Checks, Model, Scenario};
 use serde_json::{Value as Json, json};
 
-use super::id::CaseId;
 use crate::ExperimentError;
 use crate::strategy::mode::{
     Clocks, Cluster, Consistency, Convergence, Crashes, Mode, Object, RequiredLinks, Retries,
@@ -50,7 +49,7 @@ const FIVE_NODES: ClusterConfig =
     ClusterConfig { nodes: 5, suffix: "", learners: 0, has_operator: true, ends_partitioned: false };
 
 /// The standard clusters. The last one is only for strategies that support learners.
-const CLUSTERS: [ClusterConfig; 4] = [
+pub(super) const CLUSTERS: [ClusterConfig; 4] = [
     FIVE_NODES,
     ClusterConfig { nodes: 3, suffix: "-of-three", has_operator: false, ..FIVE_NODES },
     ClusterConfig { nodes: 4, suffix: "-of-four", has_operator: false, ends_partitioned: true, ..FIVE_NODES },
@@ -66,7 +65,7 @@ const CLUSTERS: [ClusterConfig; 4] = [
 const NO_OPERATOR: ClusterConfig = ClusterConfig { has_operator: false, ..FIVE_NODES };
 
 /// The clusters for custom strategies that reject all of the usual sizes.
-const FALLBACK_CLUSTERS: [ClusterConfig; 2] = [
+pub(super) const FALLBACK_CLUSTERS: [ClusterConfig; 2] = [
     ClusterConfig { nodes: 2, suffix: "-of-two", ..NO_OPERATOR },
     ClusterConfig { nodes: 1, suffix: "-of-one", ..NO_OPERATOR },
 ];
@@ -126,37 +125,6 @@ pub fn cluster_scenario_id(mode: &Mode, cluster: ClusterConfig) -> String {
     format!("{PREFIX}{}{}", mode.name, cluster.suffix)
 }
 
-/// Like [`scenario_text`], for the built-in strategies.
-pub fn builtin_scenario_text(id: &str) -> Option<String> {
-    scenario_text(built_in_strategies(), id)
-}
-
-/// Returns the campaign scenario with this ID as JSON, if it belongs to a strategy in `table`.
-///
-/// The ID of a swarm scenario ends with its seed, as in `swarm-raft-log-17`. A suffix injects a bug, as in
-/// `campaign-raft-log+raft-vote-not-persisted`.
-pub fn scenario_text(table: &[StrategyEntry], id: &str) -> Option<String> {
-    let (id, injected_bug) = id.split_once('+').map_or((id, None), |(id, bug)| (id, Some(bug)));
-    let CaseId { generator, name, seed, .. } = CaseId::parse(id).filter(|id| !id.is_reduced)?;
-    if let Some(seed) = seed {
-        let (entry, mode) = find_mode(table, name)?;
-        // An ambush reacts to what the nodes do, which depends on the bug.
-        let runner = |bug| super::Runner::new(entry, mode, bug, generator).ok();
-        let aimed_at = injected_bug.filter(|_| generator == super::Generator::Chaos);
-        let mut scenario = runner(aimed_at).or_else(|| runner(None))?.case(seed).scenario.clone();
-        // Loading the scenario reports an unknown bug with a suggestion.
-        scenario.variants[0].strategy.weakenings = injected_bug.into_iter().map(str::to_owned).collect();
-        return scenario.to_json().ok();
-    }
-    // Try the empty suffix last, because it matches every name.
-    CLUSTERS.iter().chain(&FALLBACK_CLUSTERS).rev().find_map(|cluster| {
-        let (entry, mode) = find_mode(table, name.strip_suffix(cluster.suffix)?)?;
-        cluster_configs(entry)
-            .contains(cluster)
-            .then(|| mode_scenario_text(entry, mode, *cluster, injected_bug))
-    })
-}
-
 /// Returns the campaign scenarios for a strategy that is not in a strategy table. The strategy takes its name
 /// from `mode`.
 ///
@@ -178,7 +146,10 @@ pub fn scenarios(mode: &Mode, model: Model, nodes: Option<u16>) -> Result<Vec<Sc
         injected_bug: None,
         changes_members: mode.name == "raft",
     };
-    clusters.into_iter().map(|cluster| parse(&generate_json(strategy, mode, cluster))).collect()
+    clusters
+        .into_iter()
+        .map(|cluster| parse_template(&generate_json(strategy, mode, cluster), mode))
+        .collect()
 }
 
 /// Returns the configuration for a cluster of this size.
@@ -190,6 +161,14 @@ pub(super) fn cluster_of(nodes: u16) -> ClusterConfig {
 pub(super) fn parse(text: &str) -> Result<Scenario, ExperimentError> {
     Scenario::parse(text)
         .map_err(|errors| ExperimentError::World(format!("invalid campaign scenario: {errors}")))
+}
+
+/// Parses a classic scenario of a mode, and states its checks.
+pub(super) fn parse_template(text: &str, mode: &Mode) -> Result<Scenario, ExperimentError> {
+    let mut scenario = parse(text)?;
+    let require = vec![Check::Linearizable, Check::Probes, Check::Promises];
+    scenario.set_checks(Some(Checks::of_mode(mode.name, None, require)));
+    Ok(scenario)
 }
 
 /// Returns a mode's strategy options for a cluster of `nodes` nodes.

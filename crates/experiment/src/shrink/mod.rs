@@ -29,10 +29,10 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_scenario::{Scenario, Variant};
-use anachron_sim::{OBLIGATIONS, Run};
+use anachron_sim::Run;
 
 pub use custom::{CustomChecker, RuleViolation, shrink_by, shrink_faults, shrink_schedule};
-pub use declare::declare_results;
+pub use declare::{declare_failure, declare_results};
 pub use describe::expect_observed;
 pub(crate) use describe::{describe_scenario, expecting_success};
 pub(crate) use edit::relabel_faults;
@@ -49,9 +49,11 @@ use crate::strategy::{StrategyEntry, built_in_strategies};
 use crate::{Experiment, ExperimentError};
 use search::Search;
 
-/// The suffix of the ID of a shrunk campaign case that is still checked as that case.
-#[doc(hidden)]
-pub const REDUCED_SUFFIX: &str = "-reduced";
+/// The suffix of the ID of a shrunk scenario that is checked against a mode.
+pub(crate) const REDUCED_SUFFIX: &str = "-reduced";
+
+/// The suffix of the ID of any other shrunk scenario.
+pub(crate) const SMALLEST_SUFFIX: &str = "-smallest";
 
 /// A function that runs and assesses a candidate with a seed. It returns `None` for one that cannot or must not be used.
 #[doc(hidden)]
@@ -338,14 +340,6 @@ impl ShrinkError {
 }
 
 impl Shrunk {
-    /// Returns whether the scenario's ID selects the checks that find its failure, so that it would pass under another ID.
-    #[doc(hidden)]
-    pub fn needs_its_id(&self) -> bool {
-        let is_obligation =
-            |invariant| OBLIGATIONS.contains(&invariant) || crate::watch::is_promise(invariant);
-        self.scenario.id.ends_with(REDUCED_SUFFIX) || self.failure.breaks.is_some_and(is_obligation)
-    }
-
     /// Describes the size after shrinking, including any operator actions.
     #[doc(hidden)]
     pub fn size_text(&self) -> String {

@@ -4,7 +4,7 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use anachron_checker::VerdictKind;
-use anachron_scenario::{Check, Model, Scenario, Variant};
+use anachron_scenario::{Against, Check, Checks, Model, Scenario, Variant};
 use anachron_sim::{Ending, Fault, catch_panic};
 
 use super::search::Search;
@@ -13,6 +13,7 @@ use super::{
     shortcuts,
 };
 use crate::assess::{AssessedRun, Assessment, Assessor, Kind, Requirements, Severity};
+use crate::campaign::with_stated_checks;
 use crate::check::Limits;
 use crate::rerun::STEPS_PER_OPERATION;
 use crate::strategy::Mode;
@@ -186,6 +187,8 @@ impl Shrinker<'_> {
         constraints: Constraints<'_>,
     ) -> Result<Shrunk, ShrinkError> {
         let Self { prepare, settings, interrupted, .. } = self;
+        let entry = prepare(scenario, variant).map_err(ShrinkError::Experiment)?.entry;
+        let scenario = &*with_stated_checks(entry.as_ref(), scenario, variant);
         let variant = &describe::expecting_success(variant);
         let experiment = prepare(scenario, variant).map_err(ShrinkError::Experiment)?;
         let result = experiment.run(seed, settings.limits, interrupted);
@@ -340,13 +343,19 @@ fn needs_final_read(assessment: &Assessment, scenario: &Scenario) -> bool {
     scenario.model != Model::Mutex && operations.any(|&(client, _)| client >= scenario.clients.len())
 }
 
-/// Returns a copy whose `checks` are removed, or limited to the mode's own guarantees if the failure needs those.
+/// Returns a copy that is checked against the guarantees of its mode if the failure needs those, and otherwise against its `expect`.
 fn with_needed_checks(scenario: &Scenario, is_needed: bool) -> Scenario {
-    let mut copy = scenario.clone();
-    if let Some(mut checks) = scenario.checks() {
+    let mut checks = scenario.stated_checks().unwrap_or_else(|| Checks::of_expect(false));
+    if is_needed {
         checks.require.retain(|&check| !matches!(check, Check::Linearizable | Check::FaultsAct));
-        copy.set_checks(is_needed.then_some(checks));
+    } else {
+        // A run that was drawn around a user's scenario becomes one like that, whose promises are not checked.
+        let is_users = checks.against() == Against::Options && checks.require.contains(&Check::Linearizable);
+        checks = Checks::of_expect(checks.require.contains(&Check::Promises) && !is_users);
     }
+
+    let mut copy = scenario.clone();
+    copy.set_checks(Some(checks));
     copy
 }
 

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_experiment::assess::{Assessment, Kind, Requirements};
+use anachron_experiment::assess::{Assessment, Kind};
 use anachron_experiment::campaign::{self, Generator, Runner};
 use anachron_experiment::check::Limits;
 use anachron_experiment::{RunResult, strategy};
@@ -40,8 +40,7 @@ pub(crate) struct Checks {
 
 /// Applies the scenario's own checks to a run, if it has any.
 pub(crate) fn assess(run: &PreparedRun, result: RunResult, limits: Limits) -> (RunResult, Option<Checks>) {
-    let requirements =
-        Requirements::of_scenario(strategy::built_in_strategies(), &run.scenario, &run.variant);
+    let requirements = run.experiment.requirements;
     let (checked, assessment) = run.experiment.assess(result, requirements, limits, &AtomicBool::new(false));
     (checked.result, requirements.map(|requirements| Checks { mode: requirements.mode, assessment }))
 }

@@ -196,6 +196,9 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
         file.variants.map(|raw| variant::resolve(cx, &root.field("variants"), &names, duration, raw));
     let variants = variants.unwrap_or_default();
     settings::validate(cx, &root.field("settings"), &file.settings);
+    if let Some(problem) = file.checks.as_ref().and_then(crate::Checks::problem) {
+        cx.error(&root.field("checks"), problem);
+    }
     let participants = Participants { clients: &clients, nodes: &cluster.nodes };
     if !cx.is_incomplete("clients") {
         check_captions(cx, &root, participants, &setup_caption, &result_caption, &variants);

@@ -4,7 +4,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
 use anachron_history::{History, Record};
-use anachron_scenario::{Check, Scenario};
+use anachron_scenario::{Against, Check, Scenario};
 use anachron_sim::plan::{FaultKind, RandomKind};
 use anachron_sim::{Environment, Fault, FaultView, FinalState, OBLIGATIONS, Run};
 use anachron_sorted::SortedMap;
@@ -13,7 +13,7 @@ use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, V
 use super::{Promised, home};
 use crate::Experiment;
 use crate::assess::{Finding, Kind};
-use crate::campaign::{Generator, is_case_id, removes};
+use crate::campaign::removes;
 use crate::check::{Limits, check_history};
 use crate::run_failure::workload_records;
 use crate::strategy::{Promises, Survives};
@@ -24,31 +24,15 @@ const QUORUM_FRESHNESS: &str = "Quorum Freshness";
 const DURABILITY: &str = "Write Durability";
 
 impl Promised {
-    /// Returns whether a scenario's runs check the obligations that replicas declare. Those of every generator do, also after
-    /// shrinking, unless a disk may lose synced data.
+    /// Returns whether a scenario's runs check the obligations that replicas declare.
     pub(crate) fn includes_obligations(scenario: &Scenario) -> bool {
-        let is_generated = match scenario.checks() {
-            Some(checks) if checks.require.contains(&Check::Promises) => return true,
-            // The first chaos generator never lists that check. Its runs around a user's scenario have a prefix of their own.
-            Some(_) => {
-                [Generator::Chaos1.name(), "drawn-"].iter().any(|prefix| scenario.id.starts_with(prefix))
-            }
-            None => is_case_id(&scenario.id.replace("-smallest", "")),
-        };
+        let is_required = scenario.stated_checks().is_some_and(|checks| {
+            // A chaos run lists the check only if its faults allow it. The others leave that to be decided here.
+            checks.require.contains(&Check::Promises)
+                && (checks.against() == Against::Options || !may_lose_synced_data(scenario))
+        });
         let mut expected = scenario.variants.iter().flat_map(|variant| &variant.expect.breaks);
-        if expected.any(|invariant| OBLIGATIONS.contains(&invariant.as_str())) {
-            return true;
-        }
-
-        let is_lossy = |kind: &RandomKind| {
-            matches!(
-                kind,
-                RandomKind::Wipe | RandomKind::UnnoticedRot | RandomKind::Plain(FaultKind::LyingSync)
-            )
-        };
-        is_generated
-            && !scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&loses_synced_data))
-            && !scenario.random_faults().recurring().any(|fault| is_lossy(&fault.kind))
+        is_required || expected.any(|invariant| OBLIGATIONS.contains(&invariant.as_str()))
     }
 
     /// Returns the first promise about operations that a run breaks.
@@ -72,8 +56,11 @@ impl Promised {
         let replica_of = experiment.strategy.declared().protocol.and_then(|protocol| protocol.replica_of);
         // Only such a final read shows the state of every replica. Any other node may serve old values for good.
         let shows_replicas = |index: usize| {
-            let is_from_replica =
-                |state| reads_only_replicas || matches_state(&history.records[index], state, replica_of);
+            let is_from_replica = |state| {
+                let read = &history.records[index];
+                reads_only_replicas
+                    || matches_state(read, state, experiment.options.initial_of(read.key), replica_of)
+            };
             index >= workload && settled.is_some_and(is_from_replica)
         };
         let records = history.records.iter().enumerate();
@@ -117,14 +104,23 @@ impl Promised {
     }
 }
 
-/// Returns whether a read returned the value on which the replicas have converged.
-fn matches_state(read: &Record, state: &FinalState, replica_of: Option<fn(Key, usize) -> NodeId>) -> bool {
+/// Returns whether a read returned the value on which the replicas have converged. A key that they do not store has its
+/// `initial` value, or none if it was deleted.
+fn matches_state(
+    read: &Record,
+    state: &FinalState,
+    initial: &Value,
+    replica_of: Option<fn(Key, usize) -> NodeId>,
+) -> bool {
     let Outcome::Ok(Reply::Value(result)) = &read.outcome else { return false };
     // A fallback may keep its own copy of a key, which is older or newer than that of the replicas.
     let replica = replica_of.map(|replica_of| replica_of(read.key, state.contents.len()).index());
     let replicas = replica.map_or(&state.contents[..], |node| &state.contents[node..=node]);
     let stored = replicas.iter().flatten().find(|(key, _)| *key == read.key);
-    siblings(result) == siblings(stored.map_or(&Value::Null, |(_, value)| value))
+    match stored {
+        Some((_, value)) => siblings(result) == siblings(value),
+        None => [initial, &Value::Null].iter().any(|value| siblings(result) == siblings(value)),
+    }
 }
 
 fn siblings(result: &Value) -> &[Value] {
@@ -134,6 +130,15 @@ fn siblings(result: &Value) -> &[Value] {
         Value::List(siblings) => siblings,
         value => std::slice::from_ref(value),
     }
+}
+
+/// Returns whether a scheduled or random fault may lose synced data, which excuses a broken promise.
+pub(crate) fn may_lose_synced_data(scenario: &Scenario) -> bool {
+    let is_lossy = |kind: &RandomKind| {
+        matches!(kind, RandomKind::Wipe | RandomKind::UnnoticedRot | RandomKind::Plain(FaultKind::LyingSync))
+    };
+    scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&loses_synced_data))
+        || scenario.random_faults().recurring().any(|fault| is_lossy(&fault.kind))
 }
 
 fn loses_synced_data(view: FaultView<'_>) -> bool {
@@ -254,8 +259,8 @@ mod tests {
         for (replica, value) in [(vec![(key, 2.into())], 2.into()), (Vec::new(), Value::Null)] {
             let contents = vec![vec![(key, 1.into())], Vec::new(), replica];
             let state = FinalState { converged: true, contents, progressed: true };
-            assert!(matches_state(&read(value), &state, Some(first_replica)));
-            assert!(!matches_state(&read(1.into()), &state, Some(first_replica)));
+            assert!(matches_state(&read(value), &state, &Value::Null, Some(first_replica)));
+            assert!(!matches_state(&read(1.into()), &state, &Value::Null, Some(first_replica)));
         }
     }
 }

@@ -21,6 +21,7 @@ const FAULT_MODEL: &str = "fault-model";
 
 /// The parts of a scenario's `checks` that concern every way of running it.
 #[derive(Clone, Default)]
+#[allow(clippy::struct_excessive_bools)] // they are independent
 pub(crate) struct Review {
     checks: Option<Checks>,
     includes_obligations: bool,
@@ -28,6 +29,8 @@ pub(crate) struct Review {
     accepts_excess: bool,
     /// Whether the options allow operations to stall for good.
     may_stall: bool,
+    /// Whether a search has drawn the scenario.
+    pub(crate) is_drawn: bool,
     /// The notes on the search that the run belongs to.
     pub(crate) notes: Arc<[SearchNote]>,
     /// The states that follow from how the scenario was drawn, and whether it reaches each.
@@ -75,9 +78,10 @@ impl Review {
             coverage.idle_hooks = None;
         }
 
-        // For a campaign's case within the fault model, the step limit is a failure instead.
+        // A single run of a case within the fault model reports the step limit only as a failure.
         let is_outside = self.checks.as_ref().is_some_and(|checks| checks.outside_fault_model.is_some());
-        if result.run.step_limit_reached && (experiment.requirements.is_none() || is_outside) {
+        if result.run.step_limit_reached && (experiment.requirements.is_none() || self.is_drawn || is_outside)
+        {
             coverage.add_note(&SearchNote::cut_short().about_seed(environment.seed));
         }
         let Some(checks) = &self.checks else { return };

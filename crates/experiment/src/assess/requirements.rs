@@ -1,0 +1,82 @@
+//! Turns the `checks` that a scenario states into the requirements for its runs.
+
+use anachron_scenario::{Against, Check, Scenario, Variant};
+use anachron_vocabulary::VirtualTime;
+
+use super::Promised;
+use crate::Experiment;
+use crate::strategy::{Declared, Mode, StrategyEntry};
+
+/// What a scenario that is checked against a mode requires of a run. Any other is held to linearizability and its `expect`.
+#[derive(Clone, Copy, Debug)]
+#[allow(clippy::struct_excessive_bools)] // the requirements are independent
+pub struct Requirements {
+    /// The mode, whose consistency and convergence guarantees must hold.
+    pub mode: Mode,
+    /// Whether a mode that is linearizable only under timing assumptions must be linearizable.
+    pub meets_timing_assumptions: bool,
+    /// The time at which the random faults end. Without it, a run is never given longer to recover.
+    pub faults_end: Option<VirtualTime>,
+    /// Whether the scenario's probe clients must complete all their operations.
+    pub has_probes: bool,
+    /// Whether every client that has had a response must get another after healing.
+    pub serves_every_client: bool,
+    /// Whether `run` and `sweep` fail a history that meets the mode's guarantee but is not linearizable. Released exit codes
+    /// require this for the scenarios of the swarm and classic generators.
+    pub rejects_weak_histories: bool,
+    /// The further checks of a scenario that is checked against its options.
+    pub promised: Option<Promised>,
+}
+
+impl Requirements {
+    /// Returns the requirements for the classic scenarios of a mode.
+    pub fn of_mode(mode: &Mode) -> Self {
+        Self {
+            mode: *mode,
+            meets_timing_assumptions: false,
+            faults_end: None,
+            has_probes: true,
+            serves_every_client: false,
+            rejects_weak_histories: false,
+            promised: None,
+        }
+    }
+
+    /// Returns the requirements of a variant, if its scenario is checked against a mode of its strategy.
+    pub(crate) fn of_variant(
+        entry: &StrategyEntry,
+        declared: Declared,
+        scenario: &Scenario,
+        variant: &Variant,
+    ) -> Option<Self> {
+        let name = scenario.stated_checks()?.mode;
+        let mode = entry.campaign_modes().iter().find(|mode| mode.name == name)?;
+        Self::stated(mode, declared, scenario, variant)
+    }
+
+    /// Returns what a scenario's `checks` require of `mode`, unless they are against its `expect`.
+    fn stated(mode: &Mode, declared: Declared, scenario: &Scenario, variant: &Variant) -> Option<Self> {
+        let checks = scenario.stated_checks()?;
+        match checks.against() {
+            Against::Options => Some(Self::of_checks(mode, declared, &checks, scenario, variant)),
+            Against::Mode => Some(Self {
+                meets_timing_assumptions: checks.require.contains(&Check::Timing),
+                faults_end: checks.stated_faults_end(),
+                has_probes: checks.require.contains(&Check::Probes),
+                rejects_weak_histories: checks.require.contains(&Check::Linearizable),
+                ..Self::of_mode(mode)
+            }),
+            _ => None,
+        }
+    }
+}
+
+impl Experiment {
+    /// Makes this experiment, which runs the first variant of `scenario`, a case of a campaign. The campaign's mode may be in no
+    /// table, and applies even if the scenario names none.
+    pub(crate) fn hold_to(&mut self, mode: &Mode, scenario: &Scenario) {
+        let stated = Requirements::stated(mode, self.strategy.declared(), scenario, &scenario.variants[0]);
+        self.requirements = Some(stated.unwrap_or_else(|| Requirements::of_mode(mode)));
+        self.review.is_drawn = true;
+    }
+}
