@@ -61,7 +61,16 @@ fn is_same_value(recorded: &Json, reproduced: &Json) -> bool {
         (Json::Object(_), Json::Object(_)) => {
             match normalize_scenario(recorded).zip(normalize_scenario(reproduced)) {
                 // A scenario omits default values, so an added field is a difference too.
-                Some((old, new)) => has_same_fields(&old, &new) && has_same_fields(&new, &old),
+                Some((mut old, mut new)) => {
+                    // A case of an earlier release had an ID that implied its checks, and did not always record its failure.
+                    if old["checks"]["against"].is_null() && !new["checks"]["against"].is_null() {
+                        for field in ["id", "checks", "known_failures"] {
+                            old[field] = Json::Null;
+                            new[field] = Json::Null;
+                        }
+                    }
+                    has_same_fields(&old, &new) && has_same_fields(&new, &old)
+                }
                 None => has_same_fields(recorded, reproduced),
             }
         }

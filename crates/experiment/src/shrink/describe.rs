@@ -5,7 +5,8 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
 use anachron_scenario::{
-    Available, Completes, Endpoint, Expectation, ExpectedVerdict, OperatorAction, Scenario, Variant,
+    Against, Available, Checks, Completes, Endpoint, Expectation, ExpectedVerdict, OperatorAction, Scenario,
+    Variant,
 };
 use anachron_sim::{FaultView, ScheduledFault, Workload};
 use anachron_vocabulary::{ClientId, Operation, OperationId, OperatorCommand, VirtualDuration, VirtualTime};
@@ -14,7 +15,7 @@ use super::explicit::default_label;
 use super::search::Search;
 use super::strategy::without_bug;
 use super::values::renumber_values;
-use super::{Failure, Prepare, Shrinker};
+use super::{Failure, Prepare, SMALLEST_SUFFIX, Shrinker};
 use crate::assess::Kind;
 use crate::check::Limits;
 use crate::run_failure::Unanswered;
@@ -84,7 +85,7 @@ pub(super) fn finish_scenario(
         search.caused_by_bug,
         shrinker.settings.limits,
     );
-    shrunk.id = format!("{}-smallest", original.id);
+    shrunk.id = format!("{}{SMALLEST_SUFFIX}", original.id);
     shrunk.source = format!("{}{source}", shrunk.source);
     shrunk
 }
@@ -146,7 +147,7 @@ fn let_fix_respond(shrinker: Shrinker<'_>, search: &mut Search<'_>) {
 pub(super) fn finish_custom_scenario(original: &Scenario, seed: u64, search: Search<'_>) -> Scenario {
     let (mut shrunk, failure) = (search.best, Failure::from_symptoms(search.original));
     remove_cues(&mut shrunk);
-    shrunk.id = format!("{}-smallest", original.id);
+    shrunk.id = format!("{}{SMALLEST_SUFFIX}", original.id);
     shrunk.title = failure.title();
     (shrunk.story, shrunk.notice) = (summarize(&shrunk), failure.description());
     shrunk.source = provenance(original, seed);
@@ -169,6 +170,10 @@ pub(crate) fn describe_scenario(
     limits: Limits,
 ) -> Scenario {
     let run = |scenario: &Scenario, variant: &Variant| run_variant(prepare, scenario, variant, limits);
+    if failing.checked_against() != Against::Expect {
+        // The guarantees of a mode would replace the new expectations.
+        failing.set_checks(Some(Checks::of_expect(false)));
+    }
     failing.story = summarize(&failing);
     let variant = failing.variants.remove(0);
     let bug_name = if caused_by_bug { variant.strategy.weakenings.first() } else { None };
