@@ -60,7 +60,7 @@ use sandbox::{Sandbox, check_path, read_inside};
 /// The file whose presence makes a directory an artefact.
 const MANIFEST: &str = "artefact.json";
 /// The revision of human-readable output. Increase it when wording or layout changes without a new version number.
-const TEXT_FORMAT: u32 = 12;
+const TEXT_FORMAT: u32 = 13;
 /// The first [`TEXT_FORMAT`] with the current defaults: campaigns use the `swarm` fault generator, and comparisons
 /// include pipelined Raft. Older artefacts are rerun with the defaults that created them.
 const SWARM_TEXT_FORMAT: u32 = 5;

@@ -108,6 +108,8 @@ pub mod output;
 pub mod programs;
 pub mod record;
 #[cfg(feature = "simulation")]
+mod released;
+#[cfg(feature = "simulation")]
 mod renamed;
 #[cfg(feature = "simulation")]
 pub mod runs;
@@ -130,7 +132,7 @@ pub mod text_file;
 pub mod types;
 
 #[cfg(feature = "simulation")]
-pub use anachron_experiment::{run_failure::RunFailure, strategy::mode::Consistency};
+pub use anachron_experiment::strategy::mode::Consistency;
 #[cfg(feature = "html")]
 #[doc(hidden)]
 pub use anachron_page::timeline_svg;
@@ -146,6 +148,8 @@ pub use anachron_world::{
     AfterTimeout, ClockSettings, DiskSettings, FaultKind, FaultPlan, Generated, Link, OperationKind,
     OperatorAction, PlannedFault, Retry, UnsyncedTail, Values,
 };
+#[cfg(feature = "simulation")]
+pub use released::root::*;
 #[cfg(feature = "simulation")]
 pub use renamed::root::*;
 #[cfg(feature = "simulation")]

@@ -1,6 +1,6 @@
 //! Deprecated aliases of released names.
 
-#![allow(deprecated, missing_docs, clippy::pedantic)]
+#![allow(deprecated, missing_docs, clippy::pedantic, clippy::disallowed_types)]
 
 use anachron_experiment::run_failure::RunFailure;
 

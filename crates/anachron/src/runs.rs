@@ -49,6 +49,7 @@ use anachron_vocabulary::{CaptionSegment, OperationFact, Placeholder};
 
 use crate::check::Limits;
 use crate::check::analysis::Deadline;
+pub use crate::released::failures_json;
 use crate::scenarios::{self, Source};
 #[doc(hidden)]
 pub use advice::{Advice, MAX_OTHER_VARIANTS};
@@ -62,7 +63,6 @@ pub use anachron_trace::Fingerprint;
 #[doc(hidden)]
 pub use coverage::{warnings_text, without_repetitions};
 pub use html::Html;
-pub use json::failures_json;
 pub use report::{Report, Status};
 #[doc(hidden)]
 pub use shrink::{Reduction, ShrinkOptions};

@@ -1,21 +1,17 @@
 //! Runs, sweeps and shrinks scenarios.
 
-use std::ops::{ControlFlow, Range};
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::Explanation;
-use anachron_experiment::assess::{AssessedRun, Assessor, Recording, Variants};
+use anachron_experiment::assess::{AssessedRun, Assessor, Evidence, Recording, Variants};
 use anachron_experiment::check::Limits;
-use anachron_experiment::run_failure::RunFailure;
 use anachron_experiment::shrink::{Settings, ShrinkError, Shrinker, Shrunk, declare_results};
 use anachron_experiment::strategy::built_in_strategies;
-use anachron_experiment::sweep::sweep_together;
 use anachron_history::History;
 use anachron_trace::{Event, Fingerprint, MAX_EVENTS, TraceLimits};
 
 pub use anachron_experiment::metrics::{Metrics, Sums};
-pub use anachron_experiment::sweep::Outcome;
 pub use anachron_experiment::{ENGINE, Experiment, ExperimentError, LATEST_ENGINE, RunResult};
 pub use anachron_scenario::{
     ClientPlan, Cluster, Model, NodeChoice, Scenario, ScheduledFault, ScriptedOperation, Strategy, Variant,
@@ -73,11 +69,6 @@ impl Run {
         self.explanation.as_ref()
     }
 
-    /// Returns the run's other failures, such as panics, invariant violations and liveness failures.
-    pub fn failures(&self) -> &[RunFailure] {
-        &self.trial.troubles
-    }
-
     /// Returns the hash of the run, which is determined by the engine version, scenario, variant and seed.
     pub fn fingerprint(&self) -> Fingerprint {
         self.trial.run.fingerprint
@@ -102,7 +93,7 @@ pub fn fault(at: VirtualTime, until: Option<VirtualTime>, fault: Fault) -> Sched
     ScheduledFault { at, until, fault, label }
 }
 
-fn prepare<'s>(scenario: &'s Scenario, variant: &str) -> Result<(&'s Variant, Experiment), Error> {
+pub(crate) fn prepare<'s>(scenario: &'s Scenario, variant: &str) -> Result<(&'s Variant, Experiment), Error> {
     let variant = scenario.variant(variant).ok_or_else(|| Error::NoVariant(variant.to_owned()))?;
     let mut experiment = Experiment::new(scenario, variant).map_err(Error::Experiment)?;
     // The caller may compute any metric, including those that need message sizes.
@@ -126,39 +117,9 @@ pub fn run(scenario: &Scenario, variant: &str, seed: u64) -> Result<Run, Error> 
     };
     let AssessedRun { mut result, explanation, unanswered, observed, .. } = assessor.run(&experiment, seed);
     if !unanswered.is_told {
-        result.troubles.push(RunFailure::Unanswered(unanswered));
+        result.add_failure(&Evidence::Unanswered(unanswered).into());
     }
     Ok(Run { trial: result, events: observed.trace.events, explanation })
-}
-
-/// Runs a variant with every seed in a range, using all cores. Returns each run's outcome and the value that `measure` computed
-/// for it, in seed order.
-///
-/// # Errors
-/// Fails if the variant does not exist or is invalid.
-pub fn sweep<M: Send + Clone>(
-    scenario: &Scenario,
-    variant: &str,
-    seeds: Range<u64>,
-    measure: impl Fn(&Experiment, &RunResult) -> M + Sync,
-) -> Result<Vec<(Outcome, M)>, Error> {
-    let (_, experiment) = prepare(scenario, variant)?;
-    let limits = Limits::default();
-    let mut results = Vec::new();
-    let never_interrupted = AtomicBool::new(false);
-    sweep_together(
-        &[&experiment],
-        seeds,
-        limits.threads,
-        limits,
-        &never_interrupted,
-        &measure,
-        &mut |outcomes| {
-            results.extend_from_slice(outcomes);
-            ControlFlow::Continue(())
-        },
-    );
-    Ok(results)
 }
 
 /// Shrinks a failing run to a small scenario that fails in the same way.

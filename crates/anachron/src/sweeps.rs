@@ -73,7 +73,7 @@ pub use error::{Error, MergeProblem, Mismatch};
 pub use merge::Merge;
 #[doc(hidden)]
 pub use modes::ModeSettings;
-pub(crate) use modes::{FALLBACKS, ModeRun};
+pub(crate) use modes::{ANSWERED, FALLBACKS};
 pub use options::{Options, Parameter, Shard, StopAt, Storage};
 pub use plot::{ImageFile, PlotFiles, PlotStyle};
 pub(crate) use provenance::FileHashes;
@@ -93,8 +93,8 @@ pub(crate) use run::Repeat;
 pub use run::Sweep;
 #[cfg(any(feature = "programs", feature = "clusters"))]
 pub(crate) use saved::{Programs, Repeatability};
-pub(crate) use tally::Entry;
 #[cfg(feature = "clusters")]
 pub(crate) use tally::SavedCase;
+pub(crate) use tally::{Entry, Tally};
 #[doc(hidden)]
 pub use warnings::Warning;

@@ -230,7 +230,9 @@ fn a_seed_a_range_the_replay_and_the_shrunk_file_have_one_finding() {
         let message = assertion_message(&campaign::<Central>(bug).seeds(failure.seed..failure.seed + 1));
         assert!(message.contains(&failure.to_string()), "{message}");
 
-        let shrunk = Scenario::parse(&read_saved_file(&message, "Scenario: ")).unwrap();
+        let mut shrunk = Scenario::parse(&read_saved_file(&message, "Scenario: ")).unwrap();
+        assert!(shrunk.stated_checks().is_some() && !shrunk.known_failures().is_empty(), "{message}");
+        "my-regression".clone_into(&mut shrunk.id);
         assert!(shrink::Size::of(&shrunk).operations <= 4 && shrunk.operator.is_empty(), "{message}");
         let seed = shrunk.variants[0].seed;
         let rerun =

@@ -11,6 +11,7 @@
 mod assessor;
 pub(crate) mod convergence;
 mod driver;
+mod evidence;
 mod policy;
 mod promised;
 mod requirements;
@@ -19,20 +20,19 @@ mod simulation;
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_history::History;
-use anachron_sim::{PANIC_INVARIANT, Panic};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use serde::{Deserialize, Serialize};
 
-use crate::run_failure::RunFailure;
-use crate::watch::{InvariantViolation, invariant_title};
+use crate::watch::invariant_title;
 
 pub use assessor::{AssessedRun, Assessor, Explain, Observed, Recording, Variants};
 pub use driver::{Retry, SeedSearch, Subject, assess_with_retry};
+pub use evidence::Evidence;
 pub use policy::{Policy, UNANSWERED};
 pub use promised::Promised;
 pub(crate) use promised::{Review, may_lose_synced_data};
 pub use requirements::Requirements;
-pub use simulation::Checked;
+pub(crate) use simulation::Checked;
 
 /// The rule of a finding about the linearizability verdict.
 pub const LINEARIZABILITY: &str = "Linearizability";
@@ -148,6 +148,8 @@ pub struct Finding {
     pub operations: Vec<(usize, usize)>,
     /// The nodes that are at fault, if the check names any.
     pub nodes: Vec<NodeId>,
+    /// What the check has observed, if the other fields do not say it all.
+    pub evidence: Option<Evidence>,
 }
 
 impl Finding {
@@ -163,6 +165,7 @@ impl Finding {
             at: VirtualTime::ZERO,
             operations: Vec::new(),
             nodes: Vec::new(),
+            evidence: None,
         }
     }
 
@@ -201,6 +204,11 @@ impl Finding {
         self
     }
 
+    /// Returns whether the invariant monitor has reported this finding.
+    pub fn is_violation(&self) -> bool {
+        matches!(self.evidence, Some(Evidence::Violation(_)))
+    }
+
     /// Returns whether two findings, usually of different runs, describe the same failure.
     pub fn matches(&self, other: &Self) -> bool {
         (self.kind, self.rule, &self.detail, self.anomaly)
@@ -223,36 +231,6 @@ impl Finding {
             (Kind::Empty, _) => "nothing to check",
         };
         if self.detail.is_empty() { name.to_owned() } else { format!("{name}: {}", self.detail) }
-    }
-}
-
-impl From<&InvariantViolation> for Finding {
-    fn from(violation: &InvariantViolation) -> Self {
-        let InvariantViolation { invariant, at, ref text, .. } = *violation;
-        if invariant != PANIC_INVARIANT {
-            return Self { at, ..Self::new(Kind::Invariant, invariant, violation.to_string()) };
-        }
-        // A trace event has no field for the location.
-        let detail = Panic::location_in(text).unwrap_or_default().to_owned();
-        Self { detail, at, ..Self::new(Kind::Panic, invariant, text) }
-    }
-}
-
-impl From<&RunFailure> for Finding {
-    fn from(failure: &RunFailure) -> Self {
-        let kind = match failure {
-            RunFailure::Broken(violation) => return violation.into(),
-            RunFailure::Other(finding) => return Self::clone(finding),
-            RunFailure::Diverged => Kind::Divergence,
-            RunFailure::Vanished(_) => Kind::LostWrite,
-            RunFailure::Silent { .. }
-            | RunFailure::Stuck
-            | RunFailure::LockedOut(_)
-            | RunFailure::Unanswered(_)
-            | RunFailure::Incomplete(_)
-            | RunFailure::StepLimit => Kind::Liveness,
-        };
-        Self::new(kind, failure.name(), failure.to_string())
     }
 }
 
@@ -315,6 +293,11 @@ impl Assessment {
     /// Returns the first finding of a kind.
     pub fn find(&self, kind: Kind) -> Option<&Finding> {
         self.findings.iter().find(|finding| finding.kind == kind)
+    }
+
+    /// Returns whether a finding has this evidence.
+    pub fn has(&self, evidence: &Evidence) -> bool {
+        self.findings.iter().any(|finding| finding.evidence.as_ref() == Some(evidence))
     }
 
     /// Returns the overall result.

@@ -13,6 +13,7 @@ mod behavior;
 mod chaos;
 mod check;
 mod coverage;
+mod digest;
 mod focus;
 mod generator;
 mod id;
@@ -22,32 +23,27 @@ mod restarts;
 mod runner;
 mod scenario;
 mod support;
-mod tally;
 mod trial;
 mod workload;
 
-use std::sync::atomic::AtomicBool;
-
-use anachron_checker::VerdictKind;
-use anachron_checker::explain::AnomalyKind;
-use anachron_checker::levels::State;
 use anachron_scenario::{Scenario, Variant};
-use anachron_trace::Fingerprint;
 
-use crate::check::Limits;
-use crate::strategy::mode::Consistency;
 use crate::strategy::{Mode, OptionError, StrategyEntry, built_in_strategies, configure};
 use crate::{Experiment, ExperimentError};
 
 pub use crate::Coverage;
 #[doc(hidden)]
 pub use crate::coverage::NamedSubjects;
+pub use crate::released::campaign::*;
+pub use crate::released::tally::*;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::campaign::*;
 pub use chaos::CHAOS_VERSION;
 pub(crate) use check::is_probe_client;
-pub use check::{Cause, SeedReport, incomplete_after_healing};
+pub use check::{Cause, incomplete_after_healing};
 pub(crate) use coverage::CoverageObserver;
+#[doc(hidden)]
+pub use digest::Digest;
 pub use generator::Generator;
 pub(crate) use generator::removes;
 pub use id::{builtin_scenario_text, scenario_text, with_stated_checks};
@@ -55,7 +51,6 @@ pub(crate) use recovery::with_longer_deadlines;
 pub use runner::{Case, Runner};
 pub use scenario::{ClusterConfig, cluster_configs, cluster_scenario_id, find, find_mode, scenarios};
 pub(crate) use scenario::{options, with_value};
-pub use tally::{REPORT_HEAD, Tally, report};
 #[doc(hidden)]
 pub use trial::ProgramTrial;
 
@@ -100,50 +95,6 @@ pub struct CampaignScenario {
     pub scenario: Scenario,
     /// The experiment for its only variant.
     pub experiment: Experiment,
-}
-
-/// The result of one seed of a campaign.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SeedResult {
-    /// The seed.
-    pub seed: u64,
-    /// The run's fingerprint, or `None` if the run was aborted by a panic that the simulator did not catch, for
-    /// example in a custom implementation of [`Strategy`](crate::strategy::Strategy).
-    pub fingerprint: Option<Fingerprint>,
-    /// The linearizability verdict.
-    pub decision: VerdictKind,
-    /// Whether the history satisfies the mode's weaker guarantee, if it has one that can be checked.
-    pub level: Option<State>,
-    /// The kind of anomaly, if there is one.
-    pub kind: Option<AnomalyKind>,
-    /// Descriptions of the invariant violations, including panics and the loss of a write that the scenario
-    /// expects to survive.
-    pub broken: Vec<String>,
-    /// Whether the replicas converged as guaranteed after healing.
-    pub at_rest: bool,
-    /// Descriptions of the liveness failures: operations that did not succeed after healing, or a run that
-    /// reached its step limit.
-    pub stuck: Vec<String>,
-    /// The number of operations called.
-    pub called: usize,
-    /// The number of operations that succeeded.
-    pub answered: usize,
-    /// The number of faults scheduled.
-    pub faults: usize,
-}
-
-impl SeedResult {
-    /// Returns whether the run satisfied all of the mode's guarantees. An undecided check of a guarantee counts
-    /// as a failure.
-    pub fn is_clean(&self, mode: &Mode) -> bool {
-        let is_consistent = match mode.promise {
-            Consistency::Linearizable => self.decision == VerdictKind::Linearizable,
-            Consistency::Less { .. } => {
-                self.fingerprint.is_some() && self.level.is_none_or(|state| state == State::Holds)
-            }
-        };
-        is_consistent && self.broken.is_empty() && self.at_rest && self.stuck.is_empty()
-    }
 }
 
 impl CampaignScenario {
@@ -194,16 +145,5 @@ impl Campaign {
     /// Returns the scenario in which `seed` runs.
     pub fn scenario_for(&self, seed: u64) -> &CampaignScenario {
         &self.worlds[scenario_index(seed, self.worlds.len())]
-    }
-
-    /// Runs and checks one seed. A panic in a replica counts as an invariant violation.
-    pub fn run_seed(&self, seed: u64, limits: Limits, interrupted: &AtomicBool) -> SeedResult {
-        let experiment = &self.scenario_for(seed).experiment;
-        SeedReport::assessed_by(
-            crate::assess::Assessor::new(experiment, limits, interrupted),
-            experiment,
-            seed,
-        )
-        .result
     }
 }

@@ -7,6 +7,7 @@
 //! | Running and assessing a seed, and what counts as a pass | `assess/assessor.rs` and `assess/policy.rs` |
 //! | The findings of a strategy's run | `assess/simulation.rs` |
 //! | The requirements of a scenario's `checks` object | `assess/requirements.rs` and `assess/promised.rs` |
+//! | The released result types, which are built from an assessment | `released.rs` |
 //! | Retries, the order of seeds and the time budget | `assess/driver.rs` |
 //! | What runs have exercised | `coverage.rs` |
 //! | Checking independent objects in parallel | `check.rs` |
@@ -52,6 +53,8 @@ pub mod metrics;
 #[cfg(feature = "simulation")]
 pub mod mutants;
 #[cfg(feature = "simulation")]
+mod released;
+#[cfg(feature = "simulation")]
 mod renamed;
 #[cfg(feature = "simulation")]
 pub mod reproduce;
@@ -87,6 +90,8 @@ pub use coverage::{CUT_SHORT, Miss, Request};
 #[cfg(feature = "simulation")]
 pub use coverage::{Coverage, CoverageWarning};
 #[cfg(feature = "simulation")]
+pub use released::run_result::RunResult;
+#[cfg(feature = "simulation")]
 #[doc(hidden)]
 pub use renamed::lower;
 #[cfg(feature = "simulation")]
@@ -95,4 +100,4 @@ pub use renamed::root::*;
 #[doc(hidden)]
 pub use run::find_anomaly;
 #[cfg(feature = "simulation")]
-pub use run::{Experiment, ExperimentError, RunResult};
+pub use run::{Experiment, ExperimentError};

@@ -16,10 +16,11 @@ use anachron_scenario::{Scenario, WriteError};
 use serde_json::Value as Json;
 
 use crate::Experiment;
-use crate::assess::SeedSearch;
-use crate::campaign::{self, Generator, Runner, SeedResult};
+use crate::assess::{AssessedRun, Assessment, Kind, SeedSearch};
+use crate::campaign::{self, Cause, Generator, Runner};
 use crate::catalogue::{Case, Plan, verify};
 use crate::check::Limits;
+pub use crate::released::mutants::*;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::mutants::*;
 use crate::shrink::{Settings, ShrinkError, ShrinkTarget, Shrunk, Size, shrink_with};
@@ -75,15 +76,17 @@ impl Oracle {
     }
 
     /// Returns whether this check fails for a run.
-    fn detects(self, mode: &Mode, result: &SeedResult) -> bool {
+    fn detects(self, mode: &Mode, run: &Result<AssessedRun, Assessment>) -> bool {
+        let Ok(run) = run else { return self == Self::Invariants };
+        let mut kinds = run.result.findings().map(|finding| finding.kind);
         match self {
             Self::History if mode.promise == Consistency::Linearizable => {
-                result.decision == VerdictKind::NotLinearizable
+                run.result.verdict_kind() == VerdictKind::NotLinearizable
             }
-            Self::History => result.level == Some(State::Violated),
-            Self::Invariants => !result.broken.is_empty(),
-            Self::Rest => !result.at_rest,
-            Self::Progress => !result.stuck.is_empty(),
+            Self::History => run.level == Some(State::Violated),
+            Self::Invariants => kinds.any(|kind| kind.is_safety() || kind == Kind::LostWrite),
+            Self::Rest => kinds.any(|kind| kind == Kind::Divergence),
+            Self::Progress => kinds.any(|kind| kind == Kind::Liveness),
         }
     }
 }
@@ -217,19 +220,22 @@ impl Mutant {
     }
 }
 
-/// Runs a seed, and returns its result if it fails with the runner's bug and passes without it.
-pub fn expose(
+/// Runs a case, and returns the run if it fails with the runner's bug and passes without it.
+pub(crate) fn exposing_run(
     runner: &Runner<'_>,
-    seed: u64,
+    case: &campaign::Case<'_>,
     limits: Limits,
     interrupted: &AtomicBool,
-) -> Option<SeedResult> {
-    let case = runner.case(seed);
-    let report = runner.run(&case, limits, interrupted);
-    let passes_without_bug = || {
-        runner.without_bug(&case).is_some_and(|fixed| runner.run(&fixed, limits, interrupted).cause.is_none())
-    };
-    (report.cause.is_some() && passes_without_bug()).then_some(report.result)
+) -> Option<Result<AssessedRun, Assessment>> {
+    let run = runner.assess(case, limits, interrupted);
+    if passes(&run) {
+        return None;
+    }
+    passes(&runner.assess(&runner.without_bug(case)?, limits, interrupted)).then_some(run)
+}
+
+fn passes(run: &Result<AssessedRun, Assessment>) -> bool {
+    run.as_ref().is_ok_and(|run| Cause::of(&run.assessment).is_none())
 }
 
 /// A search for seeds that expose a mutant's bug. Seeds run in parallel.
@@ -381,7 +387,7 @@ impl<'a> MutantSearch<'a> {
         let limits =
             Limits { threads: NonZeroUsize::MIN, memory: self.limits.memory / threads, ..self.limits };
         let run = |_, seed| {
-            let result = expose(runner, seed, limits, self.interrupted);
+            let result = exposing_run(runner, &runner.case(seed), limits, self.interrupted);
             let detects = |oracle: Oracle| result.as_ref().is_some_and(|result| oracle.detects(mode, result));
             self.finish_run((seed, Oracle::ALL.map(detects)))
         };

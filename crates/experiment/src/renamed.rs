@@ -1,6 +1,6 @@
 //! Deprecated aliases of released names.
 
-#![allow(deprecated, missing_docs, clippy::pedantic)]
+#![allow(deprecated, missing_docs, clippy::pedantic, clippy::disallowed_types)]
 
 /// Deprecated conversions from scenarios to simulator inputs.
 pub mod lower {

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::explain::{AnomalyKind, Explanation, Subject, explain_within};
-use anachron_checker::{Budget, CheckOptions, Counterexample, HistoryVerdict, Model, VerdictKind, partition};
-use anachron_history::{History, ResponseStats};
+use anachron_checker::{Budget, CheckOptions, Counterexample, Model, partition};
+use anachron_history::History;
 use anachron_scenario::{Bounds, Endpoint, Expectation, Recovery, Scenario, Variant};
 use anachron_sim::plan::{FaultPlan, PlanSupplement, RandomSchedule, Topology};
 use anachron_sim::{ClientPlan, Environment, FinalProbes, PANIC_INVARIANT, Run, SimulationSettings};
@@ -14,15 +14,14 @@ use anachron_vocabulary::{Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use anachron_watch::RunObserver;
 use anachron_watch::metrics::{MetricsCollector, TraceDetails};
 
-use crate::assess::{Observed, Requirements, convergence};
+use crate::RunResult;
+use crate::assess::{Evidence, Finding, Observed, Requirements, convergence};
 use crate::campaign::{CoverageObserver, with_stated_checks};
 use crate::check::{Limits, check_history};
 use crate::coverage::{ActivityObserver, Checklist, Coverage};
 use crate::metrics::observed::{Setup, workload_end};
 use crate::metrics::{self, CustomMetric, TraceMetrics};
-use crate::run_failure::{
-    RunFailure, declares_silence, response_stats, silent_since, summary_lines, unexpected_failures,
-};
+use crate::run_failure::{declares_silence, response_stats, silent_since, unexpected_failures};
 use crate::strategy::{
     OptionError, Strategy, StrategyEntry, Survives, bind, built_in_strategies, configure, did_you_mean, names,
 };
@@ -174,30 +173,6 @@ pub(crate) fn storm_limit(environment: &Environment) -> u64 {
 
 /// A run with at most this many operations is short enough to show all of them.
 const MAX_SHOWN_OPERATIONS: usize = 40;
-
-/// The result of running one variant with one seed.
-#[derive(Clone, Debug)]
-pub struct RunResult {
-    /// The seed.
-    pub seed: u64,
-    /// The run.
-    pub run: Run,
-    /// The verdict on the history, with certificates.
-    pub judgement: HistoryVerdict,
-    /// The number of operations that received a response, and the time after which none did.
-    pub answering: ResponseStats,
-    /// The run failures that the scenario does not expect, such as invariant violations. Linearizability
-    /// violations are reported in the verdict instead.
-    pub troubles: Vec<RunFailure>,
-    /// The invariant violations that the scenario expects.
-    pub expected_breaches: Vec<InvariantViolation>,
-    /// The lines to show next to the verdict: the response summary, the expected violations and the failures.
-    pub beside: Vec<String>,
-    /// The data collected from the trace for [`Metrics`](crate::metrics::Metrics).
-    pub seen: TraceMetrics,
-    /// The events of the trace, up to [`MAX_EVENTS`]. Empty unless a custom metric is defined over events.
-    pub events: Vec<Event>,
-}
 
 impl Experiment {
     /// Prepares a variant that uses a built-in strategy.
@@ -466,15 +441,25 @@ impl Experiment {
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> (RunResult, Coverage) {
+        let (result, observed) = self.run_counting_states(environment, limits, interrupted);
+        (result, observed.states)
+    }
+
+    pub(crate) fn run_counting_states(
+        &self,
+        environment: &Environment,
+        limits: Limits,
+        interrupted: &AtomicBool,
+    ) -> (RunResult, Observed) {
         let mut observer = self.states_observer(environment);
         // Only a program's run is long enough to be worth interrupting.
         let stop = if self.strategy.declared().is_program { interrupted } else { &AtomicBool::new(false) };
         let run = self.strategy.run_until(environment, &mut observer, stop);
-        let mut coverage = observer.finish(&run);
+        let mut states = observer.finish(&run);
         let violations = self.review.violations(observer.monitor, self.keeps_commits);
-        let result = self.check_run(environment.seed, run, violations, limits, interrupted);
-        self.review.add_notes(self, environment, &result, &mut coverage);
-        (result, coverage)
+        let (result, failures) = self.check_run(environment.seed, run, violations, limits, interrupted);
+        self.review.add_notes(self, environment, &result, &failures, &mut states);
+        (result, Observed { states, faults: environment.faults.len(), failures, ..Observed::default() })
     }
 
     /// Runs one seed without monitoring or checking it.
@@ -507,22 +492,20 @@ impl Experiment {
         trace_limits: TraceLimits,
         interrupted: &AtomicBool,
     ) -> (RunResult, Trace) {
-        let (result, trace, _) = self.run_accounted_with_trace(seed, limits, trace_limits, interrupted);
-        (result, trace)
+        let (result, observed) = self.run_traced(seed, limits, trace_limits, interrupted);
+        (result, observed.trace)
     }
 
     /// Like [`run_with_trace`](Self::run_with_trace), but also returns what the run has exercised.
-    #[doc(hidden)]
-    pub fn run_accounted_with_trace(
+    pub(crate) fn run_traced(
         &self,
         seed: u64,
         limits: Limits,
         trace_limits: TraceLimits,
         interrupted: &AtomicBool,
-    ) -> (RunResult, Trace, Coverage) {
-        let (result, Observed { trace, account: coverage, .. }) =
-            self.run_recorded(seed, limits, Some(trace_limits), false, interrupted);
-        let Some((_, until)) = trace.part else { return (result, trace, coverage) };
+    ) -> (RunResult, Observed) {
+        let (result, observed) = self.run_recorded(seed, limits, Some(trace_limits), false, interrupted);
+        let Some((_, until)) = observed.trace.part else { return (result, observed) };
         let history = &result.run.history;
         let relevant = match self.explain(&result) {
             Some(explanation) => explanation.numbered,
@@ -537,11 +520,11 @@ impl Experiment {
         });
         let trace = match times.clone().min().zip(times.max()) {
             Some(interval) if interval.1 > until => {
-                trace.splice(self.record_interval(seed, interval, until, trace_limits, interrupted))
+                observed.trace.splice(self.record_interval(seed, interval, until, trace_limits, interrupted))
             }
-            _ => trace,
+            _ => observed.trace,
         };
-        (result, trace, coverage)
+        (result, Observed { trace, ..observed })
     }
 
     /// Repeats a run and records the events around the interval from `first` to `last`.
@@ -593,14 +576,14 @@ impl Experiment {
         let violations = self.review.violations(observer.watch, self.keeps_commits);
         let trace_bytes = observer.chronicle.as_ref().map_or(0, BoundedRecorder::bytes);
         let limits = Limits { memory: limits.memory.saturating_sub(trace_bytes), ..limits };
-        let result = self.check_run(seed, run, violations, limits, interrupted);
+        let (result, failures) = self.check_run(seed, run, violations, limits, interrupted);
         let trace = observer.chronicle.map(BoundedRecorder::into_trace).unwrap_or_default();
         let mut account = self.checklist.account(&result, activity, &random);
         let coverage = if counts_states { &mut states } else { &mut account };
-        self.review.add_notes(self, &environment, &result, coverage);
+        self.review.add_notes(self, &environment, &result, &failures, coverage);
         let (collected, details) =
             observer.meter.finish_workload(workload_end(&result.run.history, self.world.duration));
-        let recorded = Observed { account, states, trace, details: Some(details), ..Observed::default() };
+        let recorded = Observed { account, states, trace, details: Some(details), faults: 0, failures };
         (RunResult { seen: collected, ..result }, recorded)
     }
 
@@ -628,14 +611,15 @@ impl Experiment {
         }
     }
 
-    pub(crate) fn check_run(
+    /// Checks a run's history, and returns the result with the failures that its scenario does not expect.
+    fn check_run(
         &self,
         seed: u64,
         mut run: Run,
         mut violations: Vec<InvariantViolation>,
         limits: Limits,
         interrupted: &AtomicBool,
-    ) -> RunResult {
+    ) -> (RunResult, Vec<Finding>) {
         let stats = response_stats(&run, self.world.duration);
         if self.skipped_probes.is_some() && silent_since(&run, self.world.duration).is_some() {
             // The clients may only have contacted a node that was down. Ruling that out requires probing every node.
@@ -656,28 +640,29 @@ impl Experiment {
         let (expected_violations, violations) = violations.into_iter().partition(is_expected);
         let mut failures = unexpected_failures(&run, self.world.duration, violations, &self.expect);
         if self.implies_convergence && convergence::never_converges(self, seed, &mut run, interrupted) {
-            failures.push(RunFailure::Diverged);
+            failures.push(Evidence::Diverged.into());
         }
         // Nothing recovers in a script unless a step says so.
         failures.retain(|failure| {
-            self.settings.script.is_none() || !matches!(failure, RunFailure::Silent { .. })
+            self.settings.script.is_none() || !matches!(failure.evidence, Some(Evidence::Silent { .. }))
         });
         if has_panicked {
             // The run ended early, so it says nothing about liveness or convergence.
-            failures.retain(|failure| matches!(failure, RunFailure::Broken(_)));
+            failures.retain(Finding::is_violation);
         }
-        let summary = summary_lines(&stats, &expected_violations, &failures);
-        RunResult {
+        let mut result = RunResult {
             seed,
             run,
             judgement: verdict,
             answering: stats,
-            troubles: failures,
+            troubles: Vec::new(),
             expected_breaches: expected_violations,
-            beside: summary,
+            beside: Vec::new(),
             seen: TraceMetrics::default(),
             events: Vec::new(),
-        }
+        };
+        result.set_failures(&failures);
+        (result, failures)
     }
 
     /// Explains why a run's history is not linearizable. Returns `None` if no violation was found.
@@ -710,36 +695,5 @@ impl Experiment {
     pub fn explain_with_extent(&self, result: &RunResult) -> Option<Explanation> {
         let explanation = self.explain(result)?;
         Some(explanation.with_extent(&result.run.history, &self.options, result.verdict()))
-    }
-}
-
-impl RunResult {
-    /// Returns the verdict on the history, with certificates.
-    pub fn verdict(&self) -> &HistoryVerdict {
-        &self.judgement
-    }
-
-    /// Returns the failures that the scenario does not expect, excluding linearizability violations.
-    pub fn failures(&self) -> &[RunFailure] {
-        &self.troubles
-    }
-
-    /// Returns the invariant violations, one per invariant, whether expected or not. See [`crate::watch`].
-    pub fn invariant_violations(&self) -> impl Iterator<Item = &InvariantViolation> {
-        let unexpected = self.failures().iter().filter_map(|failure| match failure {
-            RunFailure::Broken(violation) => Some(violation),
-            _ => None,
-        });
-        self.expected_breaches.iter().chain(unexpected)
-    }
-
-    /// Returns the panic that ended the run, if a replica panicked. Its text has the node, location and message.
-    pub fn panic(&self) -> Option<&InvariantViolation> {
-        self.invariant_violations().find(|violation| violation.invariant == PANIC_INVARIANT)
-    }
-
-    /// Returns the kind of verdict: linearizable, not linearizable or undecided.
-    pub fn verdict_kind(&self) -> VerdictKind {
-        self.verdict().kind()
     }
 }

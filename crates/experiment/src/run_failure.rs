@@ -14,97 +14,12 @@ use anachron_sim::{FinalState, Run, is_expiry};
 use anachron_vocabulary::{Outcome, Value, VirtualDuration, VirtualTime};
 
 use crate::Experiment;
+use crate::assess::{Evidence, Finding};
+pub use crate::released::run_failure::*;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::run_failure::*;
 use crate::shrink::Prepare;
 use crate::watch::InvariantViolation;
-
-/// A failure of a run that is independent of its verdict.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum RunFailure {
-    /// An invariant was violated.
-    Broken(InvariantViolation),
-    /// No node responded to any client after some time.
-    Silent {
-        /// The time of the last response.
-        since: VirtualTime,
-    },
-    /// No operation completed after healing.
-    Stuck,
-    /// These clients had received responses earlier, but received none after healing.
-    LockedOut(Vec<String>),
-    /// The replicas were expected to converge after healing, but did not.
-    Diverged,
-    /// Some replica no longer stores these values after healing, although no write superseded them.
-    Vanished(Vec<Value>),
-    /// Some clients that should have received a response received none. This is checked only for the
-    /// variant's default seed.
-    Unanswered(Unanswered),
-    /// These operations of a campaign's probe clients did not succeed after healing.
-    Incomplete(Vec<String>),
-    /// A run of a campaign reached its step limit.
-    StepLimit,
-    /// A failure of a node program, of a cluster, or of one of a scenario's `checks`.
-    #[doc(hidden)]
-    Other(Box<crate::assess::Finding>),
-}
-
-impl RunFailure {
-    /// Returns whether a replica panicked, which ends a run early and fails it whatever its verdict.
-    pub fn is_panic(&self) -> bool {
-        matches!(self, Self::Broken(violation) if violation.invariant == crate::PANIC_INVARIANT)
-    }
-
-    /// Returns the machine-readable name.
-    pub fn name(&self) -> &'static str {
-        match self {
-            Self::Broken(_) => "broken-invariant",
-            Self::Silent { .. } => "silent",
-            Self::Stuck => "stuck",
-            Self::LockedOut(_) => "locked-out",
-            Self::Diverged => "diverged",
-            Self::Vanished(_) => "vanished",
-            Self::Unanswered(_) => "unanswered",
-            Self::Incomplete(_) => "incomplete",
-            Self::StepLimit => "step-limit",
-            Self::Other(finding) => finding.rule,
-        }
-    }
-}
-
-impl fmt::Display for RunFailure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Broken(violation) => violation.fmt(f),
-            Self::Silent { since } => {
-                write!(f, "no operation gets a result after the one that ends at {since}")
-            }
-            Self::Stuck => f.write_str("a new request does not complete after healing"),
-            Self::LockedOut(clients) => {
-                let verb = if clients.len() == 1 { "completes" } else { "complete" };
-                write!(
-                    f,
-                    "{} {verb} no operation after healing, despite earlier successes",
-                    clients.join(", ")
-                )
-            }
-            Self::Diverged => f.write_str("replicas do not converge after healing"),
-            Self::Vanished(values) => {
-                let values: Vec<String> = values.iter().map(ToString::to_string).collect();
-                let (verb, pronoun) = if values.len() == 1 { ("is", "it") } else { ("are", "them") };
-                let values = values.join(", ");
-                write!(f, "{values} {verb} lost after healing, although no later write superseded {pronoun}")
-            }
-            Self::Unanswered(unanswered) => unanswered.fmt(f),
-            Self::Incomplete(operations) => {
-                write!(f, "operations do not complete after the time for recovery: {}", operations.join(", "))
-            }
-            Self::StepLimit => f.write_str("the run reached its step limit"),
-            Self::Other(finding) => f.write_str(&finding.text),
-        }
-    }
-}
 
 /// The clients that should have received a response in a run but did not, which makes their part of the
 /// history trivially correct.
@@ -221,28 +136,7 @@ pub(crate) fn count_completed(history: &History, interval: &Available) -> Option
     (total > 0).then_some((completed, total))
 }
 
-/// Returns the lines to show next to a verdict: a response summary
-/// (`40 operations, 37 completed, none after 989 ms`), the expected invariant violations, and the failures.
-pub(crate) fn summary_lines(
-    stats: &ResponseStats,
-    expected: &[InvariantViolation],
-    failures: &[RunFailure],
-) -> Vec<String> {
-    let ResponseStats { called, answered, none_since } = *stats;
-    let operations = if called == 1 { "1 operation".to_owned() } else { format!("{called} operations") };
-    let mut summary = match answered {
-        0 => format!("{operations}, none completed"),
-        count if count == called => format!("{operations}, all completed"),
-        count => format!("{operations}, {count} completed"),
-    };
-    if let Some(since) = none_since.filter(|_| answered > 0) {
-        summary = format!("{summary}, none after {}", to_virtual_time(since));
-    }
-    let expected = expected.iter().map(ToString::to_string);
-    std::iter::once(summary).chain(expected).chain(failures.iter().map(ToString::to_string)).collect()
-}
-
-fn to_virtual_time(timestamp: Timestamp) -> VirtualTime {
+pub(crate) fn to_virtual_time(timestamp: Timestamp) -> VirtualTime {
     VirtualTime(u64::try_from(timestamp.0).unwrap_or(0))
 }
 
@@ -278,32 +172,32 @@ pub fn unexpected_failures(
     duration: VirtualDuration,
     violations: Vec<InvariantViolation>,
     expect: &Expectation,
-) -> Vec<RunFailure> {
-    let mut failures: Vec<RunFailure> = violations.into_iter().map(RunFailure::Broken).collect();
+) -> Vec<Finding> {
+    let mut failures: Vec<Evidence> = violations.into_iter().map(Evidence::Violation).collect();
     if let Some(since) = silent_since(run, duration).filter(|_| !declares_silence(expect, duration)) {
-        failures.push(RunFailure::Silent { since });
+        failures.push(Evidence::Silent { since });
     }
     let final_state = run.rest.as_ref();
     if expect.progresses != Some(false) {
         if final_state.is_some_and(|final_state| !final_state.progressed) {
-            failures.push(RunFailure::Stuck);
+            failures.push(Evidence::Stuck);
         }
         if !run.asked.locked_out.is_empty() {
             let names = run.asked.locked_out.iter().map(|&client| run.history.client_name(client).to_owned());
-            failures.push(RunFailure::LockedOut(names.collect()));
+            failures.push(Evidence::LockedOut(names.collect()));
         }
     }
     if expect.converges == Some(true) && final_state.is_some_and(|final_state| !final_state.converged) {
-        failures.push(RunFailure::Diverged);
+        failures.push(Evidence::Diverged);
     }
     if let Some(final_state) = final_state.filter(|state| state.convergence().is_some()) {
         let lost: Vec<Value> =
             expect.keeps.iter().filter(|value| !is_retained(final_state, value)).cloned().collect();
         if !lost.is_empty() {
-            failures.push(RunFailure::Vanished(lost));
+            failures.push(Evidence::LostValues(lost));
         }
     }
-    failures
+    failures.into_iter().map(Finding::from).collect()
 }
 
 /// Returns the time of the last response if later operations received none, unless a final probe showed that

@@ -1,16 +1,15 @@
 //! Builds the report for a scenario found by shrinking or model checking. The browser shows it instead of the
 //! original run.
 
-use std::sync::atomic::AtomicBool;
-
 use anachron_checker::CheckOptions;
 use anachron_checker::explain::Explanation;
-use anachron_experiment::check::Limits;
+use anachron_experiment::assess::AssessedRun;
 use anachron_experiment::{Experiment, RunResult};
 use anachron_scenario::{Scenario, Variant};
 use anachron_trace::Event;
 use serde_json::Value as Json;
 
+use crate::requests::{Detail, assess};
 use crate::{Page, ScenarioRun, Source, data, node_names};
 
 /// A variant and the results of running it.
@@ -26,13 +25,19 @@ struct VariantRun<'a> {
 ///
 /// # Errors
 /// Returns an error if a variant cannot be run.
-pub(crate) fn report(scenario: &Scenario, limits: Limits) -> Result<Json, String> {
+pub(crate) fn report(scenario: &Scenario) -> Result<Json, String> {
     let text = scenario.to_json().map_err(|error| error.to_string())?;
     let results = scenario.variants.iter().map(|variant| {
         let experiment = Experiment::new(scenario, variant).map_err(|error| error.message())?;
-        let (result, events) = experiment.run_with_events(variant.seed, limits, &AtomicBool::new(false));
-        let explanation = experiment.explain_with_extent(&result);
-        Ok(VariantRun { variant, options: experiment.options, result, events, explanation })
+        let AssessedRun { result, explanation, observed, .. } =
+            assess(&experiment, variant.seed, Detail::Trace);
+        Ok(VariantRun {
+            variant,
+            options: experiment.options,
+            result,
+            events: observed.trace.events,
+            explanation,
+        })
     });
     let results = results.collect::<Result<Vec<_>, String>>()?;
     let runs: Vec<ScenarioRun<'_>> = results

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use crate::html::{escape_html, write_document};
 use crate::source::option_choices;
-pub(crate) use open::{assess, draw};
+pub(crate) use open::{draw, show_guarantee};
 
 /// The results of a sweep or a catalogue.
 #[derive(Debug, Default, Serialize)]

@@ -56,7 +56,7 @@ impl ScenarioRun<'_> {
         let finding = assessment.find(Kind::Consistency).filter(|_| !mode.is_linearizable())?;
         let history = &self.trial.run.history;
         // A promise of the configuration, unlike the level of its mode, is among the run's failures.
-        if self.trial.failures().iter().any(|failure| failure.name() == finding.rule) {
+        if self.trial.findings().any(|failure| failure.rule == finding.rule) {
             let operations = operations_of(finding, history);
             return (!operations.is_empty())
                 .then(|| Failure::guarantee(finding.rule, operations, &finding.text));

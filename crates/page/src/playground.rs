@@ -10,9 +10,7 @@
 mod recording;
 mod violation;
 
-use std::sync::atomic::AtomicBool;
-
-use anachron_experiment::check::Limits;
+use anachron_experiment::assess::AssessedRun;
 use anachron_experiment::shrink::make_explicit;
 use anachron_report::text::sanitize;
 use anachron_report::walkthrough::{Caption, DrawnMessage, Narration, Walkthrough, WalkthroughStep};
@@ -22,7 +20,7 @@ use anachron_trace::{Event, EventKind, MessageId};
 use anachron_vocabulary::{NodeId, Outcome, VirtualTime};
 use serde_json::{Value as Json, json};
 
-use crate::requests::{PreparedRun, check_step_limit};
+use crate::requests::{Detail, PreparedRun, assess, check_step_limit, limits};
 use crate::{Coverage, ScenarioRun, View, data, node_names};
 use recording::Recording;
 
@@ -69,13 +67,12 @@ pub(crate) fn fork(run: &PreparedRun) -> Result<Json, String> {
 
 /// Runs a scenario. Returns a view whose walkthrough covers the entire run, a caption for each event, the election
 /// timers, and a linearization or else the first moment at which the history is not linearizable.
-pub(crate) fn play(prepared: &PreparedRun, limits: Limits) -> Result<Json, String> {
+pub(crate) fn play(prepared: &PreparedRun) -> Result<Json, String> {
     let PreparedRun { scenario, variant, experiment, seed } = prepared;
     let recording = Recording::new(prepared);
     check_length(&recording)?;
-    let result = experiment.run(*seed, limits, &AtomicBool::new(false));
+    let AssessedRun { result, explanation, .. } = assess(experiment, *seed, Detail::Verdict);
     check_step_limit(result.run.step_limit_reached)?;
-    let explanation = experiment.explain(&result);
     let run = ScenarioRun {
         scenario,
         variant,
@@ -129,7 +126,7 @@ pub(crate) fn play(prepared: &PreparedRun, limits: Limits) -> Result<Json, Strin
         ("captions", narration.captions(VirtualTime::ZERO).map(caption).collect()),
         ("timers", timers.collect()),
         ("queued", queued.collect()),
-        ("violation", violation::first_violation(&run, experiment, &view, limits).into()),
+        ("violation", violation::first_violation(&run, experiment, &view, limits()).into()),
     ]))
 }
 

@@ -21,12 +21,13 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::explain::explain_first;
 use anachron_checker::{CheckOptions, HistoryVerdict, Model, Specification as _};
+use anachron_experiment::assess::{AssessedRun, Assessor, Recording};
 use anachron_experiment::check::{Limits, check_history};
 use anachron_experiment::{ENGINE, Experiment};
 use anachron_history::{Format, History, parse};
 use anachron_report::{ReportInput, Style, jsonl, text};
 use anachron_scenario::{Scenario, Variant};
-use anachron_trace::{MAX_EVENTS, Trace, TraceLimits};
+use anachron_trace::{MAX_EVENTS, TraceLimits};
 use anachron_vocabulary::{OperationId, Outcome};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
@@ -89,7 +90,7 @@ struct RunParams {
     variant: Option<String>,
     /// A string, because JavaScript numbers cannot represent all 64-bit integers. The variant's seed by default.
     seed: Option<String>,
-    /// Whether the scenario is unedited, so that the run gets every check of `anachron run`.
+    /// Whether the scenario is unedited, so that a liveness failure replaces the verdict, as in `anachron run`.
     #[serde(default)]
     assess: bool,
 }
@@ -148,7 +149,7 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
             explore_scenario(&scenario, &variant, states, limits())?
         }
         Request::Fork(params) => playground::fork(&PreparedRun::timed(&params)?)?,
-        Request::Play(params) => playground::play(&PreparedRun::new(&params)?, limits())?,
+        Request::Play(params) => playground::play(&PreparedRun::new(&params)?)?,
         Request::Draw { run, named, generator } => {
             grid::draw(&PreparedRun::new(&run)?, named, generator.as_deref())?
         }
@@ -157,8 +158,8 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
         Request::CheckVerdict(params) => CheckedHistory::new(&params)?.verdict(),
         Request::Order(OrderParams { subject: Subject::Run(params), order }) => {
             let prepared = PreparedRun::new(&params)?;
-            let result = prepared.experiment.run(prepared.seed, limits(), &AtomicBool::new(false));
-            replay_order(&result.run.history, &prepared.experiment.options, &order)?
+            let run = prepared.experiment.run_unobserved(prepared.seed, &AtomicBool::new(false));
+            replay_order(&run.history, &prepared.experiment.options, &order)?
         }
         Request::Order(OrderParams { subject: Subject::History(params), order }) => {
             let checked = CheckedHistory::new(&params)?;
@@ -170,6 +171,30 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
 
 pub(crate) fn limits() -> Limits {
     Limits { time: None, memory: MEMORY_LIMIT, threads: NonZeroUsize::MIN }
+}
+
+/// What a request shows of a run.
+#[derive(Clone, Copy)]
+pub(crate) enum Detail {
+    /// The verdict and its explanation.
+    Verdict,
+    /// Also the trace, and the extent of a violation.
+    Trace,
+}
+
+/// Runs a seed and applies every check, within the browser's limits.
+pub(crate) fn assess(experiment: &Experiment, seed: u64, detail: Detail) -> AssessedRun {
+    let never_interrupted = AtomicBool::new(false);
+    let mut assessor = Assessor::new(experiment, limits(), &never_interrupted);
+    match detail {
+        Detail::Verdict => assessor.explain = Some(&Experiment::explain),
+        Detail::Trace => {
+            assessor.explain = Some(&Experiment::explain_with_extent);
+            assessor.recording =
+                Recording::Trace(TraceLimits { events: MAX_EVENTS, bytes: usize::MAX, in_words: true });
+        }
+    }
+    assessor.run(experiment, seed)
 }
 
 /// A variant that is ready to run.
@@ -233,20 +258,16 @@ pub(crate) fn check_step_limit(limit_reached: bool) -> Result<(), String> {
 }
 
 fn run_view(params: &RunParams) -> Result<Json, String> {
-    let prepared @ PreparedRun { scenario, variant, experiment, seed } = &PreparedRun::new(params)?;
-    let trace_limits = TraceLimits { events: MAX_EVENTS, bytes: usize::MAX, in_words: true };
-    let (result, Trace { events, .. }, account) =
-        experiment.run_accounted_with_trace(*seed, limits(), trace_limits, &AtomicBool::new(false));
+    let PreparedRun { scenario, variant, experiment, seed } = &PreparedRun::new(params)?;
+    let AssessedRun { result, assessment, explanation, observed, .. } =
+        assess(experiment, *seed, Detail::Trace);
     check_step_limit(result.run.step_limit_reached)?;
-    let explanation = experiment.explain_with_extent(&result);
-    let (result, checks) =
-        if params.assess { grid::assess(prepared, result, limits()) } else { (result, None) };
     let run = ScenarioRun {
         scenario,
         variant,
         options: &experiment.options,
         trial: &result,
-        events: &events,
+        events: &observed.trace.events,
         explanation: explanation.as_ref(),
         original: None,
     };
@@ -255,12 +276,11 @@ fn run_view(params: &RunParams) -> Result<Json, String> {
     let mut view = View { summary: String::new(), ..run.view(&nodes, String::new()) };
     let mut coverage = run.coverage_without_captions();
     coverage.cause = run.cause(&view.telling, experiment, true, Style::default());
-    coverage.note = run.coverage_note(&account);
-    if let Some(checks) = checks {
-        checks.apply(&run, &mut view, &mut coverage);
-    }
-    // Edits often make a cluster unavailable on purpose, so only an invariant violation replaces the verdict.
-    if !params.assess && coverage.failure.take_if(|failure| failure.time().is_none()).is_some() {
+    coverage.note = run.coverage_note(&observed.account);
+    if let Some(requirements) = &experiment.requirements {
+        grid::show_guarantee(&run, &requirements.mode, &assessment, &mut view, &mut coverage);
+    } else if !params.assess && coverage.failure.take_if(|failure| failure.time().is_none()).is_some() {
+        // Edits often make a cluster unavailable on purpose, so only an invariant violation replaces the verdict.
         view.ruling = None;
     }
     coverage.failure = coverage.failure.map(|failure| run.with_evidence(failure, experiment));
@@ -269,9 +289,8 @@ fn run_view(params: &RunParams) -> Result<Json, String> {
 
 fn run_verdict(params: &RunParams) -> Result<Json, String> {
     let PreparedRun { experiment, seed, .. } = &PreparedRun::new(params)?;
-    let result = experiment.run(*seed, limits(), &AtomicBool::new(false));
+    let AssessedRun { result, explanation, .. } = assess(experiment, *seed, Detail::Verdict);
     check_step_limit(result.run.step_limit_reached)?;
-    let explanation = experiment.explain(&result);
     let input = ReportInput {
         history: &result.run.history,
         events: &[],

@@ -11,8 +11,9 @@
 
 use anachron_checker::explain::Explanation;
 use anachron_checker::{CheckOptions, VerdictKind};
+use anachron_experiment::assess::{Evidence, Finding, Kind};
 use anachron_experiment::campaign::incomplete_after_healing;
-use anachron_experiment::run_failure::{RunFailure, Unanswered};
+use anachron_experiment::run_failure::Unanswered;
 use anachron_experiment::watch::{InvariantViolation, invariant_title};
 use anachron_experiment::{CoverageWarning, Experiment, RunResult};
 use anachron_history::Record;
@@ -106,14 +107,16 @@ impl<'a> ScenarioRun<'a> {
         let unsuccessful =
             || run.history.iter().filter(|(_, record)| !matches!(record.outcome, Outcome::Ok(_)));
         // Silence under a fault says less than a failure that outlasts the fault.
-        let mut failures: Vec<&RunFailure> = result.failures().iter().collect();
-        anachron_sorted::by_key(&mut failures, |failure| matches!(failure, RunFailure::Silent { .. }));
-        let failure = failures.into_iter().find_map(|failure| {
-            let text = &failure.to_string();
-            Some(match failure {
+        let mut failures: Vec<Finding> = result.findings().collect();
+        anachron_sorted::by_key(&mut failures, |failure| {
+            matches!(failure.evidence, Some(Evidence::Silent { .. }))
+        });
+        let failure = failures.into_iter().find_map(|finding| {
+            let text = &finding.text;
+            Some(match &finding.evidence {
                 // A scenario in which nothing succeeds is reported as empty.
-                RunFailure::Stuck if run.history.is_vacuous() => return None,
-                RunFailure::Silent { since } => {
+                Some(Evidence::Stuck) if run.history.is_vacuous() => return None,
+                Some(Evidence::Silent { since }) => {
                     let is_later =
                         |record: &Record| record.call.0 >= i64::try_from(since.0).unwrap_or(i64::MAX);
                     Failure::liveness(
@@ -121,7 +124,7 @@ impl<'a> ScenarioRun<'a> {
                         text,
                     )
                 }
-                RunFailure::Incomplete(_) => {
+                Some(Evidence::Incomplete(_)) => {
                     // Only the campaign's probe clients have to succeed.
                     let mut single = run.history.clone();
                     let required = unsuccessful().find(|&(_, record)| {
@@ -130,10 +133,10 @@ impl<'a> ScenarioRun<'a> {
                     });
                     Failure::liveness(required.map(|(id, _)| id), text)
                 }
-                RunFailure::Stuck | RunFailure::LockedOut(_) | RunFailure::StepLimit => {
+                Some(Evidence::Stuck | Evidence::LockedOut(_) | Evidence::StepLimit) => {
                     Failure::liveness(None, text)
                 }
-                RunFailure::Other(finding) if finding.kind == anachron_experiment::assess::Kind::Liveness => {
+                None if finding.kind == Kind::Liveness => {
                     let is_shown = |(_, record): &(_, &Record)| record.call.0.unsigned_abs() == finding.at.0;
                     match unsuccessful().find(is_shown).filter(|_| finding.nodes.is_empty()) {
                         Some((request, _)) => Failure::liveness(Some(request), text),
@@ -145,8 +148,8 @@ impl<'a> ScenarioRun<'a> {
                         None => Failure::missed_deadline(finding.nodes.clone(), finding.at, text),
                     }
                 }
-                RunFailure::Diverged => Failure::divergence(text),
-                RunFailure::Vanished(values) => Failure::lost_values(values.clone(), text),
+                Some(Evidence::Diverged) => Failure::divergence(text),
+                Some(Evidence::LostValues(values)) => Failure::lost_values(values.clone(), text),
                 _ => return None,
             })
         })?;

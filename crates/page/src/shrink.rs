@@ -33,7 +33,7 @@ pub(crate) fn shrink_run(
         shrink(scenario, variant, seed, settings, &AtomicBool::new(false), &|_, _| ())
             .map_err(|error| error.to_string())?;
     Ok(json!({
-        "report": derived_run::report(&scenario, limits)?,
+        "report": derived_run::report(&scenario)?,
         "before": before.to_string(),
         "after": after.to_string(),
         "runs": runs,

@@ -112,7 +112,7 @@ impl ClusterRun {
             Finding::Broken(_) => return None,
             _ => self.lines(None, VirtualTime::ZERO),
         };
-        let label = anachron_experiment::assess::Finding::from(&self.run_failure()?).label();
+        let label = self.run_failure()?.label();
         self.find_known(&label, self.ending_headline()?, &lines)
     }
 

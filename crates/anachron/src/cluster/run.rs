@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use anachron_cluster::description::{ClusterFile, Plan};
 use anachron_cluster::{Command, Effect, HostSpec, Options, Outcome, Termination, simulate_with};
-use anachron_experiment::assess::{self, Assessment, Kind};
-use anachron_experiment::run_failure::RunFailure;
+use anachron_experiment::assess::{self, Assessment, Evidence, Kind};
 use anachron_experiment::watch::InvariantViolation;
 use anachron_scenario::Scenario;
 use anachron_trace::{EventKind, Fingerprint, FingerprintHasher};
@@ -269,7 +268,7 @@ impl ClusterRun {
                 (self.run_failures().is_empty() && self.all_writes_failed()).then(assess::Finding::empty)
             }
         };
-        self.run_failures().iter().map(assess::Finding::from).chain(of_history).collect()
+        self.run_failures().into_iter().chain(of_history).collect()
     }
 
     /// Returns the history's violation, even if it is a known failure.
@@ -304,29 +303,24 @@ impl ClusterRun {
     }
 
     /// Returns the failures that the history does not show.
-    fn run_failures(&self) -> Vec<RunFailure> {
-        let assertions = self
-            .assertions
-            .failed
-            .iter()
-            .map(|failed| RunFailure::Other(self.assertion_finding(failed).into()));
+    fn run_failures(&self) -> Vec<assess::Finding> {
+        let assertions = self.assertions.failed.iter().map(|failed| self.assertion_finding(failed));
         let reports = self.sanitizer_reports.iter().map(|report| {
-            RunFailure::Broken(InvariantViolation {
+            assess::Finding::from(&InvariantViolation {
                 invariant: report.rule(),
                 at: VirtualTime(report.time.0.saturating_sub(self.start.0)),
                 text: self.sanitizer_headline(report),
                 times: 1,
             })
         });
-        let nondeterminism =
-            self.nondeterminism().map(|text| RunFailure::Other(assess::Finding::nondeterminism(text).into()));
+        let nondeterminism = self.nondeterminism().map(assess::Finding::nondeterminism);
         nondeterminism.into_iter().chain(reports).chain(assertions).chain(self.run_failure()).collect()
     }
 
-    pub(super) fn run_failure(&self) -> Option<RunFailure> {
+    pub(super) fn run_failure(&self) -> Option<assess::Finding> {
         Some(match self.finding.as_ref()? {
-            Finding::NoRecovery => RunFailure::Stuck,
-            Finding::Exit(exit) => RunFailure::Broken(InvariantViolation {
+            Finding::NoRecovery => Evidence::Stuck.into(),
+            Finding::Exit(exit) => assess::Finding::from(&InvariantViolation {
                 invariant: if exit.command == Command::Child {
                     "Child Process Uptime"
                 } else {
@@ -340,9 +334,9 @@ impl ClusterRun {
                 let finding = assess::Finding::new(Kind::Invariant, "Test Success", self.ending_headline()?);
                 let detail = self.failed_test(exit).unwrap_or_default();
                 let at = VirtualTime::ZERO + self.end().since(self.start);
-                RunFailure::Other(assess::Finding { detail, at, ..finding }.into())
+                assess::Finding { detail, at, ..finding }
             }
-            Finding::Broken(breakage) => RunFailure::Other(broken_test(&breakage.problem).into()),
+            Finding::Broken(breakage) => broken_test(&breakage.problem),
         })
     }
 
@@ -368,16 +362,11 @@ impl ClusterRun {
     /// Returns the run's entry in a sweep. Only a sweep that is saved needs the hashes of every run's files.
     fn sweep_entry(&self, seed: u64, is_saved: bool) -> Entry {
         let mut entry = Entry::new(seed, self.fingerprint(), &self.assess());
-        entry.outcome.core = self
-            .report
-            .counterexample()
-            .filter(|_| !self.known.has_violation)
-            .map_or(0, |operations| operations.len());
+        let counterexample = self.report.counterexample().filter(|_| !self.known.has_violation);
+        let core = counterexample.map_or(0, |operations| operations.len());
+        entry.record.set_cluster_results(core, self.finding.is_none(), &self.run_failures());
         entry.excused =
             self.known.found.iter().map(|(name, _)| format!("the known failure `{name}`")).collect();
-        entry.outcome.progressed = entry.outcome.progressed.or(self.finding.is_none().then_some(true));
-        entry.outcome.troubles = self.run_failures();
-        entry.outcome.troubles.dedup_by_key(|failure| failure.name());
         self.coverage().add_to(&mut entry);
         entry.coverage = self.account();
         // The faults of one seed may block every write, which is counted but does not end the search.

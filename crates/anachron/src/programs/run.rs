@@ -10,7 +10,7 @@ use anachron_checker::{Budget, CheckOptions, HistoryVerdict};
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::{self, Assessment, assess_with_retry};
 use anachron_experiment::check::check_history as check_linearizability;
-use anachron_experiment::run_failure::{RunFailure, unexpected_failures};
+use anachron_experiment::run_failure::unexpected_failures;
 use anachron_experiment::watch::InvariantViolation;
 use anachron_history::Record;
 use anachron_program::{
@@ -122,10 +122,12 @@ impl<'a> TestRun<'a> {
         if scenario.engine_version() > 3 && test.workload == Workload::LinKv && run.success_count() > 0 {
             let failures = unexpected_failures(&run.run, scenario.duration, Vec::new(), expect);
             // `check_liveness` has covered the time before the recovery.
-            let later = failures.iter().filter(|failure| !matches!(failure, RunFailure::Silent { .. }));
+            let later = failures
+                .iter()
+                .filter(|failure| !matches!(failure.evidence, Some(assess::Evidence::Silent { .. })));
             run.liveness_failures.extend(later.map(|failure| Finding {
                 rule: "Recovery",
-                text: failure.to_string(),
+                text: failure.text.clone(),
                 operations: Vec::new(),
                 about: None,
             }));

@@ -6,13 +6,14 @@ use std::sync::mpsc;
 use std::time::Duration;
 use std::{env, fs, thread};
 
-use anachron_experiment::assess::{Assessment, Requirements};
+use anachron_experiment::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements};
 use anachron_experiment::shrink::{Settings, Shrinker, Shrunk, declare_failure};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_page::{Page, ScenarioRun, node_names};
 use anachron_report::number::count;
 use anachron_report::{Cause, FailureTrace, ReportInput, Style, Window, timeline};
 use anachron_scenario::{Against, Checks};
+use anachron_trace::{MAX_EVENTS, TraceLimits};
 
 use super::campaign::Plan;
 use super::{Campaign, Failure, FailureKind, Findings, Generator, Scenario};
@@ -113,13 +114,19 @@ impl Campaign {
             }
             None => (original_experiment, original, failure.seed, "The run was not shrunk.".to_owned()),
         };
-        let (result, events) = experiment.run_with_events(seed, self.limits, &AtomicBool::new(false));
-        // A shrunk safety violation may leave the nodes no time to recover.
-        let requirements =
-            matches!(failure.kind, FailureKind::Liveness | FailureKind::Divergence).then_some(requirements);
-        let (checked, assessment) =
-            experiment.assess(result, requirements, self.limits, &AtomicBool::new(false));
-        let result = checked.result;
+        let never_interrupted = AtomicBool::new(false);
+        let assessor = Assessor {
+            // A shrunk safety violation may leave the nodes no time to recover.
+            requirements: matches!(failure.kind, FailureKind::Liveness | FailureKind::Divergence)
+                .then_some(requirements),
+            recording: Recording::Trace(TraceLimits {
+                events: MAX_EVENTS,
+                bytes: usize::MAX,
+                in_words: true,
+            }),
+            ..Assessor::new(experiment, self.limits, &never_interrupted)
+        };
+        let AssessedRun { result, assessment, observed, .. } = assessor.run(experiment, seed);
         // A weaker guarantee may allow the history not to be linearizable, which is then not the failure.
         let is_consistent =
             matches!(failure.kind, FailureKind::Invariant | FailureKind::Liveness | FailureKind::Divergence);
@@ -130,7 +137,7 @@ impl Campaign {
             variant: &scenario.variants[0],
             options: &experiment.options,
             trial: &result,
-            events: &events,
+            events: &observed.trace.events,
             explanation: explanation.as_ref(),
             original: None,
         };

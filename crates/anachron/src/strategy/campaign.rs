@@ -4,8 +4,8 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use anachron_experiment::assess::{Assessor, Requirements, SeedSearch};
-use anachron_experiment::campaign::{Case, Generator, Runner, SeedReport, scenarios, with_stated_checks};
+use anachron_experiment::assess::{Assessor, Policy, Recording, Requirements, SeedSearch};
+use anachron_experiment::campaign::{Case, Generator, Runner, scenarios, with_stated_checks};
 use anachron_experiment::check::Limits;
 use anachron_experiment::strategy::mode::Convergence;
 use anachron_experiment::{Experiment, ExperimentError};
@@ -14,6 +14,7 @@ use anachron_sim::Environment;
 use anachron_trace::NoopObserver;
 
 use super::{Configured, Declared, Failure, Findings, Mode, Model, Replica, Retries, Scenario, Strategy};
+use crate::sweeps::{ANSWERED, Entry, Tally};
 
 /// The number of seeds that are run unless [`Campaign::seeds`] is called.
 const DEFAULT_SEEDS: u64 = 200;
@@ -263,12 +264,14 @@ impl Campaign {
             let case = plan.runner.case(seed);
             let assessor = Assessor {
                 requirements: Some(self.requirements(plan, &case)),
+                recording: Recording::States,
                 determinism_index: Some(seed - first),
                 ..Assessor::new(&case.experiment, limits, interrupted)
             };
-            Some(SeedReport::assessed_by(assessor, &case.experiment, seed))
+            Some(Entry::of_mode(&case, seed, &assessor.try_run(&case.experiment, seed), Policy::CAMPAIGN))
         };
-        let mut findings = Findings::default();
+        let mut tally = Tally::default();
+        let mut failures = Vec::new();
         let search = SeedSearch {
             seeds,
             rows: 1,
@@ -277,22 +280,25 @@ impl Campaign {
             is_slow: false,
             interrupted,
         };
-        search.run(&run, &mut |reports| {
-            let report = &reports[0];
-            findings.runs += 1;
-            findings.coverage.merge(&report.coverage);
-            findings.successful_operations += report.result.answered as u64;
-            findings.failures.extend(Failure::from_report(report));
-            for label in report.assessment.excused() {
-                *findings.excused.entry(label).or_default() += 1;
-            }
-            if stop_at_failure && !findings.failures.is_empty() {
+        search.run(&run, &mut |entries| {
+            let entry = &entries[0];
+            tally.add_totals(entry);
+            failures.extend(Failure::new(entry.record.seed(), &entry.assessment));
+            if stop_at_failure && !failures.is_empty() {
                 ControlFlow::Break(())
             } else {
                 ControlFlow::Continue(())
             }
         });
-        Findings { untested_models: plan.runner.untested_models(), ..findings }
+
+        Findings {
+            runs: tally.summary.seeds,
+            successful_operations: tally.count(ANSWERED),
+            failures,
+            coverage: tally.coverage,
+            excused: tally.excused,
+            untested_models: plan.runner.untested_models(),
+        }
     }
 }
 

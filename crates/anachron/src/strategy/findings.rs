@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
-use anachron_experiment::assess::Kind;
-use anachron_experiment::campaign::{Cause, Coverage, SeedReport};
+use anachron_experiment::assess::{Assessment, Kind};
+use anachron_experiment::campaign::{Cause, Coverage};
 use anachron_report::number::{count, thousands};
 
 use super::{Model, operation_coverage};
@@ -131,8 +131,8 @@ pub enum FailureKind {
 
 impl Failure {
     /// Returns how a run failed, if it did.
-    pub(super) fn from_report(report: &SeedReport) -> Option<Self> {
-        let (cause, first) = (report.cause.clone()?, report.assessment.findings().first()?);
+    pub(super) fn new(seed: u64, assessment: &Assessment) -> Option<Self> {
+        let (cause, first) = (Cause::of(assessment)?, assessment.findings().first()?);
         let kind = match first.kind {
             Kind::Nondeterminism => FailureKind::Nondeterminism,
             Kind::Panic => FailureKind::Panic,
@@ -142,7 +142,7 @@ impl Failure {
             Kind::Divergence => FailureKind::Divergence,
             Kind::Undecided | Kind::Empty => FailureKind::Undecided,
         };
-        let empty = report.assessment.find(Kind::Empty).filter(|_| kind == FailureKind::Liveness);
-        Some(Self { seed: report.result.seed, kind, message: empty.unwrap_or(first).text.clone(), cause })
+        let empty = assessment.find(Kind::Empty).filter(|_| kind == FailureKind::Liveness);
+        Some(Self { seed, kind, message: empty.unwrap_or(first).text.clone(), cause })
     }
 }

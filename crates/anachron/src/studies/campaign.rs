@@ -5,16 +5,19 @@ mod retries;
 
 use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
+use anachron_checker::VerdictKind;
 use anachron_experiment::assess::{Kind, Severity};
-use anachron_experiment::campaign::{Cause, Coverage, Generator, Runner, SeedResult, Tally};
+use anachron_experiment::campaign::{Cause, Coverage, Digest, Generator, Runner};
 use anachron_experiment::shrink::{ShrinkError, Size};
 use anachron_experiment::strategy::{Mode, StrategyEntry};
 
 use super::{Error, Evaluator, Event, Status, StrategyMode, is_custom};
+use crate::released::ModeRun;
 use crate::scenarios::PROGRAM_STRATEGY;
-use crate::sweeps::{self, ModeRun, ModeSettings, Results, Row, SmallCase, Sweep};
+use crate::sweeps::{self, Entry, ModeSettings, Results, Row, SmallCase, Sweep};
 use render::{ModeRecord, RunRecord};
 
 /// The settings of [`Evaluator::campaign_with`]. Start from [`CampaignOptions::default`] and assign to its fields.
@@ -50,9 +53,8 @@ pub struct CampaignResults {
 
 /// What the records of a mode need beyond its row of the sweep.
 struct ModeResult {
-    /// The released form of the totals. It adds up the digest, and takes everything else from the row at the end.
-    tally: Tally,
-    coverage: Coverage,
+    mode: &'static Mode,
+    digest: Digest,
     /// The first run of each cause, in seed order.
     failures: Vec<FirstFailure>,
     /// The shrunk failures, by seed.
@@ -65,7 +67,9 @@ struct ModeResult {
 
 struct FirstFailure {
     cause: Cause,
-    result: SeedResult,
+    seed: u64,
+    /// The verdict on linearizability.
+    verdict: VerdictKind,
     /// The command that replays the run.
     replay: String,
 }
@@ -171,7 +175,6 @@ impl Evaluator<'_> {
 
             for (row, mut result) in sweep.results().rows().skip(rows.start).zip(results) {
                 let cases = sweep.mode_row(row.index);
-                result.set_totals(row);
                 result.retry_hint = self.retry_hint((cases.strategy, cases.mode()), &result, options);
                 if options.shrinks {
                     result.shrunk = self.shrink_failures(sweep, row);
@@ -207,15 +210,10 @@ impl Evaluator<'_> {
         Ok(CampaignResults { modes: tested, options: options.clone(), is_complete, totals: Some(totals) })
     }
 
-    fn replay_command(
-        &self,
-        mode: &Mode,
-        ModeRun { report, scenario }: &ModeRun,
-        generator: Generator,
-    ) -> String {
-        let SeedResult { seed, fingerprint, .. } = &report.result;
+    fn replay_command(&self, mode: &Mode, run: &ModeRun, generator: Generator) -> String {
+        let (scenario, seed) = (&run.scenario, run.seed());
         let expect =
-            fingerprint.map(|fingerprint| format!(" --expect-run {fingerprint}")).unwrap_or_default();
+            run.fingerprint().map(|fingerprint| format!(" --expect-run {fingerprint}")).unwrap_or_default();
         let program = if mode.name == PROGRAM_STRATEGY { self.program_command } else { "" };
         format!(
             "{} run {scenario} --seed {seed} --engine {}{expect}{program}",
@@ -251,7 +249,7 @@ impl Evaluator<'_> {
     ) -> Result<Vec<ModeResult>, Error> {
         let mut results: Vec<_> =
             rows.clone().map(|row| ModeResult::new(sweep.mode_row(row).mode())).collect();
-        let task = if let [only] = &results[..] { only.tally.mode.name } else { "campaign" };
+        let task = if let [only] = &results[..] { only.mode.name } else { "campaign" };
         // A file has only the first seed of each cause, so run those again to describe them.
         for (result, row) in results.iter_mut().zip(sweep.results().rows().skip(rows.start)) {
             result.resumed = row.summary().seeds;
@@ -259,36 +257,28 @@ impl Evaluator<'_> {
                 .causes()
                 .into_iter()
                 .filter_map(|(.., seed)| sweep.run_seed(row.index, seed, self.interrupted));
-            entries
-                .filter_map(|entry| entry.mode_run)
-                .for_each(|run| result.add_failure(&run, generator, self));
+            entries.for_each(|entry| result.add_failure(&entry, generator, self));
         }
 
         let mut error = None;
         let mut observer = |records: &[sweeps::RunRecord<'_>]| {
             self.emit(Event::Advanced);
-            for (run, result) in
-                records.iter().filter_map(|record| record.entry.mode_run.as_deref()).zip(&mut results)
-            {
-                let (mode, report) = (result.tally.mode, &run.report);
-                if let Some(finding) = report.assessment.find(Kind::Nondeterminism) {
+            for (entry, result) in records.iter().map(|record| record.entry).zip(&mut results) {
+                let Some(run) = entry.mode_run.as_deref() else { continue };
+                let (mode, assessment) = (result.mode, &entry.assessment);
+                if let Some(finding) = assessment.find(Kind::Nondeterminism) {
                     error = Some(Error::Nondeterministic { mode: mode.name, details: finding.text.clone() });
                     return ControlFlow::Break(());
                 }
-                if time.is_some() && result.tally.seeds.is_multiple_of(256) {
-                    self.emit(Event::Message(&format!("seed {}", report.result.seed)));
+                if time.is_some() && run.seed().is_multiple_of(256) {
+                    self.emit(Event::Message(&format!("seed {}", run.seed())));
                 }
-                if report.cause.is_some() {
+                if entry.cause.is_some() {
                     self.emit(Event::Failed);
                 }
-                self.emit(Event::Result(&RunRecord {
-                    mode,
-                    report,
-                    scenario: &run.scenario,
-                    engine: generator.engine(),
-                }));
-                result.tally.add(&report.result);
-                result.add_failure(run, generator, self);
+                self.emit(Event::Result(&RunRecord { mode, run, assessment, engine: generator.engine() }));
+                result.digest.add(run.fingerprint());
+                result.add_failure(entry, generator, self);
             }
             ControlFlow::Continue(())
         };
@@ -328,8 +318,8 @@ fn sweep_error(error: sweeps::Error) -> Error {
 impl ModeResult {
     fn new(mode: &'static Mode) -> Self {
         Self {
-            tally: Tally::new(mode),
-            coverage: Coverage::default(),
+            mode,
+            digest: Digest::default(),
             failures: Vec::new(),
             shrunk: BTreeMap::new(),
             resumed: 0,
@@ -337,36 +327,14 @@ impl ModeResult {
         }
     }
 
-    /// Takes the totals from the sweep, which includes any seeds that were loaded from its file.
-    fn set_totals(&mut self, row: Row<'_>) {
-        let (tally, summary) = (&mut self.tally, row.summary());
-        tally.seeds = summary.seeds;
-        tally.violations = summary.violations;
-        tally.undecided = summary.undecided;
-        tally.kinds.clone_from(&summary.kinds);
-        for (name, count) in [
-            ("called", &mut tally.called),
-            ("answered", &mut tally.answered),
-            ("faults", &mut tally.faults),
-            ("graded", &mut tally.graded),
-            ("holds", &mut tally.holds),
-            ("broken", &mut tally.broken),
-            ("diverged", &mut tally.diverged),
-            ("stuck", &mut tally.stuck),
-        ] {
-            *count = row.count(name);
-        }
-        self.coverage.clone_from(row.coverage());
-    }
-
     /// Keeps a run if it is the first with its cause.
-    fn add_failure(&mut self, run: &ModeRun, generator: Generator, evaluator: &Evaluator<'_>) {
-        let Some(cause) = run.report.cause.clone() else { return };
+    fn add_failure(&mut self, entry: &Entry, generator: Generator, evaluator: &Evaluator<'_>) {
+        let Some((cause, run)) = Cause::of(&entry.assessment).zip(entry.mode_run.as_deref()) else { return };
         if self.failures.iter().any(|failure| failure.cause == cause) {
             return;
         }
-        let replay = evaluator.replay_command(self.tally.mode, run, generator);
-        self.failures.push(FirstFailure { cause, result: run.report.result.clone(), replay });
+        let replay = evaluator.replay_command(self.mode, run, generator);
+        self.failures.push(FirstFailure { cause, seed: run.seed(), verdict: entry.record.verdict(), replay });
     }
 }
 
@@ -390,12 +358,19 @@ impl CampaignResults {
 
     /// Returns the number of runs, over all modes.
     pub fn runs(&self) -> u64 {
-        self.modes.iter().map(|mode| mode.tally.seeds).sum()
+        self.totals.iter().flat_map(Results::rows).map(|row| row.summary().seeds).sum()
     }
 
     /// Returns the name of each mode and its coverage: the states of interest that its runs reached.
     pub fn coverage(&self) -> impl Iterator<Item = (&'static str, &Coverage)> {
-        self.modes.iter().map(|mode| (mode.tally.mode.name, &mode.coverage))
+        static NONE: LazyLock<Coverage> = LazyLock::new(Coverage::default);
+        self.rows().map(|(result, row)| (result.mode.name, row.map_or(&*NONE, Row::coverage)))
+    }
+
+    /// Returns each mode with its row of the sweep, which it lacks if there was no seed to run.
+    fn rows(&self) -> impl Iterator<Item = (&ModeResult, Option<Row<'_>>)> {
+        let mut rows = self.totals.iter().flat_map(Results::rows);
+        self.modes.iter().map(move |result| (result, rows.next()))
     }
 
     /// Returns the shrunk scenario of each mode and cause, with a file name for it.

@@ -3,9 +3,8 @@
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anachron_checker::VerdictKind;
-use anachron_experiment::assess::{AssessedRun, Assessor, Finding, Kind, Policy, Recording, Severity};
-use anachron_experiment::campaign::{Case, NamedSubjects, Runner, SeedReport};
+use anachron_experiment::assess::{AssessedRun, Assessment, Assessor, Finding, Policy, Recording};
+use anachron_experiment::campaign::{Case, NamedSubjects, Runner};
 use anachron_experiment::shrink::{Settings, ShrinkError, Size, declare_results};
 use anachron_experiment::strategy::{Mode, StrategyEntry};
 use anachron_scenario::Check;
@@ -16,6 +15,7 @@ use super::modes::{self, ModeSettings};
 use super::rows::{RunSettings, SmallCase};
 use super::tally::{BROKEN_GUARANTEE, Entry};
 use super::{Error, Row};
+use crate::released::SeedRecord;
 use crate::scenarios::{self, undrawable};
 use crate::studies::StrategyMode;
 
@@ -81,26 +81,20 @@ impl DrawnRow {
             determinism_index: settings.determinism_index(self.strategy, seed),
             ..Assessor::new(&case.experiment, settings.limits, settings.interrupted)
         };
-        let run = SeedReport::try_run(assessor, &case.experiment, seed);
+        let run = assessor.try_run(&case.experiment, seed);
         if settings.interrupted.load(Ordering::Relaxed) {
             return None;
         }
 
-        let mut entry = match &run {
-            Ok(run) => entry_of(run, settings.policy),
-            Err(panic) => Entry::new(seed, Fingerprint(0), &panic.assessment),
+        let Origin::Scenario { named, .. } = &self.origin else {
+            let mut entry = Entry::of_mode(&case, seed, &run, settings.policy);
+            modes::add_gaps(&mut entry, &self.runner, &case);
+            return Some(entry);
         };
-        entry.counts.push((BROKEN_GUARANTEE, entry.cause.is_some().into()));
-        match (&self.origin, run) {
-            (Origin::Mode(_), run) => {
-                let report = run.map_or_else(|panic| *panic, |run| SeedReport::of_run(&run));
-                modes::add_released_fields(&mut entry, report, &self.runner, &case);
-            }
-            (Origin::Scenario { named, .. }, Ok(run)) => {
-                named.add_to(&mut entry.coverage, &run.observed.account);
-                entry.counts.extend(entry.coverage.states());
-            }
-            (Origin::Scenario { .. }, Err(_)) => {}
+        let mut entry = Entry::of_drawn(seed, &run, settings.policy);
+        if let Ok(run) = run {
+            named.add_to(&mut entry.coverage, &run.observed.account);
+            entry.counts.extend(entry.coverage.states());
         }
         Some(entry)
     }
@@ -159,22 +153,20 @@ impl DrawnRow {
     }
 }
 
-fn entry_of(run: &AssessedRun, policy: Policy) -> Entry {
-    let mut entry = Entry::of_run(run, policy);
-
-    // Replicas that differ, or recover late, matter only if the configuration promises otherwise.
-    let (assessment, outcome) = (&run.assessment, &mut entry.outcome);
-    outcome.converged = outcome.converged.map(|_| assessment.find(Kind::Divergence).is_none());
-    outcome.progressed = outcome.progressed.map(|_| assessment.find(Kind::Liveness).is_none());
-    if assessment.severity() == Severity::Undecided {
-        outcome.decision = VerdictKind::Undecided;
-        outcome.troubles.clear();
+impl Entry {
+    /// Creates the entry of a drawn scenario's run, or of the panic that has aborted it.
+    pub(super) fn of_drawn(seed: u64, run: &Result<AssessedRun, Assessment>, policy: Policy) -> Self {
+        let mut entry = match run {
+            Ok(run) => Self {
+                cause: run.assessment.cause().filter(|_| run.assessment.has_failed()).map(Finding::label),
+                coverage: run.observed.states.clone(),
+                ..Self::of_run(run, SeedRecord::of_drawn(run), policy)
+            },
+            Err(panic) => Self::new(seed, Fingerprint(0), panic),
+        };
+        entry.counts.push((BROKEN_GUARANTEE, entry.cause.is_some().into()));
+        entry
     }
-    if assessment.has_failed() {
-        entry.cause = assessment.cause().map(Finding::label);
-    }
-    entry.coverage.clone_from(&run.observed.states);
-    entry
 }
 
 /// Returns a name that has the case's ID, its seed and its injected bugs.

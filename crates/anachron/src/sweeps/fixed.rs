@@ -7,11 +7,11 @@ use anachron_experiment::Experiment;
 use anachron_experiment::assess::{Assessor, UNANSWERED, Variants};
 use anachron_experiment::metrics::Selection;
 use anachron_experiment::shrink::{ShrinkError, Size};
-use anachron_experiment::sweep::Outcome;
 use anachron_scenario::Variant;
 
 use super::rows::{RunSettings, SmallCase};
 use super::{Entry, Limits};
+use crate::released::SeedRecord;
 use crate::runs::Runner;
 use crate::scenarios::Source;
 
@@ -49,17 +49,7 @@ impl FixedRow {
             ..Assessor::new(experiment, limits, interrupted)
         };
         let mut run = assessor.run_to_end(experiment, seed)?;
-        let mut entry = Entry::of_run(&run, policy);
-
-        // The record of a weak mode's case refers to its own guarantee, unless a verdict on linearizability is expected.
-        let has_weaker_guarantee = run
-            .requirements
-            .is_some_and(|required| !required.rejects_weak_histories && !required.mode.is_linearizable());
-        if has_weaker_guarantee && policy.expectation.is_none() {
-            let Outcome { decision, kind, core, .. } =
-                Outcome::from_assessment(seed, entry.outcome.fingerprint, &run.assessment);
-            entry.outcome = Outcome { decision, kind, core, ..entry.outcome };
-        }
+        let mut entry = Entry::of_run(&run, SeedRecord::of_scenario(&run, policy), policy);
         if !run.unanswered.is_told {
             entry.counts.push((UNANSWERED, 1));
             entry

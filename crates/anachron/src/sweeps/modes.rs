@@ -1,13 +1,13 @@
 //! What a sweep of modes records beyond any other sweep, and how the files of earlier releases recorded it.
 
-use anachron_checker::levels::State;
-use anachron_experiment::campaign::{Case, Cause, Generator, Runner, SeedReport};
-use anachron_experiment::sweep::Outcome;
+use anachron_experiment::assess::{AssessedRun, Assessment, Policy};
+use anachron_experiment::campaign::{Case, Cause, Generator, Runner};
 use serde::{Deserialize, Serialize};
 
 use super::header::Header;
 use super::tally::{BROKEN_GUARANTEE, Tally};
 use super::{Entry, Row};
+use crate::released::ModeRun;
 use crate::runs::Coverage;
 use crate::strategy::operation_coverage;
 
@@ -18,7 +18,7 @@ pub(super) const CAMPAIGN: &str = "campaign";
 pub(crate) const FALLBACKS: &str = "fallbacks";
 
 /// The count of the operations that succeeded.
-pub(super) const ANSWERED: &str = "answered";
+pub(crate) const ANSWERED: &str = "answered";
 
 /// What the rows of a sweep of modes have in common.
 #[derive(Clone, Copy, Debug)]
@@ -106,48 +106,32 @@ impl Row<'_> {
     }
 }
 
-/// A run of a mode, in the form in which a campaign reports it.
-#[derive(Debug)]
-pub(crate) struct ModeRun {
-    pub report: SeedReport,
-    /// The name under which `anachron run` finds the scenario.
-    pub scenario: String,
+impl Entry {
+    /// Creates the entry of a run of a campaign, whether that tests a mode or a replica type.
+    pub(crate) fn of_mode(
+        case: &Case<'_>,
+        seed: u64,
+        run: &Result<AssessedRun, Assessment>,
+        policy: Policy,
+    ) -> Self {
+        let mut entry = Self::of_drawn(seed, run, policy);
+        entry.record.set_mode_results(&entry.assessment);
+        entry.cause = Cause::of(&entry.assessment).as_ref().map(ToString::to_string);
+        // Only a whole row, not each run, needs a successful operation.
+        entry.milestones.clear();
+
+        let mode_run = ModeRun::new(case, seed, run);
+        entry.counts.extend(mode_run.counts());
+        entry.mode_run = Some(Box::new(mode_run));
+        entry
+    }
 }
 
-/// Adds what the released records of a campaign need to the entry of a run, and gives its failures their released names.
-pub(super) fn add_released_fields(
-    entry: &mut Entry,
-    report: SeedReport,
-    runner: &Runner<'_>,
-    case: &Case<'_>,
-) {
-    let Outcome { seed, fingerprint, .. } = entry.outcome;
-    let Outcome { converged, progressed, troubles, .. } =
-        Outcome::from_assessment(seed, fingerprint, &report.assessment);
-    entry.outcome.converged = converged;
-    entry.outcome.progressed = progressed;
-    entry.outcome.troubles = troubles;
-    entry.cause = report.cause.as_ref().map(ToString::to_string);
-
-    // Only a whole row, not each run, needs a successful operation.
-    entry.outcome.observes_nothing = false;
-    entry.milestones.clear();
-
-    let result = &report.result;
-    entry.counts.extend([
-        ("called", result.called as u64),
-        (ANSWERED, result.answered as u64),
-        ("faults", result.faults as u64),
-        ("graded", result.level.is_some().into()),
-        ("holds", (result.level == Some(State::Holds)).into()),
-        ("broken", (!result.broken.is_empty()).into()),
-        ("diverged", (!result.at_rest).into()),
-        ("stuck", (!result.stuck.is_empty()).into()),
-        (FALLBACKS, runner.is_fallback(case).into()),
-    ]);
+/// Adds to the entry of a case what the generator could not test.
+pub(super) fn add_gaps(entry: &mut Entry, runner: &Runner<'_>, case: &Case<'_>) {
+    entry.counts.push((FALLBACKS, runner.is_fallback(case).into()));
     let untested = runner.untested_models().into_iter().map(operation_coverage::describe_untested);
     warn_about_models(&mut entry.coverage, &untested.collect::<Vec<_>>());
-    entry.mode_run = Some(Box::new(ModeRun { report, scenario: case.name() }));
 }
 
 fn warn_about_models(coverage: &mut Coverage, texts: &[String]) {

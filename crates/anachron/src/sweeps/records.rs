@@ -8,9 +8,7 @@
 //! A CSV file holds only one kind of record: individual runs if `every_run` is set, and otherwise summaries.
 
 use anachron_checker::VerdictKind;
-use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::assess::{Severity, UNANSWERED};
-use anachron_experiment::sweep::Outcome;
 use anachron_report::jsonl;
 use anachron_report::number::wilson;
 use serde_json::{Value as Json, json};
@@ -18,7 +16,6 @@ use serde_json::{Value as Json, json};
 use super::header::{Case, Header};
 use super::metrics::{self, Statistic, Unit};
 use super::{Criterion, Entry, Row};
-use crate::runs::failures_json;
 use crate::scenarios::Number;
 
 const RUN_COLUMNS: &str = "seed verdict anomaly core converged progressed troubles fingerprint";
@@ -39,14 +36,9 @@ impl<'a> RunRecord<'a> {
         &self.header.cases[self.row].variant
     }
 
-    /// Returns the seed, the verdict and any run failures.
-    pub fn outcome(self) -> &'a Outcome {
-        &self.entry.outcome
-    }
-
     /// Returns whether the history is not linearizable.
     pub fn is_violation(self) -> bool {
-        self.outcome().decision == VerdictKind::NotLinearizable
+        self.entry.record.verdict() == VerdictKind::NotLinearizable
     }
 
     /// Returns whether the sweep counts the run as a failure.
@@ -80,19 +72,11 @@ impl<'a> RunRecord<'a> {
     fn fields(self) -> Json {
         let Self { header, entry, .. } = self;
         let case = &header.cases[self.row];
-        let outcome = &entry.outcome;
         let mut fields = json!({ "variant": case.variant });
         if !case.parameters.is_empty() {
             fields["point"] = case.parameters.clone().into();
         }
-        fields["seed"] = outcome.seed.into();
-        fields["verdict"] =
-            if outcome.observes_nothing { "nothing-observed" } else { outcome.decision.name() }.into();
-        fields["anomaly"] = outcome.kind.map(AnomalyKind::name).into();
-        fields["core"] = (outcome.core > 0).then_some(outcome.core).into();
-        fields["converged"] = outcome.converged.into();
-        fields["progressed"] = outcome.progressed.into();
-        fields["troubles"] = failures_json(&outcome.troubles).into();
+        entry.record.write_fields(&mut fields);
         if let Some(cause) = &entry.cause {
             fields["cause"] = cause.as_str().into();
         }
@@ -100,7 +84,7 @@ impl<'a> RunRecord<'a> {
             fields["warnings"] = json!([UNANSWERED]);
         }
         fields["result"] = json!(entry.severity);
-        fields["fingerprint"] = outcome.fingerprint.to_string().into();
+        fields["fingerprint"] = entry.record.fingerprint().to_string().into();
         fields["engine"] = case.parameters.get("engine").cloned().unwrap_or(header.engine.into());
         if !header.metrics.is_empty() {
             fields["measures"] = metrics::to_json(&metrics::statistics(&entry.metrics, &header.metrics));

@@ -6,16 +6,16 @@ use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::assess::{AssessedRun, Assessment, Finding, Policy, Severity};
 use anachron_experiment::metrics::{Metrics, Pairs, Sums};
-use anachron_experiment::sweep::{Outcome, SameRun, Summary};
+use anachron_experiment::sweep::{SameRun, Summary};
 use anachron_experiment::{Coverage, intern};
 use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
 
 use super::criterion::Severities;
 use super::header::Header;
-use super::modes::ModeRun;
 use super::provenance::{FileHashes, RunIdentity};
 use super::saved::{SAMPLES, Sample};
+use crate::released::{ModeRun, SeedRecord};
 
 /// The milestone of a scenario's run in which no operation succeeded.
 pub(super) const EMPTY_RUN: &str = "no successful operation";
@@ -39,9 +39,11 @@ pub(crate) struct SavedCase {
 /// What one run contributes to a [`Tally`].
 #[derive(Debug)]
 pub(crate) struct Entry {
+    pub assessment: Assessment,
     /// The result under the sweep's policy.
     pub severity: Severity,
-    pub outcome: Outcome,
+    /// The assessment as sweep files have it.
+    pub record: SeedRecord,
     pub metrics: Metrics,
     /// What the run has exercised.
     pub coverage: Coverage,
@@ -67,21 +69,21 @@ impl Entry {
     pub(crate) fn new(seed: u64, fingerprint: Fingerprint, assessment: &Assessment) -> Self {
         Self {
             cause: assessment.cause().map(Finding::label),
-            ..Self::of_outcome(Outcome::from_assessment(seed, fingerprint, assessment), assessment)
+            ..Self::with_record(assessment, SeedRecord::new(seed, fingerprint, assessment))
         }
     }
 
     /// Creates the entry of a scenario's run.
-    pub(super) fn of_run(run: &AssessedRun, policy: Policy) -> Self {
-        let outcome = Outcome::of_run(run);
-        let milestones = outcome.observes_nothing.then(|| EMPTY_RUN.to_owned()).into_iter().collect();
-        Self { severity: policy.severity(run), milestones, ..Self::of_outcome(outcome, &run.assessment) }
+    pub(super) fn of_run(run: &AssessedRun, record: SeedRecord, policy: Policy) -> Self {
+        let milestones = record.is_empty().then(|| EMPTY_RUN.to_owned()).into_iter().collect();
+        Self { severity: policy.severity(run), milestones, ..Self::with_record(&run.assessment, record) }
     }
 
-    fn of_outcome(outcome: Outcome, assessment: &Assessment) -> Self {
+    fn with_record(assessment: &Assessment, record: SeedRecord) -> Self {
         Self {
+            assessment: assessment.clone(),
             severity: assessment.severity(),
-            outcome,
+            record,
             metrics: Metrics::default(),
             coverage: Coverage::default(),
             cause: None,
@@ -134,14 +136,43 @@ pub(crate) struct Tally {
 
 impl Tally {
     /// Returns the sum of one of the [`Entry::counts`].
-    pub(super) fn count(&self, name: &str) -> u64 {
+    pub(crate) fn count(&self, name: &str) -> u64 {
         self.counts.get(name).copied().unwrap_or(0)
     }
 
-    /// Counts the run of the next seed.
+    /// Counts the run of the next seed of a sweep.
     pub(super) fn add(&mut self, entry: &Entry, header: &Header) {
+        let record = &entry.record;
+        self.severities = Some(self.severities(header).plus(Severities::of_run(entry.severity)));
+        // The searches of `test` and `cluster` record every run instead.
+        if header.criterion.is_some() {
+            self.add_samples(&[Sample::of(record)]);
+        }
+        self.add_totals(entry);
+
+        let expectation = header.policy().expectation;
+        let of_verdict = expectation.unwrap_or_default().severity(record.verdict(), record.anomaly());
+        let is_unexpected = expectation.is_some() && of_verdict != Severity::Pass;
+        let is_undecided = record.verdict() == VerdictKind::Undecided;
+        self.unexpected += u64::from(is_unexpected && !is_undecided);
+        self.unconfirmed += u64::from(is_unexpected && is_undecided);
+        let problems = [
+            is_unexpected,
+            record.verdict() == VerdictKind::NotLinearizable,
+            record.has_run_failure(),
+            is_undecided,
+            record.is_stuck(),
+            record.has_diverged(),
+        ];
+        for (example, _) in self.examples.iter_mut().zip(problems).filter(|(_, occurred)| *occurred) {
+            example.get_or_insert((record.seed(), record.fingerprint()));
+        }
+    }
+
+    /// Adds a run to the totals that do not depend on a sweep's options.
+    pub(crate) fn add_totals(&mut self, entry: &Entry) {
         let Entry {
-            outcome,
+            record,
             metrics,
             coverage,
             cause,
@@ -153,11 +184,6 @@ impl Tally {
             saved,
             ..
         } = entry;
-        self.severities = Some(self.severities(header).plus(Severities::of_run(entry.severity)));
-        // The searches of `test` and `cluster` record every run instead.
-        if header.criterion.is_some() {
-            self.add_samples(&[Sample::of(outcome)]);
-        }
         self.binaries.extend(binaries);
         self.metrics.add(metrics);
         self.coverage.merge(coverage);
@@ -165,7 +191,7 @@ impl Tally {
             if let Some(identity) = identity.as_ref().filter(|_| !self.causes.contains_key(cause)) {
                 self.identities.insert(cause.clone(), identity.to_string());
             }
-            self.causes.entry(cause.clone()).or_insert((0, outcome.seed)).0 += 1;
+            self.causes.entry(cause.clone()).or_insert((0, record.seed())).0 += 1;
         }
         for label in excused {
             *self.excused.entry(label.clone()).or_default() += 1;
@@ -174,28 +200,11 @@ impl Tally {
             *self.counts.entry(name.to_owned()).or_default() += count;
         }
         for name in milestones {
-            self.first_seeds.entry(name.clone()).or_insert(outcome.seed);
+            self.first_seeds.entry(name.clone()).or_insert(record.seed());
         }
         self.keep_first_cases(saved.as_slice());
-        self.summary.add(outcome);
-        self.failed_and_vacuous += u64::from(outcome.observes_nothing && outcome.has_run_failure());
-        let expectation = header.policy().expectation;
-        let of_verdict = expectation.unwrap_or_default().severity(outcome.decision, outcome.kind);
-        let is_unexpected = expectation.is_some() && of_verdict != Severity::Pass;
-        let is_undecided = outcome.decision == VerdictKind::Undecided;
-        self.unexpected += u64::from(is_unexpected && !is_undecided);
-        self.unconfirmed += u64::from(is_unexpected && is_undecided);
-        let problems = [
-            is_unexpected,
-            outcome.decision == VerdictKind::NotLinearizable,
-            outcome.has_run_failure(),
-            is_undecided,
-            outcome.progressed == Some(false),
-            outcome.converged == Some(false),
-        ];
-        for (example, _) in self.examples.iter_mut().zip(problems).filter(|(_, occurred)| *occurred) {
-            example.get_or_insert((outcome.seed, outcome.fingerprint));
-        }
+        record.add_to(&mut self.summary);
+        self.failed_and_vacuous += u64::from(record.is_empty() && record.has_run_failure());
     }
 
     /// Adds the samples of the seeds that follow those counted so far.

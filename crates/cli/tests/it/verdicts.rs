@@ -1,6 +1,7 @@
 //! `campaign`, `sweep`, `run` and `shrink` agree on a seed, and the searches share their options.
 
 mod agreement;
+mod saved_cases;
 
 use serde_json::Value as Json;
 

@@ -6,13 +6,13 @@ use anachron_checker::VerdictKind;
 use anachron_checker::explain::{AnomalyKind, Explanation};
 use anachron_checker::levels::State;
 use anachron_scenario::{Scenario, Variant};
-use anachron_sim::Ending;
+use anachron_sim::{Ending, PANIC_INVARIANT, catch_panic};
 use anachron_trace::{Trace, TraceLimits};
 use anachron_watch::metrics::TraceDetails;
 
-use super::{Assessment, Checked, Finding, Requirements};
+use super::{Assessment, Checked, Evidence, Finding, Kind, Requirements};
 use crate::check::Limits;
-use crate::run_failure::{RunFailure, Unanswered};
+use crate::run_failure::Unanswered;
 use crate::shrink::Prepare;
 use crate::{Coverage, Experiment, RunResult, determinism};
 
@@ -100,6 +100,8 @@ pub struct Observed {
     pub details: Option<TraceDetails>,
     /// The number of scheduled faults, with [`Recording::States`].
     pub faults: usize,
+    /// The failures that the scenario does not expect, before a campaign's requirements are applied.
+    pub(crate) failures: Vec<Finding>,
 }
 
 impl<'a> Assessor<'a> {
@@ -122,9 +124,20 @@ impl<'a> Assessor<'a> {
         (!self.interrupted.load(Ordering::Relaxed)).then_some(assessed)
     }
 
+    /// Like [`run`](Self::run), for a strategy that may panic where the simulator does not catch it.
+    ///
+    /// # Errors
+    /// Returns the assessment of such a panic, which leaves no run.
+    pub fn try_run(&self, experiment: &Experiment, seed: u64) -> Result<AssessedRun, Assessment> {
+        catch_panic(|| self.run(experiment, seed)).map_err(|panic| {
+            let finding = Finding::new(Kind::Panic, PANIC_INVARIANT, format!("a replica {panic}"));
+            Assessment::from_iter([Finding { detail: panic.location.unwrap_or_default(), ..finding }])
+        })
+    }
+
     /// Simulates a seed and checks the run.
     pub fn run(&self, experiment: &Experiment, seed: u64) -> AssessedRun {
-        let (result, observed) = self.simulate(experiment, seed);
+        let (result, mut observed) = self.simulate(experiment, seed);
 
         // A truncated run is not worth explaining, and would look like a liveness failure.
         let is_whole = result.run.ending != Ending::Interrupted;
@@ -138,20 +151,16 @@ impl<'a> Assessor<'a> {
             }
             None => (None, experiment.classify(&result)),
         };
-        let (Checked { mut result, level, .. }, mut assessment) = experiment.assess_classified(
-            result,
-            anomaly,
-            requirements.as_ref(),
-            self.limits,
-            self.interrupted,
-        );
+        let run = Checked { result, failures: std::mem::take(&mut observed.failures), anomaly, level: None };
+        let (Checked { mut result, level, .. }, mut assessment) =
+            experiment.assess(run, requirements, self.limits, self.interrupted);
 
         let unanswered = if is_whole { self.find_unanswered(&result) } else { Unanswered::default() };
         if !unanswered.is_told {
-            assessment.extend([Finding::from(&RunFailure::Unanswered(unanswered.clone()))]);
+            assessment.extend([Evidence::Unanswered(unanswered.clone()).into()]);
         }
         if let Some(finding) = self.find_nondeterminism(experiment, &result, &assessment) {
-            result.troubles.push(RunFailure::Other(finding.clone().into()));
+            result.add_failure(&finding);
             assessment.extend([finding]);
         }
         AssessedRun { result, assessment, requirements, anomaly, explanation, level, unanswered, observed }
@@ -162,15 +171,9 @@ impl<'a> Assessor<'a> {
         match self.recording {
             Recording::Account => experiment.run_observed(seed, limits, false, interrupted),
             Recording::AccountAndStates => experiment.run_observed(seed, limits, true, interrupted),
-            Recording::Trace(trace_limits) => {
-                let (result, trace, account) =
-                    experiment.run_accounted_with_trace(seed, limits, trace_limits, interrupted);
-                (result, Observed { account, trace, ..Observed::default() })
-            }
+            Recording::Trace(trace_limits) => experiment.run_traced(seed, limits, trace_limits, interrupted),
             Recording::States => {
-                let environment = experiment.environment(seed);
-                let (result, states) = experiment.run_with_coverage(&environment, limits, interrupted);
-                (result, Observed { states, faults: environment.faults.len(), ..Observed::default() })
+                experiment.run_counting_states(&experiment.environment(seed), limits, interrupted)
             }
         }
     }

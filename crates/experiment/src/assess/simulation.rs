@@ -8,23 +8,26 @@ use anachron_checker::explain::{AnomalyKind, classify};
 use anachron_checker::levels::{Level, State};
 use anachron_checker::{Budget, CheckOptions, Guarantee, HistoryVerdict, VerdictKind};
 use anachron_history::{History, Record};
-use anachron_sim::{Environment, FinalState};
+use anachron_sim::{Environment, FinalState, Run};
 use anachron_vocabulary::{Key, Value};
 
-use super::{Assessment, Finding, Kind, LINEARIZABILITY, Requirements, Retry, Subject, assess_with_retry};
+use super::{
+    Assessment, Evidence, Finding, Kind, LINEARIZABILITY, Requirements, Retry, Subject, assess_with_retry,
+};
 use crate::campaign::{incomplete_after_healing, is_probe_client};
 use crate::check::Limits;
-use crate::run_failure::{RunFailure, summary_lines};
 use crate::strategy::mode::Convergence;
 use crate::{Experiment, RunResult};
 
 /// The rule of a finding about a guarantee that is weaker than linearizability.
 const GUARANTEE: &str = "Consistency guarantee";
 
-/// A run with the results of all its checks.
-pub struct Checked {
-    /// The run. Its failures exclude those that were excused.
+/// A run with the results of its checks.
+#[derive(Clone)]
+pub(crate) struct Checked {
     pub result: RunResult,
+    /// The findings other than the verdict on the history, in the order in which they are reported.
+    pub failures: Vec<Finding>,
     /// The kind of anomaly, if the history is not linearizable.
     pub anomaly: Option<AnomalyKind>,
     /// Whether the history satisfies the mode's weaker guarantee, if it has one that can be checked.
@@ -32,41 +35,26 @@ pub struct Checked {
 }
 
 impl Experiment {
-    /// Assesses a run of this experiment that has already been simulated.
-    #[doc(hidden)]
-    pub fn assess(
+    /// Assesses a run that has been checked like that of an ordinary scenario. The failures of the returned run exclude those that
+    /// the requirements excuse.
+    pub(crate) fn assess(
         &self,
-        result: RunResult,
+        run: Checked,
         requirements: Option<Requirements>,
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> (Checked, Assessment) {
-        let anomaly = self.classify(&result);
-        self.assess_classified(result, anomaly, requirements.as_ref(), limits, interrupted)
-    }
-
-    pub(super) fn classify(&self, result: &RunResult) -> Option<AnomalyKind> {
-        self.first_violation(result).and_then(|(subject, found)| classify(subject, found))
-    }
-
-    /// Like [`assess`](Self::assess), for a run whose violation, if any, has already been classified.
-    pub(super) fn assess_classified(
-        &self,
-        result: RunResult,
-        anomaly: Option<AnomalyKind>,
-        requirements: Option<&Requirements>,
-        limits: Limits,
-        interrupted: &AtomicBool,
-    ) -> (Checked, Assessment) {
-        let subject =
-            Simulation { experiment: self, requirements: requirements.copied(), limits, interrupted };
-        let Ok((mut checked, assessment)) = assess_with_retry(&subject, subject.check(result, anomaly, None));
+        let subject = Simulation { experiment: self, requirements, limits, interrupted };
+        let Ok((mut run, assessment)) = assess_with_retry(&subject, subject.check(run, None));
         if requirements.is_some() {
-            let result = &mut checked.result;
-            result.troubles.retain(|failure| assessment.findings().contains(&failure.into()));
-            result.beside = summary_lines(&result.answering, &result.expected_breaches, &result.troubles);
+            run.failures.retain(|failure| assessment.findings().contains(failure));
+            run.result.set_failures(&run.failures);
         }
-        (checked, assessment)
+        (run, assessment)
+    }
+
+    pub(crate) fn classify(&self, result: &RunResult) -> Option<AnomalyKind> {
+        self.first_violation(result).and_then(|(subject, found)| classify(subject, found))
     }
 }
 
@@ -108,16 +96,12 @@ struct Simulation<'a> {
 
 impl Simulation<'_> {
     /// Applies the checks that only a campaign's scenarios have. A retry passes the environment that it has `changed`.
-    fn check(
-        &self,
-        mut result: RunResult,
-        anomaly: Option<AnomalyKind>,
-        changed: Option<Environment>,
-    ) -> Checked {
-        let Some(requirements) = &self.requirements else { return Checked { result, anomaly, level: None } };
+    fn check(&self, run: Checked, changed: Option<Environment>) -> Checked {
+        let Some(requirements) = &self.requirements else { return run };
+        let Checked { mut result, mut failures, anomaly, .. } = run;
         let (mode, options) = (&requirements.mode, &self.experiment.options);
-        result.troubles.retain(|failure| match failure {
-            RunFailure::Vanished(values) => values.len() > updates_during_probes(&result.run.history),
+        failures.retain(|failure| match &failure.evidence {
+            Some(Evidence::LostValues(values)) => values.len() > updates_during_probes(&result.run.history),
             _ => true,
         });
         let level = match mode.checker_level(self.experiment.world.keys.len()) {
@@ -130,8 +114,7 @@ impl Simulation<'_> {
                 self.interrupted,
             )),
             None if mode.promise.keeps_siblings() => {
-                let has_lost_write =
-                    result.failures().iter().any(|failure| matches!(failure, RunFailure::Vanished(_)));
+                let has_lost_write = failures.iter().any(|failure| failure.kind == Kind::LostWrite);
                 Some(if has_lost_write { State::Violated } else { State::Holds })
             }
             None => requirements.meets_timing_assumptions.then_some(match result.verdict_kind() {
@@ -142,24 +125,26 @@ impl Simulation<'_> {
         };
         // A panic ends the run early, so the run says nothing about liveness or convergence.
         if result.panic().is_none() {
-            self.check_recovery(&mut result, requirements);
-            self.check_promises(&mut result, requirements, changed);
+            self.check_recovery(&result.run, requirements, &mut failures);
+            failures.extend(self.check_promises(&result, requirements, changed));
         }
-        result.troubles.extend(result.expected_breaches.drain(..).map(RunFailure::Broken));
+        failures.extend(result.expected_breaches.drain(..).map(|violation| Finding::from(&violation)));
         // A program that has exited or broken the protocol explains any request that is left unanswered.
-        if self.experiment.strategy.declared().is_program && result.invariant_violations().next().is_some() {
-            result.troubles.retain(|failure| Finding::from(failure).kind != Kind::Liveness);
+        if self.experiment.strategy.declared().is_program && failures.iter().any(Finding::is_violation) {
+            failures.retain(|failure| failure.kind != Kind::Liveness);
         }
-        Checked { result, anomaly, level }
+        Checked { result, failures, anomaly, level }
     }
 
     fn check_promises(
         &self,
-        result: &mut RunResult,
+        result: &RunResult,
         requirements: &Requirements,
         changed: Option<Environment>,
-    ) {
-        let Some((promised, faults_end)) = requirements.promised.zip(requirements.faults_end) else { return };
+    ) -> Vec<Finding> {
+        let Some((promised, faults_end)) = requirements.promised.zip(requirements.faults_end) else {
+            return Vec::new();
+        };
         let Self { experiment, limits, interrupted, .. } = *self;
         let environment = changed.unwrap_or_else(|| experiment.environment(result.seed));
         let mut findings = promised.check_progress(experiment, &environment, &result.run, faults_end);
@@ -173,28 +158,28 @@ impl Simulation<'_> {
                 interrupted,
             ));
         }
-        result.troubles.extend(findings.into_iter().map(|finding| RunFailure::Other(finding.into())));
+        findings
     }
 
     /// Replaces the scenario's liveness and convergence checks with the campaign's. No strategy stays available under every
     /// fault, so these apply only after healing.
-    fn check_recovery(&self, RunResult { run, troubles, .. }: &mut RunResult, requirements: &Requirements) {
-        troubles.retain(|failure| match failure {
-            RunFailure::Silent { .. } | RunFailure::Stuck | RunFailure::Diverged => false,
-            RunFailure::LockedOut(_) => requirements.serves_every_client,
+    fn check_recovery(&self, run: &Run, requirements: &Requirements, failures: &mut Vec<Finding>) {
+        failures.retain(|failure| match failure.evidence {
+            Some(Evidence::Silent { .. } | Evidence::Stuck | Evidence::Diverged) => false,
+            Some(Evidence::LockedOut(_)) => requirements.serves_every_client,
             _ => true,
         });
         if run.step_limit_reached || self.experiment.world.afterwards.is_some() && run.rest.is_none() {
-            troubles.push(RunFailure::StepLimit);
+            failures.push(Evidence::StepLimit.into());
         } else if run.rest.as_ref().is_some_and(|state| !state.progressed) {
-            troubles.insert(0, RunFailure::Stuck);
+            failures.insert(0, Evidence::Stuck.into());
         }
         let incomplete = incomplete_after_healing(&run.history);
         if requirements.has_probes && !incomplete.is_empty() {
-            troubles.push(RunFailure::Incomplete(incomplete));
+            failures.push(Evidence::Incomplete(incomplete).into());
         }
         if run.rest.as_ref().is_some_and(|state| !has_converged(state, requirements.mode.convergence())) {
-            troubles.push(RunFailure::Diverged);
+            failures.push(Evidence::Diverged.into());
         }
     }
 }
@@ -205,11 +190,15 @@ impl Subject for Simulation<'_> {
     type Error = Infallible;
 
     fn execute(&self, environment: Environment) -> Result<Checked, Infallible> {
-        let (result, _) = self.experiment.run_with_coverage(&environment, self.limits, self.interrupted);
-        Ok(self.check(result, None, Some(environment)))
+        let (result, observed) =
+            self.experiment.run_counting_states(&environment, self.limits, self.interrupted);
+        Ok(self.check(
+            Checked { result, failures: observed.failures, anomaly: None, level: None },
+            Some(environment),
+        ))
     }
 
-    fn assess(&self, Checked { result, anomaly, level }: &Checked) -> Assessment {
+    fn assess(&self, Checked { result, failures, anomaly, level }: &Checked) -> Assessment {
         let weaker =
             self.requirements.map(|requirements| requirements.mode).filter(|mode| !mode.is_linearizable());
         let consistency = match (weaker, level) {
@@ -224,7 +213,7 @@ impl Subject for Simulation<'_> {
             (Some(_), Some(_)) => Some(Finding::undecided(GUARANTEE)),
         };
         let empty = self.experiment.observes_nothing(&result.run).then(Finding::empty);
-        let findings = result.failures().iter().map(Finding::from).chain(consistency).chain(empty);
+        let findings = failures.iter().cloned().chain(consistency).chain(empty);
 
         // A note reports what was not promised.
         let promised = self.requirements.and_then(|required| required.promised);

@@ -7,12 +7,11 @@ use std::sync::atomic::AtomicBool;
 use anachron_scenario::{Check, Model, Scenario, Variant};
 
 use super::chaos::{Chaos, Drawn, Given, Version, find_excess};
-use super::check::SeedReport;
 use super::generator::{Cache, SwarmScenarios, without_bugs};
 use super::program::{self, CLOCK_SPEED};
 use super::trial::{ProgramTrial, Trial};
 use super::{CampaignScenario, ClusterConfig, Generator, cluster_configs, scenario, scenario_index};
-use crate::assess::{Assessor, Requirements, may_lose_synced_data};
+use crate::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements, may_lose_synced_data};
 use crate::check::Limits;
 use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size};
 use crate::strategy::{Declared, Mode, StrategyEntry, configure};
@@ -48,7 +47,7 @@ pub struct Runner<'a> {
 
 /// The scenario of one seed, prepared to run.
 pub struct Case<'r> {
-    seed: u64,
+    pub(crate) seed: u64,
     prepared: Prepared<'r>,
 }
 
@@ -291,16 +290,20 @@ impl<'a> Runner<'a> {
         self.prepare_case(scenario, case.seed).ok()
     }
 
-    /// Runs a case and checks the mode's guarantees. A panic in a replica counts as an invariant violation.
+    /// Runs a case and checks the mode's guarantees.
     ///
-    /// Except with the classic generator, a liveness or convergence failure of a run that may merely be slow to recover counts
-    /// only if it recurs in a second run that has longer.
-    pub fn run(&self, case: &Case<'_>, limits: Limits, interrupted: &AtomicBool) -> SeedReport {
-        SeedReport::assessed_by(
-            Assessor::new(&case.experiment, limits, interrupted),
-            &case.experiment,
-            case.seed,
-        )
+    /// # Errors
+    /// See [`Assessor::try_run`].
+    #[doc(hidden)]
+    pub fn assess(
+        &self,
+        case: &Case<'_>,
+        limits: Limits,
+        interrupted: &AtomicBool,
+    ) -> Result<AssessedRun, Assessment> {
+        let assessor =
+            Assessor { recording: Recording::States, ..Assessor::new(&case.experiment, limits, interrupted) };
+        assessor.try_run(&case.experiment, case.seed)
     }
 
     /// Returns what the campaign requires of a case.

@@ -41,7 +41,7 @@ impl Failure {
     pub fn of(experiment: &Experiment, result: &RunResult) -> Option<Self> {
         let anomaly = experiment.explain(result).map(|explanation| explanation.kind);
         let expected = result.expected_breaches.iter().map(Finding::from);
-        let failures = expected.chain(result.failures().iter().map(Finding::from));
+        let failures = expected.chain(result.findings());
         let assessment: Assessment = failures.chain(result.verdict_finding(anomaly)).collect();
         assessment.has_failed().then(|| Self::from_symptoms(&assessment))
     }
@@ -61,7 +61,7 @@ impl Failure {
     /// Returns whether a run has this failure, possibly among others.
     pub fn occurs_in(self, experiment: &Experiment, result: &RunResult) -> bool {
         let violates = |name| result.invariant_violations().any(|violation| violation.invariant == name);
-        let has_run_failure = |name| result.failures().iter().any(|failure| failure.name() == name);
+        let has_run_failure = |name| result.findings().any(|finding| finding.rule == name);
         self.breaks.is_none_or(violates)
             && self.trouble.is_none_or(has_run_failure)
             && self.anomaly.is_none_or(|kind| {
@@ -108,7 +108,7 @@ impl Failure {
     }
 }
 
-/// Returns a noun phrase for the run failure with the given `RunFailure::name`.
+/// Returns a noun phrase for the finding with this rule.
 fn describe_run_failure(name: &str) -> &str {
     match name {
         "diverged" => "replica divergence",

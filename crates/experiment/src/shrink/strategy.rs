@@ -12,7 +12,7 @@ use super::{
     REDUCED_SUFFIX, Scope, ShrinkError, Shrinker, Shrunk, Size, describe, explicit, passes, require_failure,
     shortcuts,
 };
-use crate::assess::{AssessedRun, Assessment, Assessor, Kind, Requirements, Severity};
+use crate::assess::{AssessedRun, Assessment, Assessor, Checked, Kind, Requirements, Severity};
 use crate::campaign::with_stated_checks;
 use crate::check::Limits;
 use crate::rerun::STEPS_PER_OPERATION;
@@ -191,9 +191,16 @@ impl Shrinker<'_> {
         let scenario = &*with_stated_checks(entry.as_ref(), scenario, variant);
         let variant = &describe::expecting_success(variant);
         let experiment = prepare(scenario, variant).map_err(ShrinkError::Experiment)?;
-        let result = experiment.run(seed, settings.limits, interrupted);
+        let (result, observed) = experiment.run_observed(seed, settings.limits, false, interrupted);
+        let run = Checked {
+            anomaly: experiment.classify(&result),
+            result,
+            failures: observed.failures,
+            level: None,
+        };
+        let result = &run.result;
         let assess =
-            |requirements| experiment.assess(result.clone(), requirements, settings.limits, interrupted).1;
+            |requirements| experiment.assess(run.clone(), requirements, settings.limits, interrupted).1;
         let is_generated = requirements.is_some();
         // Some invariants, such as the durability of promises, apply only under a scenario's `checks`.
         let needs_checks = || {

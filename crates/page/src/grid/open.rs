@@ -1,11 +1,8 @@
 //! Reproduces the run of a cell in the WebAssembly module.
 
-use std::sync::atomic::AtomicBool;
-
 use anachron_experiment::assess::{Assessment, Kind};
 use anachron_experiment::campaign::{self, Generator, Runner};
-use anachron_experiment::check::Limits;
-use anachron_experiment::{RunResult, strategy};
+use anachron_experiment::strategy;
 use serde_json::{Value as Json, json};
 
 use crate::requests::PreparedRun;
@@ -32,33 +29,20 @@ pub(crate) fn draw(run: &PreparedRun, named: Vec<String>, generator: Option<&str
     Ok(json!({ "id": case.scenario.id, "scenario": text }))
 }
 
-/// The result of checking a drawn scenario, or a campaign's, against its own guarantees.
-pub(crate) struct Checks {
-    mode: strategy::Mode,
-    assessment: Assessment,
-}
-
-/// Applies the scenario's own checks to a run, if it has any.
-pub(crate) fn assess(run: &PreparedRun, result: RunResult, limits: Limits) -> (RunResult, Option<Checks>) {
-    let requirements = run.experiment.requirements;
-    let (checked, assessment) = run.experiment.assess(result, requirements, limits, &AtomicBool::new(false));
-    (checked.result, requirements.map(|requirements| Checks { mode: requirements.mode, assessment }))
-}
-
-impl Checks {
-    /// Centres a view on the broken guarantee, rather than on an anomaly or an outage that the strategy permits.
-    pub(crate) fn apply(self, run: &ScenarioRun<'_>, view: &mut View<'_>, coverage: &mut Coverage) {
-        view.unanswered.clear();
-        let is_history_allowed = self.assessment.find(Kind::Consistency).is_none();
-        let failure = if is_history_allowed {
-            run.failure()
-        } else {
-            run.broken_guarantee(&self.mode, &self.assessment)
-        };
-        if let Some(failure) = failure {
-            view.ruling = Some(PropertyVerdict::from(&failure));
-            view.telling.explanation = None;
-            coverage.failure = Some(failure);
-        }
+/// Centres the view of a mode's run on the broken guarantee, rather than on an anomaly or an outage that the strategy permits.
+pub(crate) fn show_guarantee(
+    run: &ScenarioRun<'_>,
+    mode: &strategy::Mode,
+    assessment: &Assessment,
+    view: &mut View<'_>,
+    coverage: &mut Coverage,
+) {
+    view.unanswered.clear();
+    let is_history_allowed = assessment.find(Kind::Consistency).is_none();
+    let failure = if is_history_allowed { run.failure() } else { run.broken_guarantee(mode, assessment) };
+    if let Some(failure) = failure {
+        view.ruling = Some(PropertyVerdict::from(&failure));
+        view.telling.explanation = None;
+        coverage.failure = Some(failure);
     }
 }

@@ -2,9 +2,8 @@
 
 use std::fmt::Write as _;
 
-use anachron_checker::explain::AnomalyKind;
-use anachron_checker::levels::State;
-use anachron_experiment::campaign::{Generator, Runner, SeedReport, report};
+use anachron_experiment::assess::Assessment;
+use anachron_experiment::campaign::{Generator, Runner};
 use anachron_experiment::strategy::Mode;
 use anachron_report::number::count;
 use anachron_report::text::paragraph;
@@ -12,9 +11,10 @@ use anachron_report::{Style, jsonl};
 use serde_json::{Value as Json, json};
 
 use super::{CampaignResults, FirstFailure, ModeResult};
+use crate::released::{ModeRun, markdown_report, totals_json};
 use crate::strategy::findings::percentage;
 use crate::studies::Render;
-use crate::sweeps::{FALLBACKS, Row, SmallCase, text};
+use crate::sweeps::{FALLBACKS, Row, SmallCase, Summary, text};
 
 pub(super) struct ModeRecord<'a> {
     pub(super) row: Row<'a>,
@@ -25,15 +25,15 @@ pub(super) struct ModeRecord<'a> {
 
 pub(super) struct RunRecord<'a> {
     pub(super) mode: &'a Mode,
-    pub(super) report: &'a SeedReport,
-    pub(super) scenario: &'a str,
+    pub(super) run: &'a ModeRun,
+    pub(super) assessment: &'a Assessment,
     pub(super) engine: u32,
 }
 
 impl CampaignResults {
     /// Formats the results as a Markdown report.
     pub fn markdown(&self) -> String {
-        let mut text = report(&self.modes.iter().map(|mode| mode.tally.clone()).collect::<Vec<_>>());
+        let mut text = markdown_report(self.rows().map(|(result, row)| (result.mode, row, &result.digest)));
         let mut remarks = Vec::new();
         if let Some(totals) = &self.totals {
             remarks.extend(totals.rows().flat_map(|row| text::caveats(totals, row)));
@@ -63,24 +63,21 @@ impl CampaignResults {
     #[doc(hidden)]
     pub fn details(&self, style: Style) -> String {
         let mut lines = Vec::new();
-        for result @ ModeResult { tally, .. } in self
-            .modes
-            .iter()
-            .filter(|result| !result.tally.mode.is_linearizable() || !result.tally.kinds.is_empty())
-        {
+        let empty = Summary::default();
+        for (result @ ModeResult { mode, .. }, row) in self.rows() {
+            let summary = row.map_or(&empty, Row::summary);
+            if mode.is_linearizable() && summary.kinds.is_empty() {
+                continue;
+            }
             let kinds =
-                tally.kinds.iter().map(|(&kind, &(runs, seed))| text::describe_anomaly(kind, runs, seed));
+                summary.kinds.iter().map(|(&kind, &(runs, seed))| text::describe_anomaly(kind, runs, seed));
             let mut kinds: Vec<String> = kinds.collect();
             // The file of an earlier release has only their number.
             let unnamed =
-                tally.kinds.values().fold(tally.violations, |rest, (runs, _)| rest.saturating_sub(*runs));
+                summary.kinds.values().fold(summary.violations, |rest, (runs, _)| rest.saturating_sub(*runs));
             kinds.extend((unnamed > 0).then(|| format!("{unnamed} of unknown kind")));
             let kinds = if kinds.is_empty() { "none".to_owned() } else { kinds.join(", ") };
-            lines.push(format!(
-                "Anomalies in {} (guarantee: {}): {kinds}",
-                tally.mode.name,
-                tally.mode.promise.label()
-            ));
+            lines.push(format!("Anomalies in {} (guarantee: {}): {kinds}", mode.name, mode.promise.label()));
             lines.extend(result.resumed_remark());
         }
         let hints = self.modes.iter().filter_map(|mode| mode.retry_hint.clone());
@@ -91,7 +88,7 @@ impl CampaignResults {
 impl ModeResult {
     fn resumed_remark(&self) -> Option<String> {
         let runs = count(self.resumed, "run");
-        let name = self.tally.mode.name;
+        let name = self.mode.name;
         (self.resumed > 0)
             .then(|| format!("{name}: {runs} came from the file; the digest covers only the other runs"))
     }
@@ -109,14 +106,14 @@ impl Render for CampaignResults {
 }
 
 impl ModeRecord<'_> {
-    fn cause_json(&self, FirstFailure { cause, result, replay }: &FirstFailure) -> Json {
-        let shrunk = self.result.shrunk.get(&result.seed).map(|SmallCase { file_name, shrunk }| {
+    fn cause_json(&self, FirstFailure { cause, seed, replay, .. }: &FirstFailure) -> Json {
+        let shrunk = self.result.shrunk.get(seed).map(|SmallCase { file_name, shrunk }| {
             json!({"file": file_name, "operations": shrunk.after.operations, "faults": shrunk.after.faults,
                    "operator_actions": shrunk.scenario.operator.len()})
         });
-        let group = self.row.causes().into_iter().find(|&(.., seed)| seed == result.seed);
+        let group = self.row.causes().into_iter().find(|(.., first)| first == seed);
         json!({
-            "cause": cause.to_string(), "runs": group.map_or(1, |(_, runs, _)| runs), "first_seed": result.seed,
+            "cause": cause.to_string(), "runs": group.map_or(1, |(_, runs, _)| runs), "first_seed": seed,
             "replay": replay, "shrunk": shrunk,
         })
     }
@@ -124,36 +121,26 @@ impl ModeRecord<'_> {
 
 impl Render for ModeRecord<'_> {
     fn json_lines(&self) -> Vec<String> {
-        let Self { row, result: ModeResult { tally, failures, resumed, .. }, runner, generator } = self;
-        let fields = json!({
-            "mode": tally.mode.name, "promise": tally.mode.promise.name(), "seeds": tally.seeds,
-            "called": tally.called, "answered": tally.answered, "faults": tally.faults,
-            "violations": tally.violations, "undecided": tally.undecided, "graded": tally.graded, "holds": tally.holds,
-            "broken": tally.broken, "diverged": tally.diverged, "stuck": tally.stuck,
-            "digest": tally.digest().to_string(), "engine": generator.engine(), "generator": generator.name(),
+        let Self { row, result: ModeResult { mode, digest, failures, resumed, .. }, runner, generator } =
+            self;
+        let mut fields = totals_json(mode, *row, digest);
+        let details = json!({
+            "engine": generator.engine(), "generator": generator.name(),
             "coverage": row.coverage().states().collect::<Json>(),
             "operation_coverage": row.coverage().operations_json(),
             "untested_models": runner.untested_models().iter().map(|model| model.name()).collect::<Json>(),
             "causes": failures.iter().map(|failure| self.cause_json(failure)).collect::<Json>(),
             "excused": row.excused().collect::<Json>(), "fallbacks": row.count(FALLBACKS), "resumed": resumed,
         });
+        for (name, value) in details.as_object().into_iter().flatten() {
+            fields[name] = value.clone();
+        }
         vec![jsonl::line("campaign", fields)]
     }
 }
 
 impl Render for RunRecord<'_> {
     fn json_lines(&self) -> Vec<String> {
-        let Self { mode, report, scenario, engine } = self;
-        let run = &report.result;
-        let fields = json!({
-            "mode": mode.name, "seed": run.seed, "verdict": run.decision.name(),
-            "promised": run.level.map(State::name), "anomaly": run.kind.map(AnomalyKind::name),
-            "broken": run.broken, "at_rest": run.at_rest, "stuck": run.stuck,
-            "called": run.called, "answered": run.answered, "faults": run.faults,
-            "fingerprint": run.fingerprint.map(|fingerprint| fingerprint.to_string()), "engine": engine,
-            "clean": report.cause.is_none(), "scenario": scenario, "cause": report.cause.as_ref().map(ToString::to_string),
-            "excused": report.assessment.excused(),
-        });
-        vec![jsonl::line("finding", fields)]
+        vec![jsonl::line("finding", self.run.to_json(self.mode, self.engine, self.assessment))]
     }
 }

@@ -24,9 +24,8 @@ impl Evaluator<'_> {
             return None;
         }
         let violation =
-            result.failures.iter().find(|failure| failure.result.decision == VerdictKind::NotLinearizable)?;
-        let (original, seed) =
-            (Runner::new(entry, mode, None, options.generator).ok()?, violation.result.seed);
+            result.failures.iter().find(|failure| failure.verdict == VerdictKind::NotLinearizable)?;
+        let (original, seed) = (Runner::new(entry, mode, None, options.generator).ok()?, violation.seed);
         if !original.case(seed).experiment.is_explained_by_repeated_requests(seed, self.interrupted) {
             return None;
         }
@@ -35,8 +34,8 @@ impl Evaluator<'_> {
             Runner::new(entry, &Mode { retries: Retries::GiveUp, ..*mode }, None, options.generator).ok()?;
         let seeds = seed..seed.checked_add(TRIAL_SEEDS)?;
         for seed in seeds.clone() {
-            let report = runner.run(&runner.case(seed), self.limits, self.interrupted);
-            if report.result.decision != VerdictKind::Linearizable || self.is_interrupted() {
+            let run = runner.assess(&runner.case(seed), self.limits, self.interrupted).ok()?;
+            if run.result.verdict_kind() != VerdictKind::Linearizable || self.is_interrupted() {
                 return None;
             }
         }

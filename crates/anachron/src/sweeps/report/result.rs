@@ -3,7 +3,6 @@
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::assess::{Expectation, Severity, UNANSWERED};
-use anachron_experiment::run_failure::RunFailure;
 use anachron_experiment::watch::invariant_title;
 use anachron_page::grid::Status;
 use anachron_trace::{Fingerprint, PANIC_INVARIANT};
@@ -82,21 +81,17 @@ impl Rules {
 
 impl<'a> RunResult<'a> {
     pub(super) fn new(record: RunRecord<'a>) -> Self {
-        let outcome = record.outcome();
-        let failures = outcome.troubles.iter().map(|failure| match failure {
-            RunFailure::Broken(violation) => violation.invariant,
-            other => other.name(),
-        });
+        let fields = &record.entry.record;
         Self {
-            seed: outcome.seed,
-            fingerprint: outcome.fingerprint,
+            seed: fields.seed(),
+            fingerprint: fields.fingerprint(),
             cause: record.entry.cause.as_deref(),
             severity: record.entry.severity,
             is_unanswered: record.is_unanswered(),
-            is_empty: outcome.observes_nothing,
-            verdict: outcome.decision,
-            anomaly: outcome.kind,
-            failures: failures.collect(),
+            is_empty: fields.is_empty(),
+            verdict: fields.verdict(),
+            anomaly: fields.anomaly(),
+            failures: fields.failure_keys(),
         }
     }
 

@@ -7,7 +7,6 @@ use anachron_report::text::{paragraph, sanitize, split_table};
 
 use super::{Layout, paragraphs};
 use crate::sweeps::header::Case;
-use crate::sweeps::modes::ANSWERED;
 use crate::sweeps::records::unquoted;
 use crate::sweeps::{Results, Row, Summary};
 
@@ -79,7 +78,7 @@ pub(in crate::sweeps) fn failed(row: Row<'_>) -> u64 {
     if row.has_few_empty_runs() { row.summary().unsound } else { row.failed() }
 }
 
-/// Returns the counts of a chaos search, which separate the anomalies that a strategy allows from its bugs.
+/// Returns the counts of a campaign or a chaos sweep, which separate the anomalies that a strategy allows from its bugs.
 fn guarantee_counts(results: &Results, style: Style) -> Counts {
     let cross = if style.ascii { "X" } else { "✗" };
     let mut cells = vec![["seeds", cross, "?", "broken", "result"].map(str::to_owned).to_vec()];
@@ -103,30 +102,13 @@ fn guarantee_counts(results: &Results, style: Style) -> Counts {
     (cells, legend)
 }
 
-fn mode_counts(results: &Results, style: Style) -> Counts {
-    let cross = if style.ascii { "X" } else { "✗" };
-    let mut cells =
-        vec![["seeds", "ok", cross, "?", "invariants", "diverged", "stuck"].map(str::to_owned).to_vec()];
-    for row in results.rows() {
-        let ok = format!("{}%", row.count(ANSWERED) * 100 / row.count("called").max(1));
-        let [seeds, violations, undecided] =
-            [row.summary().seeds, row.not_linearizable(), row.undecided()].map(thousands);
-        let [invariants, diverged, stuck] =
-            ["broken", "diverged", "stuck"].map(|name| thousands(row.count(name)));
-        cells.push(vec![seeds, ok, violations, undecided, invariants, diverged, stuck]);
-    }
-    let legend = format!("(ok: successful operations, {cross} non-linearizable runs, ? undecided runs)");
-    (cells, legend)
-}
-
-/// Returns the counts of each row. Each kind of search keeps its columns, because saved artefacts are compared by them.
+/// Returns the counts of each row.
 pub(super) fn summary_table(results: &Results, layout: Layout, style: Style) -> String {
-    let (first_heading, (counts, legend)) = if results.shows_modes {
-        ("mode", mode_counts(results, style))
-    } else if results.header.chaos.is_some() {
-        ("variant", guarantee_counts(results, style))
+    let first_heading = if results.shows_modes { "mode" } else { "variant" };
+    let (counts, legend) = if results.shows_modes || results.header.chaos.is_some() {
+        guarantee_counts(results, style)
     } else {
-        ("variant", verdict_counts(results, style))
+        verdict_counts(results, style)
     };
     let mut cells = key_columns(results, first_heading, layout);
     let keys = cells[0].len();

@@ -8,10 +8,9 @@ use anachron_sim::{Environment, Run};
 use anachron_trace::NoopObserver;
 
 use super::Promised;
-use crate::assess::{Assessment, Finding, Kind};
+use crate::assess::{Assessment, Evidence, Finding, Kind};
 use crate::campaign::{incomplete_after_healing, with_longer_deadlines};
 use crate::coverage::{Coverage, SearchNote};
-use crate::run_failure::RunFailure;
 use crate::strategy::Declared;
 use crate::watch::{InvariantMonitor, InvariantViolation};
 use crate::{Experiment, RunResult};
@@ -67,6 +66,7 @@ impl Review {
         experiment: &Experiment,
         environment: &Environment,
         result: &RunResult,
+        failures: &[Finding],
         coverage: &mut Coverage,
     ) {
         for note in self.notes.iter() {
@@ -92,7 +92,7 @@ impl Review {
             let note = if self.accepts_excess { note } else { note.into_warning() };
             coverage.add_note(&note.about_seed(environment.seed));
 
-            let findings = result.failures().iter().map(Finding::from).chain(result.verdict_finding(None));
+            let findings = failures.iter().cloned().chain(result.verdict_finding(None));
             let excused: Assessment = findings.filter(|finding| finding.kind != Kind::Panic).collect();
             if let Some(finding) = excused.cause() {
                 let text = format!("observed outside the fault model: {}", finding.text);
@@ -104,7 +104,7 @@ impl Review {
 
         let run = &result.run;
         let is_stalled = run.rest.as_ref().is_some_and(|state| !state.progressed)
-            || result.failures().iter().any(|failure| matches!(failure, RunFailure::LockedOut(_)))
+            || failures.iter().any(|failure| matches!(failure.evidence, Some(Evidence::LockedOut(_))))
             || checks.require.contains(&Check::Probes) && !incomplete_after_healing(&run.history).is_empty();
         if self.may_stall && is_stalled {
             let text =

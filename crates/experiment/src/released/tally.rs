@@ -1,4 +1,4 @@
-//! Aggregates the results of a campaign's seeds and renders the Markdown report.
+//! The released totals of a campaign, and their Markdown report.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -6,10 +6,10 @@ use std::fmt::Write as _;
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_checker::levels::State;
-use anachron_trace::{Fingerprint, FingerprintHasher};
+use anachron_trace::Fingerprint;
 
-use super::SeedResult;
 use crate::ENGINE;
+use crate::campaign::{Digest, SeedResult};
 use crate::strategy::Mode;
 
 /// The totals of one campaign.
@@ -43,12 +43,18 @@ pub struct Tally {
     pub kinds: BTreeMap<AnomalyKind, (u64, u64)>,
     /// The first run that violated a guarantee, or for which the check of a guarantee was undecided.
     pub first_unclean: Option<SeedResult>,
-    hasher: FingerprintHasher,
+    digest: Digest,
 }
 
 impl Tally {
     /// Creates an empty tally.
     pub fn new(mode: &'static Mode) -> Self {
+        Self::with_digest(mode, Digest::default())
+    }
+
+    /// Creates a tally whose counts the caller fills in.
+    #[doc(hidden)]
+    pub fn with_digest(mode: &'static Mode, digest: Digest) -> Self {
         Self {
             mode,
             seeds: 0,
@@ -64,7 +70,7 @@ impl Tally {
             stuck: 0,
             kinds: BTreeMap::new(),
             first_unclean: None,
-            hasher: FingerprintHasher::default(),
+            digest,
         }
     }
 
@@ -87,11 +93,7 @@ impl Tally {
         if self.first_unclean.is_none() && !result.is_clean(self.mode) {
             self.first_unclean = Some(result.clone());
         }
-        let fingerprint = result.fingerprint.map_or(0, |fingerprint| fingerprint.0);
-        let bytes = fingerprint.to_be_bytes();
-        for half in [&bytes[..8], &bytes[8..]] {
-            self.hasher.word(u64::from_be_bytes(half.try_into().expect("eight bytes")));
-        }
+        self.digest.add(result.fingerprint);
     }
 
     /// Returns whether every run satisfied the mode's guarantees.
@@ -101,7 +103,7 @@ impl Tally {
 
     /// Returns a hash of the fingerprints of all runs.
     pub fn digest(&self) -> Fingerprint {
-        self.hasher.fingerprint()
+        self.digest.fingerprint()
     }
 }
 

@@ -1,0 +1,100 @@
+//! What the checks of a simulated run observe, apart from the verdict on its history.
+
+use std::fmt;
+
+use anachron_sim::{PANIC_INVARIANT, Panic};
+use anachron_vocabulary::{Value, VirtualTime};
+
+use super::{Finding, Kind, UNANSWERED};
+use crate::run_failure::Unanswered;
+use crate::watch::InvariantViolation;
+
+/// The observation behind a [`Finding`], for code that must tell such findings apart or show their details.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Evidence {
+    /// An invariant was violated, or a replica panicked.
+    Violation(InvariantViolation),
+    /// No node responded to any client after some time.
+    Silent {
+        /// The time of the last response.
+        since: VirtualTime,
+    },
+    /// No operation completed after healing.
+    Stuck,
+    /// These clients had received responses earlier, but received none after healing.
+    LockedOut(Vec<String>),
+    /// The replicas did not converge after healing.
+    Diverged,
+    /// Some replica no longer stores these values after healing, although no write superseded them.
+    LostValues(Vec<Value>),
+    /// Some clients that should have received a response received none.
+    Unanswered(Unanswered),
+    /// These operations of a campaign's probe clients did not succeed after healing.
+    Incomplete(Vec<String>),
+    /// The run reached its step limit.
+    StepLimit,
+}
+
+impl From<Evidence> for Finding {
+    fn from(evidence: Evidence) -> Self {
+        let (kind, rule) = match &evidence {
+            Evidence::Violation(violation) => return violation.into(),
+            Evidence::Silent { .. } => (Kind::Liveness, "silent"),
+            Evidence::Stuck => (Kind::Liveness, "stuck"),
+            Evidence::LockedOut(_) => (Kind::Liveness, "locked-out"),
+            Evidence::Diverged => (Kind::Divergence, "diverged"),
+            Evidence::LostValues(_) => (Kind::LostWrite, "vanished"),
+            Evidence::Unanswered(_) => (Kind::Liveness, UNANSWERED),
+            Evidence::Incomplete(_) => (Kind::Liveness, "incomplete"),
+            Evidence::StepLimit => (Kind::Liveness, "step-limit"),
+        };
+        let finding = Self::new(kind, rule, evidence.to_string());
+        Self { evidence: Some(evidence), ..finding }
+    }
+}
+
+impl From<&InvariantViolation> for Finding {
+    fn from(violation: &InvariantViolation) -> Self {
+        let InvariantViolation { invariant, at, ref text, .. } = *violation;
+        let finding = if invariant == PANIC_INVARIANT {
+            // A trace event has no field for the location.
+            let detail = Panic::location_in(text).unwrap_or_default().to_owned();
+            Self { detail, ..Self::new(Kind::Panic, invariant, text) }
+        } else {
+            Self::new(Kind::Invariant, invariant, violation.to_string())
+        };
+        Self { at, evidence: Some(Evidence::Violation(violation.clone())), ..finding }
+    }
+}
+
+impl fmt::Display for Evidence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Violation(violation) => violation.fmt(f),
+            Self::Silent { since } => {
+                write!(f, "no operation gets a result after the one that ends at {since}")
+            }
+            Self::Stuck => f.write_str("a new request does not complete after healing"),
+            Self::LockedOut(clients) => {
+                let verb = if clients.len() == 1 { "completes" } else { "complete" };
+                write!(
+                    f,
+                    "{} {verb} no operation after healing, despite earlier successes",
+                    clients.join(", ")
+                )
+            }
+            Self::Diverged => f.write_str("replicas do not converge after healing"),
+            Self::LostValues(values) => {
+                let values: Vec<String> = values.iter().map(ToString::to_string).collect();
+                let (verb, pronoun) = if values.len() == 1 { ("is", "it") } else { ("are", "them") };
+                let values = values.join(", ");
+                write!(f, "{values} {verb} lost after healing, although no later write superseded {pronoun}")
+            }
+            Self::Unanswered(unanswered) => unanswered.fmt(f),
+            Self::Incomplete(operations) => {
+                write!(f, "operations do not complete after the time for recovery: {}", operations.join(", "))
+            }
+            Self::StepLimit => f.write_str("the run reached its step limit"),
+        }
+    }
+}
