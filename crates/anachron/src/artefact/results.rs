@@ -123,11 +123,13 @@ pub(super) fn extract_from_stdout(subcommand: &str, text: &str) -> Vec<String> {
             // Earlier releases lacked the last columns of the first table, which ends at its legend.
             let mut new_columns =
                 ["violations:", "failed:"].iter().filter(|entry| all_words.contains(entry)).count();
+            let has_modes = subcommand == "campaign" && text.lines().any(|line| line.starts_with("mode  "));
             for block in split_blocks(text) {
                 if block.starts_with('(') || ["campaign", "matrix"].contains(&subcommand) {
                     new_columns = 0;
                 }
-                let row = parse_row(block, subcommand == "matrix");
+                let row =
+                    if has_modes { parse_mode_row(block) } else { parse_row(block, subcommand == "matrix") };
                 results.extend(
                     row.iter()
                         .take(row.len().saturating_sub(new_columns))
@@ -290,6 +292,13 @@ fn parse_row(block: &str, has_marks: bool) -> Vec<&str> {
     }
     values.insert(0, name);
     values
+}
+
+/// Returns the columns of a mode's row that every release has printed: the name, the seeds, the violations and the undecided runs.
+fn parse_mode_row(block: &str) -> Vec<&str> {
+    let cells = block.split("  ").map(str::trim).filter(|cell| !cell.is_empty() && !cell.ends_with('%'));
+    let row: Vec<&str> = cells.take(4).collect();
+    if row.len() == 4 && row[1..].iter().all(|cell| is_number(cell)) { row } else { Vec::new() }
 }
 
 /// Returns the name and value from a line such as `latency.read.ok.p50  2 ms`.

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use anachron_experiment::assess::Kind;
-use anachron_experiment::run_failure::RunFailure;
+use anachron_experiment::assess::{Evidence, Kind};
 use anachron_experiment::strategy::Mode;
 use anachron_report::Failure;
 use anachron_sim::Ending;
@@ -75,10 +74,9 @@ impl Report<'_> {
     pub(super) fn leading_failure(&self) -> Option<Failure> {
         let (run, weaker_mode) = (self.scenario_run(), self.weaker_mode());
         // Only outside a campaign is a stall without any successful operation reported as an empty run.
-        let is_stuck =
-            self.experiment().requirements.is_some() && self.run.failures().contains(&RunFailure::Stuck);
+        let is_stuck = self.experiment().requirements.is_some() && self.assessment.has(&Evidence::Stuck);
         if is_stuck && self.run.history().is_vacuous() {
-            return run.failure().or_else(|| Some(Failure::liveness(None, &RunFailure::Stuck.to_string())));
+            return run.failure().or_else(|| Some(Failure::liveness(None, &Evidence::Stuck.to_string())));
         }
         if weaker_mode.is_some() && self.assessment.find(Kind::Consistency).is_some() {
             let find = || run.broken_guarantee(&weaker_mode?, &self.assessment);

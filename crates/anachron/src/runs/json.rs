@@ -1,13 +1,13 @@
 //! The JSON Lines output of a run.
 
 use anachron_experiment::assess::Finding;
-use anachron_experiment::run_failure::RunFailure;
 use anachron_report::{FailureTrace, Style, jsonl};
 use anachron_vocabulary::{Outcome, VirtualTime};
-use serde_json::{Value as Json, json};
+use serde_json::json;
 
 use super::Report;
 use crate::check::analysis::Evidence;
+use crate::released::troubles_json;
 
 impl Report<'_> {
     /// Returns a JSON record for each operation and each step of the walkthrough, and then for the explanation.
@@ -48,13 +48,11 @@ impl Report<'_> {
             progressed: run.rest.as_ref().map(|state| state.progressed),
             replay: &self.replay_command(),
         };
-        let mut failures = result.failures().to_vec();
-        failures.extend((!self.unanswered.is_told).then(|| RunFailure::Unanswered(self.unanswered.clone())));
         let mut extra_fields = json!({
             "answered": result.answering.answered,
             "none_answered_since_ns": result.answering.none_since.map(|since| since.0),
             "unanswered": self.unanswered.clients,
-            "troubles": failures_json(&failures),
+            "troubles": troubles_json(result, &self.assessment),
             "coverage": self.coverage().to_json(),
         });
         if self.experiment().requirements.is_some() {
@@ -63,18 +61,4 @@ impl Report<'_> {
         }
         jsonl::run_with_fields(&summary, extra_fields)
     }
-}
-
-/// Converts a run's failures to the objects of the JSON field `troubles`.
-pub fn failures_json(failures: &[RunFailure]) -> Vec<Json> {
-    let to_json = |failure: &RunFailure| {
-        let mut object = json!({ "trouble": failure.name(), "text": failure.to_string() });
-        if let RunFailure::Broken(violation) = failure {
-            object["invariant"] = violation.invariant.into();
-            object["at_ns"] = violation.at.0.into();
-            object["times"] = violation.times.into();
-        }
-        object
-    };
-    failures.iter().map(to_json).collect()
 }

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use anachron_experiment::assess::Kind;
-use anachron_experiment::run_failure::RunFailure;
+use anachron_experiment::assess::{self, Kind};
 use anachron_history::Record;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
@@ -360,10 +359,10 @@ impl Report<'_> {
         let mut failures: Vec<&str> = lines.iter().map(String::as_str).collect();
         let excused = self.assessment.excused();
         if let Some(state) = result.run.rest.as_ref().filter(|_| excused.is_empty()) {
-            if !state.converged && !result.failures().contains(&RunFailure::Diverged) {
+            if !state.converged && !self.assessment.has(&assess::Evidence::Diverged) {
                 failures.push("the replicas did not converge after all faults healed");
             }
-            if !state.progressed && !result.failures().contains(&RunFailure::Stuck) {
+            if !state.progressed && !self.assessment.has(&assess::Evidence::Stuck) {
                 failures.push("a new request did not complete after all faults healed");
             }
         }

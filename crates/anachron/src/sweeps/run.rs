@@ -344,7 +344,7 @@ impl Sweep {
 
 fn ends_sweep(entry: &Entry, header: &Header) -> bool {
     match header.stop_at {
-        Some(StopAt::Violation) => entry.outcome.decision == VerdictKind::NotLinearizable,
+        Some(StopAt::Violation) => entry.record.verdict() == VerdictKind::NotLinearizable,
         Some(StopAt::Failure) => entry.severity > Severity::Empty || entry.cause.is_some(),
         Some(StopAt::BrokenGuarantee) => entry.cause.is_some(),
         None => false,

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anachron_checker::VerdictKind;
 use anachron_experiment::assess::Severity;
-use anachron_experiment::sweep::{Outcome, in_batches};
+use anachron_experiment::sweep::in_batches;
 use anachron_report::number::count;
 use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
@@ -18,6 +18,7 @@ use super::provenance::FileHashes;
 use super::tally::Tally;
 use super::{Entry, Error, Limits, Mismatch};
 use crate::output::display_path;
+use crate::released::SeedRecord;
 
 /// The number of a row's first seeds of which its totals keep a [`Sample`].
 pub(super) const SAMPLES: usize = 16;
@@ -55,12 +56,12 @@ impl Sample {
         Self(fingerprint.and_then(|fingerprint| u32::try_from(fingerprint.0 >> 96).ok()), has_failed)
     }
 
-    pub(super) fn of(outcome: &Outcome) -> Self {
-        let has_failed = outcome.has_run_failure() || outcome.decision == VerdictKind::NotLinearizable;
+    pub(super) fn of(record: &SeedRecord) -> Self {
+        let has_failed = record.has_run_failure() || record.verdict() == VerdictKind::NotLinearizable;
         // An undecided verdict depends on the speed of the machine.
         Self::new(
-            Some(outcome.fingerprint),
-            (outcome.decision != VerdictKind::Undecided).then_some(has_failed),
+            Some(record.fingerprint()),
+            (record.verdict() != VerdictKind::Undecided).then_some(has_failed),
         )
     }
 
@@ -135,7 +136,7 @@ impl SavedRun {
     }
 
     fn matches(self, entry: &Entry) -> bool {
-        self.sample.agrees_with(Sample::of(&entry.outcome))
+        self.sample.agrees_with(Sample::of(&entry.record))
             && (!self.has_cause || entry.severity > Severity::Empty)
     }
 }
@@ -266,7 +267,7 @@ impl Loaded {
         // A different run of a nondeterministic program does not show that the program has changed.
         let is_confirmed = saved.matches(&entry)
             || self.repeatability == Repeatability::Optional
-                && run(saved.row, saved.seed)?.outcome.fingerprint != entry.outcome.fingerprint;
+                && run(saved.row, saved.seed)?.record.fingerprint() != entry.record.fingerprint();
         Some(if is_confirmed { Ok(()) } else { Err(Mismatch::Run(saved.seed)) })
     }
 }

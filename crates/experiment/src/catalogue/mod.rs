@@ -24,12 +24,13 @@ use anachron_scenario::{ExpectedVerdict, Scenario, Variant};
 use anachron_sim::Workload;
 use anachron_trace::Fingerprint;
 
-use crate::assess::{Assessor, Variants};
+use crate::assess::{Assessor, Evidence, Variants};
 use crate::check::Limits;
-use crate::run_failure::{RunFailure, Unanswered};
+use crate::run_failure::Unanswered;
 use crate::strategy::{StrategyEntry, built_in_strategies};
 use crate::{Coverage, Experiment};
 
+pub use crate::released::catalogue::Warning;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::catalogue::*;
 #[doc(hidden)]
@@ -154,8 +155,8 @@ impl Verification {
         let run = assessor.run(&case.experiment, seed);
         self.unanswered = run.unanswered;
         if !self.unanswered.is_told {
-            let failure = RunFailure::Unanswered(self.unanswered.clone());
-            self.warnings.push(Warning { trouble: failure, seed, fingerprint: run.result.run.fingerprint });
+            let failure = Evidence::Unanswered(self.unanswered.clone()).into();
+            self.warnings.push(Warning::new(&failure, &run.result));
         }
     }
 
@@ -168,17 +169,6 @@ impl Verification {
     pub fn is_undecided(&self) -> bool {
         !self.missed.is_empty() && self.missed.iter().all(|unmet| unmet.undecided)
     }
-}
-
-/// A run failure that the scenario does not expect, such as clients that stop receiving responses.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Warning {
-    /// The failure.
-    pub trouble: RunFailure,
-    /// The seed.
-    pub seed: u64,
-    /// The run's fingerprint.
-    pub fingerprint: Fingerprint,
 }
 
 /// An expectation that was not met, and the run that shows it.

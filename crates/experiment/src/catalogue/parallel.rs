@@ -10,7 +10,6 @@ use super::{Case, Mismatch, Plan, Verification, Warning};
 use crate::RunResult;
 use crate::assess::Assessor;
 use crate::check::Limits;
-use crate::run_failure::RunFailure;
 use crate::sweep::in_batches;
 
 /// The number of seeds in one unit of work.
@@ -238,13 +237,8 @@ impl Verification {
     fn warn_about_failures(&mut self, result: &RunResult, case: &Case<'_>) {
         let includes_invariants =
             case.experiment.requirements.is_some() && !case.variant.strategy.weakenings.is_empty();
-        let failures = result
-            .failures()
-            .iter()
-            .filter(|failure| includes_invariants || !matches!(failure, RunFailure::Broken(_)));
-        for failure in failures {
-            let (seed, fingerprint) = (result.seed, result.run.fingerprint);
-            self.add_warning(Warning { trouble: failure.clone(), seed, fingerprint });
+        for failure in result.findings().filter(|failure| includes_invariants || !failure.is_violation()) {
+            self.add_warning(Warning::new(&failure, result));
         }
     }
 

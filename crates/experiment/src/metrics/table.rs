@@ -17,7 +17,6 @@ use super::scope::{Group, Scope};
 use super::versions::{siblings, version_bytes};
 use super::waits::{available, longest_outage};
 use super::{MetricValue, Unit};
-use crate::run_failure::RunFailure;
 
 /// The definition of a built-in metric.
 #[derive(Clone, Copy, Debug)]
@@ -112,10 +111,7 @@ pub const METRICS: [MetricDoc; 19] = *TABLE.first_chunk().expect("no metric is r
 
 const TABLE: &[MetricDoc] = &[
     run_metric("broken-invariants", "fraction of runs that violate a protocol invariant", |set| {
-        proportion(
-            set.run.result.failures().iter().any(|failure| matches!(failure, RunFailure::Broken(_))).into(),
-            1,
-        )
+        proportion(set.run.result.findings().any(|finding| finding.is_violation()).into(), 1)
     }),
     with_message_sizes(run_metric(
         "bytes",

@@ -4,21 +4,20 @@
 //! {"do":"script","text":"A writes X=5\n…","strategy":"raft"}  ─▶  {"verdict":"✓ Linearizable","text":"1  A writes X=5 …","figure":"…"}
 //! ```
 
-use std::sync::atomic::AtomicBool;
-
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::Explanation;
+use anachron_experiment::assess::AssessedRun;
 use anachron_experiment::strategy::built_in_strategies;
 use anachron_experiment::{Coverage, Experiment, RunResult};
 use anachron_report::Style;
 use anachron_report::script::{add_findings, qualification, steps_text};
 use anachron_report::text::paragraph;
 use anachron_scenario::{Scenario, ScenarioError, Script, Strategy, Variant};
-use anachron_trace::{Event, MAX_EVENTS, TraceLimits};
+use anachron_trace::Event;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::requests::{MAX_NODES, MAX_STEPS, check_step_limit, limits};
+use crate::requests::{Detail, MAX_NODES, MAX_STEPS, assess, check_step_limit};
 use crate::{Page, ScenarioRun, View, node_names};
 
 #[derive(Deserialize)]
@@ -58,17 +57,17 @@ impl FinishedRun {
             experiment.waive_stated_outcomes();
         }
 
-        let trace_limits = TraceLimits { events: MAX_EVENTS, bytes: usize::MAX, in_words: true };
-        let (result, trace, account) = experiment.run_accounted_with_trace(
-            variant.seed,
-            limits(),
-            trace_limits,
-            &AtomicBool::new(false),
-        );
+        let AssessedRun { result, explanation, observed, .. } =
+            assess(&experiment, variant.seed, Detail::Trace);
         check_step_limit(result.run.step_limit_reached)?;
-
-        let explanation = experiment.explain_with_extent(&result);
-        Ok(Self { variant, experiment, result, events: trace.events, account, explanation })
+        Ok(Self {
+            variant,
+            experiment,
+            result,
+            events: observed.trace.events,
+            account: observed.account,
+            explanation,
+        })
     }
 
     fn scenario_run<'a>(&'a self, scenario: &'a Scenario) -> ScenarioRun<'a> {

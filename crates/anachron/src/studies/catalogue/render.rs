@@ -1,7 +1,7 @@
 //! Formats catalogue results as text, JSON Lines, JUnit XML and Markdown.
 
+use anachron_experiment::assess::Evidence;
 use anachron_experiment::catalogue::Warning;
-use anachron_experiment::run_failure::RunFailure;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{self, paragraph};
 use anachron_report::{Style, jsonl, junit, verdict};
@@ -65,7 +65,8 @@ impl ScenarioResult<'_> {
         match statuses().max() {
             Some(Status::Pass) => mark(true, style),
             Some(Status::Failure)
-                if warnings.all(|warning| matches!(warning.trouble, RunFailure::Unanswered(_))) =>
+                if warnings
+                    .all(|warning| matches!(warning.finding().evidence, Some(Evidence::Unanswered(_)))) =>
             {
                 style.no_response()
             }
@@ -107,23 +108,23 @@ impl Render for ScenarioResult<'_> {
 
 /// Returns the field of `expect` that a warning concerns, by its stored name.
 pub(super) fn warning_field(warning: &Warning) -> &'static str {
-    match warning.trouble {
-        RunFailure::Silent { .. } => "falls_silent",
-        RunFailure::Unanswered(_) => "available",
-        RunFailure::Diverged => "converges",
-        RunFailure::Vanished(_) => "keeps",
+    match warning.finding().evidence {
+        Some(Evidence::Silent { .. }) => "falls_silent",
+        Some(Evidence::Unanswered(_)) => "available",
+        Some(Evidence::Diverged) => "converges",
+        Some(Evidence::LostValues(_)) => "keeps",
         _ => "progresses",
     }
 }
 
 pub(super) fn describe_warning(warning: &Warning) -> String {
-    let remedy = match &warning.trouble {
-        RunFailure::Silent { .. } => "set `expect.stalls` to true",
-        RunFailure::Unanswered(_) => "declare it in `expect.available`",
-        RunFailure::Diverged => "set `expect.converges` to false",
-        RunFailure::Vanished(_) => "remove what is lost from `expect.retains`",
-        RunFailure::Stuck | RunFailure::LockedOut(_) => "set `expect.progresses` to false",
-        other => return other.to_string(),
+    let remedy = match warning.finding().evidence {
+        Some(Evidence::Silent { .. }) => "set `expect.stalls` to true",
+        Some(Evidence::Unanswered(_)) => "declare it in `expect.available`",
+        Some(Evidence::Diverged) => "set `expect.converges` to false",
+        Some(Evidence::LostValues(_)) => "remove what is lost from `expect.retains`",
+        Some(Evidence::Stuck | Evidence::LockedOut(_)) => "set `expect.progresses` to false",
+        _ => return warning.trouble.to_string(),
     };
     format!("{}; if this is intended, {remedy}", warning.trouble)
 }
