@@ -1,5 +1,6 @@
 //! Campaigns for custom strategies, tested with a centralized register that has injected bugs.
 
+#![allow(clippy::disallowed_types)] // these tests cover the released result types
 #![cfg(feature = "simulation")]
 
 // The replica that `anachron new --crate` writes, with its test.

@@ -50,7 +50,7 @@ pub(crate) fn explore_scenario(
         Err(error) => return Err(error.to_string()),
     };
     let Progress { states, depth, .. } = exploration.report.progress;
-    let report = exploration.story.as_ref().map(|failing| derived_run::report(failing)).transpose()?;
+    let report = exploration.story.as_ref().map(derived_run::report).transpose()?;
     let is_finished = exploration.report.outcome != Outcome::Stopped;
     Ok(
         json!({ "states": states, "depth": depth, "over": is_finished, "said": summarize(&exploration), "report": report }),

@@ -153,7 +153,7 @@ impl<'a> Assessor<'a> {
         };
         let run = Checked { result, failures: std::mem::take(&mut observed.failures), anomaly, level: None };
         let (Checked { mut result, level, .. }, mut assessment) =
-            experiment.assess(run, requirements, self.limits, self.interrupted);
+            experiment.assess(run, requirements.as_ref(), self.limits, self.interrupted);
 
         let unanswered = if is_whole { self.find_unanswered(&result) } else { Unanswered::default() };
         if !unanswered.is_told {

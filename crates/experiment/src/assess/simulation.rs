@@ -40,11 +40,12 @@ impl Experiment {
     pub(crate) fn assess(
         &self,
         run: Checked,
-        requirements: Option<Requirements>,
+        requirements: Option<&Requirements>,
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> (Checked, Assessment) {
-        let subject = Simulation { experiment: self, requirements, limits, interrupted };
+        let subject =
+            Simulation { experiment: self, requirements: requirements.copied(), limits, interrupted };
         let Ok((mut run, assessment)) = assess_with_retry(&subject, subject.check(run, None));
         if requirements.is_some() {
             run.failures.retain(|failure| assessment.findings().contains(failure));

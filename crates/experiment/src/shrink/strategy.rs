@@ -199,20 +199,17 @@ impl Shrinker<'_> {
             level: None,
         };
         let result = &run.result;
-        let assess =
-            |requirements| experiment.assess(run.clone(), requirements, settings.limits, interrupted).1;
+        let assess = |requirements: Option<Requirements>| {
+            experiment.assess(run.clone(), requirements.as_ref(), settings.limits, interrupted).1
+        };
         let is_generated = requirements.is_some();
         // Some invariants, such as the durability of promises, apply only under a scenario's `checks`.
         let needs_checks = || {
-            if scenario.checks().is_none() || result.invariant_violations().next().is_none() {
-                return false;
-            }
-            let plain = prepare(&with_needed_checks(scenario, false), variant);
-            plain.is_ok_and(|plain| {
-                let assessor =
-                    Assessor { requirements: None, ..Assessor::new(&plain, settings.limits, interrupted) };
-                !assessor.run(&plain, seed).assessment.reproduces(&assess(None))
-            })
+            scenario.checks().is_some()
+                && result.invariant_violations().next().is_some()
+                && self
+                    .assess_without_checks(scenario, variant, seed)
+                    .is_some_and(|plain| !plain.reproduces(&assess(None)))
         };
         // A failure that an ordinary scenario can show needs no requirements, which leaves more room for shrinking.
         let requirements = requirements.filter(|&requirements| {
@@ -236,7 +233,6 @@ impl Shrinker<'_> {
         }
         let scenario = &with_needed_checks(scenario, requirements.is_some());
         let start = explicit::from_run(scenario, variant, &experiment, seed, &result.run);
-        let max_steps = result.run.statistics.steps * 4 + 100_000;
         let rejects_final_reads =
             constraints.has_same_cause.is_some() && !needs_final_read(&original, scenario);
         let mut oracle = Oracle {
@@ -246,7 +242,7 @@ impl Shrinker<'_> {
             requirements,
             caused_by_bug: false,
             is_generated,
-            max_steps,
+            max_steps: result.run.statistics.steps * 4 + 100_000,
             has_same_cause: None,
             rejects_final_reads,
             steps: AtomicU64::new(0),
@@ -294,6 +290,12 @@ impl Shrinker<'_> {
             shrunk.variants.extend(fixed);
             shrunk
         })
+    }
+
+    /// Assesses a run as that of an ordinary scenario. Returns `None` if it cannot be run as one.
+    fn assess_without_checks(self, scenario: &Scenario, variant: &Variant, seed: u64) -> Option<Assessment> {
+        let plain = (self.prepare)(&with_needed_checks(scenario, false), variant).ok()?;
+        Some(Assessor::new(&plain, self.settings.limits, self.interrupted).run(&plain, seed).assessment)
     }
 
     /// Shrinks the search's run and, until the result is small, later seeds of `scenario` that fail in the same way. A failure

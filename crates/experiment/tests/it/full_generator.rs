@@ -304,7 +304,9 @@ fn every_mode_passes_replays_by_name_and_keeps_its_runs() {
             let report = runner.run(&case, single_threaded(), &NEVER);
             assert_eq!(report.cause, None, "{}", case.name());
             let text = campaign::scenario_text(&STRATEGIES, &case.name()).unwrap();
-            assert_eq!(Scenario::parse(&text).unwrap(), case.scenario);
+            let named = Scenario::parse(&text).unwrap();
+            let (entry, _) = campaign::find(mode.name).unwrap();
+            assert_eq!(*campaign::with_stated_checks(Some(entry), &named, case.variant()), case.scenario);
             runs.extend([" ", &report.result.fingerprint.unwrap().to_string()[..6]]);
         }
         runs.push('\n');

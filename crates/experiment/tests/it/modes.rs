@@ -9,6 +9,8 @@
 //!
 //! `anachron campaign` runs the full campaigns, whose results are in `reports/strategy-campaign.md`.
 
+#![allow(clippy::disallowed_types)] // these tests cover the released result types
+
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 

@@ -1,5 +1,7 @@
 //! Tests that sweeps report in seed order, do not depend on the number of threads, and handle interrupts.
 
+#![allow(clippy::disallowed_types)] // these tests cover the released result types
+
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 

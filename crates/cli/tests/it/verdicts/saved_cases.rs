@@ -151,7 +151,7 @@ fn a_lost_write_is_found_whatever_the_initial_value() {
         "engine": 4,
         "cluster": {"nodes": 3, "disk": {"nodes": {"n1": {"sync": "50ms"}, "n2": {"sync": "50ms"}}}},
         "strategy": {"name": "leaderless", "options": options},
-        "clients": [{"name": "A", "node": "n3", "operations": [{"at": "10ms", "f": "write", "arg": 1}]}],
+        "clients": [{"name": "A", "node": "n3", "operations": [{"at": "1ms", "f": "read"}, {"at": "10ms", "f": "write", "arg": 1}]}],
         "faults": [{"at": "30ms", "until": "100ms", "crash-all": {"unsynced": "lose"}}],
         "duration": "200ms",
         "checks": {"mode": "leaderless-siblings", "faults_end": "100ms"},
@@ -171,7 +171,7 @@ fn every_campaign_prints_the_same_columns() {
     let dir = TestDir::new();
     for subject in ["abd", "abd --chaos", "--strategy abd --chaos --nodes 3"] {
         let output = dir.anachron(&format!("campaign {subject} --seed-count 2")).run().assert_code(0);
-        let heading = output.stdout.lines().find(|line| line.contains(" seeds ")).unwrap();
+        let heading = output.stdout.lines().find(|line| line.contains("  seeds  ")).unwrap();
         let columns: Vec<&str> = heading.split_whitespace().skip(1).collect();
         assert_eq!(columns, ["seeds", "✗", "?", "broken", "result"]);
     }
