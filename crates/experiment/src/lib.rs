@@ -6,12 +6,14 @@
 //! |---|---|
 //! | Running and assessing a seed, and what counts as a pass | `assess/assessor.rs` and `assess/policy.rs` |
 //! | The findings of a strategy's run | `assess/simulation.rs` |
-//! | The requirements of a scenario's `checks` object | `assess/promised.rs` |
+//! | The requirements of a scenario's `checks` object | `assess/requirements.rs` and `assess/promised.rs` |
+//! | The released result types, which are built from an assessment | `released.rs` |
 //! | Retries, the order of seeds and the time budget | `assess/driver.rs` |
 //! | What runs have exercised | `coverage.rs` |
 //! | Checking independent objects in parallel | `check.rs` |
 //! | Random fault schedules | `swarm.rs` |
-//! | Turning a seed into a scenario, and parsing its ID | `campaign.rs` and `campaign/id.rs` |
+//! | Turning a seed into a scenario | `campaign.rs` |
+//! | Generating a scenario by name, and the checks that the ID of an older file implies | `campaign/id.rs` |
 //! | Drawing a chaos run, and overriding it with the user's values | `campaign/chaos.rs` and `campaign/chaos/given.rs` |
 //! | Ambushes, and the features of a strategy that they draw | `campaign/chaos/ambush.rs` and `strategy/feature.rs` |
 //! | What each kind of chaos run assumes about those values | `campaign/chaos/given/assumptions.rs` |
@@ -51,6 +53,8 @@ pub mod metrics;
 #[cfg(feature = "simulation")]
 pub mod mutants;
 #[cfg(feature = "simulation")]
+mod released;
+#[cfg(feature = "simulation")]
 mod renamed;
 #[cfg(feature = "simulation")]
 pub mod reproduce;
@@ -86,6 +90,8 @@ pub use coverage::{CUT_SHORT, Miss, Request};
 #[cfg(feature = "simulation")]
 pub use coverage::{Coverage, CoverageWarning};
 #[cfg(feature = "simulation")]
+pub use released::run_result::RunResult;
+#[cfg(feature = "simulation")]
 #[doc(hidden)]
 pub use renamed::lower;
 #[cfg(feature = "simulation")]
@@ -94,4 +100,4 @@ pub use renamed::root::*;
 #[doc(hidden)]
 pub use run::find_anomaly;
 #[cfg(feature = "simulation")]
-pub use run::{Experiment, ExperimentError, RunResult};
+pub use run::{Experiment, ExperimentError};

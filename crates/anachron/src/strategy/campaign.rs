@@ -4,16 +4,17 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use anachron_experiment::assess::{Assessor, Requirements, SeedSearch};
-use anachron_experiment::campaign::{Case, Generator, Runner, SeedReport, is_case_id, scenarios};
+use anachron_experiment::assess::{Assessor, Policy, Recording, Requirements, SeedSearch};
+use anachron_experiment::campaign::{Case, Generator, Runner, scenarios, with_stated_checks};
 use anachron_experiment::check::Limits;
 use anachron_experiment::strategy::mode::Convergence;
 use anachron_experiment::{Experiment, ExperimentError};
-use anachron_scenario::{Expectation, ExpectedVerdict, Variant};
+use anachron_scenario::{Against, Expectation, ExpectedVerdict, Variant};
 use anachron_sim::Environment;
 use anachron_trace::NoopObserver;
 
 use super::{Configured, Declared, Failure, Findings, Mode, Model, Replica, Retries, Scenario, Strategy};
+use crate::sweeps::{ANSWERED, Entry, Tally};
 
 /// The number of seeds that are run unless [`Campaign::seeds`] is called.
 const DEFAULT_SEEDS: u64 = 200;
@@ -55,7 +56,7 @@ where
 #[must_use = "a campaign does nothing until `assert` or `run` is called"]
 pub struct Campaign {
     pub(super) replica: Box<dyn AnyReplica>,
-    name: String,
+    pub(super) name: String,
     seeds: Option<Range<u64>>,
     time: Option<Duration>,
     /// The generator, if the user chose one.
@@ -111,12 +112,16 @@ impl Campaign {
         Self { model: Some(model), ..self }
     }
 
-    /// Uses the cluster, clients and faults of `scenario` and its first variant instead of generated ones.
+    /// Uses the cluster, clients, faults and `checks` of `scenario` and its first variant instead of generated ones.
     ///
     /// The variant's strategy and expectations are ignored, so a shrunk scenario works as a regression test. If the scenario sets
     /// initial values, the replica's configuration must match them.
     pub fn scenario(self, scenario: Scenario) -> Self {
-        Self { scenario: Some(scenario), ..self }
+        let stated = match scenario.variants.first() {
+            Some(variant) => with_stated_checks(None, &scenario, variant).into_owned(),
+            None => scenario,
+        };
+        Self { scenario: Some(stated), ..self }
     }
 
     /// Stops clients from resending a request that timed out while faults are injected. Use this if the strategy does not
@@ -246,7 +251,8 @@ impl Campaign {
     pub(super) fn requirements(&self, plan: &Plan<'_>, case: &Case<'_>) -> Requirements {
         // A generated scenario keeps its probes when it is saved, unless it was shrunk to a safety violation.
         let mut requirements = Requirements { serves_every_client: true, ..plan.runner.requirements(case) };
-        requirements.has_probes &= self.scenario.as_ref().is_none_or(|given| is_case_id(&given.id));
+        requirements.has_probes &=
+            self.scenario.as_ref().is_none_or(|given| given.checked_against() != Against::Expect);
         requirements.mode.at_rest =
             if self.convergence { Convergence::AllAgree } else { Convergence::MayDiffer };
         requirements
@@ -258,12 +264,14 @@ impl Campaign {
             let case = plan.runner.case(seed);
             let assessor = Assessor {
                 requirements: Some(self.requirements(plan, &case)),
+                recording: Recording::States,
                 determinism_index: Some(seed - first),
                 ..Assessor::new(&case.experiment, limits, interrupted)
             };
-            Some(SeedReport::assessed_by(assessor, &case.experiment, seed))
+            Some(Entry::of_mode(&case, seed, &assessor.try_run(&case.experiment, seed), Policy::CAMPAIGN))
         };
-        let mut findings = Findings::default();
+        let mut tally = Tally::default();
+        let mut failures = Vec::new();
         let search = SeedSearch {
             seeds,
             rows: 1,
@@ -272,22 +280,25 @@ impl Campaign {
             is_slow: false,
             interrupted,
         };
-        search.run(&run, &mut |reports| {
-            let report = &reports[0];
-            findings.runs += 1;
-            findings.coverage.merge(&report.coverage);
-            findings.successful_operations += report.result.answered as u64;
-            findings.failures.extend(Failure::from_report(report));
-            for label in report.assessment.excused() {
-                *findings.excused.entry(label).or_default() += 1;
-            }
-            if stop_at_failure && !findings.failures.is_empty() {
+        search.run(&run, &mut |entries| {
+            let entry = &entries[0];
+            tally.add_totals(entry);
+            failures.extend(Failure::new(entry.record.seed(), &entry.assessment));
+            if stop_at_failure && !failures.is_empty() {
                 ControlFlow::Break(())
             } else {
                 ControlFlow::Continue(())
             }
         });
-        Findings { untested_models: plan.runner.untested_models(), ..findings }
+
+        Findings {
+            runs: tally.summary.seeds,
+            successful_operations: tally.count(ANSWERED),
+            failures,
+            coverage: tally.coverage,
+            excused: tally.excused,
+            untested_models: plan.runner.untested_models(),
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use anachron_checker::VerdictKind;
-use anachron_scenario::{Check, Model, Scenario, Variant};
+use anachron_scenario::{Against, Check, Checks, Model, Scenario, Variant};
 use anachron_sim::{Ending, Fault, catch_panic};
 
 use super::search::Search;
@@ -12,7 +12,8 @@ use super::{
     REDUCED_SUFFIX, Scope, ShrinkError, Shrinker, Shrunk, Size, describe, explicit, passes, require_failure,
     shortcuts,
 };
-use crate::assess::{AssessedRun, Assessment, Assessor, Kind, Requirements, Severity};
+use crate::assess::{AssessedRun, Assessment, Assessor, Checked, Kind, Requirements, Severity};
+use crate::campaign::with_stated_checks;
 use crate::check::Limits;
 use crate::rerun::STEPS_PER_OPERATION;
 use crate::strategy::Mode;
@@ -186,23 +187,29 @@ impl Shrinker<'_> {
         constraints: Constraints<'_>,
     ) -> Result<Shrunk, ShrinkError> {
         let Self { prepare, settings, interrupted, .. } = self;
+        let entry = prepare(scenario, variant).map_err(ShrinkError::Experiment)?.entry;
+        let scenario = &*with_stated_checks(entry.as_ref(), scenario, variant);
         let variant = &describe::expecting_success(variant);
         let experiment = prepare(scenario, variant).map_err(ShrinkError::Experiment)?;
-        let result = experiment.run(seed, settings.limits, interrupted);
-        let assess =
-            |requirements| experiment.assess(result.clone(), requirements, settings.limits, interrupted).1;
+        let (result, observed) = experiment.run_observed(seed, settings.limits, false, interrupted);
+        let run = Checked {
+            anomaly: experiment.classify(&result),
+            result,
+            failures: observed.failures,
+            level: None,
+        };
+        let result = &run.result;
+        let assess = |requirements: Option<Requirements>| {
+            experiment.assess(run.clone(), requirements.as_ref(), settings.limits, interrupted).1
+        };
         let is_generated = requirements.is_some();
         // Some invariants, such as the durability of promises, apply only under a scenario's `checks`.
         let needs_checks = || {
-            if scenario.checks().is_none() || result.invariant_violations().next().is_none() {
-                return false;
-            }
-            let plain = prepare(&with_needed_checks(scenario, false), variant);
-            plain.is_ok_and(|plain| {
-                let assessor =
-                    Assessor { requirements: None, ..Assessor::new(&plain, settings.limits, interrupted) };
-                !assessor.run(&plain, seed).assessment.reproduces(&assess(None))
-            })
+            scenario.checks().is_some()
+                && result.invariant_violations().next().is_some()
+                && self
+                    .assess_without_checks(scenario, variant, seed)
+                    .is_some_and(|plain| !plain.reproduces(&assess(None)))
         };
         // A failure that an ordinary scenario can show needs no requirements, which leaves more room for shrinking.
         let requirements = requirements.filter(|&requirements| {
@@ -226,7 +233,6 @@ impl Shrinker<'_> {
         }
         let scenario = &with_needed_checks(scenario, requirements.is_some());
         let start = explicit::from_run(scenario, variant, &experiment, seed, &result.run);
-        let max_steps = result.run.statistics.steps * 4 + 100_000;
         let rejects_final_reads =
             constraints.has_same_cause.is_some() && !needs_final_read(&original, scenario);
         let mut oracle = Oracle {
@@ -236,7 +242,7 @@ impl Shrinker<'_> {
             requirements,
             caused_by_bug: false,
             is_generated,
-            max_steps,
+            max_steps: result.run.statistics.steps * 4 + 100_000,
             has_same_cause: None,
             rejects_final_reads,
             steps: AtomicU64::new(0),
@@ -284,6 +290,12 @@ impl Shrinker<'_> {
             shrunk.variants.extend(fixed);
             shrunk
         })
+    }
+
+    /// Assesses a run as that of an ordinary scenario. Returns `None` if it cannot be run as one.
+    fn assess_without_checks(self, scenario: &Scenario, variant: &Variant, seed: u64) -> Option<Assessment> {
+        let plain = (self.prepare)(&with_needed_checks(scenario, false), variant).ok()?;
+        Some(Assessor::new(&plain, self.settings.limits, self.interrupted).run(&plain, seed).assessment)
     }
 
     /// Shrinks the search's run and, until the result is small, later seeds of `scenario` that fail in the same way. A failure
@@ -340,13 +352,19 @@ fn needs_final_read(assessment: &Assessment, scenario: &Scenario) -> bool {
     scenario.model != Model::Mutex && operations.any(|&(client, _)| client >= scenario.clients.len())
 }
 
-/// Returns a copy whose `checks` are removed, or limited to the mode's own guarantees if the failure needs those.
+/// Returns a copy that is checked against the guarantees of its mode if the failure needs those, and otherwise against its `expect`.
 fn with_needed_checks(scenario: &Scenario, is_needed: bool) -> Scenario {
-    let mut copy = scenario.clone();
-    if let Some(mut checks) = scenario.checks() {
+    let mut checks = scenario.stated_checks().unwrap_or_else(|| Checks::of_expect(false));
+    if is_needed {
         checks.require.retain(|&check| !matches!(check, Check::Linearizable | Check::FaultsAct));
-        copy.set_checks(is_needed.then_some(checks));
+    } else {
+        // A run that was drawn around a user's scenario becomes one like that, whose promises are not checked.
+        let is_users = checks.against() == Against::Options && checks.require.contains(&Check::Linearizable);
+        checks = Checks::of_expect(checks.require.contains(&Check::Promises) && !is_users);
     }
+
+    let mut copy = scenario.clone();
+    copy.set_checks(Some(checks));
     copy
 }
 

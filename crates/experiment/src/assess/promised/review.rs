@@ -8,10 +8,9 @@ use anachron_sim::{Environment, Run};
 use anachron_trace::NoopObserver;
 
 use super::Promised;
-use crate::assess::{Assessment, Finding, Kind};
+use crate::assess::{Assessment, Evidence, Finding, Kind};
 use crate::campaign::{incomplete_after_healing, with_longer_deadlines};
 use crate::coverage::{Coverage, SearchNote};
-use crate::run_failure::RunFailure;
 use crate::strategy::Declared;
 use crate::watch::{InvariantMonitor, InvariantViolation};
 use crate::{Experiment, RunResult};
@@ -21,6 +20,7 @@ const FAULT_MODEL: &str = "fault-model";
 
 /// The parts of a scenario's `checks` that concern every way of running it.
 #[derive(Clone, Default)]
+#[allow(clippy::struct_excessive_bools)] // they are independent
 pub(crate) struct Review {
     checks: Option<Checks>,
     includes_obligations: bool,
@@ -28,6 +28,8 @@ pub(crate) struct Review {
     accepts_excess: bool,
     /// Whether the options allow operations to stall for good.
     may_stall: bool,
+    /// Whether a search has drawn the scenario.
+    pub(crate) is_drawn: bool,
     /// The notes on the search that the run belongs to.
     pub(crate) notes: Arc<[SearchNote]>,
     /// The states that follow from how the scenario was drawn, and whether it reaches each.
@@ -64,6 +66,7 @@ impl Review {
         experiment: &Experiment,
         environment: &Environment,
         result: &RunResult,
+        failures: &[Finding],
         coverage: &mut Coverage,
     ) {
         for note in self.notes.iter() {
@@ -75,9 +78,10 @@ impl Review {
             coverage.idle_hooks = None;
         }
 
-        // For a campaign's case within the fault model, the step limit is a failure instead.
+        // A single run of a case within the fault model reports the step limit only as a failure.
         let is_outside = self.checks.as_ref().is_some_and(|checks| checks.outside_fault_model.is_some());
-        if result.run.step_limit_reached && (experiment.requirements.is_none() || is_outside) {
+        if result.run.step_limit_reached && (experiment.requirements.is_none() || self.is_drawn || is_outside)
+        {
             coverage.add_note(&SearchNote::cut_short().about_seed(environment.seed));
         }
         let Some(checks) = &self.checks else { return };
@@ -88,7 +92,7 @@ impl Review {
             let note = if self.accepts_excess { note } else { note.into_warning() };
             coverage.add_note(&note.about_seed(environment.seed));
 
-            let findings = result.failures().iter().map(Finding::from).chain(result.verdict_finding(None));
+            let findings = failures.iter().cloned().chain(result.verdict_finding(None));
             let excused: Assessment = findings.filter(|finding| finding.kind != Kind::Panic).collect();
             if let Some(finding) = excused.cause() {
                 let text = format!("observed outside the fault model: {}", finding.text);
@@ -100,7 +104,7 @@ impl Review {
 
         let run = &result.run;
         let is_stalled = run.rest.as_ref().is_some_and(|state| !state.progressed)
-            || result.failures().iter().any(|failure| matches!(failure, RunFailure::LockedOut(_)))
+            || failures.iter().any(|failure| matches!(failure.evidence, Some(Evidence::LockedOut(_))))
             || checks.require.contains(&Check::Probes) && !incomplete_after_healing(&run.history).is_empty();
         if self.may_stall && is_stalled {
             let text =
