@@ -5,14 +5,14 @@
 //!
 //! let case = Case { name: "raft".into(), file: "a.json".into(), outcome: Outcome::Passed };
 //! let xml = document("scenarios", &[Suite { name: "a".into(), cases: vec![case] }]);
-//! assert!(xml.contains("<testcase name=\"raft\" classname=\"a\"/>"));
+//! assert!(xml.contains("<testcase name=\"raft\" classname=\"a\" time=\"0\"/>"));
 //! ```
 //!
 //! The format has no standard. The strictest definition in use is the schema of the Jenkins xUnit plugin
 //! (`junit-10.xsd`), which rejects unknown attributes. GitLab and other systems accept whatever that schema
 //! allows.
 //!
-//! Durations are omitted because cases share threads, so the time of a single case is meaningless.
+//! Every duration is zero: cases share threads, so the time of a single case is meaningless, but some viewers require one.
 
 use std::io;
 
@@ -20,6 +20,8 @@ use quick_xml::Writer;
 use quick_xml::events::BytesText;
 
 use crate::{Style, text};
+
+const ZERO_TIME: (&str, &str) = ("time", "0");
 
 /// A group of test cases.
 #[derive(Clone, Debug)]
@@ -35,7 +37,7 @@ pub struct Suite {
 pub struct Case {
     /// The case's name, which is unique within its suite.
     pub name: String,
-    /// The file that defines the expectation. A suite reports the file of its first case.
+    /// The file that defines the expectation, or an empty string if there is none. A suite reports the file of its first case.
     pub file: String,
     /// The result.
     pub outcome: Outcome,
@@ -96,6 +98,7 @@ fn write(
         .with_attribute(("name", &*escape_controls(name)))
         // The schema allows `skipped` on `testsuite`, but not on `testsuites`.
         .with_attributes(counts[..3].iter().map(|(attribute, number)| (*attribute, &**number)))
+        .with_attribute(ZERO_TIME)
         .write_inner_content(|writer| {
             suites.iter().try_for_each(|suite| write_suite(writer, suite, output))
         })?;
@@ -104,12 +107,13 @@ fn write(
 
 fn write_suite(writer: &mut Writer<Vec<u8>>, suite: &Suite, output: CaseOutput<'_>) -> io::Result<()> {
     let counts = counts(&suite.cases.iter().collect::<Vec<_>>());
-    let file = suite.cases.first().map(|case| escape_controls(&case.file));
+    let file = suite.cases.first().map(|case| escape_controls(&case.file)).filter(|file| !file.is_empty());
     writer
         .create_element("testsuite")
         .with_attribute(("name", &*escape_controls(&suite.name)))
         .with_attributes(file.iter().map(|file| ("file", &**file)))
         .with_attributes(counts.iter().map(|(attribute, number)| (*attribute, &**number)))
+        .with_attribute(ZERO_TIME)
         .write_inner_content(|writer| {
             suite
                 .cases
@@ -128,7 +132,8 @@ fn write_case(
     let element = writer
         .create_element("testcase")
         .with_attribute(("name", &*escape_controls(&case.name)))
-        .with_attribute(("classname", &*escape_controls(suite)));
+        .with_attribute(("classname", &*escape_controls(suite)))
+        .with_attribute(ZERO_TIME);
     if case.outcome.element().is_none() && output.is_none() {
         element.write_empty()?;
         return Ok(());
@@ -190,17 +195,17 @@ mod tests {
         ];
         let xml = document("all", &[Suite { name: "s".into(), cases }]);
         let expected = r#"<?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="all" tests="4" failures="1" errors="1">
-  <testsuite name="s" file="s.json" tests="4" failures="1" errors="1" skipped="1">
-    <testcase name="fine" classname="s"/>
-    <testcase name="&lt;&amp;&quot;&apos;&gt;\u{1}" classname="s">
+<testsuites name="all" tests="4" failures="1" errors="1" time="0">
+  <testsuite name="s" file="s.json" tests="4" failures="1" errors="1" skipped="1" time="0">
+    <testcase name="fine" classname="s" time="0"/>
+    <testcase name="&lt;&amp;&quot;&apos;&gt;\u{1}" classname="s" time="0">
       <failure message="expected a &lt; b">line 1
 line 2 ]]&gt; &amp;</failure>
     </testcase>
-    <testcase name="open" classname="s">
+    <testcase name="open" classname="s" time="0">
       <error message="undecided">why</error>
     </testcase>
-    <testcase name="late" classname="s">
+    <testcase name="late" classname="s" time="0">
       <skipped message="interrupted"/>
     </testcase>
   </testsuite>

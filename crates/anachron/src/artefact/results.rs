@@ -210,7 +210,10 @@ pub(super) fn extract_from_report(text: &str) -> Vec<String> {
     for line in text.lines().map(str::trim) {
         if line.starts_with("<test") {
             // An element is empty unless the release adds output to it.
-            results.push(line.trim_end_matches(['/', '>']));
+            let attributes = line.trim_end_matches(['/', '>', '"']).split("\" ");
+            // Releases also differ in the attributes that are not results.
+            results
+                .extend(attributes.filter(|text| !text.starts_with("time=") && !text.starts_with("file=")));
         } else if let Some(tag) =
             ["<failure", "<error", "<skipped"].iter().find(|tag| line.starts_with(**tag))
         {

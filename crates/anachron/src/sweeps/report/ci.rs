@@ -33,7 +33,7 @@ impl Results {
                 (Severity::Pass, _) => Outcome::Passed,
                 _ => Outcome::Error(format!("inconclusive: {}", row.totals()), details),
             };
-            Case { name, file: self.scenario().to_owned(), outcome }
+            Case { name, file: String::new(), outcome }
         });
         cases.collect()
     }

@@ -102,7 +102,13 @@ impl<'a> Reports<'a> {
         let mut grid = build(results, source, advice, shell)?;
         mark_strict_failure(&mut grid, results, exit);
 
-        let cases = results.test_cases(&grid, is_strict);
+        let mut cases = results.test_cases(&grid, is_strict);
+        // CI systems annotate this path, but a scenario may be built in, come from flags or have moved.
+        if let Some(source) = source.filter(|source| Path::new(&source.file).is_file()) {
+            for case in &mut cases {
+                case.file.clone_from(&source.file);
+            }
+        }
         if is_for_ci && ci::is_github() {
             ci::annotate_cases(if exit == Exit::Success { &[] } else { &cases });
             ci::append_step_summary(&results.markdown(&grid));
