@@ -43,6 +43,8 @@ pub use anachron_experiment::find_anomaly;
 pub use anachron_experiment::matrix::SEEDS as MATRIX_SEEDS;
 pub use anachron_experiment::mutants::Mutant;
 pub use campaign::{CampaignOptions, CampaignResults};
+#[doc(hidden)]
+pub use catalogue::Baseline;
 pub use catalogue::{CatalogueResults, Selection, UnmetExpectation};
 pub use explore::Exploration;
 pub use matrix::Matrix;

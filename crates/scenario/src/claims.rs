@@ -2,13 +2,16 @@
 
 use serde::Deserialize;
 
-use crate::canonical_json;
+use crate::json::{self, excerpt};
+use crate::path::Path;
+use crate::suggest::suggestion_or_all;
+use crate::{Scenario, ScenarioError, canonical_json};
 
 /// The variants that a scenario presents as fixes, and the faults that it presents as causes.
 ///
 /// Claims summarize the scenario's descriptive text and do not affect a run. They are not part of a
-/// [`Scenario`](crate::Scenario), and the names in them are not validated, so a file remains valid when a
-/// fault or a variant is removed from it.
+/// [`Scenario`], and parsing does not validate the names in them, so a scenario still runs when a fault or a
+/// variant is removed from it.
 ///
 /// ```
 /// let claims = anachron_scenario::Claims::parse(r#"{"claims": {"fixes": ["raft"]}}"#).unwrap();
@@ -32,5 +35,32 @@ impl Claims {
     pub fn parse(text: &str) -> Option<Self> {
         let file: serde_json::Value = serde_json::from_str(&canonical_json(text)).ok()?;
         Self::deserialize(file.get("claims")?).ok()
+    }
+
+    /// Returns an error for each claim in `text` that names no variant or fault of `scenario`, which was parsed from it.
+    #[doc(hidden)]
+    pub fn find_unknown_names(text: &str, scenario: &Scenario) -> Vec<ScenarioError> {
+        let (Some(claims), Ok(tree)) = (Self::parse(text), json::parse(text)) else { return Vec::new() };
+        let variants: Vec<&str> = scenario.variants.iter().map(|variant| &*variant.name).collect();
+        let faults: Vec<&str> = scenario.faults.iter().map(|fault| &*fault.label).collect();
+
+        let mut errors = Vec::new();
+        for (field, names, known, problem) in [
+            ("fixes", claims.fixes, variants, "no variant has the name"),
+            ("causes", claims.causes, faults, "no fault has the label"),
+        ] {
+            for (index, name) in names.iter().enumerate().filter(|(_, name)| !known.contains(&name.as_str()))
+            {
+                let (offset, path) = tree.locate(&Path::default().field("claims").field(field).index(index));
+                let hint = suggestion_or_all(name, known.iter().copied());
+                errors.push(ScenarioError::at(
+                    text,
+                    offset,
+                    &path,
+                    format!("{problem} `{}`{hint}", excerpt(name)),
+                ));
+            }
+        }
+        errors
     }
 }

@@ -38,7 +38,7 @@ fn directory_name(path: &Path) -> Option<&str> {
 /// only file, in a form that [`Source::load`](super::Source::load) does not take for a built-in scenario.
 ///
 /// Only `.json`, `.jsonc`, `.json5` and `.steps` files are considered, and names that start with a dot are ignored. A JSON file with other
-/// content, such as a schema, is skipped and reported to `warn`, and so is a scenario with another extension. A malformed file is included, so that loading it fails.
+/// content, such as a schema, is skipped and reported to `warn`, and so is a scenario with another extension. A malformed or emptied file is included, so that loading it fails.
 ///
 /// # Errors
 /// Fails if an entry cannot be read, or if the directory is missing or has no scenario.
@@ -146,7 +146,19 @@ fn other_json(file: &Path) -> Option<Json> {
     }
     let text = crate::text_file::read(file).ok()?;
     let value = Deserializer::from_str(&strip_comments(&text)).into_iter::<Json>().next()?.ok()?;
-    SCENARIO_FIELDS.iter().all(|field| value.get(field).is_none()).then_some(value)
+    let has_scenario_field = SCENARIO_FIELDS.iter().any(|field| value.get(field).is_some());
+    (!has_scenario_field && !is_empty(&value)).then_some(value)
+}
+
+/// Returns whether a value has no content, which is what a tool such as `jq` leaves of a scenario after a wrong filter.
+fn is_empty(value: &Json) -> bool {
+    match value {
+        Json::Null => true,
+        Json::String(text) => text.is_empty(),
+        Json::Array(items) => items.is_empty(),
+        Json::Object(fields) => fields.is_empty(),
+        Json::Bool(_) | Json::Number(_) => false,
+    }
 }
 
 /// Returns whether a value has a scenario at any depth. A schema has the same names, but its `clients` is not an array.

@@ -1,5 +1,6 @@
 //! Checks that scenarios produce their expected results.
 
+mod baseline;
 mod claims;
 mod idle_faults;
 mod render;
@@ -13,6 +14,8 @@ use anachron_scenario::{ScenarioError, Variant, documented_name};
 use super::{Error, Evaluator, Event, Status};
 use crate::runs::{CoverageWarning, Fingerprint, warnings_text};
 use crate::scenarios::{self, CATALOGUE, INJECTED_BUGS, Source, is_path, scenario_files, strategy_warning};
+pub use baseline::Baseline;
+use baseline::{Comparison, Difference};
 use claims::ClaimResult;
 use render::{HardCodedResult, Header, ScenarioResult, describe_warning, warning_field};
 
@@ -27,6 +30,8 @@ pub struct Selection {
     /// Each scenario, with the indices of its selected variants.
     valid: Vec<(Source, Vec<usize>)>,
     invalid: Vec<UnmetExpectation>,
+    /// The files and directories that were asked for.
+    paths: Vec<PathBuf>,
     is_strict: bool,
 }
 
@@ -41,6 +46,10 @@ pub struct CatalogueResults<'s> {
     hard_coded: Vec<HardCodedResult<'s>>,
     /// The inputs that could not be run.
     invalid: &'s [UnmetExpectation],
+    /// The files and directories that were asked for.
+    paths: &'s [PathBuf],
+    /// The result of comparing the catalogue with a baseline, if it has one.
+    comparison: Option<Comparison>,
     is_complete: bool,
 }
 
@@ -83,6 +92,12 @@ struct VariantResult<'s> {
     verification: Verification,
     /// The reasons to doubt that the runs have tested the scenario, given what its other variants have exercised.
     doubts: Vec<CoverageWarning>,
+    /// The notes about faults that have acted in almost no run.
+    rare_faults: Vec<String>,
+    /// The maximum number of seeds, if it has shortened the variant's range.
+    seed_limit: Option<u64>,
+    /// The mode whose guarantees are checked, if the scenario is a campaign's case.
+    campaign_mode: Option<&'static str>,
     /// Whether a random scenario has passed with the only seed that ran. That is a test, so `--strict` accepts it.
     is_one_sample: bool,
     is_strict: bool,
@@ -122,6 +137,12 @@ impl Selection {
                 message: error.to_string(),
             });
         }
+    }
+
+    /// Declares that every scenario at this path is selected, so that a baseline reports any other as missing.
+    #[doc(hidden)]
+    pub fn push_path(&mut self, path: &Path) {
+        self.paths.push(path.to_owned());
     }
 
     /// Sets whether a [warning](crate::runs::Coverage::warnings) fails its variant. The default is `false`.
@@ -172,6 +193,7 @@ impl Evaluator<'_> {
             self.select_built_in(&filters)?
         };
         for path in paths {
+            selection.push_path(path.as_ref());
             for file in scenario_files(path.as_ref(), |warning| self.emit(Event::Warning(warning)))? {
                 let mut source = Source::load_with(file, self.strategies)?;
                 self.executable.clone_into(&mut source.executable);
@@ -240,6 +262,12 @@ impl Evaluator<'_> {
                 is_one_sample: verification.is_met() && cases[index].samples_one_seed(),
                 verification,
                 doubts: Vec::new(),
+                rare_faults: Vec::new(),
+                seed_limit: seed_limit(plan, &cases[index]),
+                campaign_mode: cases[index]
+                    .experiment
+                    .requirements
+                    .map(|requirements| requirements.mode.name),
                 is_strict: selection.is_strict,
             });
             if selected.get(index + 1).is_none_or(|&(next, _)| !std::ptr::eq(next, source)) {
@@ -261,6 +289,8 @@ impl Evaluator<'_> {
             claims: Vec::new(),
             hard_coded,
             invalid: &selection.invalid,
+            paths: &selection.paths,
+            comparison: None,
             is_complete,
         })
     }
@@ -268,7 +298,11 @@ impl Evaluator<'_> {
     /// Determines the doubts about one scenario's variants, and reports each variant.
     fn finish_variants(&self, results: &mut [VariantResult<'_>]) {
         let exercised = idle_faults::exercised(results.iter().map(|result| &result.verification.coverage));
-        for result in results {
+        let coverages: Vec<_> = results.iter().map(|result| &result.verification.coverage).collect();
+        let rare_faults: Vec<_> =
+            coverages.iter().map(|own| idle_faults::rare_fault_notes(own, &coverages)).collect();
+        for (result, rare_faults) in results.iter_mut().zip(rare_faults) {
+            result.rare_faults = rare_faults;
             result.doubts = idle_faults::doubts(&result.verification.coverage, &exercised);
             let steps = result.verification.coverage.step_warnings();
             let differences: Vec<_> = steps.filter(|step| step.difference.is_some()).collect();
@@ -277,6 +311,9 @@ impl Evaluator<'_> {
             let name = format!("{}/{}", result.label, result.variant.name);
             if !result.is_strict {
                 warnings_text(&name, &result.doubts).lines().for_each(|line| self.emit(Event::Warning(line)));
+            }
+            for note in &result.rare_faults {
+                self.emit(Event::Warning(&format!("note: {name}: {note}")));
             }
             if result.is_one_sample {
                 let seed = result.variant.seed;
@@ -316,8 +353,9 @@ impl<'s> CatalogueResults<'s> {
         if !self.is_complete {
             return Status::Interrupted;
         }
-        let file_status =
-            (!self.hard_coded.is_empty() || !self.invalid.is_empty()).then_some(Status::Violation);
+        let has_file_error =
+            !self.hard_coded.is_empty() || !self.invalid.is_empty() || !self.differences().is_empty();
+        let file_status = has_file_error.then_some(Status::Violation);
         let claims = self.claims.iter().map(|claim| claim.finding.status);
         let variants = self.variants.iter().map(VariantResult::status);
         variants.chain(claims).chain(file_status).max().unwrap_or(Status::Empty)
@@ -328,8 +366,8 @@ impl<'s> CatalogueResults<'s> {
         total_runs(&self.variants)
     }
 
-    /// Returns the invalid inputs, the expectations that were not met, the run failures that no expectation declares, and the
-    /// claims that are refuted, undecided or untested.
+    /// Returns the invalid inputs, the expectations that were not met, the run failures that no expectation declares, the
+    /// claims that are refuted, undecided or untested, and the differences from a baseline.
     pub fn unmet(&self) -> impl Iterator<Item = UnmetExpectation> {
         let claims = self.failed_claims().map(|claim| {
             let replay = claim.finding.command.iter().flat_map(|command| ["\n", command]);
@@ -347,7 +385,18 @@ impl<'s> CatalogueResults<'s> {
                 unmet
             })
         });
-        self.invalid.iter().cloned().chain(expectations).chain(claims)
+        let differences = self.differences().iter().map(|difference| UnmetExpectation {
+            file: difference.file.clone().into(),
+            line: 1,
+            column: 1,
+            title: difference.title(),
+            message: difference.message(),
+        });
+        self.invalid.iter().cloned().chain(expectations).chain(claims).chain(differences)
+    }
+
+    fn differences(&self) -> &[Difference] {
+        self.comparison.as_ref().map_or(&[], |comparison| &comparison.differences)
     }
 
     fn failed_claims(&self) -> impl Iterator<Item = &ClaimResult<'s>> {
@@ -458,6 +507,13 @@ struct Problem {
 /// Returns whether a run has contradicted what a script states.
 fn has_step_difference(verification: &Verification) -> bool {
     verification.coverage.step_warnings().any(|step| step.difference.is_some())
+}
+
+/// Returns the plan's maximum number of seeds, if that shortens the range of a case.
+fn seed_limit(plan: Plan, case: &Case<'_>) -> Option<u64> {
+    let cases = std::slice::from_ref(case);
+    let unlimited = Plan { most_seeds: None, ..plan };
+    if plan.max_runs(cases) < unlimited.max_runs(cases) { plan.most_seeds } else { None }
 }
 
 fn total_runs(results: &[VariantResult<'_>]) -> u64 {

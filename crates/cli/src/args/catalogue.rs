@@ -76,6 +76,7 @@ Examples:
   anachron catalogue
   anachron catalogue lamport-1-5-1 raft
   anachron catalogue anomalies/
+  anachron catalogue anomalies/ --baseline anomalies/baseline.txt
   anachron catalogue my-scenario.json --output jsonl
   anachron catalogue --junit catalogue.xml
   anachron catalogue lamport-1-5-1 --claims
@@ -109,6 +110,15 @@ pub(crate) struct CatalogueArgs {
     /// Without this option, that is a warning. A scenario can accept it in its `allow_idle` field.
     #[arg(long)]
     pub strict: bool,
+    /// Exit with code 1 if what is tested, or its result, differs from this file
+    ///
+    /// The file records what each scenario and variant does, expects and exercises. A scenario that is missing, new or changed
+    /// is a difference. Layout, comments, descriptive fields and file names are not.
+    #[arg(long, value_name = "FILE")]
+    pub baseline: Option<PathBuf>,
+    /// Write the baseline instead of comparing it, if the catalogue passes
+    #[arg(long, requires = "baseline")]
+    pub update_baseline: bool,
     /// Write the results as JUnit XML
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,

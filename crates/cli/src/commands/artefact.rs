@@ -197,8 +197,9 @@ mod tests {
             for argument in command.get_arguments() {
                 let (command, name) = (command.get_name(), canonical_name(argument));
                 let role = role(command, &name);
-                // This option reads a scenario whose path is in the sweep file.
-                let reads_other_files = command == "merge" && name == "--report";
+                // These options access scenarios whose paths are in the sweep file or the baseline.
+                let reads_other_files = command == "merge" && name == "--report"
+                    || ["--baseline", "--update-baseline"].contains(&&*name);
                 // `--time` is not allowed because the results of a time-limited search are not reproducible.
                 assert_eq!(
                     role.is_none(),

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use anachron::programs::{self, Program};
 use anachron::scenarios::{Error, Source, catalogue_ids, did_you_mean, is_path, quote, scenario_files_with};
-use anachron::studies::{CatalogueResults, Selection, Status, UnmetExpectation};
+use anachron::studies::{Baseline, CatalogueResults, Selection, Status, UnmetExpectation};
 use anachron_report::Style;
 
 use super::format_throughput;
@@ -15,7 +15,7 @@ use crate::args::CatalogueArgs;
 use crate::ci::{self, Annotation};
 use crate::exit::{CliError, Exit};
 use crate::output::{Output, note, status};
-use crate::output_target::Outputs;
+use crate::output_target::{OutputTarget, Outputs, display_path};
 use crate::{caveats, source, study};
 
 /// Checks the selected variants, and reports the results to the terminal and to CI.
@@ -28,18 +28,26 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
     if args.report.is_some() {
         caveats::start();
     }
-    let Inputs { mut selection, rejected, .. } = select(args, output)?;
+    let mut inputs = select(args, output)?;
+    let compared_path = args.baseline.as_deref().filter(|_| !args.update_baseline);
+    let baseline = compared_path.and_then(|path| inputs.read_baseline(path, output.style));
+    let Inputs { mut selection, rejected, .. } = inputs;
     selection.set_strict(args.strict);
-    let files = selection.sources().flat_map(Source::input_files);
+    let files = selection.sources().flat_map(Source::input_files).chain(compared_path);
     let inputs: Vec<&Path> = files.chain(rejected.iter().map(|(path, _)| &**path)).collect();
     let mut outputs = Outputs::new(&inputs);
+    let update = BaselineUpdate::open(args, &mut outputs)?;
     let junit = args.junit.as_deref().map(|path| outputs.open(path)).transpose()?;
     let html = report::open(args.report.as_deref(), &mut outputs.0)?;
     let results = if selection.sources().next().is_some() {
-        verify(&selection, args, output)?
+        verify(&selection, baseline.as_ref(), args, output)?
     } else {
         // There is nothing to print, but CI still needs the reports.
-        study::evaluator().verify(&selection, None)?
+        let mut results = study::evaluator().verify(&selection, None)?;
+        if let Some(baseline) = &baseline {
+            study::evaluator().compare_with_baseline(&mut results, baseline);
+        }
+        results
     };
     if ci::is_github() {
         let annotation = |UnmetExpectation { file, line, column, title, message, .. }| Annotation {
@@ -58,6 +66,7 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
     {
         report::write_with_caveats(target, results.grid())?;
     }
+    update.map_or(Ok(()), |update| update.write(&results))?;
     Ok(match rejected.iter().map(|&(_, exit)| exit).min_by_key(|&exit| exit != Exit::Usage) {
         Some(exit) if results.status() != Status::Interrupted => exit,
         _ => results.status().into(),
@@ -67,6 +76,7 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
 /// Checks the selected variants and prints the results.
 fn verify<'s>(
     selection: &'s Selection,
+    baseline: Option<&Baseline>,
     args: &CatalogueArgs,
     output: &mut Output,
 ) -> Result<CatalogueResults<'s>, CliError> {
@@ -79,16 +89,52 @@ fn verify<'s>(
             evaluator.verify_claims(&mut results, args.max_seeds)
         })?;
     }
+    if let Some(baseline) = baseline {
+        study::run(args.budget.limits(), output, |evaluator| {
+            evaluator.compare_with_baseline(&mut results, baseline);
+            Ok(())
+        })?;
+    }
     output.print(&results)?;
     output.flush()?;
     status(&format_throughput(results.runs(), elapsed));
     Ok(results)
 }
 
+/// The baseline that `--update-baseline` replaces.
+struct BaselineUpdate<'a> {
+    path: &'a Path,
+    previous: Baseline,
+    target: OutputTarget,
+}
+
+impl<'a> BaselineUpdate<'a> {
+    fn open(args: &'a CatalogueArgs, outputs: &mut Outputs) -> Result<Option<Self>, CliError> {
+        let (Some(path), true) = (&args.baseline, args.update_baseline) else { return Ok(None) };
+        let previous = Baseline::read_for_update(path, note)?;
+        Ok(Some(Self { path, previous, target: outputs.open(path)? }))
+    }
+
+    /// Writes the baseline, unless a failure or an invalid file would become part of it.
+    fn write(self, results: &CatalogueResults<'_>) -> Result<(), CliError> {
+        let name = display_path(self.path);
+        if results.status() != Status::Pass {
+            status(&format!("note: `{name}` was not written, because the catalogue did not pass"));
+            return Ok(());
+        }
+
+        study::save(Some(self.target), || self.previous.updated(results))?;
+        status(&format!("Wrote {name}"));
+        Ok(())
+    }
+}
+
 /// The scenarios that the arguments name.
 struct Inputs {
     selection: Selection,
     program: Option<Program>,
+    /// Whether the claims will be tested, which refutes one with an unknown name.
+    tests_claims: bool,
     /// The inputs that cannot be run, with their exit codes.
     rejected: Vec<(PathBuf, Exit)>,
 }
@@ -97,6 +143,9 @@ impl Inputs {
     /// Adds a scenario, or rejects it if any of its variants cannot be run.
     fn open(&mut self, path: &Path, style: Style) {
         let source = source::open(path.as_os_str(), style).and_then(|mut source| {
+            if !self.tests_claims {
+                source.validate_claims()?;
+            }
             if let Some(program) = &self.program {
                 program.configure(&mut source, style).map_err(|error| Error::Flag(error.to_string()))?;
             }
@@ -107,6 +156,11 @@ impl Inputs {
             Ok(source) => self.selection.push(source),
             Err(error) => self.reject(path, error, style),
         }
+    }
+
+    /// Reads the baseline, or rejects it like a scenario, so that the reports are still written.
+    fn read_baseline(&mut self, path: &Path, style: Style) -> Option<Baseline> {
+        Baseline::read(path).map_err(|error| self.reject(path, error, style)).ok()
     }
 
     /// Prints an input's error, and records it for the reports.
@@ -144,11 +198,12 @@ fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Inputs, CliError>
         Some(program) => with_program(&selection, program, style)?,
         None => selection,
     };
-    let mut inputs = Inputs { selection, program, rejected: Vec::new() };
+    let mut inputs = Inputs { selection, program, tests_claims: args.claims, rejected: Vec::new() };
     for filter in unmatched {
         inputs.open(filter.as_ref(), style);
     }
     for path in paths {
+        inputs.selection.push_path(path.as_ref());
         match scenario_files_with(path.as_ref(), args.strict, note) {
             Ok(files) => {
                 for file in &files {

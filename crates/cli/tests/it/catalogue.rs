@@ -2,10 +2,14 @@
 
 mod advice;
 mod agreement;
+mod baseline;
+mod damage;
 mod directories;
 mod invalid;
 
-use crate::harness::{TestDir, anachron, assert_golden};
+use std::path::Path;
+
+use crate::harness::{TestCommand, TestDir, TestOutput, anachron, assert_golden};
 
 const BACK_IN_TIME: &str = include_str!("../../../../scenarios/back-in-time-two-followers.json");
 
@@ -28,10 +32,21 @@ fn broken_scenario() -> String {
     text
 }
 
-/// Runs every built-in scenario with a few seeds from each range, which is fast enough for every CI run.
+/// Runs some of the repository's scenarios against its baseline, or updates that if `UPDATE_EXPECT` is set.
+///
+/// The file is not in `scenarios/`, where each change would rebuild the library.
+fn run_with_own_baseline(arguments: &str) -> TestOutput {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let update = if std::env::var_os("UPDATE_EXPECT").is_some() { "--update-baseline" } else { "" };
+    let options = "--strict --max-seeds 10 --baseline reports/baseline.txt";
+    TestCommand::in_dir(&root, &format!("catalogue {arguments} {options} {update}")).run().assert_code(0)
+}
+
+/// Runs every script, and every built-in scenario with a few seeds from each range, which is fast enough for every CI run.
 #[test]
 fn built_in_scenarios_meet_expectations() {
-    let output = anachron("catalogue --strict --max-seeds 10 --output jsonl").run().assert_code(0);
+    run_with_own_baseline("scenarios/steps");
+    let output = run_with_own_baseline("--output jsonl");
     let objects = output.json_objects();
     let last = objects.last().expect("a summary");
     assert_eq!(
@@ -90,11 +105,11 @@ fn writes_junit_report() {
     dir.anachron("catalogue broken.json followers/raft --junit out.xml").run().assert_code(1);
     let xml = dir.read("out.xml");
     assert!(
-        xml.contains(r#"<testsuites name="anachron catalogue" tests="4" failures="3" errors="0">"#),
+        xml.contains(r#"<testsuites name="anachron catalogue" tests="4" failures="3" errors="0" time="0">"#),
         "{xml}"
     );
     assert!(
-        xml.contains("classname=\"back-in-time-two-followers\">\n      <system-out>Exercised: "),
+        xml.contains("classname=\"back-in-time-two-followers\" time=\"0\">\n      <system-out>Exercised: "),
         "{xml}"
     );
     assert!(xml.contains("Replay: anachron run broken.json --variant sticky-session"), "{xml}");
@@ -102,6 +117,17 @@ fn writes_junit_report() {
         .run()
         .assert_code(2)
         .assert_stderr_has("it is also an input");
+}
+
+#[test]
+fn junit_suite_of_a_sweep_names_only_a_file_that_exists() {
+    let dir = TestDir::new();
+    dir.write("s.json", BACK_IN_TIME);
+    for (subject, file) in [("s.json", Some("s.json")), ("--strategy abd", None), ("deposit-lost", None)] {
+        dir.anachron(&format!("sweep {subject} --seed-count 1 --junit r.xml")).run();
+        let xml = dir.read("r.xml");
+        assert_eq!(xml.split_once(" file=\"").and_then(|(_, rest)| rest.split('"').next()), file, "{xml}");
+    }
 }
 
 #[test]

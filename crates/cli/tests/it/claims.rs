@@ -106,6 +106,13 @@ fn claims_must_name_a_passing_variant_or_a_fault() {
         ["no fault has this label", "no variant has this name", "the variant is expected to fail"]
     );
 
+    dir.anachron("catalogue s.json")
+        .run()
+        .assert_code(2)
+        .assert_stderr_has("no variant has the name `adb`")
+        .assert_stderr_has("no fault has the label `a crash`");
+    dir.anachron("run s.json --variant abd").run().assert_code(0);
+
     let dir = with_claims("lamport-1-5-1", json!({ "fixs": [] }));
     dir.anachron("catalogue s.json").run().assert_code(2).assert_stderr_has("fixes");
     let dir = with_claims("lamport-1-5-1", json!({}));

@@ -22,6 +22,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{ExpectedVerdict, Scenario, Variant};
 use anachron_sim::Workload;
+use anachron_sorted::SortedMap;
 use anachron_trace::Fingerprint;
 
 use crate::assess::{Assessor, Variants};
@@ -110,6 +111,9 @@ pub struct Verification {
     pub interrupted: bool,
     /// What the runs have exercised.
     pub coverage: Coverage,
+    /// The number of those runs that had each anomaly or broke each rule, whether or not that was expected.
+    #[doc(hidden)]
+    pub failures: SortedMap<&'static str, u64>,
     /// During the search for a matching seed, the first run that did not match.
     first_mismatch: Option<Mismatch>,
 }

@@ -3,15 +3,18 @@
 use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use anachron_checker::explain::AnomalyKind;
 use anachron_scenario::{Occurs, SeedRange};
+use anachron_sorted::SortedSet;
 
 use super::expectation::{check_certificate_and_levels, check_result};
 use super::{Case, Mismatch, Plan, Verification, Warning};
 use crate::RunResult;
-use crate::assess::Assessor;
+use crate::assess::{Assessment, Assessor};
 use crate::check::Limits;
 use crate::run_failure::RunFailure;
 use crate::sweep::in_batches;
+use crate::watch::invariant_title;
 
 /// The number of seeds in one unit of work.
 const BATCH_SIZE: u64 = 32;
@@ -124,6 +127,7 @@ fn run_unit(
         }
         let mut run = Assessor::new(&case.experiment, limits, interrupted).run(&case.experiment, seed);
         let coverage = std::mem::take(&mut run.observed.account);
+        let failures = failure_names(&run.assessment);
         let (result, mut unmet) = check_result(case, run);
         if is_default_seed && occurs != Occurs::Never {
             unmet.extend(check_certificate_and_levels(case, &result, limits, interrupted));
@@ -137,6 +141,9 @@ fn run_unit(
         // The seeds that a search passes over are not evidence for its result.
         if is_default_seed || occurs != Occurs::Within {
             partial.coverage.merge(&coverage);
+            for name in failures {
+                *partial.failures.entry(name).or_default() += 1;
+            }
         }
         on_run();
         if let Some(panic) = result.failures().iter().find(|failure| failure.is_panic()) {
@@ -179,6 +186,12 @@ fn run_unit(
     partial
 }
 
+/// Returns the names of a run's anomaly and of the other rules that it has broken.
+fn failure_names(assessment: &Assessment) -> SortedSet<&'static str> {
+    let findings = assessment.findings().iter();
+    findings.map(|finding| finding.anomaly.map_or(invariant_title(finding.rule), AnomalyKind::name)).collect()
+}
+
 fn forbidden_result(case: &Case<'_>, result: &RunResult) -> Mismatch {
     let expect = &case.variant.expect;
     let description = expect.kind.as_deref().unwrap_or(expect.verdict.name());
@@ -218,6 +231,9 @@ impl Verification {
     fn merge(&mut self, other: Self) {
         self.runs += other.runs;
         self.coverage.merge(&other.coverage);
+        for (name, runs) in other.failures {
+            *self.failures.entry(name).or_default() += runs;
+        }
         self.interrupted |= other.interrupted;
         self.found_at = self.found_at.into_iter().chain(other.found_at).min();
         for mismatch in other.missed {

@@ -10,7 +10,7 @@ use anachron_report::number::count;
 use anachron_scenario::{Change, Claims, Expectation, ExpectedVerdict, Occurs, SeedRange, Variant};
 
 use super::{CatalogueResults, describe_mismatch};
-use crate::scenarios::Source;
+use crate::scenarios::{self, Source};
 use crate::studies::{Error, Evaluator, Event, Status};
 
 /// The seeds of each sweep.
@@ -71,6 +71,22 @@ impl Finding {
 
     fn untested(reason: &str) -> Self {
         Self { is_untested: true, ..Self::new(Status::Undecided, format!("untested, because {reason}")) }
+    }
+}
+
+impl Source {
+    /// Checks that the scenario's claims name its own variants and faults, without testing them.
+    ///
+    /// # Errors
+    /// Fails with the location of each unknown name.
+    #[doc(hidden)]
+    pub fn validate_claims(&self) -> Result<(), scenarios::Error> {
+        let errors = Claims::find_unknown_names(&self.text, &self.scenario);
+        if errors.is_empty() {
+            Ok(())
+        } else {
+            Err(scenarios::Error::Invalid { name: self.name.clone(), errors })
+        }
     }
 }
 

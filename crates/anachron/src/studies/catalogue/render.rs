@@ -7,6 +7,7 @@ use anachron_report::text::{self, paragraph};
 use anachron_report::{Style, jsonl, junit, verdict};
 use serde_json::json;
 
+use super::baseline::{Comparison, Difference};
 use super::claims::{ClaimResult, Finding};
 use super::{CatalogueResults, Problem, STEPS_FIELD, VariantResult, total_runs};
 use crate::scenarios::{ScenarioError, Source};
@@ -234,8 +235,37 @@ impl Render for ClaimResult<'_> {
     }
 }
 
+impl Comparison {
+    fn summary(&self) -> String {
+        let Self { file, differences, unselected } = self;
+        let scope = match *unselected as u64 {
+            0 => String::new(),
+            number => format!(" ({} not selected)", count(number, "scenario")),
+        };
+        match differences.len() as u64 {
+            0 => format!("Baseline {file}: no differences{scope}\n"),
+            number => format!(
+                "Baseline {file}: {}{scope}; if this is intended, add --update-baseline\n",
+                count(number, "difference")
+            ),
+        }
+    }
+
+    /// Returns a suite that passes or fails as a whole, followed by a failed test case for each difference.
+    fn junit_suite(&self) -> junit::Suite {
+        let outcome = if self.differences.is_empty() {
+            junit::Outcome::Passed
+        } else {
+            junit::Outcome::Failed(first_line(&self.summary()), self.summary())
+        };
+        let mut cases = vec![junit::Case { name: "comparison".to_owned(), file: self.file.clone(), outcome }];
+        cases.extend(self.differences.iter().map(Difference::junit_case));
+        junit::Suite { name: "baseline".to_owned(), cases }
+    }
+}
+
 impl CatalogueResults<'_> {
-    /// Formats the results as JUnit XML, with a suite per scenario and a test case per variant and per claim.
+    /// Formats the results as JUnit XML, with a suite per scenario and a test case per variant and per claim. A baseline has a suite too.
     pub fn junit(&self) -> String {
         let suites = self.by_scenario().map(|results| {
             let source = results[0].source;
@@ -261,11 +291,16 @@ impl CatalogueResults<'_> {
                 .iter()
                 .find(|result| result.source.file == case.file && result.variant.name == case.name)?;
             let summary = format!("Exercised: {}.", result.verification.coverage.summary());
-            Some(result.doubts.iter().fold(summary, |text, warning| format!("{text} Warning: {warning}.")))
+            let text =
+                result.doubts.iter().fold(summary, |text, warning| format!("{text} Warning: {warning}."));
+            Some(result.rare_faults.iter().fold(text, |text, note| format!("{text} Note: {note}.")))
         };
         junit::document_with_output(
             "anachron catalogue",
-            &invalid.chain(suites).collect::<Vec<_>>(),
+            &invalid
+                .chain(suites)
+                .chain(self.comparison.iter().map(Comparison::junit_suite))
+                .collect::<Vec<_>>(),
             &account,
         )
     }
@@ -293,6 +328,12 @@ impl CatalogueResults<'_> {
             let command = claim.finding.command.as_deref().unwrap_or_default();
             let cells = [claim.label, &claim.variant.name, &claim.describe(), command];
             unmet += &row(&[&cells.map(escape_cell).join(" | ")]);
+        }
+        for difference in self.differences() {
+            let variant = difference.variant.as_deref().unwrap_or_default();
+            let lines: Vec<String> = difference.message().lines().map(escape_cell).collect();
+            unmet +=
+                &row(&[&escape_cell(&difference.scenario), &escape_cell(variant), &lines.join("<br>"), ""]);
         }
         if !unmet.is_empty() {
             unmet = format!("\n{}{unmet}", header(&["Scenario", "Variant", "Failed expectation", "Replay"]));
@@ -330,6 +371,7 @@ impl Render for CatalogueResults<'_> {
             &[
                 (self.count_variants(&[Status::Undecided]), "undecided"),
                 (self.invalid.len(), "could not be loaded"),
+                (self.differences().len(), "not as in the baseline"),
             ],
         );
         let warnings: usize =
@@ -356,7 +398,11 @@ impl Render for CatalogueResults<'_> {
             let others = [(undecided, "undecided"), (self.count_claims(Status::Undecided, true), "untested")];
             format!("{}: {}\n", count(self.claims.len() as u64, "claim"), tally(passed, failed, &others))
         };
-        format!("{scenarios}, {variants}: {verdict}\n{claims}{}", hard_coded_note.unwrap_or_default())
+        let baseline = self.comparison.as_ref().map(Comparison::summary).unwrap_or_default();
+        format!(
+            "{scenarios}, {variants}: {verdict}\n{claims}{baseline}{}",
+            hard_coded_note.unwrap_or_default()
+        )
     }
 
     fn json_lines(&self) -> Vec<String> {
@@ -379,6 +425,11 @@ impl Render for CatalogueResults<'_> {
                 json!({ "file": input.title, "line": input.line, "column": input.column, "text": input.message })
             });
             fields["invalid"] = inputs.collect();
+        }
+        if let Some(Comparison { file, differences, unselected }) = &self.comparison {
+            let differences: Vec<_> = differences.iter().map(Difference::to_json).collect();
+            fields["baseline"] =
+                json!({ "file": file, "differences": differences, "unselected": unselected });
         }
         vec![jsonl::line("catalogue", fields)]
     }

@@ -36,6 +36,13 @@ impl CatalogueResults<'_> {
         for caption in &self.hard_coded {
             grid.findings.push(file_finding("hard-coded result", &caption.source.file, &caption.message));
         }
+        for difference in self.differences() {
+            grid.findings.push(file_finding(
+                "not as in the baseline",
+                &difference.title(),
+                &difference.message(),
+            ));
+        }
         for results in self.by_scenario() {
             let mut embedded = EmbeddedSources::default();
             let mut cells: Vec<Cell> =

@@ -57,7 +57,9 @@ fn empty_directory_and_broken_files_are_errors() {
             .assert_code(5)
             .assert_stderr_has("no scenario files in `empty`");
     }
-    for broken in ["", "{", &scenario("linearizable").replace("clients", "cleints")] {
+    for broken in
+        ["", "{", "null", "{}", "[]", "\"\"", &scenario("linearizable").replace("clients", "cleints")]
+    {
         dir.write("raft/nested/a.json", broken);
         dir.anachron("catalogue raft").run().assert_code(2).assert_stderr_has("a.json");
     }

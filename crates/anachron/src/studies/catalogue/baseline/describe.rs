@@ -1,0 +1,256 @@
+//! Describes what a scenario tests and what its runs have shown, as the lines of a baseline.
+//!
+//! The description starts from the parsed scenario, so layout, comments, aliases and stated defaults do not affect it. It then
+//! removes the fields that are known to be prose. Any other field is recorded, including one that is added to the format later.
+
+use std::path::Path;
+
+use anachron_report::number::count;
+use anachron_scenario::{Claims, Script, canonical_json, documented_name, parse_duration};
+use anachron_world::script::StepAction;
+use serde_json::{Value as Json, json};
+
+use super::lines::Lines;
+use super::{Entry, Origin, VariantEntry, paths};
+use crate::scenarios::Source;
+use crate::studies::catalogue::VariantResult;
+
+/// The fields of a scenario that no run of `catalogue` depends on, by their stored names.
+const DESCRIPTIVE_FIELDS: [&str; 17] = [
+    "id",
+    "number",
+    "title",
+    "course",
+    "theme",
+    "lesson",
+    "story",
+    "notice",
+    "why",
+    "rule",
+    "cure",
+    "in_practice",
+    "question",
+    "answer",
+    "source",
+    "settings",
+    "claims",
+];
+
+/// The lists of a variant whose order has no meaning.
+const VARIANT_SETS: [&str; 4] = ["/strategy/weakenings", "/expect/holds", "/expect/breaks", "/expect/keeps"];
+
+/// Returns the entry for the results of one scenario, in the baseline at this path.
+pub(super) fn entry(results: &[VariantResult<'_>], baseline: &Path) -> Entry {
+    let source = results[0].source;
+    let origin = match &source.path {
+        Some(path) => Origin::File(paths::relative(path, baseline).replace(char::is_control, "?")),
+        None => Origin::BuiltIn(source.scenario.id.clone()),
+    };
+
+    // A scenario that code has changed may have no file format. Its text then describes it best.
+    let text = source.scenario.to_json().unwrap_or_else(|_| canonical_json(&source.text));
+    let mut file: Json = serde_json::from_str(&text).expect("a valid scenario is JSON");
+    let definitions = take(&mut file, "variants");
+
+    let mut variants = Vec::new();
+    for result in results {
+        let mut lines = Lines::default();
+        add_variant(&mut lines, definitions[source.variant_index(result.variant)].clone());
+        add_statements(&mut lines, result);
+        add_result(&mut lines, result);
+        add_coverage(&mut lines, &result.verification.coverage.to_json());
+        variants.push(VariantEntry { name: result.variant.name.clone(), lines: lines.into() });
+    }
+    variants.sort_by(|first, second| first.name.cmp(&second.name));
+
+    Entry { origin, lines: scenario_lines(source, file).into(), variants }
+}
+
+fn scenario_lines(source: &Source, mut file: Json) -> Lines {
+    remove_prose(&mut file);
+    file["engine"] = source.scenario.engine_version().into();
+    sort_lists(&mut file, &["/checks/require", "/checks/observe"]);
+    let clients = take(&mut file, "clients");
+    take(&mut file, "steps");
+
+    let mut lines = Lines::default();
+    lines.add_fields(&file);
+    for mut client in clients.as_array().cloned().unwrap_or_default() {
+        let name = take(&mut client, "name");
+        let name = name.as_str().unwrap_or_default();
+        let operations = take(&mut client, "operations");
+        lines.add(&format!("client {name}"), &client);
+        lines.add(&format!("client {name} calls"), &operations);
+    }
+    if let Some(script) = source.scenario.script() {
+        add_script(&mut lines, &script);
+    }
+    lines
+}
+
+fn remove_prose(file: &mut Json) {
+    for field in DESCRIPTIVE_FIELDS {
+        take(file, field);
+    }
+    for fault in file.get_mut("faults").and_then(Json::as_array_mut).into_iter().flatten() {
+        take(fault, "label");
+    }
+
+    // These fields give reasons, of which only the presence matters.
+    if let Some(Json::Object(reasons)) = file.get("allow_idle") {
+        file["allow_idle"] = reasons.keys().cloned().collect();
+    }
+    if let Some(reason) = file.pointer_mut("/checks/outside_fault_model") {
+        *reason = true.into();
+    }
+}
+
+/// Adds the steps and the statements of a script, in the words in which they were understood.
+fn add_script(lines: &mut Lines, script: &Script) {
+    if let Some(start) = &script.start {
+        lines.add("start", &json!({ "term": start.term, "logs": start.logs }));
+    }
+    for statement in script.expectations_after(0) {
+        lines.add_text("expect", &statement.text);
+    }
+
+    for (step, number) in script.steps.iter().zip(1..) {
+        if step.action != StepAction::Show {
+            lines.add_text("step", &step.text);
+        }
+        for statement in script.expectations_after(number) {
+            if statement.is_outcome() {
+                lines.add_text("outcome", &format!("{}: {}", step.text, statement.text));
+            } else {
+                lines.add_text("expect", &statement.text);
+            }
+        }
+    }
+}
+
+fn add_variant(lines: &mut Lines, mut variant: Json) {
+    for field in ["name", "title", "notice"] {
+        take(&mut variant, field);
+    }
+    sort_lists(&mut variant, &VARIANT_SETS);
+    if let Some(options) = variant.pointer_mut("/strategy/options") {
+        normalize_durations(options);
+    }
+
+    for field in ["strategy", "expect"] {
+        if let Some(Json::Object(fields)) = variant.get(field) {
+            variant[field] =
+                fields.iter().map(|(name, value)| (documented_name(name), value.clone())).collect();
+        }
+    }
+    lines.add_fields(&variant);
+}
+
+/// Adds what the scenario says about a variant in other places than the variant itself.
+fn add_statements(
+    lines: &mut Lines,
+    VariantResult { source, variant, campaign_mode, .. }: &VariantResult<'_>,
+) {
+    if let Some(mode) = campaign_mode {
+        lines.add_text("checks", &format!("the guarantees of {mode}"));
+    }
+    if source.scenario.has_steps() && variant.strategy != source.first_strategy {
+        lines.add_text("stated outcomes", "not checked under this strategy");
+    }
+
+    let Claims { fixes, mut causes, .. } = Claims::parse(&source.text).unwrap_or_default();
+    if fixes.contains(&variant.name) {
+        lines.add_text("claim", "is a fix");
+    }
+    if source.variant_index(variant) == 0 {
+        causes.sort();
+        for cause in causes {
+            lines.add_text("claim", &format!("is caused by {cause}"));
+        }
+    }
+}
+
+fn add_result(lines: &mut Lines, result: &VariantResult<'_>) {
+    let verification = &result.verification;
+    let limit = result.seed_limit.map(|limit| format!(", limited by --max-seeds {limit}"));
+    lines.add_text("runs", &format!("{}{}", verification.runs, limit.unwrap_or_default()));
+
+    let failures: Vec<String> = verification
+        .failures
+        .iter()
+        .map(|(name, &runs)| format!("{name} in {}", count(runs, "run")))
+        .collect();
+    let failures = if failures.is_empty() { "no failure".to_owned() } else { failures.join(", ") };
+    let expectation = if verification.is_met() { "as expected" } else { "not as expected" };
+    lines.add_text("result", &format!("{failures}, {expectation}"));
+
+    if !verification.unanswered.is_empty() {
+        lines.add("unanswered", &json!(verification.unanswered.clients));
+    }
+}
+
+/// Adds the counts of a `coverage` object. Unlike the summary for people, that stays the same between releases.
+fn add_coverage(lines: &mut Lines, coverage: &Json) {
+    let operations = coverage["operations"].as_object().into_iter().flatten();
+    let operations = operations.map(|(name, counts)| (name.as_str(), counts));
+    let mut parts: Vec<String> = operations
+        .chain([("final read", &coverage["final_reads"])])
+        .filter(|(_, counts)| !counts.is_null())
+        .map(|(name, counts)| format!("{name} {}/{}", counts["succeeded"], counts["called"]))
+        .collect();
+    for (field, noun) in [("faults", "fault"), ("commands", "command")] {
+        parts.extend(elements(&coverage[field]).map(|subject| format!("{noun} {}", acted_runs(subject))));
+    }
+    lines.add_text("exercised", &if parts.is_empty() { "nothing".to_owned() } else { parts.join(", ") });
+
+    for fault in elements(&coverage["random_faults"]) {
+        let label = format!("random fault {}", fault["name"].as_str().unwrap_or_default());
+        lines.add_text(&label, &format!("acted in {} runs", acted_runs(fault)));
+    }
+}
+
+/// Returns the number of runs in which a fault or command has acted, out of those that have examined it.
+fn acted_runs(subject: &Json) -> String {
+    let acted = subject["acted"].as_u64().unwrap_or_default();
+    let idle: u64 =
+        subject["idle"].as_object().into_iter().flatten().filter_map(|(_, runs)| runs.as_u64()).sum();
+    format!("{acted}/{}", acted + idle)
+}
+
+fn elements(list: &Json) -> impl Iterator<Item = &Json> {
+    list.as_array().into_iter().flatten()
+}
+
+/// Removes a field from an object, and returns its value or null.
+fn take(object: &mut Json, field: &str) -> Json {
+    object.as_object_mut().and_then(|fields| fields.shift_remove(field)).unwrap_or_default()
+}
+
+fn sort_lists(object: &mut Json, pointers: &[&str]) {
+    for pointer in pointers {
+        if let Some(Json::Array(items)) = object.pointer_mut(pointer) {
+            items.sort_by_key(Json::to_string);
+        }
+    }
+}
+
+/// Gives each duration one spelling. Unlike other fields, a strategy's options keep that of the file.
+fn normalize_durations(value: &mut Json) {
+    match value {
+        Json::Array(items) => items.iter_mut().for_each(normalize_durations),
+        Json::Object(fields) => fields.values_mut().for_each(normalize_durations),
+        Json::String(text) => {
+            if let Ok(duration) = parse_duration(text) {
+                *text = format_nanoseconds(duration.0);
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Formats a duration exactly, in the largest unit that divides it.
+fn format_nanoseconds(nanoseconds: u64) -> String {
+    let mut units = [("s", 1_000_000_000), ("ms", 1_000_000), ("us", 1_000)].into_iter();
+    let (unit, length) = units.find(|&(_, length)| nanoseconds.is_multiple_of(length)).unwrap_or(("ns", 1));
+    format!("{}{unit}", nanoseconds / length)
+}

@@ -1,0 +1,226 @@
+//! `anachron catalogue --baseline`: writing a baseline, reading it, and reporting differences.
+
+use std::fs;
+
+use serde_json::json;
+
+use crate::harness::{TestCommand, TestDir, assert_golden};
+
+const COMPARE: &str = "catalogue anomalies --strict --baseline anomalies/baseline.txt";
+const UPDATE: &str = "catalogue anomalies --strict --baseline anomalies/baseline.txt --update-baseline";
+const BASELINE: &str = "anomalies/baseline.txt";
+
+const SCRIPT: &str =
+    "strategy abd\nA writes X=1\ncrash n3\nB reads X at n2: returns 1\nexpect X=1 at n1 n2\n";
+
+const STALE_READ: &str = r#"{
+    "initial": 0, "cluster": {"network": {"latency": "20ms", "clients": {"latency": "1ms"}}},
+    "clients": [{"name": "W", "node": "n1", "operations": [{"at": "100ms", "f": "write", "arg": 3}]},
+                {"name": "R", "node": "n3", "operations": [{"at": "110ms", "f": "read"}]}],
+    "variants": [
+        {"name": "any", "strategy": {"name": "single-leader", "options": {"reads": "any"}},
+         "expect": {"verdict": "not-linearizable"}},
+        {"name": "abd", "strategy": "abd", "expect": {"verdict": "linearizable", "seeds": {"from": 0, "to": 8}}}]}"#;
+
+/// Creates a catalogue of two scenarios, with its baseline.
+fn project() -> TestDir {
+    let dir = TestDir::new();
+    fs::create_dir(dir.path().join("anomalies")).expect("a directory");
+    dir.write("anomalies/script.steps", SCRIPT).write("anomalies/stale.json", STALE_READ);
+    dir.anachron(UPDATE).run().assert_code(0).assert_stderr_has("Wrote anomalies/baseline.txt");
+    dir
+}
+
+fn delete(dir: &TestDir, name: &str) {
+    fs::remove_file(dir.path().join(name)).expect("the file exists");
+}
+
+#[test]
+fn file_and_differences_match_golden() {
+    let dir = project();
+    expect_test::expect_file!["../../golden/baseline-file.txt"].assert_eq(&dir.read(BASELINE));
+    let unchanged = dir.anachron(COMPARE).run().assert_code(0);
+
+    dir.write("anomalies/script.steps", SCRIPT.replace(": returns 1", ""))
+        .write(
+            "anomalies/stale.json",
+            STALE_READ.replace("\"to\": 8", "\"to\": 2").replace("\"name\": \"any\"", "\"name\": \"all\""),
+        )
+        .write("anomalies/new.steps", "A writes X=1\n");
+    let changed = dir.anachron(COMPARE).run().assert_code(1);
+
+    dir.anachron(UPDATE).run().assert_code(0);
+    dir.anachron(COMPARE).run().assert_code(0);
+    delete(&dir, "anomalies/new.steps");
+    assert_golden("baseline", &[unchanged, changed, dir.anachron(COMPARE).run().assert_code(1)]);
+}
+
+#[test]
+fn difference_appears_in_every_format() {
+    let dir = project();
+    dir.write("anomalies/script.steps", SCRIPT.replace("expect X=1 at n1 n2\n", ""));
+    let output = dir
+        .anachron(&format!("{COMPARE} --junit r.xml --report r.html --output jsonl"))
+        .env("GITHUB_ACTIONS", "true")
+        .env("GITHUB_STEP_SUMMARY", "summary.md")
+        .run()
+        .assert_code(1)
+        .assert_stderr_has("script.steps,line=1,");
+
+    let line = "expect: X=1 at n1 n2";
+    let difference = json!({"scenario": "script.steps", "variant": null, "change": "changed", "removed": [line], "added": []});
+    let summary = output.json_objects().pop().expect("a summary");
+    assert_eq!(summary["baseline"], json!({"file": BASELINE, "differences": [difference], "unselected": 0}));
+    assert!(dir.read("r.xml").contains("<failure message=\"script.steps: differs from the baseline\">"));
+    for file in ["r.xml", "r.html", "summary.md"] {
+        assert!(dir.read(file).contains(line), "{file}");
+    }
+}
+
+#[test]
+fn subset_is_compared_and_updated_alone() {
+    let dir = project();
+    let subset = format!("catalogue anomalies/script.steps --baseline {BASELINE}");
+    dir.anachron(&subset).run().assert_code(0).assert_stdout_has("1 scenario not selected");
+
+    dir.write("anomalies/script.steps", SCRIPT.replace("crash n3\n", ""));
+    dir.anachron(&subset).run().assert_code(1).assert_stdout_has("- step: crash n3");
+    dir.anachron(&format!("{subset} --update-baseline")).run().assert_code(0);
+    dir.anachron(COMPARE).run().assert_code(0);
+
+    // A shell's pattern would give this subset too.
+    delete(&dir, "anomalies/stale.json");
+    dir.anachron(&subset)
+        .run()
+        .assert_code(1)
+        .assert_stdout_has("stale.json: is in the baseline, but is missing");
+}
+
+#[test]
+fn filter_leaves_out_built_in_variants() {
+    let dir = TestDir::new();
+    let options = "--max-seeds 0 --baseline b.txt";
+    dir.anachron(&format!("catalogue back-in-time deposit-lost {options} --update-baseline"))
+        .run()
+        .assert_code(0);
+    let whole = dir.read("b.txt");
+
+    dir.anachron(&format!("catalogue followers/sticky {options}")).run().assert_code(0);
+    dir.anachron(&format!("catalogue followers/sticky {options} --update-baseline")).run().assert_code(0);
+    assert_eq!(dir.read("b.txt"), whole);
+}
+
+#[test]
+fn emptied_directory_is_reported() {
+    let dir = project();
+    delete(&dir, "anomalies/script.steps");
+    delete(&dir, "anomalies/stale.json");
+    dir.anachron(&format!("{COMPARE} --junit r.xml")).run().assert_code(5);
+    assert!(dir.read("r.xml").contains("stale.json: is in the baseline, but is missing"));
+}
+
+#[test]
+fn copy_does_not_stand_in_for_another_scenario() {
+    let dir = project();
+    dir.write("anomalies/copy.json", STALE_READ);
+    dir.anachron(COMPARE).run().assert_code(1).assert_stdout_has("copy.json: is not in the baseline");
+    delete(&dir, "anomalies/stale.json");
+    dir.anachron(COMPARE).run().assert_code(0).assert_stderr_has("`stale.json` has moved to `copy.json`");
+}
+
+#[test]
+fn max_seeds_is_a_difference_if_it_shortens_a_range() {
+    let dir = project();
+    dir.anachron(&format!("{COMPARE} --max-seeds 8")).run().assert_code(0);
+    dir.anachron(&format!("{COMPARE} --max-seeds 7"))
+        .run()
+        .assert_code(1)
+        .assert_stdout_has("+ runs: 8, limited by --max-seeds 7");
+}
+
+#[test]
+fn working_directory_and_line_ends_do_not_matter() {
+    let dir = project();
+    let text = dir.read(BASELINE);
+    let inside = dir.path().join("anomalies");
+    TestCommand::in_dir(&inside, "catalogue . --baseline ../anomalies/baseline.txt --update-baseline")
+        .run()
+        .assert_code(0);
+    assert_eq!(dir.read(BASELINE), text);
+
+    dir.write(BASELINE, text.replace('\n', " \r\n"));
+    dir.anachron(COMPARE).run().assert_code(0);
+}
+
+#[test]
+fn damaged_baseline_is_an_error_until_it_is_updated() {
+    let dir = project();
+    let text = dir.read(BASELINE);
+    let (first, _) = text.split_once("\nscenario stale.json").expect("two scenarios");
+    for (damaged, problem) in [
+        (String::new(), "does not start with `anachron baseline 1`"),
+        (first.to_owned(), "it is truncated"),
+        (text.replacen("\n\n", "\n<<<<<<< HEAD\n", 1), "line 3 has a merge conflict"),
+        (text.replacen("\n\n", "\nstray\n", 1), "line 3 is malformed"),
+        (text.replacen("baseline 1", "baseline 2", 1), "the format of another release"),
+    ] {
+        dir.write(BASELINE, damaged);
+        dir.anachron(&format!("{COMPARE} --junit r.xml")).run().assert_code(2).assert_stderr_has(problem);
+        assert!(dir.read("r.xml").contains(problem));
+        dir.anachron(UPDATE).run().assert_code(0);
+        assert_eq!(dir.read(BASELINE), text);
+    }
+
+    delete(&dir, BASELINE);
+    dir.anachron(COMPARE).run().assert_code(2).assert_stderr_has("add `--update-baseline`");
+    assert!(!dir.path().join(BASELINE).exists());
+}
+
+#[test]
+fn failing_catalogue_does_not_update_its_baseline() {
+    let dir = project();
+    let text = dir.read(BASELINE);
+    for (script, code) in [(SCRIPT.replace("returns 1", "returns 2"), 1), ("A wirtes".to_owned(), 2)] {
+        dir.write("anomalies/script.steps", script);
+        dir.anachron(UPDATE).run().assert_code(code).assert_stderr_has("was not written");
+        assert_eq!(dir.read(BASELINE), text);
+    }
+}
+
+#[test]
+fn no_other_file_is_overwritten() {
+    let dir = project();
+    let text = dir.read(BASELINE);
+    dir.write("notes.txt", "Notes");
+    for (options, error) in [
+        ("--baseline notes.txt --update-baseline", "is not a baseline"),
+        ("--baseline anomalies/baseline.json --update-baseline", "would be taken for a scenario"),
+        ("--baseline anomalies/baseline.txt --junit anomalies/baseline.txt", "it is also an input"),
+        ("--update-baseline", "--baseline <FILE>"),
+    ] {
+        dir.anachron(&format!("catalogue anomalies {options}")).run().assert_code(2).assert_stderr_has(error);
+    }
+    assert_eq!((dir.read("notes.txt"), dir.read(BASELINE)), ("Notes".to_owned(), text));
+}
+
+#[test]
+fn fault_that_acts_in_almost_no_run_gets_a_note() {
+    let dir = TestDir::new();
+    for (every, is_rare) in [("20s", true), ("100ms", false)] {
+        let scenario = json!({
+            "engine": 4, "strategy": "abd", "duration": "400ms",
+            "clients": [{"name": "c", "workload": {"operations": 15, "think_time": "20ms"}}],
+            "fault_plan": {"kinds": {"partition": {"every": every, "lasting": "30ms"}}},
+            "expect": {"verdict": "linearizable", "seeds": {"from": 0, "to": 200}},
+        });
+        dir.write("s.json", scenario.to_string());
+        let output = dir
+            .anachron("catalogue s.json --strict --junit r.xml --baseline b.txt --update-baseline")
+            .run()
+            .assert_code(0);
+        for text in [&output.stderr, &dir.read("r.xml")] {
+            assert_eq!(text.contains("the fault `partition` acted in only"), is_rare, "{text}");
+        }
+        assert!(dir.read("b.txt").contains("random fault partition: acted in "));
+    }
+}
