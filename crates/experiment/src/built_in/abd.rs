@@ -3,27 +3,22 @@
 use anachron_replication::abd::{Abd, Config, InjectedBug};
 use anachron_scenario::Model;
 
-use crate::strategy::description::{Description, Rules};
-use crate::strategy::draw::RESEND;
-use crate::strategy::mode::{Convergence, Mode, PaperCost, RequiredLinks, Retries};
-use crate::strategy::operations::DataType;
-use crate::strategy::prerequisites::Need::{Feature, NoBug};
-use crate::strategy::prerequisites::features::READ;
-use crate::strategy::prerequisites::{Need, Remedy, Rule, Subject};
-use crate::strategy::promises::Promises;
-use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::RESEND;
+use super::strategy::description::Need::{Feature, NoBug};
+use super::strategy::description::needs::READ;
+use super::strategy::description::{
+    DataType, Description, Need, OptionRow, Promises, Remedy, Routing, Rule, Rules, Subject, ValueType,
+    option_docs,
+};
+use super::strategy::mode::{Convergence, Mode, PaperCost, RequiredLinks, Retries};
+use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "abd",
     family: "leaderless",
     summary: "leaderless atomic registers: query a majority, pick the highest timestamp and write it back \
         to a majority; a retry at another node counts as a new write",
-    options: &[OptionDoc {
-        name: "resend_interval",
-        values: "a duration",
-        default: "100ms",
-        meaning: "how long a coordinator waits for a majority before it resends its request",
-    }],
+    options: option_docs!(OPTIONS),
     modes: &[Mode {
         name: "abd",
         source: "Attiya, Bar-Noy and Dolev 1995; Lynch and Shvartsman 1997",
@@ -35,25 +30,31 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         ..Mode::BASE
     }],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.attach(configure(options)),
+    configure: |options| DESCRIPTION.configure(options, configure),
 };
 
-static DESCRIPTION: Description = Description {
-    tagline: "Linearizable registers using majorities and write-back",
-    draws: &[("resend_interval", RESEND)],
-    prerequisites: &[PREREQUISITES],
-    data_type: |_| DataType::Registers,
-    omitted_models: &[Model::Register, Model::KeyValue],
-    ..Description::new(ENTRY, promises, rules)
-};
+const OPTIONS: &[OptionRow] = &[OptionRow::new(
+    "resend_interval",
+    ValueType::Duration,
+    "how long a coordinator waits for a majority before it resends its request",
+)
+.default("100ms")
+.drawn_since(1, RESEND)];
+
+static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
+    .tagline("Linearizable registers using majorities and write-back")
+    .prerequisites(&[PREREQUISITES])
+    .data_type(|_| DataType::Registers)
+    .omitted_models(&[Model::Register, Model::KeyValue])
+    .rules(rules)
+    .routing(Routing::Coordinator);
 
 fn promises(subject: Subject<'_>) -> Promises {
-    Promises {
-        catches_up: false,
-        deduplicates: false,
-        spare_nodes: (subject.nodes() - 1) / 2,
-        ..Promises::state_machine(true)
-    }
+    let mut promises = Promises::state_machine(true);
+    promises.catches_up = false;
+    promises.deduplicates = false;
+    promises.spare_nodes = (subject.nodes() - 1) / 2;
+    promises
 }
 
 fn rules(_: Subject<'_>) -> Rules {
@@ -77,9 +78,8 @@ const EVEN_NODES: Need = Feature {
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    let defaults = Config::default();
     let config = Config {
-        resend_interval: options.duration("resend_interval", defaults.resend_interval)?,
+        resend_interval: options.value("resend_interval")?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),

@@ -2,28 +2,27 @@
 
 use anachron_replication::chain::{Chain, Config, InjectedBug, Reads};
 
-use crate::strategy::description::{Description, FailureDetector, Roles, Rules};
-use crate::strategy::draw::Draw::DefinesMode;
-use crate::strategy::draw::{HEARTBEAT, RESEND, SUSPICION_TIMEOUT};
-use crate::strategy::mode::{Formula, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks};
-use crate::strategy::prerequisites::features::READ;
-use crate::strategy::prerequisites::{Rule, Subject};
-use crate::strategy::promises::Promises;
-use crate::strategy::{BugDoc, BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::description::needs::READ;
+use super::strategy::description::{
+    Description, OptionRow, Promises, Purpose, Roles, Rule, Rules, Subject, ValueType, option_docs,
+};
+use super::strategy::mode::{Formula, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks};
+use super::strategy::{BugDoc, BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::{HEARTBEAT, RESEND, SUSPICION_TIMEOUT};
 
 pub(super) const CHAIN: StrategyEntry = StrategyEntry {
     name: "chain",
     family: "chain",
     summary: "chain replication: updates enter at the head, and the tail commits them and serves reads; one \
         node outside the chain is the master, which removes failed members",
-    options: OPTIONS,
+    options: option_docs!(OPTIONS),
     modes: &[Mode {
         name: "chain",
         asks: RequestTargets { write: NodePosition::First, read: NodePosition::LastButOne },
         ..CHAIN_MODE
     }],
     weakenings: chain_bugs,
-    configure: |options| DESCRIPTION.attach(configure(options, Reads::Tail)),
+    configure: |options| DESCRIPTION.configure(options, |options| configure(options, Reads::Tail)),
 };
 
 pub(super) const CRAQ: StrategyEntry = StrategyEntry {
@@ -31,7 +30,7 @@ pub(super) const CRAQ: StrategyEntry = StrategyEntry {
     family: "chain",
     summary: "chain replication with apportioned queries: any member serves reads, and asks the tail for \
         the committed version if the object is dirty; one node is the master",
-    options: OPTIONS,
+    options: option_docs!(OPTIONS),
     modes: &[Mode {
         name: "craq",
         source: "Terrace and Freedman 2009, sections 2.3 and 3; one of the n nodes is the master",
@@ -39,32 +38,22 @@ pub(super) const CRAQ: StrategyEntry = StrategyEntry {
         ..CHAIN_MODE
     }],
     weakenings: all_bugs,
-    configure: |options| CRAQ_DESCRIPTION.attach(configure(options, Reads::Apportioned)),
-};
-
-static DESCRIPTION: Description = Description {
-    tagline: "Writes enter at the head, and the tail serves reads",
-    draws: &[
-        ("master", DefinesMode),
-        ("heartbeat_interval", HEARTBEAT),
-        ("suspicion_timeout", SUSPICION_TIMEOUT),
-        ("resend_interval", RESEND),
-    ],
-    prerequisites: &[PREREQUISITES],
-    roles: |subject| Roles::managed_by(subject, "master"),
-    failure_detector: Some(FailureDetector::new("suspicion_timeout")),
-    ..Description::new(CHAIN, promises, rules)
-};
-
-static CRAQ_DESCRIPTION: Description = Description {
-    entry: CRAQ,
-    tagline: "Chain replication in which any member serves reads",
-    rules: |subject| Rules {
-        read: "any member serves a read, and asks the tail if it has an unacknowledged write",
-        ..rules(subject)
+    configure: |options| {
+        CRAQ_DESCRIPTION.configure(options, |options| configure(options, Reads::Apportioned))
     },
-    ..DESCRIPTION
 };
+
+static DESCRIPTION: Description =
+    describe(CHAIN).tagline("Writes enter at the head, and the tail serves reads").rules(rules);
+
+static CRAQ_DESCRIPTION: Description =
+    describe(CRAQ).tagline("Chain replication in which any member serves reads").rules(craq_rules);
+
+const fn describe(entry: StrategyEntry) -> Description {
+    Description::new(entry, OPTIONS, promises)
+        .prerequisites(&[PREREQUISITES])
+        .roles(|subject| Roles::managed_by(subject, "master"))
+}
 
 fn promises(_: Subject<'_>) -> Promises {
     Promises::state_machine(true)
@@ -72,11 +61,17 @@ fn promises(_: Subject<'_>) -> Promises {
 
 fn rules(_: Subject<'_>) -> Rules {
     let update = "a write enters at the head, and is acknowledged only once it has reached the tail";
-    Rules {
-        order: Some("the head orders the writes"),
-        election: Some("the master reconfigures the chain"),
-        ..Rules::new(update, "only the tail serves a read")
-    }
+
+    let mut rules = Rules::new(update, "only the tail serves a read");
+    rules.order = Some("the head orders the writes");
+    rules.election = Some("the master reconfigures the chain");
+    rules
+}
+
+fn craq_rules(subject: Subject<'_>) -> Rules {
+    let mut rules = rules(subject);
+    rules.read = "any member serves a read, and asks the tail if it has an unacknowledged write";
+    rules
 }
 
 const PREREQUISITES: &[Rule] = &[(&["chain-dirty-read", "chain-no-epoch-check"], &[READ])];
@@ -94,32 +89,38 @@ const CHAIN_MODE: Mode = Mode {
     ..Mode::BASE
 };
 
-const OPTIONS: &[OptionDoc] = &[
-    OptionDoc {
-        name: "master",
-        values: "a node",
-        default: "the last node",
-        meaning: "the node that detects failures and reconfigures the chain; it stores no objects and must \
-            eventually recover from any crash",
-    },
-    OptionDoc {
-        name: "heartbeat_interval",
-        values: "a duration",
-        default: "50ms",
-        meaning: "how often a node sends a heartbeat to the master",
-    },
-    OptionDoc {
-        name: "suspicion_timeout",
-        values: "a duration longer than the heartbeat interval",
-        default: "300ms",
-        meaning: "how long the master waits for a heartbeat before it removes a member from the chain",
-    },
-    OptionDoc {
-        name: "resend_interval",
-        values: "a duration",
-        default: "100ms",
-        meaning: "how long a node waits for a response before it resends a message",
-    },
+const OPTIONS: &[OptionRow] = &[
+    OptionRow::new(
+        "master",
+        ValueType::Node,
+        "the node that detects failures and reconfigures the chain; it stores no objects and must \
+         eventually recover from any crash",
+    )
+    .if_unset("the last node"),
+    OptionRow::new(
+        "heartbeat_interval",
+        ValueType::Duration,
+        "how often a node sends a heartbeat to the master",
+    )
+    .default("50ms")
+    .drawn_since(1, HEARTBEAT)
+    .purpose(Purpose::Heartbeat),
+    OptionRow::new(
+        "suspicion_timeout",
+        ValueType::Duration,
+        "how long the master waits for a heartbeat before it removes a member from the chain",
+    )
+    .values("a duration longer than the heartbeat interval")
+    .default("300ms")
+    .drawn_since(1, SUSPICION_TIMEOUT)
+    .purpose(Purpose::SuspicionTimeout),
+    OptionRow::new(
+        "resend_interval",
+        ValueType::Duration,
+        "how long a node waits for a response before it resends a message",
+    )
+    .default("100ms")
+    .drawn_since(1, RESEND),
 ];
 
 fn all_bugs() -> Vec<BugDoc> {
@@ -132,13 +133,12 @@ fn chain_bugs() -> Vec<BugDoc> {
 }
 
 fn configure(options: &Options<'_>, reads: Reads) -> Result<Box<dyn Strategy>, OptionError> {
-    let defaults = Config::default();
     let config = Config {
         reads,
         master: options.node("master")?,
-        heartbeat_interval: options.duration("heartbeat_interval", defaults.heartbeat_interval)?,
-        suspicion_timeout: options.duration("suspicion_timeout", defaults.suspicion_timeout)?,
-        resend_interval: options.duration("resend_interval", defaults.resend_interval)?,
+        heartbeat_interval: options.value("heartbeat_interval")?,
+        suspicion_timeout: options.value("suspicion_timeout")?,
+        resend_interval: options.value("resend_interval")?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),

@@ -4,144 +4,138 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_replication::single_leader::Durability;
 use anachron_replication::single_leader::in_sync::{Config, InSync, InjectedBug, KafkaInSync, Reads};
 
-use crate::strategy::description::{Description, FailureDetector, Roles, Rules};
-use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
-use crate::strategy::draw::Range::{Millis, Node, NodeCount, OneOf};
-use crate::strategy::draw::{BATCH_SIZE, DURABILITY, HEARTBEAT, RESEND, SUSPICION_TIMEOUT};
-use crate::strategy::mode::{
+use super::strategy::description::Need::Is;
+use super::strategy::description::Range::{Millis, Node, NodeCount, OneOf};
+use super::strategy::description::needs::READ;
+use super::strategy::description::{
+    Description, OptionRow, Promises, Purpose, Roles, Rule, Rules, Subject, Survives, ValueType, option_docs,
+};
+use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
-use crate::strategy::prerequisites::Need::Is;
-use crate::strategy::prerequisites::features::{READ, RETRY};
-use crate::strategy::prerequisites::{Rule, Subject};
-use crate::strategy::promises::{Promises, Survives};
-use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::{BATCH_SIZE, DURABILITY, HEARTBEAT, RESEND, RETRY, SUSPICION_TIMEOUT};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "in-sync-replicas",
     family: "single leader",
     summary: "Kafka-style replication: the leader waits for all in-sync replicas; a controller maintains \
         the in-sync set and appoints the leader",
-    options: &[
-        OptionDoc {
-            name: "reads",
-            values: "\"leader\", \"confirmed\" or \"any\"",
-            default: "leader",
-            meaning: "which node serves reads: the leader from its local state, the leader after the controller \
-                confirms its leadership, or any replica; reads never go past the high watermark",
-        },
-        OptionDoc {
-            name: "min_in_sync",
-            values: "a number from 1 to the number of replicas",
-            default: "1",
-            meaning: "minimum number of in-sync replicas required to accept a write (min.insync.replicas)",
-        },
-        OptionDoc {
-            name: "durability",
-            values: "\"sync-then-acknowledge\" or \"acknowledge-then-sync\"",
-            default: "sync-then-acknowledge",
-            meaning: "whether a node acknowledges a write after syncing it to disk, or as soon as it is in \
-                memory, as Kafka brokers do",
-        },
-        OptionDoc {
-            name: "lag_timeout",
-            values: "a duration",
-            default: "300ms",
-            meaning: "how long a follower may lag behind the leader before it is removed from the in-sync \
-                set (replica.lag.time.max.ms)",
-        },
-        OptionDoc {
-            name: "shrink_rule",
-            values: "\"connectivity\" or \"kafka\"",
-            default: "connectivity",
-            meaning: "what happens when the leader cannot reach its followers: the controller appoints a better \
-                connected replica, or, as in Kafka, the leader stays and removes them from the in-sync set",
-        },
-        OptionDoc {
-            name: "controller",
-            values: "a node",
-            default: "the last node",
-            meaning: "the node that maintains the in-sync set and appoints the leader; it stores no objects \
-                and must eventually recover from any crash",
-        },
-        OptionDoc {
-            name: "initial_leader",
-            values: "a node other than the controller",
-            default: "the first such node",
-            meaning: "the initial leader",
-        },
-        OptionDoc {
-            name: "heartbeat_interval",
-            values: "a duration",
-            default: "50ms",
-            meaning: "how often a replica sends a heartbeat to the controller",
-        },
-        OptionDoc {
-            name: "session_timeout",
-            values: "a duration longer than the heartbeat interval",
-            default: "300ms",
-            meaning: "how long the controller waits for a heartbeat before it considers a replica failed",
-        },
-        OptionDoc {
-            name: "fetch_interval",
-            values: "a duration",
-            default: "100ms",
-            meaning: "how long a node waits for a response before it resends a request",
-        },
-        OptionDoc {
-            name: "entries_per_message",
-            values: "a number from 1 to 1000000",
-            default: "64",
-            meaning: "maximum number of log entries per message",
-        },
-        OptionDoc {
-            name: "sessions",
-            values: "true or false",
-            default: "true",
-            meaning: "whether retries with the same request ID are deduplicated",
-        },
-    ],
+    options: option_docs!(OPTIONS),
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.attach(configure(options)),
+    configure: |options| DESCRIPTION.configure(options, configure),
 };
 
-static DESCRIPTION: Description = Description {
-    tagline: "The leader waits for all in-sync replicas, as in Kafka",
-    draws: &[
-        ("reads", DefinesMode),
-        ("controller", DefinesMode),
-        ("sessions", DefinesMode),
-        ("min_in_sync", ChangesPromises(NodeCount)),
-        ("durability", ChangesPromises(DURABILITY)),
-        ("shrink_rule", Tunes(OneOf(&["connectivity", "kafka"]))),
-        ("lag_timeout", Tunes(Millis(100, 360))),
-        ("initial_leader", Tunes(Node)),
-        ("heartbeat_interval", HEARTBEAT),
-        ("session_timeout", SUSPICION_TIMEOUT),
-        ("fetch_interval", RESEND),
-        ("entries_per_message", BATCH_SIZE),
-    ],
-    prerequisites: &[PREREQUISITES],
-    roles: |subject| Roles::managed_by(subject, "controller"),
-    failure_detector: Some(FailureDetector::new("session_timeout")),
-    ..Description::new(ENTRY, promises, rules)
-};
+const OPTIONS: &[OptionRow] = &[
+    OptionRow::new(
+        "reads",
+        ValueType::Choice(&["leader", "confirmed", "any"]),
+        "which node serves reads: the leader from its local state, the leader after the controller \
+         confirms its leadership, or any replica; reads never go past the high watermark",
+    )
+    .default("leader"),
+    OptionRow::new(
+        "min_in_sync",
+        ValueType::Number(1, u16::MAX as usize),
+        "minimum number of in-sync replicas required to accept a write (min.insync.replicas)",
+    )
+    .values("a number from 1 to the number of replicas")
+    .default("1")
+    .drawn_since(1, NodeCount),
+    OptionRow::new(
+        "durability",
+        ValueType::Choice(&["sync-then-acknowledge", "acknowledge-then-sync"]),
+        "whether a node acknowledges a write after syncing it to disk, or as soon as it is in \
+         memory, as Kafka brokers do",
+    )
+    .default("sync-then-acknowledge")
+    .drawn_since(1, DURABILITY),
+    OptionRow::new(
+        "lag_timeout",
+        ValueType::Duration,
+        "how long a follower may lag behind the leader before it is removed from the in-sync \
+         set (replica.lag.time.max.ms)",
+    )
+    .default("300ms")
+    .drawn_since(1, Millis(100, 360))
+    .drawn_after("shrink_rule"),
+    OptionRow::new(
+        "shrink_rule",
+        ValueType::Choice(&["connectivity", "kafka"]),
+        "what happens when the leader cannot reach its followers: the controller appoints a better \
+         connected replica, or, as in Kafka, the leader stays and removes them from the in-sync set",
+    )
+    .default("connectivity")
+    .drawn_since(1, OneOf(&["connectivity", "kafka"])),
+    OptionRow::new(
+        "controller",
+        ValueType::Node,
+        "the node that maintains the in-sync set and appoints the leader; it stores no objects \
+         and must eventually recover from any crash",
+    )
+    .if_unset("the last node"),
+    OptionRow::new("initial_leader", ValueType::Node, "the initial leader")
+        .values("a node other than the controller")
+        .if_unset("the first such node")
+        .drawn_since(1, Node)
+        .purpose(Purpose::InitialLeader),
+    OptionRow::new(
+        "heartbeat_interval",
+        ValueType::Duration,
+        "how often a replica sends a heartbeat to the controller",
+    )
+    .default("50ms")
+    .drawn_since(1, HEARTBEAT)
+    .purpose(Purpose::Heartbeat),
+    OptionRow::new(
+        "session_timeout",
+        ValueType::Duration,
+        "how long the controller waits for a heartbeat before it considers a replica failed",
+    )
+    .values("a duration longer than the heartbeat interval")
+    .default("300ms")
+    .drawn_since(1, SUSPICION_TIMEOUT)
+    .purpose(Purpose::SuspicionTimeout),
+    OptionRow::new(
+        "fetch_interval",
+        ValueType::Duration,
+        "how long a node waits for a response before it resends a request",
+    )
+    .default("100ms")
+    .drawn_since(1, RESEND),
+    OptionRow::new(
+        "entries_per_message",
+        ValueType::Number(1, 1_000_000),
+        "maximum number of log entries per message",
+    )
+    .default("64")
+    .drawn_since(1, BATCH_SIZE)
+    .purpose(Purpose::BatchSize),
+    OptionRow::new("sessions", ValueType::Flag, "whether retries with the same request ID are deduplicated")
+        .default("true"),
+];
+
+static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
+    .tagline("The leader waits for all in-sync replicas, as in Kafka")
+    .prerequisites(&[PREREQUISITES])
+    .roles(|subject| Roles::managed_by(subject, "controller"))
+    .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
     let syncs = subject.is("durability", "sync-then-acknowledge");
     let deduplicates = subject.is("sessions", "true");
     let ordered_updates = (syncs || !subject.loses_memory()) && deduplicates;
-    Promises {
-        writes_survive: if syncs { Survives::AnyCrashes } else { Survives::NetworkFaults },
-        ordered_updates,
-        ordered_per_node: ordered_updates,
-        tolerates_minority: subject.count("min_in_sync").unwrap_or(1) == 1,
-        deduplicates,
-        // Without sessions, a client cannot repeat a write that has timed out.
-        recovers: deduplicates || shrinks_in_time(subject),
-        ..Promises::state_machine(ordered_updates && subject.is("reads", "confirmed"))
-    }
+
+    let mut promises = Promises::state_machine(ordered_updates && subject.is("reads", "confirmed"));
+    promises.writes_survive = if syncs { Survives::AnyCrashes } else { Survives::NetworkFaults };
+    promises.ordered_updates = ordered_updates;
+    promises.ordered_per_node = ordered_updates;
+    promises.tolerates_minority = subject.count("min_in_sync").unwrap_or(1) == 1;
+    promises.deduplicates = deduplicates;
+    // Without sessions, a client cannot repeat a write that has timed out.
+    promises.recovers = deduplicates || shrinks_in_time(subject);
+    promises
 }
 
 /// Returns whether an unreachable follower leaves the in-sync set before the client of a waiting write gives up.
@@ -160,10 +154,10 @@ fn rules(subject: Subject<'_>) -> Rules {
         Some("confirmed") => "the leader serves a read once the controller has confirmed that it still leads",
         _ => Rules::LEADER_READ,
     };
-    Rules {
-        can_read_anywhere: true,
-        ..Rules::with_leader(update, read, "the controller appoints the leader")
-    }
+
+    let mut rules = Rules::with_leader(update, read, "the controller appoints the leader");
+    rules.can_read_anywhere = true;
+    rules
 }
 
 const PREREQUISITES: &[Rule] = &[
@@ -205,7 +199,6 @@ const IN_SYNC_MODE: Mode = Mode {
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    let defaults = Config::default();
     let durabilities = [
         ("sync-then-acknowledge", Durability::SyncThenAcknowledge),
         ("acknowledge-then-sync", Durability::AcknowledgeThenSync),
@@ -214,25 +207,21 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     let config = Config {
         controller: options.node("controller")?,
         initial_leader: options.node("initial_leader")?,
-        min_in_sync: options
-            .number("min_in_sync", 1..=usize::from(u16::MAX))?
-            .unwrap_or(defaults.min_in_sync),
-        durability: options.choice("durability", &durabilities, defaults.durability)?,
-        reads: options.choice("reads", &reads, defaults.reads)?,
-        lag_timeout: options.duration("lag_timeout", defaults.lag_timeout)?,
-        heartbeat_interval: options.duration("heartbeat_interval", defaults.heartbeat_interval)?,
-        session_timeout: options.duration("session_timeout", defaults.session_timeout)?,
-        fetch_interval: options.duration("fetch_interval", defaults.fetch_interval)?,
-        entries_per_message: options
-            .number("entries_per_message", 1..=1_000_000)?
-            .unwrap_or(defaults.entries_per_message),
-        sessions: options.flag("sessions", defaults.sessions)?,
+        min_in_sync: options.value("min_in_sync")?,
+        durability: options.select("durability", &durabilities)?,
+        reads: options.select("reads", &reads)?,
+        lag_timeout: options.value("lag_timeout")?,
+        heartbeat_interval: options.value("heartbeat_interval")?,
+        session_timeout: options.value("session_timeout")?,
+        fetch_interval: options.value("fetch_interval")?,
+        entries_per_message: options.value("entries_per_message")?,
+        sessions: options.value("sessions")?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),
     };
     config.check(options.nodes()).map_err(|message| options.error("options", message))?;
-    if options.choice("shrink_rule", &[("connectivity", false), ("kafka", true)], false)? {
+    if options.select("shrink_rule", &[("connectivity", false), ("kafka", true)])? {
         return Ok(Box::new(BuiltIn::<KafkaInSync>(config)));
     }
     Ok(Box::new(BuiltIn::<InSync>(config)))

@@ -13,47 +13,29 @@ use anachron_replication::leaderless::{
 use anachron_scenario::Model;
 use anachron_simulators::Simulated;
 
-use crate::strategy::description::{Description, Rules};
-use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
-use crate::strategy::draw::RESEND;
-use crate::strategy::draw::Range::{Millis, NodeCount, OneOf, Optional, Unset};
-use crate::strategy::feature::FeatureDraw;
-use crate::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
-use crate::strategy::operations::DataType;
-use crate::strategy::prerequisites::Need::{Any, Feature, Is, NoBug, Set};
-use crate::strategy::prerequisites::features::{LOST_MEMORY, PARTITION, READ, RESTART, SLOW_NODE};
-use crate::strategy::prerequisites::{Need, Remedy, Rule, Subject};
-use crate::strategy::promises::{Promises, Survives};
-use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::description::Need::{Any, Feature, Is, NoBug, Set};
+use super::strategy::description::Range::{Millis, NodeCount, OneOf, Optional, Unset};
+use super::strategy::description::needs::{LOST_MEMORY, PARTITION, READ, RESTART, SLOW_NODE};
+use super::strategy::description::{
+    Description, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Routing, Rule, Rules, Subject,
+    Survives, ValueType, option_docs,
+};
+use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
+use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::{RESEND, data_type_of_siblings, version_order};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "leaderless",
     family: "leaderless",
     summary: "Dynamo-style replication: any node coordinates a write and sends it to the key's replicas, \
         with quorums, siblings, read repair and hinted handoff",
-    options: &[
-        VERSIONS,
-        CONTEXT,
-        SIBLINGS,
-        REPLICAS,
-        R,
-        W,
-        QUORUMS,
-        HINT_AFTER,
-        HANDOFF_INTERVAL,
-        READ_REPAIR,
-        GOSSIP_INTERVAL,
-        ANTI_ENTROPY,
-        TOMBSTONE_GRACE,
-        RESEND_INTERVAL,
-        REQUEST_TIMEOUT,
-    ],
+    options: option_docs!(OPTIONS),
     modes: MODES,
     weakenings: || {
         let lists: [Vec<_>; 2] = [bug_docs!(InjectedBug::ALL.iter()), bug_docs!(ExtraBug::ALL.iter())];
         lists.concat()
     },
-    configure: |options| DESCRIPTION.attach(configure(options)),
+    configure: |options| DESCRIPTION.configure(options, configure),
 };
 
 /// Leaderless replication with Lamport timestamps, as presented in the course.
@@ -61,80 +43,72 @@ pub(super) const LAMPORT: StrategyEntry = StrategyEntry {
     name: "lamport",
     family: "leaderless",
     summary: "leaderless replication with Lamport timestamps: any node accepts a write, and the highest timestamp wins",
-    options: &[
-        REPLICAS,
-        R,
-        W,
-        QUORUMS,
-        HINT_AFTER,
-        HANDOFF_INTERVAL,
-        READ_REPAIR,
-        GOSSIP_INTERVAL,
-        ANTI_ENTROPY,
-        TOMBSTONE_GRACE,
-        RESEND_INTERVAL,
-        REQUEST_TIMEOUT,
-    ],
+    options: option_docs!(LAMPORT_OPTIONS),
     modes: LAMPORT_MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| LAMPORT_DESCRIPTION.attach(configure_lamport(options)),
+    configure: |options| LAMPORT_DESCRIPTION.configure(options, configure_lamport),
 };
 
-static DESCRIPTION: Description = Description {
-    tagline: "Dynamo-style quorums; version vectors or Lamport clocks",
-    draws: &[
-        ("versions", DefinesMode),
-        ("siblings", DefinesMode),
-        ("r", DefinesMode),
-        ("w", DefinesMode),
-        ("context", ChangesPromises(OneOf(&["client", "carried"]))),
-        ("n", ChangesPromises(NodeCount)),
-        ("hint_after", ChangesPromises(Millis(10, 80))),
-        ("quorums", ChangesPromises(OneOf(&["sloppy"]))),
-        ("handoff_interval", RESEND),
-        ("read_repair", Tunes(OneOf(&["never", "background", "all-replicas", "blocking"]))),
-        ("gossip_interval", ChangesPromises(Optional(&Millis(50, 100)))),
-        ("anti_entropy", Tunes(OneOf(&["everything", "merkle-trees"]))),
-        ("tombstone_grace", ChangesPromises(Millis(100, 400))),
-        ("resend_interval", RESEND),
-        ("request_timeout", ChangesPromises(Millis(200, 800))),
-    ],
-    prerequisites: &[VERSION_PREREQUISITES, PREREQUISITES],
-    features: FEATURES,
-    data_type: DataType::of_siblings,
-    base_mode: Some(base_mode),
-    omitted_models: &[Model::Register],
-    replica_of: Some(first_replica),
-    ..Description::new(ENTRY, promises, rules)
-};
+const OPTIONS: &[OptionRow] = &[
+    VERSIONS,
+    CONTEXT,
+    SIBLINGS,
+    REPLICAS,
+    R,
+    W,
+    QUORUMS,
+    HINT_AFTER,
+    HANDOFF_INTERVAL,
+    READ_REPAIR,
+    GOSSIP_INTERVAL,
+    ANTI_ENTROPY,
+    TOMBSTONE_GRACE,
+    RESEND_INTERVAL,
+    REQUEST_TIMEOUT,
+];
 
-static LAMPORT_DESCRIPTION: Description = Description {
-    entry: LAMPORT,
-    tagline: "Last write wins, ordered by Lamport clocks",
-    prerequisites: &[LAMPORT_PREREQUISITES, PREREQUISITES],
-    base_mode: Some(|subject| if favours_majorities(subject) { "lamport-majorities" } else { "lamport-one" }),
-    ..DESCRIPTION
-};
+/// The options that do not depend on the versioning scheme.
+const LAMPORT_OPTIONS: &[OptionRow] = OPTIONS.split_at(3).1;
+
+static DESCRIPTION: Description = describe(ENTRY)
+    .tagline("Dynamo-style quorums; version vectors or Lamport clocks")
+    .prerequisites(&[VERSION_PREREQUISITES, PREREQUISITES])
+    .base_mode(base_mode)
+    .explore_error(|subject| {
+        subject.is("context", "carried").then_some(
+            "the model checker's clients cannot carry a context\nhint: set the option `context` to \"client\"",
+        )
+    });
+
+static LAMPORT_DESCRIPTION: Description = describe(LAMPORT)
+    .tagline("Last write wins, ordered by Lamport clocks")
+    .prerequisites(&[LAMPORT_PREREQUISITES, PREREQUISITES])
+    .base_mode(|subject| if favours_majorities(subject) { "lamport-majorities" } else { "lamport-one" });
+
+/// The released runs of `lamport` draw all of `OPTIONS`, and discard the values that it rejects.
+const fn describe(entry: StrategyEntry) -> Description {
+    Description::new(entry, OPTIONS, promises)
+        .features(FEATURES)
+        .data_type(data_type_of_siblings)
+        .omitted_models(&[Model::Register])
+        .replica_of(first_replica)
+        .rules(rules)
+        .routing(Routing::Coordinator)
+}
 
 const FEATURES: &[FeatureDraw] = &[
-    FeatureDraw {
-        model: Some(Model::KeyValue),
-        keys: &[2, 5, 12],
-        ..FeatureDraw::new(
-            "deletes with purges and a restart",
-            &[("tombstone_grace", Millis(30, 150))],
-            &[DELETE, LOST_MEMORY],
-        )
-    },
-    FeatureDraw {
-        model: Some(Model::KeyValue),
-        keys: &[2, 5, 12],
-        ..FeatureDraw::new(
-            "hints with purges and a restart",
-            &[("tombstone_grace", Millis(30, 150)), ("hint_after", Millis(10, 40))],
-            &[DELETE, LOST_MEMORY],
-        )
-    },
+    FeatureDraw::new(
+        "deletes with purges and a restart",
+        &[("tombstone_grace", Millis(30, 150))],
+        &[DELETE, LOST_MEMORY],
+    )
+    .with_model(Model::KeyValue, &[2, 5, 12]),
+    FeatureDraw::new(
+        "hints with purges and a restart",
+        &[("tombstone_grace", Millis(30, 150)), ("hint_after", Millis(10, 40))],
+        &[DELETE, LOST_MEMORY],
+    )
+    .with_model(Model::KeyValue, &[2, 5, 12]),
     FeatureDraw::new(
         "sloppy quorums with a partition",
         &[("n", NodeCount), ("hint_after", Millis(10, 40)), ("quorums", OneOf(&["sloppy"]))],
@@ -205,21 +179,22 @@ fn promises(subject: Subject<'_>) -> Promises {
         Some("dotted" | "version-vector" | "server-vector") => subject.is("context", "coordinator"),
         _ => true,
     };
-    Promises {
-        writes_survive: if purges { Survives::Nothing } else { Survives::AnyCrashes },
-        fresh_reads: quorums_overlap && !purges,
-        ordered_per_node: supersedes_stored && !purges,
-        catches_up: subject.option("gossip_interval").is_some() || hints_suffice,
-        reads_only_replicas: eligible_nodes <= replicas,
-        spare_nodes: reached_in_time.saturating_sub(r.max(w)),
-        // A read with blocking repair takes two round trips.
-        recovers: subject
-            .duration("request_timeout")
-            .is_none_or(|timeout| timeout > subject.message_delay().saturating_mul(4)),
-        // These versions include the ID of their disk. With others, a node would reuse a version that it has forgotten.
-        tolerates_disk_loss: subject.is("versions", "dotted") || subject.is("versions", "version-vector"),
-        ..Promises::NONE
-    }
+
+    let mut promises = Promises::NONE;
+    promises.writes_survive = if purges { Survives::Nothing } else { Survives::AnyCrashes };
+    promises.fresh_reads = quorums_overlap && !purges;
+    promises.ordered_per_node = supersedes_stored && !purges;
+    promises.catches_up = subject.option("gossip_interval").is_some() || hints_suffice;
+    promises.reads_only_replicas = eligible_nodes <= replicas;
+    promises.spare_nodes = reached_in_time.saturating_sub(r.max(w));
+    // A read with blocking repair takes two round trips.
+    promises.recovers = subject
+        .duration("request_timeout")
+        .is_none_or(|timeout| timeout > subject.message_delay().saturating_mul(4));
+    // These versions include the ID of their disk. With others, a node would reuse a version that it has forgotten.
+    promises.tolerates_disk_loss =
+        subject.is("versions", "dotted") || subject.is("versions", "version-vector");
+    promises
 }
 
 /// Returns whether a request reaches the last fallback replica before its coordinator or its client gives up.
@@ -255,7 +230,7 @@ fn favours_majorities(subject: Subject<'_>) -> bool {
 
 fn rules(subject: Subject<'_>) -> Rules {
     let update = "any node coordinates a write, and acknowledges it once a write quorum has stored it";
-    let order = Rules::version_order(subject.choice("versions").unwrap_or("lamport"));
+    let order = version_order(subject.choice("versions").unwrap_or("lamport"));
     let read = if subject.is("read_repair", "blocking") {
         "a read asks a read quorum, and writes the newest version back before it returns"
     } else {
@@ -347,121 +322,128 @@ const DELETE: Need = Feature {
     remedy: |_| Remedy::Edit("give a client a `delete` operation of the `key-value` model".to_owned()),
 };
 
-const VERSIONS: OptionDoc = OptionDoc {
-    name: "versions",
-    values: "\"lamport\", \"wall-clock\", \"hybrid\", \"version-vector\", \"server-vector\", \"client-vector\" or \"dotted\"",
-    default: "dotted",
-    meaning: "how versions are ordered: by timestamp (last write wins), or by a per-node, per-client or \
-        dotted version vector that keeps concurrent writes as siblings; server-vector is a per-node vector \
-        that also keeps the values which a client has not read",
-};
+const VERSIONS: OptionRow = OptionRow::new(
+    "versions",
+    ValueType::Choice(&[
+        "lamport",
+        "wall-clock",
+        "hybrid",
+        "version-vector",
+        "server-vector",
+        "client-vector",
+        "dotted",
+    ]),
+    "how versions are ordered: by timestamp (last write wins), or by a per-node, per-client or \
+         dotted version vector that keeps concurrent writes as siblings; server-vector is a per-node vector \
+         that also keeps the values which a client has not read",
+)
+.default("dotted");
 
-const CONTEXT: OptionDoc = OptionDoc {
-    name: "context",
-    values: "\"coordinator\", \"client\" or \"carried\"",
-    default: "coordinator",
-    meaning: "which versions a write supersedes when version vectors are used: all versions stored by its \
-        coordinator, those that the client has read through that coordinator, or those of its last read at any \
-        node, whose context it carries as in Dynamo",
-};
+const CONTEXT: OptionRow = OptionRow::new("context", ValueType::Choice(&["coordinator", "client", "carried"]), "which versions a write supersedes when version vectors are used: all versions stored by its \
+         coordinator, those that the client has read through that coordinator, or those of its last read at any \
+         node, whose context it carries as in Dynamo").default("coordinator").drawn_since(1, OneOf(&["client", "carried"]));
 
-const SIBLINGS: OptionDoc = OptionDoc {
-    name: "siblings",
-    values: "\"all\", \"one\" or \"union\"",
-    default: "all",
-    meaning: "how a read resolves siblings: return all of them, one of them, or their set union; with \
-        \"union\", each key is a set that supports add and remove",
-};
+const SIBLINGS: OptionRow = OptionRow::new(
+    "siblings",
+    ValueType::Choice(&["all", "one", "union"]),
+    "how a read resolves siblings: return all of them, one of them, or their set union; with \
+         \"union\", each key is a set that supports add and remove",
+)
+.default("all");
 
-const REPLICAS: OptionDoc = OptionDoc {
-    name: "n",
-    values: "a number from 1 to the number of nodes",
-    default: "all nodes",
-    meaning: "number of replicas of each key",
-};
+const REPLICAS: OptionRow = OptionRow::new("n", ValueType::NodeCount, "number of replicas of each key")
+    .if_unset("all nodes")
+    .drawn_since(1, NodeCount)
+    .purpose(Purpose::Replicas);
 
-const R: OptionDoc = OptionDoc {
-    name: "r",
-    values: "a number from 1 to n, \"quorum\" (a majority of n) or \"all\"",
-    default: "1",
-    meaning: "read quorum: the number of responses that a read waits for, including the coordinator's; the \
-        request goes to all replicas of the key",
-};
+const R: OptionRow = OptionRow::new(
+    "r",
+    ValueType::Quorum,
+    "read quorum: the number of responses that a read waits for, including the coordinator's; the \
+         request goes to all replicas of the key",
+)
+.default("1");
 
-const W: OptionDoc = OptionDoc {
-    name: "w",
-    values: "a number from 1 to n, \"quorum\" (a majority of n) or \"all\"",
-    default: "1",
-    meaning: "write quorum: the number of replicas, including the coordinator, that must store a write \
-        before it is acknowledged",
-};
+const W: OptionRow = OptionRow::new(
+    "w",
+    ValueType::Quorum,
+    "write quorum: the number of replicas, including the coordinator, that must store a write \
+         before it is acknowledged",
+)
+.default("1");
 
-const QUORUMS: OptionDoc = OptionDoc {
-    name: "quorums",
-    values: "\"strict\" or \"sloppy\"",
-    default: "strict",
-    meaning: "whether fallback replicas, which replace unreachable preferred replicas, count towards r and w",
-};
+const QUORUMS: OptionRow = OptionRow::new(
+    "quorums",
+    ValueType::Choice(&["strict", "sloppy"]),
+    "whether fallback replicas, which replace unreachable preferred replicas, count towards r and w",
+)
+.default("strict")
+.drawn_since(1, OneOf(&["sloppy"]))
+.drawn_after("hint_after");
 
-const HINT_AFTER: OptionDoc = OptionDoc {
-    name: "hint_after",
-    values: "a duration",
-    default: "never",
-    meaning: "how long a coordinator waits for a preferred replica before it sends the write to a fallback replica as a hint",
-};
+const HINT_AFTER: OptionRow = OptionRow::new("hint_after", ValueType::Duration, "how long a coordinator waits for a preferred replica before it sends the write to a fallback replica as a hint").if_unset("never").drawn_since(1, Millis(10, 80));
 
-const HANDOFF_INTERVAL: OptionDoc = OptionDoc {
-    name: "handoff_interval",
-    values: "a duration",
-    default: "100ms",
-    meaning: "how often a node tries to deliver its stored hints",
-};
+const HANDOFF_INTERVAL: OptionRow = OptionRow::new(
+    "handoff_interval",
+    ValueType::Duration,
+    "how often a node tries to deliver its stored hints",
+)
+.default("100ms")
+.drawn_since(1, RESEND);
 
-const READ_REPAIR: OptionDoc = OptionDoc {
-    name: "read_repair",
-    values: "\"never\", \"background\", \"all-replicas\" or \"blocking\"",
-    default: "never",
-    meaning: "background: a read sends the newest version to those replicas in its quorum that returned an \
-        older one; all-replicas: also to those that respond later, as in Dynamo; \
-        blocking: a read sends it to every replica not known to have it, and returns once w \
-        replicas are known to have it",
-};
+const READ_REPAIR: OptionRow = OptionRow::new(
+    "read_repair",
+    ValueType::Choice(&["never", "background", "all-replicas", "blocking"]),
+    "background: a read sends the newest version to those replicas in its quorum that returned an \
+         older one; all-replicas: also to those that respond later, as in Dynamo; \
+         blocking: a read sends it to every replica not known to have it, and returns once w \
+         replicas are known to have it",
+)
+.default("never")
+.drawn_since(1, OneOf(&["never", "background", "all-replicas", "blocking"]));
 
-const GOSSIP_INTERVAL: OptionDoc = OptionDoc {
-    name: "gossip_interval",
-    values: "a duration",
-    default: "never",
-    meaning: "how often a node runs anti-entropy with a random peer",
-};
+const GOSSIP_INTERVAL: OptionRow = OptionRow::new(
+    "gossip_interval",
+    ValueType::Duration,
+    "how often a node runs anti-entropy with a random peer",
+)
+.if_unset("never")
+.drawn_since(1, Optional(&Millis(50, 100)))
+.purpose(Purpose::GossipInterval);
 
-const ANTI_ENTROPY: OptionDoc = OptionDoc {
-    name: "anti_entropy",
-    values: "\"everything\" or \"merkle-trees\"",
-    default: "everything",
-    meaning: "how anti-entropy compares replicas: by sending all data, or by exchanging Merkle tree hashes \
-        and sending only the differences",
-};
+const ANTI_ENTROPY: OptionRow = OptionRow::new(
+    "anti_entropy",
+    ValueType::Choice(&["everything", "merkle-trees"]),
+    "how anti-entropy compares replicas: by sending all data, or by exchanging Merkle tree hashes \
+         and sending only the differences",
+)
+.default("everything")
+.drawn_since(1, OneOf(&["everything", "merkle-trees"]));
 
-const TOMBSTONE_GRACE: OptionDoc = OptionDoc {
-    name: "tombstone_grace",
-    values: "a duration longer than the maximum message delay",
-    default: "forever",
-    meaning: "minimum time for which a tombstone is kept before the replicas agree to purge it",
-};
+const TOMBSTONE_GRACE: OptionRow = OptionRow::new(
+    "tombstone_grace",
+    ValueType::Duration,
+    "minimum time for which a tombstone is kept before the replicas agree to purge it",
+)
+.values("a duration longer than the maximum message delay")
+.if_unset("forever")
+.drawn_since(1, Millis(100, 400));
 
-const RESEND_INTERVAL: OptionDoc = OptionDoc {
-    name: "resend_interval",
-    values: "a duration",
-    default: "100ms",
-    meaning: "how long a coordinator waits for a quorum before it resends its request",
-};
+const RESEND_INTERVAL: OptionRow = OptionRow::new(
+    "resend_interval",
+    ValueType::Duration,
+    "how long a coordinator waits for a quorum before it resends its request",
+)
+.default("100ms")
+.drawn_since(1, RESEND);
 
-const REQUEST_TIMEOUT: OptionDoc = OptionDoc {
-    name: "request_timeout",
-    values: "a duration",
-    default: "never",
-    meaning: "how long a coordinator waits for a quorum before it reports an unknown outcome to the client",
-};
+const REQUEST_TIMEOUT: OptionRow = OptionRow::new(
+    "request_timeout",
+    ValueType::Duration,
+    "how long a coordinator waits for a quorum before it reports an unknown outcome to the client",
+)
+.if_unset("never")
+.drawn_since(1, Millis(200, 800));
 
 /// The versioning scheme.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -523,7 +505,7 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         ("client-vector", Versioning::ClientVector),
         ("dotted", Versioning::Dotted),
     ];
-    let versioning = options.choice("versions", &schemes, Versioning::Dotted)?;
+    let versioning = options.select("versions", &schemes)?;
     let contexts = [
         ("coordinator", Replaces::WhatTheCoordinatorHolds),
         ("client", Replaces::WhatTheClientRead),
@@ -532,8 +514,8 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     let read_policies = [("all", ReadPolicy::All), ("one", ReadPolicy::One), ("union", ReadPolicy::Union)];
     let actors = if versioning == Versioning::ClientVector { Actors::Clients } else { Actors::Nodes };
     let config = Config {
-        replaces: options.choice("context", &contexts, Replaces::default())?,
-        reading: options.choice("siblings", &read_policies, ReadPolicy::default())?,
+        replaces: options.select("context", &contexts)?,
+        reading: options.select("siblings", &read_policies)?,
         actors,
         ..common_config(options)?
     };
@@ -548,7 +530,7 @@ fn configure_lamport(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionE
 fn common_config(options: &Options<'_>) -> Result<Config, OptionError> {
     let defaults = Config::default();
     let to_u16 = |count| u16::try_from(count).expect("at most the size of a cluster");
-    let replicas = options.number("n", 1..=options.nodes())?;
+    let replicas = options.value::<Option<usize>>("n")?;
     let quorum = |name| options.quorum(name, replicas.unwrap_or(options.nodes()));
     let quorums = [("strict", Quorums::Strict), ("sloppy", Quorums::Sloppy)];
     let repairs = [
@@ -563,14 +545,14 @@ fn common_config(options: &Options<'_>) -> Result<Config, OptionError> {
         replicas: replicas.map(to_u16),
         read_quorum: quorum("r")?.map_or(1, to_u16),
         write_quorum: quorum("w")?.map_or(1, to_u16),
-        quorums: options.choice("quorums", &quorums, defaults.quorums)?,
+        quorums: options.select("quorums", &quorums)?,
         hint_after: options.optional_duration("hint_after")?,
-        handoff_interval: options.duration("handoff_interval", defaults.handoff_interval)?,
-        read_repair: options.choice("read_repair", &repairs, defaults.read_repair)?,
+        handoff_interval: options.value("handoff_interval")?,
+        read_repair: options.select("read_repair", &repairs)?,
         gossip_interval: options.optional_duration("gossip_interval")?,
-        anti_entropy: options.choice("anti_entropy", &anti_entropy_choices, defaults.anti_entropy)?,
+        anti_entropy: options.select("anti_entropy", &anti_entropy_choices)?,
         tombstone_grace: options.optional_duration("tombstone_grace")?,
-        resend_interval: options.duration("resend_interval", defaults.resend_interval)?,
+        resend_interval: options.value("resend_interval")?,
         request_timeout: options.optional_duration("request_timeout")?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,

@@ -17,182 +17,197 @@ use anachron_scenario::Model;
 use anachron_simulators::Simulated;
 use anachron_vocabulary::{NodeId, VirtualDuration};
 
-use crate::strategy::description::{Description, FailureDetector, Roles, Rules};
-use crate::strategy::draw::Draw::{DefinesMode, Tunes};
-use crate::strategy::draw::Range::Millis;
-use crate::strategy::draw::{ELECTION_TIMEOUT, HEARTBEAT};
-use crate::strategy::mode::{Cluster, Consistency, Crashes, Formula, Level, Mode, Object, PaperCost};
-use crate::strategy::operations::DataType;
-use crate::strategy::prerequisites::Need::{Is, NoBug};
-use crate::strategy::prerequisites::features::RESTART;
-use crate::strategy::prerequisites::{Rule, Subject};
-use crate::strategy::promises::{Promises, Survives};
-use crate::strategy::{BugDoc, BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::description::Need::{Is, NoBug};
+use super::strategy::description::Range::Millis;
+use super::strategy::description::needs::RESTART;
+use super::strategy::description::{
+    DataType, Description, OptionRow, Promises, Purpose, Roles, Rule, Rules, Subject, Survives, ValueType,
+    option_docs,
+};
+use super::strategy::mode::{Cluster, Consistency, Crashes, Formula, Level, Mode, Object, PaperCost};
+use super::strategy::{BugDoc, BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::{ELECTION_TIMEOUT, HEARTBEAT, RANDOMIZED_TIMEOUT};
 
 /// The default number of nodes that are not lock servers.
 const OTHER_NODES: u8 = 3;
 
-const LOCK_NODES: OptionDoc = OptionDoc {
-    name: "lock_nodes",
-    values: "a number from 1 to 1000",
-    default: "all but the last three",
-    meaning: "number of lock servers, which are the first nodes of the cluster; the next node is the \
-        resource and the rest are workers",
-};
+const LOCK_NODES: OptionRow = OptionRow::new(
+    "lock_nodes",
+    ValueType::Number(1, 1_000),
+    "number of lock servers, which are the first nodes of the cluster; the next node is the \
+         resource and the rest are workers",
+)
+.if_unset("all but the last three");
 
-const TTL: OptionDoc = OptionDoc {
-    name: "ttl",
-    values: "a duration longer than 2 ms",
-    default: "500ms",
-    meaning: "how long a lock remains valid unless it is renewed",
-};
+const ELECTION: OptionRow = OptionRow::new(
+    "election_timeout",
+    ValueType::DurationRange,
+    "the range of the lock servers' election timeout; protocols with a fixed timeout use the lower bound",
+)
+.default(RANDOMIZED_TIMEOUT)
+.drawn_since(1, ELECTION_TIMEOUT)
+.purpose(Purpose::ElectionTimeout);
 
-const WORK_TIME: OptionDoc = OptionDoc {
-    name: "work_time",
-    values: "a duration shorter than ttl",
-    default: "5ms",
-    meaning: "how long a worker takes between reading the resource and writing to it",
-};
+const HEARTBEAT_INTERVAL: OptionRow = OptionRow::new(
+    "heartbeat_interval",
+    ValueType::Duration,
+    "how often the leader of the lock servers sends heartbeats",
+)
+.default("50ms")
+.drawn_since(1, HEARTBEAT)
+.purpose(Purpose::Heartbeat);
 
-const RETRY_DELAY: OptionDoc = OptionDoc {
-    name: "retry_delay",
-    values: "a duration",
-    default: "20ms",
-    meaning: "how long a worker waits before it retries a failed lock acquisition; for Redlock, the maximum delay",
-};
+const TTL: OptionRow =
+    OptionRow::new("ttl", ValueType::Duration, "how long a lock remains valid unless it is renewed")
+        .values("a duration longer than 2 ms")
+        .default("500ms")
+        .drawn_since(1, Millis(150, 250));
 
-const RESEND_INTERVAL: OptionDoc = OptionDoc {
-    name: "resend_interval",
-    values: "a duration",
-    default: "50ms",
-    meaning: "how long a worker waits for a response before it resends a message",
-};
+const WORK_TIME: OptionRow = OptionRow::new(
+    "work_time",
+    ValueType::Duration,
+    "how long a worker takes between reading the resource and writing to it",
+)
+.values("a duration shorter than ttl")
+.default("5ms")
+.drawn_since(1, Millis(4, 30))
+.purpose(Purpose::WorkTime);
+
+const RETRY_DELAY: OptionRow = OptionRow::new(
+    "retry_delay",
+    ValueType::Duration,
+    "how long a worker waits before it retries a failed lock acquisition; for Redlock, the maximum delay",
+)
+.default("20ms")
+.drawn_since(1, Millis(40, 100));
+
+const RESEND_INTERVAL: OptionRow = OptionRow::new(
+    "resend_interval",
+    ValueType::Duration,
+    "how long a worker waits for a response before it resends a message",
+)
+.default("50ms")
+.drawn_since(1, Millis(40, 60));
 
 pub(super) const LEASE_LOCK: StrategyEntry = StrategyEntry {
     name: "lease-lock",
     family: "locks and leadership",
     summary: "workers update a shared resource under a lease with a fencing token; the lock service can be \
         built on any replicated register",
-    options: &[
-        LOCK_NODES,
-        OptionDoc {
-            name: "service",
-            values: "\"raft\", \"multi-paxos\", \"viewstamped\" or \"sequencer\"",
-            default: "raft",
-            meaning: "the replication protocol of the lock servers; the first server is the initial leader",
-        },
-        OptionDoc {
-            name: "resource",
-            values: "\"checks-token\" or \"trusts-lock\"",
-            default: "checks-token",
-            meaning: "whether the resource rejects requests whose fencing token is lower than the highest it has seen",
-        },
-        OptionDoc {
-            name: "election_timeout",
-            values: "a pair of durations",
-            default: "[\"150ms\", \"300ms\"]",
-            meaning: "the range of the lock servers' election timeout; protocols with a fixed timeout use the lower bound",
-        },
-        OptionDoc {
-            name: "heartbeat_interval",
-            values: "a duration",
-            default: "50ms",
-            meaning: "how often the leader of the lock servers sends heartbeats",
-        },
-        TTL,
-        WORK_TIME,
-        RETRY_DELAY,
-        RESEND_INTERVAL,
-    ],
+    options: option_docs!(OPTIONS),
     weakenings: || bugs_for(LockAlgorithm::Lease),
     modes: LEASE_MODES,
-    configure: |options| DESCRIPTION.attach(configure_lease_lock(options)),
+    configure: |options| DESCRIPTION.configure(options, configure_lease_lock),
 };
 
 pub(super) const REDLOCK: StrategyEntry = StrategyEntry {
     name: "redlock",
     family: "locks and leadership",
     summary: "Redis's Redlock: workers update a shared resource under a lock acquired from a majority of independent nodes",
-    options: &[
-        LOCK_NODES,
-        OptionDoc {
-            name: "restart",
-            values: "\"empty\", \"persisted\" or \"delayed\"",
-            default: "empty",
-            meaning: "how a lock server restarts: with no locks, with its locks restored from disk, or with \
-                no locks but only after all earlier locks have expired",
-        },
-        TTL,
-        WORK_TIME,
-        RETRY_DELAY,
-        RESEND_INTERVAL,
-    ],
+    options: option_docs!(REDLOCK_DRAWS.split_at(2).1),
     weakenings: || bugs_for(LockAlgorithm::Redlock),
     modes: REDLOCK_MODES,
-    configure: |options| REDLOCK_DESCRIPTION.attach(configure_redlock(options)),
+    configure: |options| REDLOCK_DESCRIPTION.configure(options, configure_redlock),
 };
 
-static DESCRIPTION: Description = Description {
-    tagline: "Locks with leases and fencing tokens",
-    draws: &[
-        ("lock_nodes", DefinesMode),
-        ("service", DefinesMode),
-        ("resource", DefinesMode),
-        ("restart", DefinesMode),
-        ("election_timeout", ELECTION_TIMEOUT),
-        ("heartbeat_interval", HEARTBEAT),
-        ("ttl", Tunes(Millis(150, 250))),
-        ("work_time", Tunes(Millis(4, 30))),
-        ("retry_delay", Tunes(Millis(40, 100))),
-        ("resend_interval", Tunes(Millis(40, 60))),
-    ],
-    prerequisites: &[PREREQUISITES],
-    data_type: |_| DataType::Resource,
-    roles: |subject| {
-        let default = subject.nodes().saturating_sub(OTHER_NODES.into());
-        Roles::LockServers(subject.count(LOCK_NODES.name).unwrap_or(default))
-    },
-    base_mode: Some(base_mode),
-    // A lock that expires is not a linearizable mutex.
-    omitted_models: &[Model::Mutex],
-    has_short_leases: true,
-    failure_detector: Some(FailureDetector::ELECTION),
-    ..Description::new(LEASE_LOCK, promises, rules)
-};
+const OPTIONS: &[OptionRow] = &[
+    LOCK_NODES,
+    OptionRow::new(
+        "service",
+        ValueType::Choice(&["raft", "multi-paxos", "viewstamped", "sequencer"]),
+        "the replication protocol of the lock servers; the first server is the initial leader",
+    )
+    .default("raft"),
+    OptionRow::new(
+        "resource",
+        ValueType::Choice(&["checks-token", "trusts-lock"]),
+        "whether the resource rejects requests whose fencing token is lower than the highest it has seen",
+    )
+    .default("checks-token"),
+    ELECTION,
+    HEARTBEAT_INTERVAL,
+    TTL,
+    WORK_TIME,
+    RETRY_DELAY,
+    RESEND_INTERVAL,
+];
 
-static REDLOCK_DESCRIPTION: Description = Description {
-    entry: REDLOCK,
-    tagline: "Locks granted by a majority of independent nodes",
-    base_mode: None,
-    has_short_leases: false,
-    failure_detector: None,
-    promises: redlock_promises,
-    ..DESCRIPTION
-};
+/// The options of `redlock`, after two that it rejects. Its released runs draw those, and discard their values.
+const REDLOCK_DRAWS: &[OptionRow] = &[
+    ELECTION,
+    HEARTBEAT_INTERVAL,
+    LOCK_NODES,
+    OptionRow::new(
+        "restart",
+        ValueType::Choice(&["empty", "persisted", "delayed"]),
+        "how a lock server restarts: with no locks, with its locks restored from disk, or with \
+         no locks but only after all earlier locks have expired",
+    )
+    .default("empty"),
+    TTL,
+    WORK_TIME,
+    RETRY_DELAY,
+    RESEND_INTERVAL,
+];
+
+static DESCRIPTION: Description = describe(LEASE_LOCK, OPTIONS, promises)
+    .tagline("Locks with leases and fencing tokens")
+    .base_mode(base_mode)
+    .with_short_leases();
+
+static REDLOCK_DESCRIPTION: Description = describe(REDLOCK, REDLOCK_DRAWS, redlock_promises)
+    .tagline("Locks granted by a majority of independent nodes");
+
+const fn describe(
+    entry: StrategyEntry,
+    options: &'static [OptionRow],
+    promises: fn(Subject<'_>) -> Promises,
+) -> Description {
+    Description::new(entry, options, promises)
+        .prerequisites(&[PREREQUISITES])
+        .data_type(|_| DataType::Resource)
+        .roles(|subject| {
+            let default = subject.nodes().saturating_sub(OTHER_NODES.into());
+            Roles::LockServers(subject.count("lock_nodes").unwrap_or(default))
+        })
+        // A lock that expires is not a linearizable mutex.
+        .omitted_models(&[Model::Mutex])
+        .rules(rules)
+}
 
 fn promises(subject: Subject<'_>) -> Promises {
     let recovers = leaves_time_for_messages(subject);
     if !subject.is("resource", "checks-token") {
-        return Promises { catches_up: true, deduplicates: true, recovers, ..Promises::NONE };
+        let mut promises = Promises::NONE;
+        promises.catches_up = true;
+        promises.deduplicates = true;
+        promises.recovers = recovers;
+        return promises;
     }
     let is_in_memory = subject.is("service", "viewstamped");
     let writes_survive = if is_in_memory { Survives::MinorityCrashes } else { Survives::AnyCrashes };
-    Promises { writes_survive, tolerates_minority: false, recovers, ..Promises::state_machine(true) }
+
+    let mut promises = Promises::state_machine(true);
+    promises.writes_survive = writes_survive;
+    promises.tolerates_minority = false;
+    promises.recovers = recovers;
+    promises
 }
 
 fn redlock_promises(subject: Subject<'_>) -> Promises {
-    let promises = promises(subject);
+    let mut promises = promises(subject);
     // A worker abandons an attempt that no majority has granted within this time.
     let timeout = subject.duration("resend_interval").unwrap_or(Settings::default().resend_interval);
-    Promises { recovers: promises.recovers && timeout > subject.message_delay(), ..promises }
+    promises.recovers &= timeout > subject.message_delay();
+    promises
 }
 
 /// Returns whether a lease outlasts a worker's computation by as much as in the modes, or by all the messages of an update.
 fn leaves_time_for_messages(subject: Subject<'_>) -> bool {
     const MODE_MARGIN: VirtualDuration = VirtualDuration::millis(120);
     let defaults = Settings::default();
-    let ttl = subject.duration(TTL.name).unwrap_or(defaults.ttl);
-    let work_time = subject.duration(WORK_TIME.name).unwrap_or(defaults.work_time);
+    let ttl = subject.duration("ttl").unwrap_or(defaults.ttl);
+    let work_time = subject.duration("work_time").unwrap_or(defaults.work_time);
     ttl >= work_time + MODE_MARGIN.min(subject.message_delay().saturating_mul(12))
 }
 
@@ -315,16 +330,15 @@ fn parse_settings(
     algorithm: LockAlgorithm,
     checks_token: bool,
 ) -> Result<Settings, OptionError> {
-    let defaults = Settings::default();
-    let lock_nodes = options.number("lock_nodes", 1..=1_000)?;
+    let lock_nodes = options.value::<Option<usize>>("lock_nodes")?;
     let lock_nodes = lock_nodes.unwrap_or_else(|| options.nodes().saturating_sub(OTHER_NODES.into()));
     let settings = Settings {
         lock_nodes: u16::try_from(lock_nodes).expect("the number of lock servers fits in u16"),
         method: algorithm,
-        ttl: options.duration("ttl", defaults.ttl)?,
-        work_time: options.duration("work_time", defaults.work_time)?,
-        retry_delay: options.duration("retry_delay", defaults.retry_delay)?,
-        resend_interval: options.duration("resend_interval", defaults.resend_interval)?,
+        ttl: options.value("ttl")?,
+        work_time: options.value("work_time")?,
+        retry_delay: options.value("retry_delay")?,
+        resend_interval: options.value("resend_interval")?,
         checks_token,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
@@ -336,11 +350,10 @@ fn parse_settings(
 
 fn configure_lease_lock(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     let resources = [("checks-token", true), ("trusts-lock", false)];
-    let checks_token = options.choice("resource", &resources, true)?;
+    let checks_token = options.select("resource", &resources)?;
     let settings = parse_settings(options, LockAlgorithm::Lease, checks_token)?;
-    let (election_timeout_min, election_timeout_max) = options
-        .duration_range("election_timeout", (VirtualDuration::millis(150), VirtualDuration::millis(300)))?;
-    let heartbeat_interval = options.duration("heartbeat_interval", VirtualDuration::millis(50))?;
+    let (election_timeout_min, election_timeout_max) = options.value("election_timeout")?;
+    let heartbeat_interval = options.value("heartbeat_interval")?;
     let initial_leader = Some(NodeId(0));
     let services = [
         ("raft", Service::Raft),
@@ -348,7 +361,7 @@ fn configure_lease_lock(options: &Options<'_>) -> Result<Box<dyn Strategy>, Opti
         ("viewstamped", Service::Viewstamped),
         ("sequencer", Service::Sequencer),
     ];
-    match options.choice("service", &services, Service::Raft)? {
+    match options.select("service", &services)? {
         Service::Raft => {
             let config = raft::Config {
                 election_timeout_min,
@@ -398,7 +411,7 @@ fn configure_redlock(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionE
     let settings = parse_settings(options, LockAlgorithm::Redlock, false)?;
     let restarts =
         [("empty", Restart::Empty), ("persisted", Restart::Persisted), ("delayed", Restart::Delayed)];
-    let restart = options.choice("restart", &restarts, Restart::Empty)?;
+    let restart = options.select("restart", &restarts)?;
     let instance_config = InstanceConfig { ttl: settings.ttl, restart };
     Ok(build_strategy::<Instance>(settings, instance_config))
 }

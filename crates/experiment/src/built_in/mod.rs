@@ -1,13 +1,13 @@
-//! The built-in strategies, each with one [`Description`](crate::strategy::description::Description).
+//! The built-in strategies, each with one [`Description`](super::strategy::Description).
 //!
 //! They are plug-ins like any other: general code learns about one from the entry or the configured strategy of a run, and never
-//! from its name.
+//! from its name. They use only the public API, which a test checks by compiling this module in another crate.
 
-/// Collects a [`BugDoc`](crate::strategy::BugDoc) for each of a strategy's injectable bugs.
+/// Collects a [`BugDoc`](super::strategy::BugDoc) for each of a strategy's injectable bugs.
 macro_rules! bug_docs {
     ($bugs:expr) => {
         $bugs
-            .map(|bug| crate::strategy::BugDoc {
+            .map(|bug| super::strategy::BugDoc {
                 name: bug.name(),
                 summary: bug.summary(),
                 source: bug.source(),
@@ -29,7 +29,8 @@ mod total_order;
 mod transactions;
 mod viewstamped;
 
-use crate::strategy::StrategyEntry;
+use super::strategy::description::{DataType, Need, Range, needs};
+use super::strategy::{self, StrategyEntry};
 
 /// The strategies in the order in which they are listed to users. Append a new one.
 pub(crate) static ENTRIES: &[StrategyEntry] = &[
@@ -49,3 +50,51 @@ pub(crate) static ENTRIES: &[StrategyEntry] = &[
     locks::LEASE_LOCK,
     locks::REDLOCK,
 ];
+
+const RANDOMIZED_TIMEOUT: &str = r#"["150ms", "300ms"]"#;
+
+const FLAG: Range = Range::OneOf(&["true", "false"]);
+const DURABILITY: Range = Range::OneOf(&["sync-then-acknowledge", "acknowledge-then-sync"]);
+
+// Heartbeats are never rarer than by default, and timeouts never shorter, so each still suits the other if the user sets that.
+const HEARTBEAT: Range = Range::Millis(25, 50);
+const ELECTION_TIMEOUT: Range = Range::Timeout(150, 180);
+const SUSPICION_TIMEOUT: Range = Range::Millis(300, 360);
+
+const RESEND: Range = Range::Millis(30, 120);
+const BATCH_SIZE: Range = Range::Number(1, 15);
+const FIRST_CANDIDATE: Range = Range::Optional(&Range::Node);
+
+/// A request that reaches the session table twice, which a read in the log and an injected bug can also cause.
+const RETRY: Need = Need::Feature {
+    what: "a client that repeats a request after a timeout",
+    is_present: |subject| {
+        needs::RETRY.is_met(subject)
+            || subject.is("reads", "log") && subject.scenario.simulation_settings().retry_reads
+            || subject.has_bug("smr-unknown-reported-as-fail")
+    },
+    remedy: |subject| needs::RETRY.remedy(subject),
+};
+
+/// Returns the data type of a store whose option `siblings` says how a read resolves concurrent writes.
+fn data_type_of_siblings(strategy: &anachron_scenario::Strategy) -> DataType {
+    let is_union = strategy.options.get("siblings").is_some_and(|policy| policy == "union");
+    if is_union { DataType::Sets } else { DataType::Registers }
+}
+
+/// Returns the order of a versioning scheme, which several strategies offer under these names.
+fn version_order(scheme: &str) -> &'static str {
+    match scheme {
+        "lamport" => {
+            "a write takes its timestamp from its node's own logical clock, and the highest timestamp wins"
+        }
+        "wall-clock" => {
+            "a write takes its timestamp from its node's wall clock, and the highest timestamp wins"
+        }
+        "hybrid" => {
+            "a write takes its timestamp from its node's hybrid clock, and the highest timestamp wins"
+        }
+        "last-applied" => "the write that a node applies last wins there",
+        _ => "version vectors order the writes, and concurrent writes are kept as siblings",
+    }
+}

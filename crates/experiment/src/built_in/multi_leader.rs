@@ -8,81 +8,73 @@ use anachron_replication::multi_leader::{Config, Conflicts, Delivery, InjectedBu
 use anachron_scenario::Model;
 use anachron_vocabulary::NodeId;
 
-use crate::strategy::description::{Description, Rules};
-use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
-use crate::strategy::draw::RESEND;
-use crate::strategy::draw::Range::{Node, OneOf};
-use crate::strategy::feature::FeatureDraw;
-use crate::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
-use crate::strategy::operations::DataType;
-use crate::strategy::prerequisites::Need::Is;
-use crate::strategy::prerequisites::features::{LOST_MEMORY, RESTART};
-use crate::strategy::prerequisites::{Rule, Subject};
-use crate::strategy::promises::{Promises, Survives};
-use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::description::Need::Is;
+use super::strategy::description::Range::{Node, OneOf};
+use super::strategy::description::needs::{LOST_MEMORY, RESTART};
+use super::strategy::description::{
+    Description, FeatureDraw, OptionRow, Promises, Routing, Rule, Rules, Subject, Survives, ValueType,
+    option_docs,
+};
+use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
+use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::{RESEND, data_type_of_siblings, version_order};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "multi-leader",
     family: "multi-leader",
     summary: "every node is a leader: it acknowledges a write immediately and replicates it asynchronously; \
         conflicts are resolved later",
-    options: &[
-        OptionDoc {
-            name: "conflicts",
-            values: "\"lamport\", \"wall-clock\", \"hybrid\", \"version-vector\", \"dotted\" or \"last-applied\"",
-            default: "lamport",
-            meaning: "how conflicting writes to a key are resolved: the highest timestamp wins, version \
-                vectors keep both as siblings, or conflicts go undetected and the last write applied wins",
-        },
-        OptionDoc {
-            name: "siblings",
-            values: "\"all\", \"one\" or \"union\"",
-            default: "all",
-            meaning: "how a read resolves siblings: return all of them, one of them, or their set union; \
-                with \"union\", each key is a set that supports add and remove",
-        },
-        OptionDoc {
-            name: "topology",
-            values: "\"all-to-all\", \"star\" or \"circle\"",
-            default: "all-to-all",
-            meaning: "the replication topology along which updates are sent",
-        },
-        OptionDoc {
-            name: "hub",
-            values: "a node",
-            default: "the first node",
-            meaning: "the central node of the star topology",
-        },
-        OptionDoc {
-            name: "delivery",
-            values: "\"arrival\", \"fifo\" or \"causal\"",
-            default: "arrival",
-            meaning: "the order in which updates are applied: order of arrival, FIFO order per leader, or causal order",
-        },
-        OptionDoc {
-            name: "resend_interval",
-            values: "a duration",
-            default: "100ms",
-            meaning: "how long a leader waits for an acknowledgement before it resends updates to a neighbour",
-        },
-    ],
+    options: option_docs!(OPTIONS),
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.attach(configure(options)),
+    configure: |options| DESCRIPTION.configure(options, configure),
 };
 
-static DESCRIPTION: Description = Description {
-    tagline: "Any node accepts writes; Lamport clocks or version vectors",
-    draws: &[
-        ("conflicts", DefinesMode),
-        ("siblings", DefinesMode),
-        ("topology", Tunes(OneOf(&["all-to-all", "star", "circle"]))),
-        ("hub", Tunes(Node)),
-        ("delivery", ChangesPromises(OneOf(&["arrival", "fifo", "causal"]))),
-        ("resend_interval", RESEND),
-    ],
-    prerequisites: &[PREREQUISITES],
-    features: &[
+const OPTIONS: &[OptionRow] = &[
+    OptionRow::new(
+        "conflicts",
+        ValueType::Choice(&["lamport", "wall-clock", "hybrid", "version-vector", "dotted", "last-applied"]),
+        "how conflicting writes to a key are resolved: the highest timestamp wins, version \
+         vectors keep both as siblings, or conflicts go undetected and the last write applied wins",
+    )
+    .default("lamport"),
+    OptionRow::new(
+        "siblings",
+        ValueType::Choice(&["all", "one", "union"]),
+        "how a read resolves siblings: return all of them, one of them, or their set union; \
+         with \"union\", each key is a set that supports add and remove",
+    )
+    .default("all"),
+    OptionRow::new(
+        "topology",
+        ValueType::Choice(&["all-to-all", "star", "circle"]),
+        "the replication topology along which updates are sent",
+    )
+    .default("all-to-all")
+    .drawn_since(1, OneOf(&["all-to-all", "star", "circle"])),
+    OptionRow::new("hub", ValueType::Node, "the central node of the star topology")
+        .if_unset("the first node")
+        .drawn_since(1, Node),
+    OptionRow::new(
+        "delivery",
+        ValueType::Choice(&["arrival", "fifo", "causal"]),
+        "the order in which updates are applied: order of arrival, FIFO order per leader, or causal order",
+    )
+    .default("arrival")
+    .drawn_since(1, OneOf(&["arrival", "fifo", "causal"])),
+    OptionRow::new(
+        "resend_interval",
+        ValueType::Duration,
+        "how long a leader waits for an acknowledgement before it resends updates to a neighbour",
+    )
+    .default("100ms")
+    .drawn_since(1, RESEND),
+];
+
+static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
+    .tagline("Any node accepts writes; Lamport clocks or version vectors")
+    .prerequisites(&[PREREQUISITES])
+    .features(&[
         FeatureDraw::new(
             "forwarded updates with a restart",
             &[("topology", OneOf(&["star", "circle"]))],
@@ -93,28 +85,26 @@ static DESCRIPTION: Description = Description {
             &[("delivery", OneOf(&["fifo", "causal"]))],
             &[LOST_MEMORY],
         ),
-    ],
-    data_type: DataType::of_siblings,
-    base_mode: Some(base_mode),
-    omitted_models: &[Model::Register],
-    alternative: Some(
-        "for nodes that apply updates in different orders, use `total-order` with its option `delivery` set to \"fifo\"",
-    ),
-    ..Description::new(ENTRY, promises, rules)
-};
+    ])
+    .data_type(data_type_of_siblings)
+    .base_mode(base_mode)
+    .omitted_models(&[Model::Register])
+    .alternative("for nodes that apply updates in different orders, use `total-order` with its option `delivery` set to \"fifo\"")
+    .rules(rules)
+    .routing(Routing::Local);
 
 fn promises(subject: Subject<'_>) -> Promises {
     let resolves_conflicts = !subject.is("conflicts", "last-applied");
     let has_logical_clock = subject.is("conflicts", "lamport") || subject.is("conflicts", "hybrid");
-    Promises {
-        causal: has_logical_clock && subject.is("delivery", "causal"),
-        writes_survive: Survives::AnyCrashes,
-        ordered_per_node: resolves_conflicts && !subject.is("conflicts", "wall-clock"),
-        catches_up: resolves_conflicts,
-        tolerates_minority: true,
-        spare_nodes: subject.nodes() - 1,
-        ..Promises::NONE
-    }
+
+    let mut promises = Promises::NONE;
+    promises.causal = has_logical_clock && subject.is("delivery", "causal");
+    promises.writes_survive = Survives::AnyCrashes;
+    promises.ordered_per_node = resolves_conflicts && !subject.is("conflicts", "wall-clock");
+    promises.catches_up = resolves_conflicts;
+    promises.tolerates_minority = true;
+    promises.spare_nodes = subject.nodes() - 1;
+    promises
 }
 
 fn base_mode(subject: Subject<'_>) -> &'static str {
@@ -127,7 +117,7 @@ fn base_mode(subject: Subject<'_>) -> &'static str {
 }
 
 fn rules(subject: Subject<'_>) -> Rules {
-    let order = Rules::version_order(subject.choice("conflicts").unwrap_or_default());
+    let order = version_order(subject.choice("conflicts").unwrap_or_default());
     Rules::without_leader(
         "any node acknowledges a write at once, and replicates it afterwards",
         order,
@@ -198,7 +188,6 @@ const MULTI_LEADER_MODE: Mode = Mode {
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    let defaults = Config::default();
     let rules = [
         ("lamport", ConflictRule::Lamport),
         ("wall-clock", ConflictRule::WallClock),
@@ -207,7 +196,7 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         ("dotted", ConflictRule::Dotted),
         ("last-applied", ConflictRule::LastApplied),
     ];
-    let rule = options.choice("conflicts", &rules, ConflictRule::Lamport)?;
+    let rule = options.select("conflicts", &rules)?;
     let read_policies = [("all", ReadPolicy::All), ("one", ReadPolicy::One), ("union", ReadPolicy::Union)];
     let topologies = [
         ("all-to-all", TopologyKind::AllToAll),
@@ -216,7 +205,7 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     ];
     // Only a star has a hub, so any other topology ignores an invalid one.
     let hub = options.node("hub");
-    let topology = match options.choice("topology", &topologies, TopologyKind::AllToAll)? {
+    let topology = match options.select("topology", &topologies)? {
         TopologyKind::AllToAll => Topology::AllToAll,
         TopologyKind::Star => Topology::Star { hub: hub?.unwrap_or(NodeId(0)) },
         TopologyKind::Circle => Topology::Circle,
@@ -224,13 +213,13 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     let orders = [("arrival", Delivery::Arrival), ("fifo", Delivery::Fifo), ("causal", Delivery::Causal)];
     let config = Config {
         topology,
-        delivery: options.choice("delivery", &orders, defaults.delivery)?,
+        delivery: options.select("delivery", &orders)?,
         conflicts: match rule {
             ConflictRule::LastApplied => Conflicts::LastApplied,
             _ => Conflicts::Resolved,
         },
-        reading: options.choice("siblings", &read_policies, defaults.reading)?,
-        resend_interval: options.duration("resend_interval", defaults.resend_interval)?,
+        reading: options.select("siblings", &read_policies)?,
+        resend_interval: options.value("resend_interval")?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),

@@ -3,62 +3,22 @@
 use anachron_checker::explain::AnomalyKind;
 use anachron_replication::multi_paxos::{Config, InjectedBug, MultiPaxos, Reads};
 
-use crate::strategy::description::{Description, FailureDetector, Rules};
-use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode};
-use crate::strategy::draw::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT};
-use crate::strategy::mode::{
+use super::strategy::description::Need::{Is, NoBug};
+use super::strategy::description::needs::READ;
+use super::strategy::description::{
+    Description, OptionRow, Promises, Purpose, Rule, Rules, Subject, ValueType, option_docs,
+};
+use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
-use crate::strategy::prerequisites::Need::{Is, NoBug};
-use crate::strategy::prerequisites::features::{READ, RETRY};
-use crate::strategy::prerequisites::{Rule, Subject};
-use crate::strategy::promises::Promises;
-use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT, RANDOMIZED_TIMEOUT, RETRY};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "multi-paxos",
     family: "consensus",
     summary: "Multi-Paxos: a leader runs phase 1 once per ballot, then has a majority accept a value for each log slot",
-    options: &[
-        OptionDoc {
-            name: "reads",
-            values: "\"log\" or \"local\"",
-            default: "log",
-            meaning: "how reads are served: through the log, or from any node's local state (not linearizable)",
-        },
-        OptionDoc {
-            name: "election_timeout",
-            values: "a pair of durations",
-            default: "[\"150ms\", \"300ms\"]",
-            meaning: "the range of the randomized timeout after which a node that has not heard from a leader starts phase 1",
-        },
-        OptionDoc {
-            name: "heartbeat_interval",
-            values: "a duration",
-            default: "50ms",
-            meaning: "how often the leader sends heartbeats and resends unacknowledged messages",
-        },
-        OptionDoc {
-            name: "check_quorum",
-            values: "true or false",
-            default: "true",
-            meaning: "whether a node runs a pre-vote before phase 1 and a leader steps down when it loses \
-                contact with a majority; if disabled, a single failed link can block progress until it \
-                recovers",
-        },
-        OptionDoc {
-            name: "initial_leader",
-            values: "a node",
-            default: "none",
-            meaning: "a node that starts phase 1 immediately on its first boot",
-        },
-        OptionDoc {
-            name: "decisions_per_message",
-            values: "a number from 1 to 1000000",
-            default: "64",
-            meaning: "maximum number of decisions per catch-up message",
-        },
-    ],
+    options: option_docs!(OPTIONS),
     modes: &[
         Mode { name: "multi-paxos", options: r#"{"initial_leader": "n1"}"#, ..MODE },
         Mode {
@@ -71,23 +31,24 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
     ],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.attach(configure(options)),
+    configure: |options| DESCRIPTION.configure(options, configure),
 };
 
-static DESCRIPTION: Description = Description {
-    tagline: "A stable leader runs Paxos for each slot of a log",
-    draws: &[
-        ("reads", DefinesMode),
-        ("election_timeout", ELECTION_TIMEOUT),
-        ("heartbeat_interval", HEARTBEAT),
-        ("check_quorum", ChangesPromises(FLAG)),
-        ("initial_leader", FIRST_CANDIDATE),
-        ("decisions_per_message", BATCH_SIZE),
-    ],
-    prerequisites: &[PREREQUISITES],
-    failure_detector: Some(FailureDetector::ELECTION),
-    ..Description::new(ENTRY, promises, rules)
-};
+const OPTIONS: &[OptionRow] = &[
+        OptionRow::new("reads", ValueType::Choice(&["log", "local"]), "how reads are served: through the log, or from any node's local state (not linearizable)").default("log"),
+        OptionRow::new("election_timeout", ValueType::DurationRange, "the range of the randomized timeout after which a node that has not heard from a leader starts phase 1").default(RANDOMIZED_TIMEOUT).drawn_since(1, ELECTION_TIMEOUT).purpose(Purpose::ElectionTimeout),
+        OptionRow::new("heartbeat_interval", ValueType::Duration, "how often the leader sends heartbeats and resends unacknowledged messages").default("50ms").drawn_since(1, HEARTBEAT).purpose(Purpose::Heartbeat),
+        OptionRow::new("check_quorum", ValueType::Flag, "whether a node runs a pre-vote before phase 1 and a leader steps down when it loses \
+         contact with a majority; if disabled, a single failed link can block progress until it \
+         recovers").default("true").drawn_since(1, FLAG),
+        OptionRow::new("initial_leader", ValueType::Node, "a node that starts phase 1 immediately on its first boot").drawn_since(1, FIRST_CANDIDATE).purpose(Purpose::InitialLeader),
+        OptionRow::new("decisions_per_message", ValueType::Number(1, 1_000_000), "maximum number of decisions per catch-up message").default("64").drawn_since(1, BATCH_SIZE),
+    ];
+
+static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
+    .tagline("A stable leader runs Paxos for each slot of a log")
+    .prerequisites(&[PREREQUISITES])
+    .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
     Promises::state_machine(subject.is("reads", "log"))
@@ -122,22 +83,18 @@ const MODE: Mode = Mode {
 const COMMAND_COST: PaperCost = PaperCost { messages: Formula::ROUND_AND_COMMIT, delays: Formula::TWO };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    let defaults = Config::default();
-    let (election_timeout_min, election_timeout_max) = options
-        .duration_range("election_timeout", (defaults.election_timeout_min, defaults.election_timeout_max))?;
+    let (election_timeout_min, election_timeout_max) = options.value("election_timeout")?;
     let reads = [("log", Reads::ThroughLog), ("local", Reads::Local)];
     let config = Config {
         election_timeout_min,
         election_timeout_max,
-        heartbeat_interval: options.duration("heartbeat_interval", defaults.heartbeat_interval)?,
-        check_quorum: options.flag("check_quorum", defaults.check_quorum)?,
-        reads: options.choice("reads", &reads, defaults.reads)?,
+        heartbeat_interval: options.value("heartbeat_interval")?,
+        check_quorum: options.value("check_quorum")?,
+        reads: options.select("reads", &reads)?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
         initial_leader: options.node("initial_leader")?,
-        decisions_per_message: options
-            .number("decisions_per_message", 1..=1_000_000)?
-            .unwrap_or(defaults.decisions_per_message),
+        decisions_per_message: options.value("decisions_per_message")?,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),
     };
     config.check().map_err(|error| options.error(error.setting, error.message))?;

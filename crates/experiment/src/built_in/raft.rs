@@ -6,130 +6,126 @@ use anachron_node::OperatorCommand::{
 };
 use anachron_replication::raft::{Config, InjectedBug, PipelinedRaft, Raft, Reads};
 
-use crate::strategy::description::{Description, FailureDetector, Rules};
-use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
-use crate::strategy::draw::Range::{Number, OneOf, Optional};
-use crate::strategy::draw::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT};
-use crate::strategy::feature::FeatureDraw;
-use crate::strategy::mode::{
+use super::strategy::description::Need::{Any, Bug, Feature, Is, NoBug, Set};
+use super::strategy::description::Range::{Number, OneOf, Optional};
+use super::strategy::description::needs::{CLOCK_STEP, DUPLICATES, LOST_MEMORY, PARTITION, READ, RESTART};
+use super::strategy::description::{
+    Description, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Rule, Rules, Subject, ValueType,
+    option_docs,
+};
+use super::strategy::mode::{
     Clocks, Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
-use crate::strategy::prerequisites::Need::{Any, Bug, Feature, Is, NoBug, Set};
-use crate::strategy::prerequisites::features::{
-    CLOCK_STEP, DUPLICATES, LOST_MEMORY, PARTITION, READ, RESTART, RETRY,
-};
-use crate::strategy::prerequisites::{Need, Remedy, Rule, Subject};
-use crate::strategy::promises::Promises;
-use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT, RANDOMIZED_TIMEOUT, RETRY};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "raft",
     family: "consensus",
     summary: "Raft: a majority elects one leader per term, and an entry is committed once a majority has stored it",
-    options: &[
-        OptionDoc {
-            name: "reads",
-            values: "\"log\", \"read-index\", \"lease\", \"follower-read-index\", \"leader-memory\" or \"local\"",
-            default: "read-index",
-            meaning: "how reads are served; two settings are not linearizable: \"leader-memory\" (equivalent to \
-                the bug raft-read-leader-memory) and \"local\" (any node serves reads from its own state)",
-        },
-        OptionDoc {
-            name: "election_timeout",
-            values: "a pair of durations",
-            default: "[\"150ms\", \"300ms\"]",
-            meaning: "the range of the randomized timeout after which a node that has not heard from a \
-                leader starts an election",
-        },
-        OptionDoc {
-            name: "heartbeat_interval",
-            values: "a duration",
-            default: "50ms",
-            meaning: "how often an idle leader sends heartbeats",
-        },
-        OptionDoc {
-            name: "pre_vote",
-            values: "true or false",
-            default: "true",
-            meaning: "whether a node checks that it could win an election before it increments its term; if \
-                disabled, a node that cannot hear from the leader can depose one leader after another",
-        },
-        OptionDoc {
-            name: "check_quorum",
-            values: "true or false",
-            default: "true",
-            meaning: "whether a leader steps down when it loses contact with a majority, and nodes ignore \
-                vote requests while they have a live leader; if disabled, a leader that can send but not \
-                receive blocks progress until its links recover",
-        },
-        OptionDoc {
-            name: "clock_drift_bound_ppm",
-            values: "a number from 0 to 999999, in parts per million",
-            default: "10000",
-            meaning: "the assumed maximum clock drift (10000 is 1%); leases are shortened by this margin \
-                and are safe only within it",
-        },
-        OptionDoc {
-            name: "snapshot_after",
-            values: "a number from 1 to 1000000, in log entries",
-            default: "never",
-            meaning: "number of log entries after which a node takes a snapshot and compacts its log",
-        },
-        OptionDoc {
-            name: "voters",
-            values: "a list of nodes",
-            default: "all nodes except learners",
-            meaning: "the initial voters; a node that is neither a voter nor a learner waits to be added",
-        },
-        OptionDoc {
-            name: "learners",
-            values: "a list of nodes",
-            default: "none",
-            meaning: "the initial learners, which replicate the log but do not vote",
-        },
-        OptionDoc {
-            name: "initial_leader",
-            values: "a node",
-            default: "none",
-            meaning: "a node that starts an election immediately on its first boot",
-        },
-        OptionDoc {
-            name: "entries_per_message",
-            values: "a number from 1 to 1000000",
-            default: "64",
-            meaning: "maximum number of log entries per message",
-        },
-        OptionDoc {
-            name: "pipelining",
-            values: "true or false",
-            default: "false",
-            meaning: "whether a leader sends new entries before earlier ones are acknowledged, as production \
-                implementations do; if disabled, a lost message stalls a follower for a heartbeat interval",
-        },
-    ],
+    options: option_docs!(OPTIONS),
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.attach(configure(options)),
+    configure: |options| DESCRIPTION.configure(options, configure),
 };
 
-static DESCRIPTION: Description = Description {
-    tagline: "An elected leader replicates its log to a majority",
-    draws: &[
-        ("reads", DefinesMode),
-        ("voters", DefinesMode),
-        ("learners", DefinesMode),
-        ("clock_drift_bound_ppm", DefinesMode),
-        ("election_timeout", ELECTION_TIMEOUT),
-        ("heartbeat_interval", HEARTBEAT),
-        ("pre_vote", ChangesPromises(FLAG)),
-        ("check_quorum", ChangesPromises(FLAG)),
-        ("snapshot_after", Tunes(Optional(&Number(1, 31)))),
-        ("initial_leader", FIRST_CANDIDATE),
-        ("entries_per_message", BATCH_SIZE),
-        ("pipelining", Tunes(FLAG)),
-    ],
-    prerequisites: &[PREREQUISITES],
-    features: &[
+const OPTIONS: &[OptionRow] = &[
+    OptionRow::new(
+        "reads",
+        ValueType::Choice(&["log", "read-index", "lease", "follower-read-index", "leader-memory", "local"]),
+        "how reads are served; two settings are not linearizable: \"leader-memory\" (equivalent to \
+         the bug raft-read-leader-memory) and \"local\" (any node serves reads from its own state)",
+    )
+    .default("read-index"),
+    OptionRow::new(
+        "election_timeout",
+        ValueType::DurationRange,
+        "the range of the randomized timeout after which a node that has not heard from a \
+         leader starts an election",
+    )
+    .default(RANDOMIZED_TIMEOUT)
+    .drawn_since(1, ELECTION_TIMEOUT)
+    .purpose(Purpose::ElectionTimeout),
+    OptionRow::new("heartbeat_interval", ValueType::Duration, "how often an idle leader sends heartbeats")
+        .default("50ms")
+        .drawn_since(1, HEARTBEAT)
+        .purpose(Purpose::Heartbeat),
+    OptionRow::new(
+        "pre_vote",
+        ValueType::Flag,
+        "whether a node checks that it could win an election before it increments its term; if \
+         disabled, a node that cannot hear from the leader can depose one leader after another",
+    )
+    .default("true")
+    .drawn_since(1, FLAG),
+    OptionRow::new(
+        "check_quorum",
+        ValueType::Flag,
+        "whether a leader steps down when it loses contact with a majority, and nodes ignore \
+         vote requests while they have a live leader; if disabled, a leader that can send but not \
+         receive blocks progress until its links recover",
+    )
+    .default("true")
+    .drawn_since(1, FLAG),
+    OptionRow::new(
+        "clock_drift_bound_ppm",
+        ValueType::Number(0, 999_999),
+        "the assumed maximum clock drift (10000 is 1%); leases are shortened by this margin \
+         and are safe only within it",
+    )
+    .values("a number from 0 to 999999, in parts per million")
+    .default("10000")
+    .purpose(Purpose::ClockDriftBound),
+    OptionRow::new(
+        "snapshot_after",
+        ValueType::Number(1, 1_000_000),
+        "number of log entries after which a node takes a snapshot and compacts its log",
+    )
+    .values("a number from 1 to 1000000, in log entries")
+    .if_unset("never")
+    .drawn_since(1, Optional(&Number(1, 31))),
+    OptionRow::new(
+        "voters",
+        ValueType::Nodes,
+        "the initial voters; a node that is neither a voter nor a learner waits to be added",
+    )
+    .if_unset("all nodes except learners")
+    .purpose(Purpose::Voters),
+    OptionRow::new(
+        "learners",
+        ValueType::Nodes,
+        "the initial learners, which replicate the log but do not vote",
+    )
+    .purpose(Purpose::Learners),
+    OptionRow::new(
+        "initial_leader",
+        ValueType::Node,
+        "a node that starts an election immediately on its first boot",
+    )
+    .drawn_since(1, FIRST_CANDIDATE)
+    .purpose(Purpose::InitialLeader),
+    OptionRow::new(
+        "entries_per_message",
+        ValueType::Number(1, 1_000_000),
+        "maximum number of log entries per message",
+    )
+    .default("64")
+    .drawn_since(1, BATCH_SIZE)
+    .purpose(Purpose::BatchSize),
+    OptionRow::new(
+        "pipelining",
+        ValueType::Flag,
+        "whether a leader sends new entries before earlier ones are acknowledged, as production \
+         implementations do; if disabled, a lost message stalls a follower for a heartbeat interval",
+    )
+    .default("false")
+    .drawn_since(1, FLAG),
+];
+
+static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
+    .tagline("An elected leader replicates its log to a majority")
+    .prerequisites(&[PREREQUISITES])
+    .features(&[
         FeatureDraw::new(
             "frequent snapshots with a restart",
             &[("snapshot_after", Number(1, 7))],
@@ -140,19 +136,17 @@ static DESCRIPTION: Description = Description {
             &[("pipelining", OneOf(&["true"])), ("entries_per_message", Number(1, 3))],
             &[PARTITION],
         ),
-    ],
-    failure_detector: Some(FailureDetector::ELECTION),
-    ..Description::new(ENTRY, promises, rules)
-};
+    ])
+    .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
     let has_stale_reads = subject.is("reads", "leader-memory") || subject.is("reads", "local");
     let checks_quorum = subject.is("pre_vote", "true") && subject.is("check_quorum", "true");
     let voters = initial_voters(subject);
-    Promises {
-        reads_only_replicas: voters + list_length(subject, "learners") >= subject.nodes(),
-        ..Promises::state_machine(!has_stale_reads).with_elections(voters, checks_quorum)
-    }
+
+    let mut promises = Promises::state_machine(!has_stale_reads).with_elections(voters, checks_quorum);
+    promises.reads_only_replicas = voters + list_length(subject, "learners") >= subject.nodes();
+    promises
 }
 
 fn rules(subject: Subject<'_>) -> Rules {
@@ -345,7 +339,6 @@ const MODE: Mode = Mode {
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    let defaults = Config::default();
     let reads = [
         ("log", Reads::ThroughLog),
         ("read-index", Reads::ReadIndex),
@@ -354,32 +347,28 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         ("leader-memory", Reads::LeaderMemory),
         ("local", Reads::Local),
     ];
-    let reads = options.choice("reads", &reads, defaults.reads)?;
-    let (election_timeout_min, election_timeout_max) = options
-        .duration_range("election_timeout", (defaults.election_timeout_min, defaults.election_timeout_max))?;
-    let bound = options.number("clock_drift_bound_ppm", 0..=999_999)?;
-    let bound = bound.map(|ppm| u32::try_from(ppm).expect("below a million"));
+    let reads = options.select("reads", &reads)?;
+    let (election_timeout_min, election_timeout_max) = options.value("election_timeout")?;
+    let drift_bound: usize = options.value("clock_drift_bound_ppm")?;
     let config = Config {
         election_timeout_min,
         election_timeout_max,
-        heartbeat_interval: options.duration("heartbeat_interval", defaults.heartbeat_interval)?,
+        heartbeat_interval: options.value("heartbeat_interval")?,
         reads,
-        pre_vote: options.flag("pre_vote", defaults.pre_vote)?,
-        check_quorum: options.flag("check_quorum", defaults.check_quorum)?,
-        clock_drift_bound_ppm: bound.unwrap_or(defaults.clock_drift_bound_ppm),
-        snapshot_after: options.number("snapshot_after", 1..=1_000_000)?.map(|entries| entries as u64),
+        pre_vote: options.value("pre_vote")?,
+        check_quorum: options.value("check_quorum")?,
+        clock_drift_bound_ppm: u32::try_from(drift_bound).expect("below a million"),
+        snapshot_after: options.value::<Option<usize>>("snapshot_after")?.map(|entries| entries as u64),
         initial_voters: options.node_list("voters")?,
         initial_learners: options.node_list("learners")?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
         initial_leader: options.node("initial_leader")?,
-        entries_per_message: options
-            .number("entries_per_message", 1..=1_000_000)?
-            .unwrap_or(defaults.entries_per_message),
+        entries_per_message: options.value("entries_per_message")?,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),
     };
     config.check(options.nodes()).map_err(|error| options.error(error.setting, error.message))?;
-    if options.flag("pipelining", false)? {
+    if options.value("pipelining")? {
         return Ok(Box::new(BuiltIn::<PipelinedRaft>(config)));
     }
     Ok(Box::new(BuiltIn::<Raft>(config)))

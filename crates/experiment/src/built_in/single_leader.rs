@@ -8,144 +8,56 @@ use anachron_replication::single_leader::{
 };
 use anachron_vocabulary::VirtualDuration;
 
-use crate::strategy::description::{Description, FailureDetector, Rules};
-use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode, Tunes};
-use crate::strategy::draw::Range::{Millis, Node, OneOf};
-use crate::strategy::draw::{BATCH_SIZE, DURABILITY, FLAG, HEARTBEAT, RESEND};
-use crate::strategy::mode::{
+use super::strategy::description::Need::{Any, Bug, Feature, Is};
+use super::strategy::description::Range::{Millis, Node, OneOf};
+use super::strategy::description::needs::{READ, RESTART};
+use super::strategy::description::{
+    Description, Need, OptionRow, Promises, Purpose, Rule, Rules, Subject, Survives, ValueType, option_docs,
+};
+use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
-use crate::strategy::prerequisites::Need::{Any, Bug, Feature, Is};
-use crate::strategy::prerequisites::features::{READ, RESTART, RETRY};
-use crate::strategy::prerequisites::{Need, Rule, Subject};
-use crate::strategy::promises::{Promises, Survives};
-use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::{BATCH_SIZE, DURABILITY, FLAG, HEARTBEAT, RESEND, RETRY};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "single-leader",
     family: "single leader",
     summary: "one leader orders all writes in a replication log and streams it to its followers",
-    options: &[
-        OptionDoc {
-            name: "replication",
-            values: "\"asynchronous\", \"semi-synchronous\" or \"synchronous\"",
-            default: "asynchronous",
-            meaning: "when a write is acknowledged: once the leader has stored it, once some followers have \
-                too, or once all followers have",
-        },
-        OptionDoc {
-            name: "followers",
-            values: "a positive number",
-            default: "1",
-            meaning: "number of followers that must store a write under semi-synchronous replication",
-        },
-        OptionDoc {
-            name: "replication_delay",
-            values: "a duration",
-            default: "none",
-            meaning: "how long the leader waits before it sends a write to its followers; under asynchronous \
-                replication, a crash in that time loses the acknowledged write in the failover",
-        },
-        OptionDoc {
-            name: "durability",
-            values: "\"sync-then-acknowledge\" or \"acknowledge-then-sync\"",
-            default: "sync-then-acknowledge",
-            meaning: "whether a node acknowledges a write after syncing it to disk, or as soon as it is in memory",
-        },
-        OptionDoc {
-            name: "reads",
-            values: "\"leader\" or \"any\"",
-            default: "leader",
-            meaning: "whether reads are served only by the leader or by any node",
-        },
-        OptionDoc {
-            name: "failover",
-            values: "\"manual\" or \"automatic\"",
-            default: "manual",
-            meaning: "whether an operator promotes the new leader or the nodes elect it",
-        },
-        OptionDoc {
-            name: "heartbeat_interval",
-            values: "a duration",
-            default: "50ms",
-            meaning: "how often the leader sends heartbeats under automatic failover",
-        },
-        OptionDoc {
-            name: "suspicion_timeout",
-            values: "a duration",
-            default: "150ms",
-            meaning: "how long a node waits for a heartbeat before it considers the leader failed, under automatic failover",
-        },
-        OptionDoc {
-            name: "fencing",
-            values: "true or false",
-            default: "true",
-            meaning: "whether a newer epoch fences off the old leader; under automatic failover, a leader \
-                without a majority then also steps down",
-        },
-        OptionDoc {
-            name: "rejoin",
-            values: "\"truncate\" or \"merge\"",
-            default: "truncate",
-            meaning: "whether a former leader discards the writes that the new leader is missing, or \
-                reapplies them on top of the new leader's log",
-        },
-        OptionDoc { name: "initial_leader", values: "a node", default: "n1", meaning: "the initial leader" },
-        OptionDoc {
-            name: "sessions",
-            values: "true or false",
-            default: "true",
-            meaning: "whether retries with the same request ID are deduplicated",
-        },
-        OptionDoc {
-            name: "resend_interval",
-            values: "a duration",
-            default: "100ms",
-            meaning: "how long the leader waits for an acknowledgement before it resends entries",
-        },
-        OptionDoc {
-            name: "entries_per_message",
-            values: "a number from 1 to 1000000",
-            default: "64",
-            meaning: "maximum number of log entries per message",
-        },
-        OptionDoc {
-            name: "fallback_timeout",
-            values: "a duration",
-            default: "1s",
-            meaning: "how long the leader waits for its followers when the bug sl-semisync-timeout-fallback is injected",
-        },
-    ],
+    options: option_docs!(OPTIONS),
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.attach(configure(options)),
+    configure: |options| DESCRIPTION.configure(options, configure),
 };
 
-static DESCRIPTION: Description = Description {
-    tagline: "One leader orders writes and ships its log to followers",
-    draws: &[
-        ("replication", DefinesMode),
-        ("followers", DefinesMode),
-        ("reads", DefinesMode),
-        ("failover", DefinesMode),
-        ("sessions", DefinesMode),
-        // Only an injected bug reads this option.
-        ("fallback_timeout", DefinesMode),
-        ("durability", ChangesPromises(DURABILITY)),
-        ("fencing", ChangesPromises(FLAG)),
-        ("rejoin", ChangesPromises(OneOf(&["truncate", "merge"]))),
-        ("heartbeat_interval", HEARTBEAT),
-        ("suspicion_timeout", Tunes(Millis(150, 200))),
-        ("initial_leader", Tunes(Node)),
-        ("replication_delay", Tunes(Millis(1, 40))),
-        ("resend_interval", RESEND),
-        ("entries_per_message", BATCH_SIZE),
-    ],
-    prerequisites: &[PREREQUISITES],
-    base_mode: Some(base_mode),
-    failure_detector: Some(FailureDetector::new("suspicion_timeout")),
-    ..Description::new(ENTRY, promises, rules)
-};
+const OPTIONS: &[OptionRow] = &[
+        OptionRow::new("replication", ValueType::Choice(&["asynchronous", "semi-synchronous", "synchronous"]), "when a write is acknowledged: once the leader has stored it, once some followers have \
+         too, or once all followers have").default("asynchronous"),
+        OptionRow::new("followers", ValueType::Number(1, u16::MAX as usize), "number of followers that must store a write under semi-synchronous replication").values("a positive number").default("1"),
+        OptionRow::new("replication_delay", ValueType::Duration, "how long the leader waits before it sends a write to its followers; under asynchronous \
+         replication, a crash in that time loses the acknowledged write in the failover").drawn_since(1, Millis(1, 40)).drawn_after("initial_leader"),
+        OptionRow::new("durability", ValueType::Choice(&["sync-then-acknowledge", "acknowledge-then-sync"]), "whether a node acknowledges a write after syncing it to disk, or as soon as it is in memory").default("sync-then-acknowledge").drawn_since(1, DURABILITY),
+        OptionRow::new("reads", ValueType::Choice(&["leader", "any"]), "whether reads are served only by the leader or by any node").default("leader"),
+        OptionRow::new("failover", ValueType::Choice(&["manual", "automatic"]), "whether an operator promotes the new leader or the nodes elect it").default("manual"),
+        OptionRow::new("heartbeat_interval", ValueType::Duration, "how often the leader sends heartbeats under automatic failover").default("50ms").drawn_since(1, HEARTBEAT).drawn_after("rejoin").purpose(Purpose::Heartbeat),
+        OptionRow::new("suspicion_timeout", ValueType::Duration, "how long a node waits for a heartbeat before it considers the leader failed, under automatic failover").default("150ms").drawn_since(1, Millis(150, 200)).drawn_after("heartbeat_interval").purpose(Purpose::SuspicionTimeout),
+        OptionRow::new("fencing", ValueType::Flag, "whether a newer epoch fences off the old leader; under automatic failover, a leader \
+         without a majority then also steps down").default("true").drawn_since(1, FLAG),
+        OptionRow::new("rejoin", ValueType::Choice(&["truncate", "merge"]), "whether a former leader discards the writes that the new leader is missing, or \
+         reapplies them on top of the new leader's log").default("truncate").drawn_since(1, OneOf(&["truncate", "merge"])),
+        OptionRow::new("initial_leader", ValueType::Node, "the initial leader").if_unset("n1").drawn_since(1, Node).purpose(Purpose::InitialLeader),
+        OptionRow::new("sessions", ValueType::Flag, "whether retries with the same request ID are deduplicated").default("true"),
+        OptionRow::new("resend_interval", ValueType::Duration, "how long the leader waits for an acknowledgement before it resends entries").default("100ms").drawn_since(1, RESEND),
+        OptionRow::new("entries_per_message", ValueType::Number(1, 1_000_000), "maximum number of log entries per message").default("64").drawn_since(1, BATCH_SIZE).purpose(Purpose::BatchSize),
+        // Only an injected bug reads this option, so it is not drawn.
+OptionRow::new("fallback_timeout", ValueType::Duration, "how long the leader waits for its followers when the bug sl-semisync-timeout-fallback is injected").default("1s"),
+    ];
+
+static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
+    .tagline("One leader orders writes and ships its log to followers")
+    .prerequisites(&[PREREQUISITES])
+    .base_mode(base_mode)
+    .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
     let nodes = subject.nodes();
@@ -166,23 +78,23 @@ fn promises(subject: Subject<'_>) -> Promises {
     let ordered_updates = survives_failover && (syncs || !subject.loses_memory()) && deduplicates;
     // A deposed leader serves stale reads, unless its successor can commit nothing without it.
     let has_fresh_reads = subject.is("reads", "leader") && (has_one_leader || copies == nodes);
-    Promises {
-        writes_survive: match (survives_failover, syncs) {
-            (false, _) => Survives::Nothing,
-            (true, false) => Survives::NetworkFaults,
-            (true, true) => Survives::AnyCrashes,
-        },
-        ordered_updates,
-        ordered_per_node: ordered_updates,
-        catches_up,
-        stable_leader: elects && is_fenced,
-        tolerates_minority: elects && is_fenced && copies <= electors,
-        spare_nodes: if elects { nodes.saturating_sub(copies.max(electors)) } else { 0 },
-        deduplicates,
-        // An unfenced leader never follows its successor, so it can keep the nodes that do from making progress.
-        recovers: has_one_leader || is_fenced,
-        ..Promises::state_machine(ordered_updates && has_fresh_reads)
-    }
+
+    let mut promises = Promises::state_machine(ordered_updates && has_fresh_reads);
+    promises.writes_survive = match (survives_failover, syncs) {
+        (false, _) => Survives::Nothing,
+        (true, false) => Survives::NetworkFaults,
+        (true, true) => Survives::AnyCrashes,
+    };
+    promises.ordered_updates = ordered_updates;
+    promises.ordered_per_node = ordered_updates;
+    promises.catches_up = catches_up;
+    promises.stable_leader = elects && is_fenced;
+    promises.tolerates_minority = elects && is_fenced && copies <= electors;
+    promises.spare_nodes = if elects { nodes.saturating_sub(copies.max(electors)) } else { 0 };
+    promises.deduplicates = deduplicates;
+    // An unfenced leader never follows its successor, so it can keep the nodes that do from making progress.
+    promises.recovers = has_one_leader || is_fenced;
+    promises
 }
 
 fn base_mode(subject: Subject<'_>) -> &'static str {
@@ -204,7 +116,11 @@ fn rules(subject: Subject<'_>) -> Rules {
     let has_manual_failover = !AUTOMATIC.is_met(subject);
     let election =
         if has_manual_failover { "an operator promotes a node, whatever its log lacks" } else { Rules::VOTE };
-    Rules { can_read_anywhere: true, has_manual_failover, ..Rules::with_leader(update, read, election) }
+
+    let mut rules = Rules::with_leader(update, read, election);
+    rules.can_read_anywhere = true;
+    rules.has_manual_failover = has_manual_failover;
+    rules
 }
 
 const PREREQUISITES: &[Rule] = &[
@@ -272,8 +188,8 @@ const MODE: Mode =
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     let defaults = Config::default();
-    let followers = options.number("followers", 1..=usize::from(u16::MAX))?;
-    let followers = u16::try_from(followers.unwrap_or(1)).expect("in the option's range");
+    let followers: usize = options.value("followers")?;
+    let followers = u16::try_from(followers).expect("in the option's range");
     let replications = [
         ("asynchronous", Replication::Asynchronous),
         ("semi-synchronous", Replication::SemiSynchronous { followers }),
@@ -284,33 +200,23 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         ("acknowledge-then-sync", Durability::AcknowledgeThenSync),
     ];
     let automatic = Failover::Automatic {
-        heartbeat_interval: options.duration("heartbeat_interval", VirtualDuration::millis(50))?,
-        suspicion_timeout: options.duration("suspicion_timeout", VirtualDuration::millis(150))?,
+        heartbeat_interval: options.value("heartbeat_interval")?,
+        suspicion_timeout: options.value("suspicion_timeout")?,
     };
     let config = Config {
-        replication: options.choice("replication", &replications, defaults.replication)?,
-        durability: options.choice("durability", &durabilities, defaults.durability)?,
-        reads: options.choice("reads", &[("leader", Reads::Leader), ("any", Reads::Any)], defaults.reads)?,
-        failover: options.choice(
-            "failover",
-            &[("manual", Failover::Manual), ("automatic", automatic)],
-            defaults.failover,
-        )?,
-        fencing: if options.flag("fencing", true)? { Fencing::ByEpoch } else { Fencing::Off },
-        rejoin: options.choice(
-            "rejoin",
-            &[("truncate", Rejoin::Truncate), ("merge", Rejoin::Merge)],
-            defaults.rejoin,
-        )?,
+        replication: options.select("replication", &replications)?,
+        durability: options.select("durability", &durabilities)?,
+        reads: options.select("reads", &[("leader", Reads::Leader), ("any", Reads::Any)])?,
+        failover: options.select("failover", &[("manual", Failover::Manual), ("automatic", automatic)])?,
+        fencing: if options.value("fencing")? { Fencing::ByEpoch } else { Fencing::Off },
+        rejoin: options.select("rejoin", &[("truncate", Rejoin::Truncate), ("merge", Rejoin::Merge)])?,
         initial_leader: options.node("initial_leader")?.unwrap_or(defaults.initial_leader),
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
-        sessions: options.flag("sessions", defaults.sessions)?,
-        resend_interval: options.duration("resend_interval", defaults.resend_interval)?,
-        entries_per_message: options
-            .number("entries_per_message", 1..=1_000_000)?
-            .unwrap_or(defaults.entries_per_message),
-        fallback_timeout: options.duration("fallback_timeout", defaults.fallback_timeout)?,
+        sessions: options.value("sessions")?,
+        resend_interval: options.value("resend_interval")?,
+        entries_per_message: options.value("entries_per_message")?,
+        fallback_timeout: options.value("fallback_timeout")?,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),
     };
     config.check(options.nodes()).map_err(|message| options.error("options", message))?;

@@ -8,111 +8,106 @@ use anachron_replication::total_order::{
     Config, Consensus, InjectedBug, Lamport1978, Reads, Sequencer, TotalOrder,
 };
 
-use crate::strategy::description::{Description, FailureDetector, Rules};
-use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode};
-use crate::strategy::draw::{FLAG, HEARTBEAT, SUSPICION_TIMEOUT};
-use crate::strategy::mode::{
+use super::strategy::description::Need::{Is, NoBug};
+use super::strategy::description::needs::READ;
+use super::strategy::description::{
+    Description, OptionRow, Promises, Purpose, Rule, Rules, Subject, Survives, ValueType, option_docs,
+};
+use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
-use crate::strategy::prerequisites::Need::{Is, NoBug};
-use crate::strategy::prerequisites::features::READ;
-use crate::strategy::prerequisites::{Rule, Subject};
-use crate::strategy::promises::{Promises, Survives};
-use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::{FLAG, HEARTBEAT, SUSPICION_TIMEOUT};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "total-order",
     family: "total order broadcast",
     summary: "all nodes apply the same operations in the same order, which is determined by a sequencer, \
         Lamport timestamps or a consensus log",
-    options: &[
-        OptionDoc {
-            name: "protocol",
-            values: "\"sequencer\", \"lamport-1978\", \"raft\" or \"multi-paxos\"",
-            default: "sequencer",
-            meaning: "how messages are ordered: by a sequencer that the next node replaces if it fails, by \
-                Lamport timestamps that every node acknowledges, or by a consensus log with n1 as the \
-                initial leader",
-        },
-        OptionDoc {
-            name: "delivery",
-            values: "\"total\", \"causal\" or \"fifo\"",
-            default: "total",
-            meaning: "the order in which nodes apply operations; with only causal or FIFO order, a node responds \
-                without waiting for the others, and replicas diverge unless concurrent operations commute",
-        },
-        OptionDoc {
-            name: "reads",
-            values: "\"local\" or \"broadcast\"",
-            default: "broadcast",
-            meaning: "whether a read is served from local state or broadcast and ordered like a write",
-        },
-        OptionDoc {
-            name: "failover",
-            values: "\"automatic\" or \"none\"",
-            default: "automatic",
-            meaning: "whether the next node takes over from an unresponsive sequencer; with \"none\", a \
-                sequencer crash blocks progress; consensus protocols always fail over",
-        },
-        OptionDoc {
-            name: "suspicion_timeout",
-            values: "a duration longer than the resend interval",
-            default: "300ms",
-            meaning: "how long a node with pending requests waits for the sequencer before it suspects a \
-                failure; with a consensus protocol, the minimum election timeout",
-        },
-        OptionDoc {
-            name: "check_quorum",
-            values: "true or false",
-            default: "true",
-            meaning: "whether replacing the sequencer requires a majority to suspect it; if disabled, a \
-                single failed link can cause repeated failovers; consensus protocols always require a \
-                majority",
-        },
-        OptionDoc {
-            name: "resend_interval",
-            values: "a duration",
-            default: "50ms",
-            meaning: "how long a node waits for a response before it resends a message",
-        },
-    ],
+    options: option_docs!(OPTIONS),
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.attach(configure(options)),
+    configure: |options| DESCRIPTION.configure(options, configure),
 };
 
-static DESCRIPTION: Description = Description {
-    tagline: "All nodes apply the same operations in the same order",
-    draws: &[
-        ("protocol", DefinesMode),
-        ("delivery", DefinesMode),
-        ("reads", DefinesMode),
-        ("failover", DefinesMode),
-        ("suspicion_timeout", SUSPICION_TIMEOUT),
-        ("check_quorum", ChangesPromises(FLAG)),
-        ("resend_interval", HEARTBEAT),
-    ],
-    prerequisites: &[PREREQUISITES],
-    base_mode: Some(base_mode),
-    failure_detector: Some(FailureDetector {
-        heartbeat: "resend_interval",
-        ..FailureDetector::new("suspicion_timeout")
-    }),
-    ..Description::new(ENTRY, promises, rules)
-};
+const OPTIONS: &[OptionRow] = &[
+    OptionRow::new(
+        "protocol",
+        ValueType::Choice(&["sequencer", "lamport-1978", "raft", "multi-paxos"]),
+        "how messages are ordered: by a sequencer that the next node replaces if it fails, by \
+         Lamport timestamps that every node acknowledges, or by a consensus log with n1 as the \
+         initial leader",
+    )
+    .default("sequencer"),
+    OptionRow::new(
+        "delivery",
+        ValueType::Choice(&["total", "causal", "fifo"]),
+        "the order in which nodes apply operations; with only causal or FIFO order, a node responds \
+         without waiting for the others, and replicas diverge unless concurrent operations commute",
+    )
+    .default("total"),
+    OptionRow::new(
+        "reads",
+        ValueType::Choice(&["local", "broadcast"]),
+        "whether a read is served from local state or broadcast and ordered like a write",
+    )
+    .default("broadcast"),
+    OptionRow::new(
+        "failover",
+        ValueType::Choice(&["automatic", "none"]),
+        "whether the next node takes over from an unresponsive sequencer; with \"none\", a \
+         sequencer crash blocks progress; consensus protocols always fail over",
+    )
+    .default("automatic"),
+    OptionRow::new(
+        "suspicion_timeout",
+        ValueType::Duration,
+        "how long a node with pending requests waits for the sequencer before it suspects a \
+         failure; with a consensus protocol, the minimum election timeout",
+    )
+    .values("a duration longer than the resend interval")
+    .default("300ms")
+    .drawn_since(1, SUSPICION_TIMEOUT)
+    .purpose(Purpose::SuspicionTimeout),
+    OptionRow::new(
+        "check_quorum",
+        ValueType::Flag,
+        "whether replacing the sequencer requires a majority to suspect it; if disabled, a \
+         single failed link can cause repeated failovers; consensus protocols always require a \
+         majority",
+    )
+    .default("true")
+    .drawn_since(1, FLAG),
+    OptionRow::new(
+        "resend_interval",
+        ValueType::Duration,
+        "how long a node waits for a response before it resends a message",
+    )
+    .default("50ms")
+    .drawn_since(1, HEARTBEAT)
+    .purpose(Purpose::Heartbeat),
+];
+
+static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
+    .tagline("All nodes apply the same operations in the same order")
+    .prerequisites(&[PREREQUISITES])
+    .base_mode(base_mode)
+    .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
     if !subject.is("delivery", "total") {
-        return Promises {
-            writes_survive: Survives::AnyCrashes,
-            tolerates_minority: true,
-            spare_nodes: subject.nodes() - 1,
-            ..Promises::NONE
-        };
+        let mut unordered = Promises::NONE;
+        unordered.writes_survive = Survives::AnyCrashes;
+        unordered.tolerates_minority = true;
+        unordered.spare_nodes = subject.nodes() - 1;
+        return unordered;
     }
-    let ordered = Promises { causal: true, ..Promises::state_machine(subject.is("reads", "broadcast")) };
+
+    let mut ordered = Promises::state_machine(subject.is("reads", "broadcast"));
+    ordered.causal = true;
     if subject.is("protocol", "lamport-1978") || subject.is("failover", "none") {
-        return Promises { tolerates_minority: false, ..ordered };
+        ordered.tolerates_minority = false;
+        return ordered;
     }
     let checks_quorum = subject.is("check_quorum", "true") || !subject.is("protocol", "sequencer");
     ordered.with_elections(subject.nodes(), checks_quorum)
@@ -146,11 +141,11 @@ fn rules(subject: Subject<'_>) -> Rules {
     let read =
         if is_local { Rules::LOCAL_READ } else { "a read takes a place in the common order, like a write" };
     let replaces_sequencer = subject.is("protocol", "sequencer") && subject.is("failover", "automatic");
-    Rules {
-        order: Some("all nodes apply the writes in one order"),
-        election: replaces_sequencer.then_some("the next node replaces a sequencer that is suspected"),
-        ..Rules::new(update, read)
-    }
+
+    let mut rules = Rules::new(update, read);
+    rules.order = Some("all nodes apply the writes in one order");
+    rules.election = replaces_sequencer.then_some("the next node replaces a sequencer that is suspected");
+    rules
 }
 
 const PREREQUISITES: &[Rule] = &[
@@ -269,16 +264,15 @@ const ROUND_AND_COMMIT_COST: PaperCost =
 const LAMPORT_COST: PaperCost = PaperCost { messages: Formula::ALL_TO_ALL, delays: Formula::TWO };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    let defaults = Config::default();
     let protocols = [
         ("sequencer", Protocol::Sequencer),
         ("lamport-1978", Protocol::Lamport1978),
         ("raft", Protocol::Raft),
         ("multi-paxos", Protocol::MultiPaxos),
     ];
-    let protocol = options.choice("protocol", &protocols, Protocol::Sequencer)?;
+    let protocol = options.select("protocol", &protocols)?;
     let reads = [("local", Reads::Local), ("broadcast", Reads::Broadcast)];
-    let has_failover = options.choice("failover", &[("automatic", true), ("none", false)], true)?;
+    let has_failover = options.select("failover", &[("automatic", true), ("none", false)])?;
     if !has_failover && matches!(protocol, Protocol::Raft | Protocol::MultiPaxos) {
         return Err(options.error(
             "failover",
@@ -287,18 +281,17 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         ));
     }
     let deliveries = [("total", protocol), ("causal", Protocol::Causal), ("fifo", Protocol::Fifo)];
-    let protocol = options.choice("delivery", &deliveries, protocol)?;
+    let protocol = options.select("delivery", &deliveries)?;
     let is_total = !matches!(protocol, Protocol::Causal | Protocol::Fifo);
     let has_leader = is_total && !matches!(protocol, Protocol::Lamport1978);
-    let reads = options.choice("reads", &reads, defaults.reads)?;
-    let timeout = defaults.suspicion_timeout.expect("failover is enabled by default");
-    let timeout = options.duration("suspicion_timeout", timeout)?;
+    let reads = options.select("reads", &reads)?;
+    let timeout = options.value("suspicion_timeout")?;
     let config = Config {
         // Broadcasting a read helps only if that orders it after the writes of other nodes.
         reads: if is_total { reads } else { Reads::Local },
-        resend_interval: options.duration("resend_interval", defaults.resend_interval)?,
+        resend_interval: options.value("resend_interval")?,
         suspicion_timeout: (has_leader && has_failover).then_some(timeout),
-        check_quorum: options.flag("check_quorum", defaults.check_quorum)?,
+        check_quorum: options.value("check_quorum")?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),

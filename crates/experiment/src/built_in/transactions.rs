@@ -5,58 +5,23 @@ use anachron_replication::raft::{Config as RaftConfig, Raft};
 use anachron_replication::transactions::{Config, Snapshots, Transactions, Validation};
 use anachron_scenario::Model;
 
-use crate::strategy::description::{Description, FailureDetector, Rules};
-use crate::strategy::draw::Draw::DefinesMode;
-use crate::strategy::draw::{ELECTION_TIMEOUT, FIRST_CANDIDATE, HEARTBEAT};
-use crate::strategy::mode::{
+use super::strategy::description::Need::{Any, Feature, Is};
+use super::strategy::description::{
+    DataType, Description, Need, OptionRow, Promises, Purpose, Remedy, Rule, Rules, Subject, ValueType,
+    option_docs,
+};
+use super::strategy::mode::{
     Consistency, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
-use crate::strategy::operations::DataType;
-use crate::strategy::prerequisites::Need::{Any, Feature, Is};
-use crate::strategy::prerequisites::{Need, Remedy, Rule, Subject};
-use crate::strategy::promises::Promises;
-use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::{ELECTION_TIMEOUT, FIRST_CANDIDATE, HEARTBEAT, RANDOMIZED_TIMEOUT};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "transactions",
     family: "consensus",
     summary: "optimistic transactions over a Raft log: each transaction reads a snapshot and commits with \
         one log entry, which is validated when it is applied",
-    options: &[
-        OptionDoc {
-            name: "validate",
-            values: "\"nothing\", \"writes\" or \"reads\"",
-            default: "reads",
-            meaning: "what is checked for conflicts at commit: nothing (allows lost updates), the write set \
-                (snapshot isolation, which allows write skew), or the read set as well (serializable)",
-        },
-        OptionDoc {
-            name: "snapshots",
-            values: "\"latest\" or \"local\"",
-            default: "latest",
-            meaning: "whether a snapshot is ordered through the log, and so includes every earlier commit, \
-                or is taken from the node's local state, which may be stale",
-        },
-        OptionDoc {
-            name: "election_timeout",
-            values: "a pair of durations",
-            default: "[\"150ms\", \"300ms\"]",
-            meaning: "the range of the randomized timeout after which a node that has not heard from a \
-                leader starts an election",
-        },
-        OptionDoc {
-            name: "heartbeat_interval",
-            values: "a duration",
-            default: "50ms",
-            meaning: "how often an idle leader sends heartbeats",
-        },
-        OptionDoc {
-            name: "initial_leader",
-            values: "a node",
-            default: "none",
-            meaning: "a node that starts an election immediately on its first boot",
-        },
-    ],
+    options: option_docs!(OPTIONS),
     modes: &[
         Mode { name: "transactions", options: r#"{"initial_leader": "n1"}"#, ..MODE },
         Mode {
@@ -69,33 +34,64 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
     ],
     weakenings: Vec::new,
-    configure: |options| DESCRIPTION.attach(configure(options)),
+    configure: |options| DESCRIPTION.configure(options, configure),
 };
 
-static DESCRIPTION: Description = Description {
-    tagline: "Optimistic transactions on top of a Raft log",
-    draws: &[
-        ("validate", DefinesMode),
-        ("snapshots", DefinesMode),
-        ("election_timeout", ELECTION_TIMEOUT),
-        ("heartbeat_interval", HEARTBEAT),
-        ("initial_leader", FIRST_CANDIDATE),
-    ],
-    prerequisites: &[PREREQUISITES],
-    data_type: |_| DataType::Transactions,
-    base_mode: Some(|subject| {
+const OPTIONS: &[OptionRow] = &[
+    OptionRow::new(
+        "validate",
+        ValueType::Choice(&["nothing", "writes", "reads"]),
+        "what is checked for conflicts at commit: nothing (allows lost updates), the write set \
+         (snapshot isolation, which allows write skew), or the read set as well (serializable)",
+    )
+    .default("reads"),
+    OptionRow::new(
+        "snapshots",
+        ValueType::Choice(&["latest", "local"]),
+        "whether a snapshot is ordered through the log, and so includes every earlier commit, \
+         or is taken from the node's local state, which may be stale",
+    )
+    .default("latest"),
+    OptionRow::new(
+        "election_timeout",
+        ValueType::DurationRange,
+        "the range of the randomized timeout after which a node that has not heard from a \
+         leader starts an election",
+    )
+    .default(RANDOMIZED_TIMEOUT)
+    .drawn_since(1, ELECTION_TIMEOUT)
+    .purpose(Purpose::ElectionTimeout),
+    OptionRow::new("heartbeat_interval", ValueType::Duration, "how often an idle leader sends heartbeats")
+        .default("50ms")
+        .drawn_since(1, HEARTBEAT)
+        .purpose(Purpose::Heartbeat),
+    OptionRow::new(
+        "initial_leader",
+        ValueType::Node,
+        "a node that starts an election immediately on its first boot",
+    )
+    .drawn_since(1, FIRST_CANDIDATE)
+    .purpose(Purpose::InitialLeader),
+];
+
+static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
+    .tagline("Optimistic transactions on top of a Raft log")
+    .prerequisites(&[PREREQUISITES])
+    .data_type(|_| DataType::Transactions)
+    .base_mode(|subject| {
         let is_weak = subject.is("snapshots", "local") && !subject.is("validate", "reads");
         if is_weak { "transactions-local-snapshots" } else { "transactions" }
-    }),
-    omitted_models: &[Model::Register],
-    failure_detector: Some(FailureDetector::ELECTION),
-    ..Description::new(ENTRY, promises, rules)
-};
+    })
+    .omitted_models(&[Model::Register])
+    .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
     let ordered_updates = subject.is("validate", "reads") || !TRANSACTION.is_met(subject);
     let log = Promises::state_machine(ordered_updates && subject.is("snapshots", "latest"));
-    Promises { ordered_updates, ..log.with_elections(subject.nodes(), true) }
+
+    let mut promises = log.with_elections(subject.nodes(), true);
+    promises.ordered_updates = ordered_updates;
+    promises
 }
 
 fn rules(subject: Subject<'_>) -> Rules {
@@ -105,7 +101,10 @@ fn rules(subject: Subject<'_>) -> Rules {
         _ => "a transaction commits unless a key that it reads or writes has changed",
     };
     let read = if subject.is("snapshots", "local") { Rules::LOCAL_READ } else { Rules::LOG_READ };
-    Rules { update, ..Rules::consensus(read, Rules::VOTE) }
+
+    let mut rules = Rules::consensus(read, Rules::VOTE);
+    rules.update = update;
+    rules
 }
 
 const PREREQUISITES: &[Rule] = &[(&["validate"], &[Any(&[TRANSACTION, Is("snapshots", &["local"])])])];
@@ -133,23 +132,21 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     let validations =
         [("nothing", Validation::Nothing), ("writes", Validation::Writes), ("reads", Validation::Reads)];
     let snapshots = [("latest", Snapshots::Latest), ("local", Snapshots::Local)];
-    let defaults = RaftConfig::default();
-    let (election_timeout_min, election_timeout_max) = options
-        .duration_range("election_timeout", (defaults.election_timeout_min, defaults.election_timeout_max))?;
+    let (election_timeout_min, election_timeout_max) = options.value("election_timeout")?;
     let log = RaftConfig {
         election_timeout_min,
         election_timeout_max,
-        heartbeat_interval: options.duration("heartbeat_interval", defaults.heartbeat_interval)?,
+        heartbeat_interval: options.value("heartbeat_interval")?,
         initial_leader: options.node("initial_leader")?,
         // The transaction layer holds the application state, so Raft cannot take a snapshot of that state.
         snapshot_after: None,
-        ..defaults
+        ..RaftConfig::default()
     };
     log.check(options.nodes()).map_err(|error| options.error(error.setting, error.message))?;
     Ok(Box::new(BuiltIn::<Transactions<Raft>>(Config {
         log,
-        validation: options.choice("validate", &validations, Validation::Reads)?,
-        snapshots: options.choice("snapshots", &snapshots, Snapshots::Latest)?,
+        validation: options.select("validate", &validations)?,
+        snapshots: options.select("snapshots", &snapshots)?,
         initial_value: options.initial(),
         names: options.keys().iter().map(|name| name.as_str().into()).collect(),
     })))

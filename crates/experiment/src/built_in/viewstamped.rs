@@ -3,51 +3,22 @@
 use anachron_checker::explain::AnomalyKind;
 use anachron_replication::viewstamped::{Config, InjectedBug, Reads, Viewstamped};
 
-use crate::strategy::description::{Description, FailureDetector, Rules};
-use crate::strategy::draw::Draw::{ChangesPromises, DefinesMode};
-use crate::strategy::draw::{ELECTION_TIMEOUT, FLAG, HEARTBEAT};
-use crate::strategy::mode::{
+use super::strategy::description::needs::READ;
+use super::strategy::description::{
+    Description, OptionRow, Promises, Purpose, Rule, Rules, Subject, Survives, ValueType, option_docs,
+};
+use super::strategy::mode::{
     Consistency, Crashes, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
-use crate::strategy::prerequisites::features::{READ, RETRY};
-use crate::strategy::prerequisites::{Rule, Subject};
-use crate::strategy::promises::{Promises, Survives};
-use crate::strategy::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::{ELECTION_TIMEOUT, FLAG, HEARTBEAT, RANDOMIZED_TIMEOUT, RETRY};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "viewstamped",
     family: "consensus",
     summary: "Viewstamped Replication: the primary rotates with each view, and the log is kept in memory on \
         a majority of replicas",
-    options: &[
-        OptionDoc {
-            name: "reads",
-            values: "\"log\" or \"local\"",
-            default: "log",
-            meaning: "how reads are served: through the log, or from any node's local state (not linearizable)",
-        },
-        OptionDoc {
-            name: "view_change_timeout",
-            values: "a pair of durations",
-            default: "[\"150ms\", \"300ms\"]",
-            meaning: "the range of the randomized timeout after which a replica that has not heard from the \
-                primary starts a view change",
-        },
-        OptionDoc {
-            name: "heartbeat_interval",
-            values: "a duration",
-            default: "50ms",
-            meaning: "how often the primary sends heartbeats and resends unacknowledged messages",
-        },
-        OptionDoc {
-            name: "check_quorum",
-            values: "true or false",
-            default: "true",
-            meaning: "whether a replica runs a pre-vote before a view change and a primary steps down when \
-                it loses contact with a majority; if disabled, a single failed link can block progress \
-                until it recovers",
-        },
-    ],
+    options: option_docs!(OPTIONS),
     modes: &[
         Mode { name: "viewstamped", ..MODE },
         Mode {
@@ -60,26 +31,56 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
     ],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.attach(configure(options)),
+    configure: |options| DESCRIPTION.configure(options, configure),
 };
 
-static DESCRIPTION: Description = Description {
-    tagline: "Viewstamped Replication: nodes take turns as the primary",
-    draws: &[
-        ("reads", DefinesMode),
-        ("view_change_timeout", ELECTION_TIMEOUT),
-        ("heartbeat_interval", HEARTBEAT),
-        ("check_quorum", ChangesPromises(FLAG)),
-    ],
-    prerequisites: &[PREREQUISITES],
-    failure_detector: Some(FailureDetector::new("view_change_timeout")),
-    ..Description::new(ENTRY, promises, rules)
-};
+const OPTIONS: &[OptionRow] = &[
+    OptionRow::new(
+        "reads",
+        ValueType::Choice(&["log", "local"]),
+        "how reads are served: through the log, or from any node's local state (not linearizable)",
+    )
+    .default("log"),
+    OptionRow::new(
+        "view_change_timeout",
+        ValueType::DurationRange,
+        "the range of the randomized timeout after which a replica that has not heard from the \
+         primary starts a view change",
+    )
+    .default(RANDOMIZED_TIMEOUT)
+    .drawn_since(1, ELECTION_TIMEOUT)
+    .purpose(Purpose::ViewChangeTimeout),
+    OptionRow::new(
+        "heartbeat_interval",
+        ValueType::Duration,
+        "how often the primary sends heartbeats and resends unacknowledged messages",
+    )
+    .default("50ms")
+    .drawn_since(1, HEARTBEAT)
+    .purpose(Purpose::Heartbeat),
+    OptionRow::new(
+        "check_quorum",
+        ValueType::Flag,
+        "whether a replica runs a pre-vote before a view change and a primary steps down when \
+         it loses contact with a majority; if disabled, a single failed link can block progress \
+         until it recovers",
+    )
+    .default("true")
+    .drawn_since(1, FLAG),
+];
+
+static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
+    .tagline("Viewstamped Replication: nodes take turns as the primary")
+    .prerequisites(&[PREREQUISITES])
+    .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
     let consensus = Promises::state_machine(subject.is("reads", "log"))
         .with_elections(subject.nodes(), subject.is("check_quorum", "true"));
-    Promises { writes_survive: Survives::MinorityCrashes, ..consensus }
+
+    let mut promises = consensus;
+    promises.writes_survive = Survives::MinorityCrashes;
+    promises
 }
 
 fn rules(subject: Subject<'_>) -> Rules {
@@ -99,18 +100,14 @@ const MODE: Mode = Mode {
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    let defaults = Config::default();
-    let (view_change_timeout_min, view_change_timeout_max) = options.duration_range(
-        "view_change_timeout",
-        (defaults.view_change_timeout_min, defaults.view_change_timeout_max),
-    )?;
+    let (view_change_timeout_min, view_change_timeout_max) = options.value("view_change_timeout")?;
     let reads = [("log", Reads::ThroughLog), ("local", Reads::Local)];
     let config = Config {
         view_change_timeout_min,
         view_change_timeout_max,
-        heartbeat_interval: options.duration("heartbeat_interval", defaults.heartbeat_interval)?,
-        check_quorum: options.flag("check_quorum", defaults.check_quorum)?,
-        reads: options.choice("reads", &reads, defaults.reads)?,
+        heartbeat_interval: options.value("heartbeat_interval")?,
+        check_quorum: options.value("check_quorum")?,
+        reads: options.select("reads", &reads)?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),

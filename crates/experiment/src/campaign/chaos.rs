@@ -28,9 +28,9 @@ use super::focus::Focus;
 use super::generator::{Profile, Shape, SwarmScenarios, mix, removed_nodes, restore_membership};
 use super::support::{Prepare, Support};
 use super::workload::probe_every_key;
-use crate::strategy::Preserve;
 use crate::strategy::feature::FeatureDraw;
 use crate::strategy::mode::{Cluster, Convergence, Retries};
+use crate::strategy::{Preserve, Purpose};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
 pub(super) use fault_model::find_excess;
 use given::Assumption;
@@ -554,7 +554,7 @@ impl Chaos<'_> {
     }
 
     fn draw_options(&self, draft: &mut Draft, theme: Theme, feature: Option<&FeatureDraw>) {
-        let mut fixed = self.given.map(Given::options).unwrap_or_default();
+        let mut undrawn = Vec::new();
         if matches!(
             theme,
             Theme::NoFaults
@@ -564,19 +564,23 @@ impl Chaos<'_> {
                 | Theme::Reconfiguration
         ) {
             // These runs assume that the first node leads, as it does by default.
-            fixed.push("initial_leader".to_owned());
+            undrawn.push(Purpose::InitialLeader);
         }
         if !draft.scenario.variants[0].expect.keeps.is_empty() {
             // The probes write concurrently by isolating every node, so each node must be a replica.
-            fixed.push("n".to_owned());
+            undrawn.push(Purpose::Replicas);
         }
         if theme == Theme::BareQuorum || !draft.shape.is_short() {
             // The probes compete with clients that retry, whose load can exceed what tiny batches carry.
-            fixed.push("entries_per_message".to_owned());
+            undrawn.push(Purpose::BatchSize);
         }
+        let mut fixed = self.given.map(Given::options).unwrap_or_default();
+        let undrawn = undrawn.into_iter().filter_map(|purpose| self.full.declared.option_for(purpose));
+        fixed.extend(undrawn.map(str::to_owned));
+
         let preserve = if draft.scenario.afterwards.heal { Preserve::Liveness } else { Preserve::Safety };
         let rng = &mut draft.rng(Stream::Options);
-        self.full.declared.draw_options(&mut draft.scenario, &fixed, preserve, rng);
+        self.full.declared.draw_options(self.version.number, &mut draft.scenario, &fixed, preserve, rng);
         if let Some((feature, description)) = feature.zip(self.full.declared.protocol) {
             feature.draw(description, &mut draft.scenario, &fixed, preserve, rng);
         }

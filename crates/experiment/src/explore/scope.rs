@@ -4,7 +4,7 @@ use anachron_scenario::{Scenario, Variant};
 use anachron_sim::AfterTimeout;
 
 use crate::ExperimentError;
-use crate::strategy::Declared;
+use crate::strategy::{Declared, Purpose};
 
 /// Returns the offsets of the nodes' wall clocks in each search. There is at least one.
 ///
@@ -39,20 +39,23 @@ pub(super) fn without_work_time(
     timeouts: u8,
 ) -> Variant {
     let mut variant = variant.clone();
-    if timeouts > 0 && declared.lock_servers(scenario, &variant).is_some() {
-        variant.strategy.options.insert("work_time".to_owned(), "0ms".into());
+    if timeouts > 0
+        && declared.lock_servers(scenario, &variant).is_some()
+        && let Some(option) = declared.option_for(Purpose::WorkTime)
+    {
+        variant.strategy.options.insert(option.to_owned(), "0ms".into());
     }
     variant
 }
 
-/// Fails if clients must carry a context, which the model checker's clients cannot.
+/// Fails if the strategy's description says that the model checker cannot run a configuration.
 pub(super) fn ensure_supported(
     declared: Declared,
     scenario: &Scenario,
     variant: &Variant,
 ) -> Result<(), ExperimentError> {
-    if declared.subject(scenario, variant).is_some_and(|subject| subject.is("context", "carried")) {
-        let message = "the model checker's clients cannot carry a context\nhint: set the option `context` to \"client\"";
+    let subject = declared.subject(scenario, variant);
+    if let Some(message) = subject.and_then(|subject| (subject.description.explore_error)(subject)) {
         return Err(ExperimentError::World(message.to_owned()));
     }
     Ok(())

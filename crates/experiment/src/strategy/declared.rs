@@ -13,7 +13,7 @@ use super::description::{Description, Roles, Rules};
 use super::draw::{Preserve, draw_options};
 use super::mode::RequiredLinks;
 use super::prerequisites::{Inactive, Subject};
-use super::{AcceptsSettings, DataType, Mode, Promises, Strategy, StrategyEntry, find};
+use super::{AcceptsSettings, DataType, Mode, Promises, Purpose, Strategy, StrategyEntry, conventions, find};
 use crate::swarm::Rng;
 use crate::watch::InvariantMonitor;
 
@@ -130,13 +130,14 @@ impl Declared {
     /// Draws the options of a scenario's only variant, except those named in `fixed`.
     pub(crate) fn draw_options(
         self,
+        version: u32,
         scenario: &mut Scenario,
         fixed: &[String],
         preserve: Preserve,
         rng: &mut Rng,
     ) {
         if let Some(description) = self.protocol {
-            draw_options(description, scenario, fixed, preserve, rng);
+            draw_options(description, version, scenario, fixed, preserve, rng);
         }
 
         for &(name, values) in self.options.iter().filter(|(_, values)| !values.is_empty()) {
@@ -153,7 +154,7 @@ impl Declared {
 impl Declared {
     /// Returns the name under which the protocol is built in, and under which the catalogue has examples of it.
     pub fn built_in_name(self) -> Option<&'static str> {
-        Some(self.protocol?.entry.name)
+        Some(self.protocol?.entry.name).filter(|name| super::is_built_in(name))
     }
 
     /// Returns a summary that fits on one line of a list.
@@ -168,7 +169,16 @@ impl Declared {
 
     /// Returns the rules by which a variant completes operations.
     pub fn rules(self, scenario: &Scenario, variant: &Variant) -> Option<Rules> {
-        self.subject(scenario, variant).map(|subject| (subject.description.rules)(subject))
+        let subject = self.subject(scenario, variant)?;
+        Some(subject.description.rules?(subject))
+    }
+
+    /// Returns the name of the option that has a purpose. A strategy without a description may lack that option.
+    pub fn option_for(self, purpose: Purpose) -> Option<&'static str> {
+        match self.protocol {
+            Some(description) => description.option_for(purpose),
+            None => conventions::option_for(purpose),
+        }
     }
 
     /// Returns whether a variant guarantees linearizability, if the strategy derives that from its options.

@@ -1,6 +1,6 @@
 //! Draws a strategy's options from a seed.
 //!
-//! Each strategy lists a [`Draw`] for every option. Options are drawn one at a time, and a value is kept only if the
+//! An option's row gives its [`Range`]. Options are drawn one at a time, and a value is kept only if the
 //! configuration is still valid and still makes the [`Promises`] that the run checks.
 
 #[cfg(test)]
@@ -11,6 +11,7 @@ use serde_json::Value as Json;
 
 use super::Options;
 use super::description::Description;
+use super::option_row::OptionRow;
 use super::prerequisites::{Inactive, Subject};
 use super::promises::Promises;
 use crate::swarm::Rng;
@@ -21,18 +22,10 @@ const DRAW_PERCENT: u64 = 50;
 /// The probability that an optional feature is turned off when it is drawn.
 const UNSET_PERCENT: u64 = 25;
 
-/// An option's effect on the guarantees, and the values that a seed may give it.
-pub(crate) enum Draw {
-    /// The option defines the mode or the roles of the nodes, so it is never drawn.
-    DefinesMode,
-    /// No value in the range changes a promise.
-    Tunes(Range),
-    /// The strategy's promises depend on the value.
-    ChangesPromises(Range),
-}
-
-/// The values of an option.
-pub(crate) enum Range {
+/// The values that a seed may give an option.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum Range {
     /// One of these, written as for `--set`.
     OneOf(&'static [&'static str]),
     /// A log-uniform number between two bounds.
@@ -50,18 +43,6 @@ pub(crate) enum Range {
     /// No value.
     Unset,
 }
-
-pub(crate) const FLAG: Range = Range::OneOf(&["true", "false"]);
-pub(crate) const DURABILITY: Range = Range::OneOf(&["sync-then-acknowledge", "acknowledge-then-sync"]);
-
-// Heartbeats are never rarer than by default, and timeouts never shorter, so each still suits the other if the user sets that.
-pub(crate) const HEARTBEAT: Draw = Draw::Tunes(Range::Millis(25, 50));
-pub(crate) const ELECTION_TIMEOUT: Draw = Draw::Tunes(Range::Timeout(150, 180));
-pub(crate) const SUSPICION_TIMEOUT: Draw = Draw::Tunes(Range::Millis(300, 360));
-
-pub(crate) const RESEND: Draw = Draw::Tunes(Range::Millis(30, 120));
-pub(crate) const BATCH_SIZE: Draw = Draw::Tunes(Range::Number(1, 15));
-pub(crate) const FIRST_CANDIDATE: Draw = Draw::Tunes(Range::Optional(&Range::Node));
 
 /// The guarantees that drawn options must preserve.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -104,21 +85,24 @@ impl Range {
     }
 }
 
-/// Draws the options of a scenario's only variant, except those named in `fixed`.
+/// Draws the options of a scenario's only variant as this version of `--chaos` does, except those named in `fixed`.
 ///
 /// The scenario must already have its clients and faults, because they decide which options can act.
 pub(crate) fn draw_options(
     description: &'static Description,
+    version: u32,
     scenario: &mut Scenario,
     fixed: &[String],
     preserve: Preserve,
     rng: &mut Rng,
 ) {
     let (mut variant, baseline) = Baseline::new(description, scenario, preserve);
-    for (name, draw) in description.draws {
-        let (Draw::Tunes(range) | Draw::ChangesPromises(range)) = draw else { continue };
+    for &OptionRow { name, draw, .. } in draw_order(description.options, None) {
+        // An option that this version does not know must not use up a random number.
+        let Some(draw) = draw.filter(|draw| draw.since <= version) else { continue };
+
         // Sampling comes first, so that fixing one option does not change the others.
-        let value = range.sample(&scenario.cluster.nodes, rng);
+        let value = draw.range.sample(&scenario.cluster.nodes, rng);
         if !rng.percent(DRAW_PERCENT) || fixed.iter().any(|option| option == name) {
             continue;
         }
@@ -128,6 +112,16 @@ pub(crate) fn draw_options(
         }
     }
     scenario.variants[0].strategy.options = variant.strategy.options;
+}
+
+/// Returns the rows that are drawn after `previous`, each followed by those that are drawn after it.
+fn draw_order(rows: &'static [OptionRow], previous: Option<&str>) -> Vec<&'static OptionRow> {
+    let mut order = Vec::new();
+    for row in rows.iter().filter(|row| row.drawn_after == previous) {
+        order.push(row);
+        order.extend(draw_order(rows, Some(row.name)));
+    }
+    order
 }
 
 /// The configuration with which drawn options are compared.

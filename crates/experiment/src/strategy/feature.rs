@@ -13,20 +13,17 @@ use crate::swarm::Rng;
 const ATTEMPTS: usize = 8;
 
 /// A combination of options, and what it needs in order to act. Changing a strategy's features changes the runs of `--chaos`.
-pub(crate) struct FeatureDraw {
-    /// The name under which a campaign counts the runs that have it.
+pub struct FeatureDraw {
     pub(crate) name: &'static str,
-    pub(crate) options: &'static [(&'static str, Range)],
-    /// The model whose operations it needs, if the mode's own do not suffice.
+    options: &'static [(&'static str, Range)],
     pub(crate) model: Option<Model>,
-    /// The numbers of keys to choose from, or none to keep the run's own. A slow mechanism acts only on a key that nobody writes for a
-    /// while, and the next write to a key hides the loss of an earlier one.
     pub(crate) keys: &'static [usize],
-    pub(crate) needs: &'static [Need],
+    needs: &'static [Need],
 }
 
 impl FeatureDraw {
-    pub(crate) const fn new(
+    /// Creates a feature. A search counts the runs that have it under its name.
+    pub const fn new(
         name: &'static str,
         options: &'static [(&'static str, Range)],
         needs: &'static [Need],
@@ -34,8 +31,17 @@ impl FeatureDraw {
         Self { name, options, model: None, keys: &[], needs }
     }
 
-    pub(crate) const fn with_keys(self, keys: &'static [usize]) -> Self {
+    /// Sets the numbers of keys to choose from. A slow mechanism acts only on a key that nobody writes for a while, and the next
+    /// write to a key hides the loss of an earlier one.
+    #[must_use]
+    pub const fn with_keys(self, keys: &'static [usize]) -> Self {
         Self { keys, ..self }
+    }
+
+    /// Sets the model whose operations the feature needs, and the numbers of keys to choose from.
+    #[must_use]
+    pub const fn with_model(self, model: Model, keys: &'static [usize]) -> Self {
+        Self { model: Some(model), keys, ..self }
     }
 
     /// Returns whether a configuration has the feature, and its scenario has all that the feature needs.

@@ -10,7 +10,7 @@ use super::Declared;
 
 /// Fails if a list may start with a string, so that a read would return a string instead of a list.
 pub(crate) fn validate(declared: Declared, scenario: &Scenario) -> Result<(), String> {
-    if scenario.model != Model::List || declared.protocol.is_none() {
+    if scenario.model != Model::List || declared.built_in_name().is_none() {
         return Ok(());
     }
     let workloads = || scenario.clients.iter().map(|client| &client.workload);

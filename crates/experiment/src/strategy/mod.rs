@@ -2,8 +2,9 @@
 //!
 //! The simulator is generic over the replica type. [`Strategy`] erases that type, at the cost of one dynamic call per run.
 
+pub(crate) mod conventions;
 mod declared;
-pub(crate) mod description;
+pub mod description;
 pub(crate) mod draw;
 mod dynamic;
 pub(crate) mod feature;
@@ -12,9 +13,12 @@ pub mod mode;
 #[doc(hidden)]
 pub mod names;
 pub(crate) mod operations;
+mod option_row;
+mod option_values;
 mod options;
 pub(crate) mod prerequisites;
 pub(crate) mod promises;
+mod rules;
 mod settings;
 mod signature;
 mod variant_mode;
@@ -36,9 +40,10 @@ use crate::watch::InvariantMonitor;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::strategy::*;
 pub use declared::Declared;
-pub(crate) use description::Roles;
+pub use description::Description;
 #[doc(hidden)]
 pub use description::Rules;
+pub(crate) use description::{Purpose, Roles};
 pub(crate) use draw::Preserve;
 pub use mode::Mode;
 pub(crate) use operations::DataType;
@@ -118,7 +123,8 @@ pub trait Strategy: Send + Sync {
 pub struct Configured<R: Replica>(pub R::Config);
 
 /// A built-in replica type and its configuration. Unlike [`Configured`], it uses the precompiled simulator.
-pub(crate) struct BuiltIn<R: Replica>(pub(crate) R::Config);
+#[doc(hidden)]
+pub struct BuiltIn<R: Replica>(pub R::Config);
 
 /// A simulation that reports to an observer. Every implementation is also a [`Strategy`].
 pub trait Simulate: Send + Sync {

@@ -225,7 +225,7 @@ impl fmt::Debug for Formula {
 macro_rules! formulas {
     ($($name:ident = $text:literal, $of:expr;)*) => {
         impl Formula {
-            $(pub(crate) const $name: Self = Self { text: $text, of: $of };)*
+            $(#[doc = concat!("The formula `", $text, "`.")] pub const $name: Self = Self { text: $text, of: $of };)*
         }
     };
 }
@@ -251,11 +251,11 @@ formulas! {
 
 impl PaperCost {
     /// Served from the node's local state.
-    pub(crate) const LOCAL: Self = Self { messages: Formula::ZERO, delays: Formula::ZERO };
+    pub const LOCAL: Self = Self { messages: Formula::ZERO, delays: Formula::ZERO };
     /// One round trip to all other nodes.
-    pub(crate) const ROUND: Self = Self { messages: Formula::ROUND, delays: Formula::TWO };
+    pub const ROUND: Self = Self { messages: Formula::ROUND, delays: Formula::TWO };
     /// Two round trips to all other nodes.
-    pub(crate) const TWO_ROUNDS: Self = Self { messages: Formula::TWO_ROUNDS, delays: Formula::FOUR };
+    pub const TWO_ROUNDS: Self = Self { messages: Formula::TWO_ROUNDS, delays: Formula::FOUR };
 }
 
 impl Mode {
@@ -312,7 +312,7 @@ impl Mode {
 
 impl Consistency {
     /// Creates a weaker guarantee from its level and a run that is not linearizable.
-    pub(crate) const fn weaker(level: Level, seed: u64, kind: AnomalyKind) -> Self {
+    pub const fn weaker(level: Level, seed: u64, kind: AnomalyKind) -> Self {
         Self::Less { level, shown_by: Violation { seed, kind } }
     }
 

@@ -2,12 +2,13 @@
 
 use anachron_scenario::{Scenario, Strategy};
 
-use super::prerequisites::features::operation_names;
+use super::prerequisites::needs::operation_names;
 use super::{Declared, OptionError, built_in_strategies};
 
 /// What the replicas of a configuration store.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum DataType {
+#[non_exhaustive]
+pub enum DataType {
     /// Any object, because every replica applies the same operations.
     StateMachine,
     /// Values that are read, overwritten and deleted.
@@ -21,12 +22,6 @@ pub(crate) enum DataType {
 }
 
 impl DataType {
-    /// Returns the data type of a store whose option `siblings` says how a read resolves concurrent writes.
-    pub(crate) fn of_siblings(strategy: &Strategy) -> Self {
-        let is_union = strategy.options.get("siblings").is_some_and(|policy| policy == "union");
-        if is_union { Self::Sets } else { Self::Registers }
-    }
-
     /// Returns whether the replicas execute the operation with this name, instead of rejecting it as unsupported.
     pub(crate) fn supports(self, operation: &str) -> bool {
         let is_on_set = matches!(operation, "add" | "remove" | "contains");

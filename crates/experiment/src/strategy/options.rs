@@ -7,6 +7,7 @@ use anachron_vocabulary::{Initial, NodeId, Value, VirtualDuration};
 use serde_json::Value as Json;
 
 use super::StrategyEntry;
+use super::option_row::OptionRow;
 use super::signature::{OptionType, ParsedOptions};
 
 /// The documentation of one option of a strategy.
@@ -65,11 +66,13 @@ fn name_hints(entry: &StrategyEntry, name: &str, valid: &[&str]) -> String {
 
 /// The strategy options of one variant. Each accessor takes the option's name and includes it in any error.
 pub struct Options<'s> {
-    entry: &'s StrategyEntry,
-    scenario: &'s Scenario,
-    spec: &'s anachron_scenario::Strategy,
+    pub(super) entry: &'s StrategyEntry,
+    pub(super) scenario: &'s Scenario,
+    pub(super) spec: &'s anachron_scenario::Strategy,
+    /// The rows of the description that is being configured, whose defaults `spec` includes.
+    pub(super) rows: &'static [OptionRow],
     /// Receives the type of each option that is parsed.
-    parsed: Option<&'s ParsedOptions>,
+    pub(super) parsed: Option<&'s ParsedOptions>,
 }
 
 impl<'s> Options<'s> {
@@ -97,7 +100,7 @@ impl<'s> Options<'s> {
             let message = format!("strategy `{}` has no injectable bug named `{unknown}`{hints}", entry.name);
             return Err(OptionError { option: "weakenings".to_owned(), message });
         }
-        Ok(Self { entry, scenario, spec, parsed: None })
+        Ok(Self { entry, scenario, spec, rows: &[], parsed: None })
     }
 
     pub(super) fn recording(self, parsed: &'s ParsedOptions) -> Self {
@@ -161,8 +164,8 @@ impl<'s> Options<'s> {
         self.spec.options.get(name)
     }
 
-    /// Returns whether an option is explicitly set to this string.
-    pub(crate) fn is(&self, name: &'static str, value: &str) -> bool {
+    /// Returns whether an option has this string as its value.
+    pub fn is(&self, name: &'static str, value: &str) -> bool {
         self.spec.options.get(name).is_some_and(|json| json == value)
     }
 
@@ -288,7 +291,10 @@ impl<'s> Options<'s> {
     }
 
     /// Parses a number of nodes, or `"quorum"` or `"all"` of `replicas`. Returns `None` if the option is not set.
-    pub(crate) fn quorum(&self, name: &'static str, replicas: usize) -> Result<Option<usize>, OptionError> {
+    ///
+    /// # Errors
+    /// Fails if the value is none of these.
+    pub fn quorum(&self, name: &'static str, replicas: usize) -> Result<Option<usize>, OptionError> {
         match self.get(name, &|| OptionType::Quorum) {
             Some(json) if json == "quorum" => Ok(Some(replicas / 2 + 1)),
             Some(json) if json == "all" => Ok(Some(replicas)),

@@ -3,7 +3,7 @@
 //! Each strategy lists its [`Rule`]s next to its options. A prerequisite is necessary, not sufficient: without it, removing the setting
 //! leaves the history unchanged. A bug that skips a sync therefore does not need a crash, because it also changes the timing.
 
-pub(crate) mod features;
+pub mod needs;
 #[cfg(test)]
 mod tests;
 
@@ -25,10 +25,11 @@ pub(crate) struct Inactive {
 }
 
 /// Some settings, and everything that they need. A setting is a bug, an option, or `option=value`, and may be in several rules.
-pub(crate) type Rule = (&'static [&'static str], &'static [Need]);
+pub type Rule = (&'static [&'static str], &'static [Need]);
 
 /// A prerequisite. Where there is a choice, the remedy uses the first.
-pub(crate) enum Need {
+#[non_exhaustive]
+pub enum Need {
     /// An option has one of these values, possibly by default.
     Is(&'static str, &'static [&'static str]),
     /// An option is set, for example to this value.
@@ -39,12 +40,20 @@ pub(crate) enum Need {
     NoBug(&'static str),
     /// One of these holds.
     Any(&'static [Need]),
-    /// The scenario has something, which `what` describes with a noun phrase.
-    Feature { what: &'static str, is_present: fn(Subject<'_>) -> bool, remedy: fn(Subject<'_>) -> Remedy },
+    /// The scenario has something.
+    Feature {
+        /// A noun phrase for it.
+        what: &'static str,
+        /// Returns whether the scenario has it.
+        is_present: fn(Subject<'_>) -> bool,
+        /// Returns a way to add it.
+        remedy: fn(Subject<'_>) -> Remedy,
+    },
 }
 
 /// A way to meet one prerequisite.
-pub(crate) enum Remedy {
+#[non_exhaustive]
+pub enum Remedy {
     /// Command-line arguments.
     Pass(String),
     /// An instruction to edit the scenario.
@@ -53,10 +62,13 @@ pub(crate) enum Remedy {
 
 /// A configuration of a described strategy, and its scenario.
 #[derive(Clone, Copy)]
-pub(crate) struct Subject<'a> {
+#[non_exhaustive]
+pub struct Subject<'a> {
     pub(crate) description: &'static Description,
-    pub(crate) scenario: &'a Scenario,
-    pub(crate) variant: &'a Variant,
+    /// The scenario.
+    pub scenario: &'a Scenario,
+    /// The variant that has the options and the injected bugs.
+    pub variant: &'a Variant,
 }
 
 impl<'a> Subject<'a> {
@@ -96,12 +108,12 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns an option's explicit value.
-    pub(crate) fn option(self, name: &str) -> Option<&'a Json> {
+    pub fn option(self, name: &str) -> Option<&'a Json> {
         self.variant.strategy.options.get(name)
     }
 
     /// Returns the value or the default of an option that is a string or a boolean.
-    pub(crate) fn choice(self, name: &str) -> Option<&'a str> {
+    pub fn choice(self, name: &str) -> Option<&'a str> {
         match self.option(name) {
             Some(Json::Bool(flag)) => Some(if *flag { "true" } else { "false" }),
             Some(value) => value.as_str(),
@@ -110,38 +122,40 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns whether an option that is a string or a boolean has this value, possibly by default.
-    pub(crate) fn is(self, name: &str, value: &str) -> bool {
+    pub fn is(self, name: &str, value: &str) -> bool {
         self.choice(name) == Some(value)
     }
 
     /// Returns the explicit value of an option that is a number.
-    pub(crate) fn count(self, name: &str) -> Option<usize> {
+    pub fn count(self, name: &str) -> Option<usize> {
         usize::try_from(self.option(name)?.as_u64()?).ok()
     }
 
     /// Returns the explicit value of an option that is a duration.
-    pub(crate) fn duration(self, name: &str) -> Option<VirtualDuration> {
+    pub fn duration(self, name: &str) -> Option<VirtualDuration> {
         parse_duration(self.option(name)?.as_str()?).ok()
     }
 
     /// Returns a generous estimate of the time in which a message arrives and is synced, without faults.
-    pub(crate) fn message_delay(self) -> VirtualDuration {
+    pub fn message_delay(self) -> VirtualDuration {
         let cluster = &self.scenario.cluster;
         let median = [u64::MAX / 2; 2];
         let sync = cluster.disks.iter().map(|disk| disk.sync.sample(median)).max().unwrap_or_default();
         (cluster.network.between_nodes.latency.sample(median) + sync).saturating_mul(2)
     }
 
-    pub(crate) fn nodes(self) -> usize {
+    /// Returns the size of the cluster.
+    pub fn nodes(self) -> usize {
         self.scenario.cluster.nodes.len()
     }
 
-    pub(crate) fn has_bug(self, name: &str) -> bool {
+    /// Returns whether this bug is injected.
+    pub fn has_bug(self, name: &str) -> bool {
         self.variant.strategy.weakenings.iter().any(|bug| bug == name)
     }
 
     /// Returns the remedy that assigns to a field of this variant's strategy. Other variants may not have that field.
-    pub(crate) fn set(self, assignment: &str) -> Remedy {
+    pub fn set(self, assignment: &str) -> Remedy {
         Remedy::Pass(match self.scenario.variants.len() {
             1 => format!("--set strategy.{assignment}"),
             _ => format!("--set variants.{}.strategy.{assignment}", self.variant.name),
@@ -150,7 +164,8 @@ impl<'a> Subject<'a> {
 }
 
 impl Need {
-    pub(crate) fn is_met(&self, subject: Subject<'_>) -> bool {
+    /// Returns whether a configuration meets this prerequisite.
+    pub fn is_met(&self, subject: Subject<'_>) -> bool {
         match self {
             Self::Is(option, values) => subject.choice(option).is_some_and(|value| values.contains(&value)),
             Self::Set(option, _) => subject.option(option).is_some(),
@@ -173,7 +188,8 @@ impl Need {
         }
     }
 
-    fn remedy(&self, subject: Subject<'_>) -> Remedy {
+    /// Returns a way to meet it.
+    pub fn remedy(&self, subject: Subject<'_>) -> Remedy {
         match self {
             Self::Is(option, values) => subject.set(&format!("options.{option}={}", values[0])),
             Self::Set(option, value) => subject.set(&format!("options.{option}={value}")),

@@ -2,59 +2,67 @@
 
 use anachron_vocabulary::VirtualDuration;
 
-use super::DataType;
 use super::prerequisites::Subject;
+use super::{DataType, Declared, Purpose};
 
 /// The guarantees of a configuration in one scenario, provided that no disk loses synced data and no bug is injected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(clippy::struct_excessive_bools)] // The promises are independent.
-pub(crate) struct Promises {
-    pub(crate) linearizable: bool,
+#[non_exhaustive]
+pub struct Promises {
+    /// Every history is linearizable.
+    pub linearizable: bool,
     /// Clients that stay with one node observe causal consistency.
-    pub(crate) causal: bool,
-    pub(crate) writes_survive: Survives,
+    pub causal: bool,
+    /// The faults that an acknowledged write survives.
+    pub writes_survive: Survives,
     /// The updates are linearizable, although reads may not be.
-    pub(crate) ordered_updates: bool,
+    pub ordered_updates: bool,
     /// A read sees a version at least as new as each write that was acknowledged before it began. Without `ordered_updates`, the
     /// order of versions may contradict real time.
-    pub(crate) fresh_reads: bool,
+    pub fresh_reads: bool,
     /// A write supersedes the writes that the same node has already acknowledged.
-    pub(crate) ordered_per_node: bool,
+    pub ordered_per_node: bool,
     /// After healing, the replicas converge without further operations.
-    pub(crate) catches_up: bool,
+    pub catches_up: bool,
     /// A leader with healthy links to a majority stays in office, unless an operator intervenes.
-    pub(crate) stable_leader: bool,
+    pub stable_leader: bool,
     /// Operations finish while only the mode's [required links](super::mode::RequiredLinks) are healthy.
-    pub(crate) tolerates_minority: bool,
+    pub tolerates_minority: bool,
     /// The number of nodes, whichever they are, that may stay down while operations finish.
-    pub(crate) spare_nodes: usize,
+    pub spare_nodes: usize,
     /// A request that is retried at any node takes effect once.
-    pub(crate) deduplicates: bool,
+    pub deduplicates: bool,
     /// Operations finish again after the faults have ended.
-    pub(crate) recovers: bool,
+    pub recovers: bool,
     /// The other promises, except those about acknowledged writes, still hold if one node restarts with an empty disk.
-    pub(crate) tolerates_disk_loss: bool,
+    pub tolerates_disk_loss: bool,
     /// Only a key's replicas serve it, unless the operator removes one. A fallback or a node that waits to be added may lack it.
-    pub(crate) reads_only_replicas: bool,
+    pub reads_only_replicas: bool,
     /// The timeouts let an election end, and the heartbeats reach the nodes in time. Otherwise, no progress is promised.
     pub(crate) has_workable_timing: bool,
 }
 
 /// The faults that an acknowledged write survives, unless another write supersedes it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Survives {
+#[non_exhaustive]
+pub enum Survives {
+    /// A write may be lost in any run.
     Nothing,
+    /// Any faults of the network, but no crash.
     NetworkFaults,
+    /// Also the crashes of a fixed minority of the nodes.
     MinorityCrashes,
+    /// Also the crashes of all nodes.
     AnyCrashes,
 }
 
 impl Promises {
     /// The time for which a client waits for a response, while the [spare nodes](Self::spare_nodes) are down.
-    pub(crate) const MAX_RESPONSE_TIME: VirtualDuration = VirtualDuration::secs(1);
+    pub const MAX_RESPONSE_TIME: VirtualDuration = VirtualDuration::secs(1);
 
     /// The promises of a configuration that only keeps responding.
-    pub(crate) const NONE: Self = Self {
+    pub const NONE: Self = Self {
         linearizable: false,
         causal: false,
         writes_survive: Survives::Nothing,
@@ -73,7 +81,7 @@ impl Promises {
     };
 
     /// Returns the promises of a durable replicated state machine.
-    pub(crate) const fn state_machine(has_linearizable_reads: bool) -> Self {
+    pub const fn state_machine(has_linearizable_reads: bool) -> Self {
         Self {
             linearizable: has_linearizable_reads,
             causal: has_linearizable_reads,
@@ -89,7 +97,8 @@ impl Promises {
     }
 
     /// Adds a leader that a majority of `voters` elects. Unless it `checks_quorum`, a node with faulty links can disrupt it.
-    pub(crate) const fn with_elections(self, voters: usize, checks_quorum: bool) -> Self {
+    #[must_use]
+    pub const fn with_elections(self, voters: usize, checks_quorum: bool) -> Self {
         Self {
             stable_leader: checks_quorum,
             tolerates_minority: checks_quorum,
@@ -103,7 +112,9 @@ impl Subject<'_> {
     pub(crate) fn promises(self) -> Promises {
         let mut promises = (self.description.promises)(self);
         // Followers depose a leader whose heartbeats are too rare.
-        promises.stable_leader &= self.description.entry.option_warning(&self.variant.strategy).is_none();
+        let declared = Declared::of_protocol(self.description);
+        promises.stable_leader &=
+            declared.option_warning(&self.description.entry, &self.variant.strategy).is_none();
         promises.has_workable_timing = self.has_workable_timing();
         promises.recovers &= promises.has_workable_timing;
 
@@ -118,16 +129,18 @@ impl Subject<'_> {
 
     /// Checks the timing requirement of Raft (Ongaro and Ousterhout 2014, §5.6), which every failure detector shares.
     fn has_workable_timing(self) -> bool {
-        let Some(detector) = self.description.failure_detector else { return true };
+        let option_for = |purpose| self.description.option_for(purpose);
+        let timeouts = [Purpose::ElectionTimeout, Purpose::ViewChangeTimeout, Purpose::SuspicionTimeout];
+        let Some(timeout) = timeouts.into_iter().find_map(option_for) else { return true };
         let range = |name| self.description.entry.duration_range(&self.variant.strategy, name);
-        let Some((shortest, longest)) = range(detector.timeout) else { return true };
-        let Some((heartbeat, _)) = range(detector.heartbeat) else { return true };
+        let Some((shortest, longest)) = range(timeout) else { return true };
+        let Some((heartbeat, _)) = option_for(Purpose::Heartbeat).and_then(range) else { return true };
 
         let delay = self.message_delay();
         // Candidates whose timeouts hardly vary may split the vote again and again.
-        let has_rivals = detector.has_rival_candidates && self.nodes() > 1;
+        let has_rivals = option_for(Purpose::ElectionTimeout).is_some() && self.nodes() > 1;
         let breaks_ties = !has_rivals || longest.0.saturating_sub(shortest.0) > delay.0 / 10;
-        let is_inactive = || self.check(detector.timeout, false).is_some();
+        let is_inactive = || self.check(timeout, false).is_some();
         heartbeat.max(delay) < shortest && breaks_ties || is_inactive()
     }
 }

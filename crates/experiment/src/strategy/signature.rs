@@ -10,8 +10,9 @@ use anachron_scenario::Scenario;
 use anachron_sim::catch_panic;
 use serde_json::json;
 
+use super::description::Routing;
 use super::operations::DataType;
-use super::{Declared, Mode, Options, StrategyEntry};
+use super::{Declared, Mode, Options, StrategyEntry, conventions};
 use crate::campaign::mode_options;
 
 /// The numbers of nodes that are tried, because a strategy may reject some.
@@ -107,6 +108,11 @@ impl StrategyEntry {
     /// Returns what the strategy declares. If a run is at hand, ask its configured strategy instead.
     pub fn declared(&self) -> Declared {
         self.signature().declared
+    }
+
+    /// Returns which node serves a request.
+    pub fn routing(&self) -> Routing {
+        self.declared().protocol.map_or_else(|| conventions::routing(self), |description| description.routing)
     }
 
     /// Returns the type of an option, or `None` if no mode reads it.

@@ -9,7 +9,7 @@ use anachron_scenario::{Change, Scenario, Strategy, Variant};
 use serde_json::Value as Json;
 
 use super::mode::{Clocks, Retries};
-use super::{Declared, Mode, StrategyEntry};
+use super::{Declared, Mode, Purpose, StrategyEntry};
 use crate::campaign::mode_options;
 
 /// The number of nodes for which a mode's choices are read. Only its numbers depend on that.
@@ -33,7 +33,8 @@ impl StrategyEntry {
             .unwrap_or(&self.campaign_modes()[0]);
 
         if let Clocks::DriftWithin(ppm) = &mut mode.clocks
-            && let Some(bound) = self.value(&variant.strategy, "clock_drift_bound_ppm")
+            && let Some(option) = declared.option_for(Purpose::ClockDriftBound)
+            && let Some(bound) = self.value(&variant.strategy, option)
         {
             *ppm = serde_json::from_value(bound).unwrap_or(0);
         }
@@ -59,7 +60,7 @@ impl StrategyEntry {
         self.options.iter().find(|doc| doc.name == option).map(|doc| Change::new("", doc.default).value)
     }
 
-    fn value(&self, strategy: &Strategy, option: &str) -> Option<Json> {
+    pub(super) fn value(&self, strategy: &Strategy, option: &str) -> Option<Json> {
         strategy.options.get(option).cloned().or_else(|| self.default_value(option))
     }
 

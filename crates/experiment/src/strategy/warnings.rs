@@ -4,10 +4,7 @@ use anachron_scenario::parse_duration;
 use anachron_vocabulary::VirtualDuration;
 use serde_json::Value as Json;
 
-use super::{StrategyEntry, find};
-
-/// The names that consensus strategies use for the timeout after which a follower suspects the leader.
-const LEADER_TIMEOUT_OPTIONS: [&str; 2] = ["election_timeout", "view_change_timeout"];
+use super::{Declared, Purpose, StrategyEntry, find};
 
 /// Returns a warning if a strategy's options probably do not have the intended effect.
 ///
@@ -34,17 +31,35 @@ impl StrategyEntry {
     /// Like [`option_warning`], for a strategy in any table.
     #[doc(hidden)]
     pub fn option_warning(&self, spec: &anachron_scenario::Strategy) -> Option<String> {
-        let min_duration = |name: &str| Some(self.duration_range(spec, name)?.0);
-        let heartbeat = min_duration("heartbeat_interval")?;
-        let (name, timeout) =
-            LEADER_TIMEOUT_OPTIONS.iter().find_map(|name| Some((name, min_duration(name)?)))?;
+        // A strategy without options need not be configured to find its description.
+        if self.options.is_empty() {
+            return None;
+        }
+        self.declared().option_warning(self, spec)
+    }
+}
+
+impl Declared {
+    pub(super) fn option_warning(
+        self,
+        entry: &StrategyEntry,
+        spec: &anachron_scenario::Strategy,
+    ) -> Option<String> {
+        let shortest = |purpose| {
+            let name = self.option_for(purpose)?;
+            Some((name, entry.duration_range(spec, name)?.0))
+        };
+        let (heartbeat_option, heartbeat) = shortest(Purpose::Heartbeat)?;
+        let (timeout_option, timeout) =
+            shortest(Purpose::ElectionTimeout).or_else(|| shortest(Purpose::ViewChangeTimeout))?;
+
         (heartbeat >= timeout).then(|| {
-        format!(
-            "{}: `heartbeat_interval` ({heartbeat}) is not shorter than `{name}` ({timeout}), so nodes may \
-             try to replace a healthy leader",
-            spec.name
-        )
-    })
+            format!(
+                "{}: `{heartbeat_option}` ({heartbeat}) is not shorter than `{timeout_option}` ({timeout}), so nodes may \
+                 try to replace a healthy leader",
+                spec.name
+            )
+        })
     }
 }
 

@@ -13,7 +13,7 @@ use crate::campaign::options;
 use crate::campaign::workload::{Operations, max_think_time};
 use crate::coverage::SearchNote;
 use crate::strategy::mode::{Cluster, Crashes};
-use crate::strategy::{DataType, Declared, Mode, StrategyEntry};
+use crate::strategy::{DataType, Declared, Mode, Purpose, StrategyEntry, conventions};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
 pub(super) use assumptions::Assumption;
 
@@ -67,6 +67,7 @@ pub(in crate::campaign) struct Given {
     /// Whether the user has named a duration that is shorter than its option's default.
     has_short_timeout: bool,
     version: &'static Version,
+    declared: Declared,
     /// The number of lock servers, if the options select them.
     lock_servers: Option<u16>,
     /// Whether the options make every key a set.
@@ -127,8 +128,10 @@ impl Given {
             operator: scenario.operator_for(variant).to_vec(),
             ..scenario.with_only_variant(variant.clone())
         };
-        let failover =
-            variant.strategy.options.get("failover").cloned().or_else(|| entry.default_value("failover"));
+        let has_manual_failover = match declared.rules(&scenario, variant) {
+            Some(rules) => rules.has_manual_failover,
+            None => conventions::has_manual_failover(entry, &variant.strategy),
+        };
         let has_short_timeout = variant.strategy.options.iter().any(|(name, value)| {
             let default = entry.default_value(name).and_then(|default| as_duration(&default));
             usual.get(name) != Some(value)
@@ -139,7 +142,8 @@ impl Given {
             named,
             has_short_timeout,
             version,
-            has_manual_failover: failover.is_some_and(|failover| failover == "manual"),
+            has_manual_failover,
+            declared,
             lock_servers,
             stores_sets,
             unknown_choices,
@@ -176,6 +180,10 @@ impl Given {
 
     fn names_any(&self, fields: &[&str]) -> bool {
         fields.iter().any(|field| self.names(field))
+    }
+
+    fn names_option_for(&self, purpose: Purpose) -> bool {
+        self.declared.option_for(purpose).is_some_and(|name| self.names(&format!("strategy.options.{name}")))
     }
 
     fn names_only(&self, fields: &[&str]) -> bool {
@@ -531,7 +539,8 @@ impl Given {
             swarm.max_drift_ppm = 0;
         }
         // Restoring the members would prolong the run.
-        let fixes_members = self.names_any(&["strategy.options.voters", "strategy.options.learners"])
+        let fixes_members = self.names_option_for(Purpose::Voters)
+            || self.names_option_for(Purpose::Learners)
             || heals && self.names("duration");
         swarm.kinds.retain(|kind| match kind {
             _ if self.fixes_faults() => false,

@@ -6,6 +6,7 @@ use crate::campaign::Generator;
 /// The settings in which the versions differ.
 pub(in crate::campaign) struct Version {
     pub(super) generator: Generator,
+    pub(super) number: u32,
     /// The themes and their weights.
     pub(super) themes: &'static [(Theme, u64)],
     /// Whether runs follow the strategy's declarations, its trial and the assumptions of each theme. Otherwise, only a built-in
@@ -18,6 +19,7 @@ pub(in crate::campaign) struct Version {
 
 const FIRST: Version = Version {
     generator: Generator::Chaos1,
+    number: 1,
     themes: &[
         (Theme::Faults, 62),
         (Theme::NoFaults, 2),
@@ -35,6 +37,7 @@ const FIRST: Version = Version {
 
 const SECOND: Version = Version {
     generator: Generator::Chaos2,
+    number: 2,
     themes: &[
         (Theme::Faults, 45),
         (Theme::NoFaults, 2),
@@ -54,7 +57,8 @@ const SECOND: Version = Version {
     has_ambushes: false,
 };
 
-const CURRENT: Version = Version { generator: Generator::Chaos, has_ambushes: true, ..SECOND };
+const CURRENT: Version =
+    Version { generator: Generator::Chaos, number: super::CHAOS_VERSION, has_ambushes: true, ..SECOND };
 
 impl Version {
     pub(in crate::campaign) fn of(generator: Generator) -> &'static Self {

@@ -1,13 +1,34 @@
 //! Checks that every option is declared, and that the declarations agree with the modes.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use serde_json::json;
 
 use super::*;
+use crate::campaign::{CHAOS_VERSION, Generator, Runner};
+use crate::strategy::description::{Purpose, ValueType, option_docs};
 use crate::strategy::mode::{Convergence, Retries};
 use crate::strategy::{Mode, StrategyEntry, built_in_strategies, modes};
 use crate::swarm::Stream;
+
+/// The drawn options on which some promise depends.
+const AFFECT_PROMISES: [&str; 14] = [
+    "pre_vote",
+    "check_quorum",
+    "durability",
+    "fencing",
+    "rejoin",
+    "delivery",
+    "context",
+    "n",
+    "hint_after",
+    "quorums",
+    "gossip_interval",
+    "tombstone_grace",
+    "request_timeout",
+    "min_in_sync",
+];
 
 fn scenario(entry: &StrategyEntry, mode: &Mode, has_crash: bool) -> Scenario {
     let faults =
@@ -34,6 +55,7 @@ fn drawn(entry: &StrategyEntry, base: &Scenario, fixed: &[String], preserve: Pre
     let mut scenario = base.clone();
     draw_options(
         description(entry),
+        CHAOS_VERSION,
         &mut scenario,
         fixed,
         preserve,
@@ -55,13 +77,17 @@ fn every_option_is_drawn_unless_it_defines_the_mode() {
                 changed.extend(entry.options.iter().map(|option| option.name).filter(is_changed));
             }
         }
-        let draws = description(entry).draws;
+        let rows = description(entry).options;
+        assert_eq!(draw_order(rows, None).len(), rows.len(), "{}", entry.name);
         for option in entry.options {
-            let label = format!("option `{}` of {}", option.name, entry.name);
-            let Some((_, draw)) = draws.iter().find(|(name, _)| *name == option.name) else {
-                panic!("{label} is missing from its strategy's description");
-            };
-            assert_eq!(changed.contains(option.name), !matches!(draw, Draw::DefinesMode), "{label}");
+            let row = rows.iter().find(|row| row.name == option.name).expect(option.name);
+            assert_eq!(
+                changed.contains(option.name),
+                row.draw.is_some(),
+                "`{}` of {}",
+                option.name,
+                entry.name
+            );
         }
     }
 }
@@ -70,14 +96,14 @@ fn every_option_is_drawn_unless_it_defines_the_mode() {
 fn a_strategy_with_heartbeats_declares_a_failure_detector_with_its_own_options() {
     let mut detectors = 0;
     for entry in built_in_strategies() {
-        let names: Vec<&str> = entry.options.iter().map(|option| option.name).collect();
-        let Some(detector) = description(entry).failure_detector else {
-            assert!(!names.contains(&"heartbeat_interval"), "{} declares no failure detector", entry.name);
-            continue;
+        let has = |purpose| {
+            description(entry).option_for(purpose).is_some_and(|name| entry.default_value(name).is_some())
         };
-        assert!(names.contains(&detector.timeout), "{}", entry.name);
-        assert!(names.contains(&detector.heartbeat), "{}", entry.name);
-        detectors += 1;
+        let has_timeout = [Purpose::ElectionTimeout, Purpose::ViewChangeTimeout, Purpose::SuspicionTimeout]
+            .into_iter()
+            .any(has);
+        assert_eq!(has(Purpose::Heartbeat), has_timeout, "{}", entry.name);
+        detectors += usize::from(has_timeout);
     }
     assert_eq!(detectors, 10);
 }
@@ -104,11 +130,7 @@ fn drawn_options_are_valid_and_keep_the_guarantees_of_the_mode() {
 fn fixed_options_stay_and_tuning_changes_no_promise() {
     for (entry, mode) in modes() {
         let base = scenario(entry, mode, true);
-        let draws = description(entry).draws.iter();
-        let fixed: Vec<String> = draws
-            .filter(|(_, draw)| !matches!(draw, Draw::Tunes(_)))
-            .map(|(name, _)| (*name).to_owned())
-            .collect();
+        let fixed = AFFECT_PROMISES.map(str::to_owned);
         for seed in 0..20 {
             let variant = drawn(entry, &base, &fixed, Preserve::Safety, seed);
             assert_eq!(
@@ -121,5 +143,42 @@ fn fixed_options_stay_and_tuning_changes_no_promise() {
                 assert_eq!(variant.strategy.options.get(name), base.variants[0].strategy.options.get(name));
             }
         }
+    }
+}
+
+/// Returns Raft with a further option, which comes first and which this version starts to draw.
+fn raft_with_option<const SINCE: u32>() -> StrategyEntry {
+    const ROWS: &[OptionRow] = &[OptionRow::new("added", ValueType::Flag, "an option that changes nothing")];
+    static DESCRIPTIONS: [OnceLock<Description>; 5] = [const { OnceLock::new() }; 5];
+
+    let (raft, _) = crate::campaign::find("raft-log").unwrap();
+    let added = ROWS[0].drawn_since(SINCE, Range::OneOf(&["true", "false"]));
+    let docs: &[_] = option_docs!(ROWS);
+    let entry = StrategyEntry {
+        options: [docs, raft.options].concat().leak(),
+        configure: |options| {
+            let (raft, _) = crate::campaign::find("raft-log").unwrap();
+            DESCRIPTIONS[SINCE as usize].get().unwrap().configure(options, raft.configure)
+        },
+        ..*raft
+    };
+    let options = [&[added], description(raft).options].concat().leak();
+    DESCRIPTIONS[SINCE as usize].get_or_init(|| Description { entry, options, ..*description(raft) });
+    entry
+}
+
+/// Returns the scenarios of some seeds, which determine their runs.
+fn scenarios(entry: &StrategyEntry, generator: Generator) -> Vec<Scenario> {
+    let runner = Runner::new(entry, &entry.modes[0], None, generator).unwrap();
+    (0..20).map(|seed| runner.generated_case(seed).unwrap().scenario.clone()).collect()
+}
+
+#[test]
+fn a_new_option_changes_only_the_versions_that_draw_it() {
+    let (raft, _) = crate::campaign::find("raft-log").unwrap();
+    for generator in Generator::CHAOS_VERSIONS {
+        let released = scenarios(raft, generator);
+        assert!(scenarios(&raft_with_option::<4>(), generator) == released, "{generator:?}");
+        assert_eq!(scenarios(&raft_with_option::<3>(), generator) != released, generator == Generator::Chaos);
     }
 }

@@ -11,7 +11,8 @@ use super::{Need, Remedy, Subject};
 const CRASHES: [&str; 7] =
     ["crash", "kill", "crash-writing", "crash-syncing", "crash-all", "disk-full", "failing-write"];
 
-pub(crate) const RESTART: Need = Need::Feature {
+/// A node that boots after a crash.
+pub const RESTART: Need = Need::Feature {
     what: "a node that restarts",
     is_present: |subject| subject.has_fault(&CRASHES),
     remedy: |subject| {
@@ -23,25 +24,28 @@ pub(crate) const RESTART: Need = Need::Feature {
 };
 
 /// A restart after the first boot. A node that merely starts late meets [`RESTART`], but not this.
-pub(crate) const LOST_MEMORY: Need = Need::Feature {
+pub const LOST_MEMORY: Need = Need::Feature {
     what: "a node that restarts",
     is_present: |subject| subject.loses_memory(),
     remedy: |subject| Remedy::Pass(subject.random_fault("crash", "lasting")),
 };
 
-pub(crate) const PARTITION: Need = Need::Feature {
+/// A fault that separates some nodes.
+pub const PARTITION: Need = Need::Feature {
     what: "a partition",
     is_present: |subject| subject.has_fault(&["partition", "isolate", "cut"]),
     remedy: |subject| Remedy::Pass(subject.random_fault("partition", "lasting")),
 };
 
-pub(crate) const CLOCK_STEP: Need = Need::Feature {
+/// A wall clock that jumps.
+pub const CLOCK_STEP: Need = Need::Feature {
     what: "a clock step",
     is_present: |subject| subject.has_fault(&["clock-step"]),
     remedy: |subject| Remedy::Pass(subject.random_fault("clock-step", "at_most")),
 };
 
-pub(crate) const SLOW_NODE: Need = Need::Feature {
+/// A node that pauses, is busy or has a slow disk.
+pub const SLOW_NODE: Need = Need::Feature {
     what: "a slow node",
     is_present: |subject| {
         let cluster = &subject.scenario.cluster;
@@ -51,7 +55,8 @@ pub(crate) const SLOW_NODE: Need = Need::Feature {
     remedy: |subject| Remedy::Pass(subject.random_fault("pause", "lasting")),
 };
 
-pub(crate) const DUPLICATES: Need = Need::Feature {
+/// A link that duplicates messages.
+pub const DUPLICATES: Need = Need::Feature {
     what: "duplicated messages",
     is_present: |subject| {
         let network = &subject.scenario.cluster.network;
@@ -61,7 +66,8 @@ pub(crate) const DUPLICATES: Need = Need::Feature {
     remedy: |_| Remedy::Pass("--set cluster.network.duplicate=0.1".to_owned()),
 };
 
-pub(crate) const READ: Need = Need::Feature {
+/// A read by a client, or a final read.
+pub const READ: Need = Need::Feature {
     what: "a read",
     is_present: |subject| {
         subject.has_operation(&["read", "contains"]) || subject.scenario.simulation_settings().final_reads
@@ -70,15 +76,13 @@ pub(crate) const READ: Need = Need::Feature {
 };
 
 /// A request that reaches the session table twice, or after a later one.
-pub(crate) const RETRY: Need = Need::Feature {
+pub const RETRY: Need = Need::Feature {
     what: "a client that repeats a request after a timeout",
     is_present: |subject| {
         let scenario = subject.scenario;
         let network = &scenario.cluster.network;
         let reorders = |link: &Link| !link.fifo || !link.reorder.is_zero();
         scenario.clients.iter().any(|client| client.retry.after_timeout == AfterTimeout::SameRequest)
-            || subject.choice("reads") == Some("log") && scenario.simulation_settings().retry_reads
-            || subject.has_bug("smr-unknown-reported-as-fail")
             || subject.has_fault(&["reordering"])
             || network.exceptions.values().chain([&network.with_clients]).any(reorders)
     },
@@ -98,22 +102,24 @@ pub(crate) fn operation_names(scenario: &Scenario) -> impl Iterator<Item = &'sta
 }
 
 impl Subject<'_> {
-    pub(crate) fn has_operation(self, names: &[&str]) -> bool {
+    /// Returns whether a client may call an operation with one of these names.
+    pub fn has_operation(self, names: &[&str]) -> bool {
         operation_names(self.scenario).any(|name| names.contains(&name))
     }
 
-    pub(crate) fn has_command(self, is_match: fn(&OperatorCommand) -> bool) -> bool {
+    /// Returns whether the operator sends a command that matches.
+    pub fn has_command(self, is_match: fn(&OperatorCommand) -> bool) -> bool {
         self.scenario.operator_for(self.variant).iter().any(|action| is_match(&action.command))
     }
 
     /// Returns the remedy that adds `command` to the operator commands that this variant uses.
-    pub(crate) fn add_command(self, command: &str) -> Remedy {
+    pub fn add_command(self, command: &str) -> Remedy {
         let owner = if self.variant.operator.is_some() { "this variant's " } else { "" };
         Remedy::Edit(format!("add a `{command}` command to {owner}`operator`"))
     }
 
     /// Returns whether a node may crash while it is running. A crash at time zero only delays its first boot.
-    pub(crate) fn loses_memory(self) -> bool {
+    pub fn loses_memory(self) -> bool {
         let faults = match &self.scenario.faults[..] {
             [first, rest @ ..]
                 if first.at.0 == 0 && first.fault.views().all(|view| view.downed_node().is_some()) =>
@@ -126,7 +132,7 @@ impl Subject<'_> {
     }
 
     /// Returns whether a node may lose data that it has synced.
-    pub(crate) fn loses_synced_data(self) -> bool {
+    pub fn loses_synced_data(self) -> bool {
         let wipes = |view: FaultView<'_>| matches!(view, FaultView::Plain(Fault::Crash { wipe: true, .. }));
         self.has_fault(&["lying-sync", "rot"])
             || self.scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&wipes))
