@@ -53,6 +53,7 @@ mod initial_values;
 pub(crate) mod operation_coverage;
 
 pub use anachron_experiment::campaign::{Cause, Coverage, Generator};
+pub use anachron_experiment::strategy::description;
 pub use anachron_experiment::strategy::mode::{Clocks, Convergence, Crashes, Mode, RequiredLinks, Retries};
 pub use anachron_experiment::strategy::{
     BugDoc, Configured, Declared, OptionDoc, OptionError, Options, Strategy, StrategyEntry,

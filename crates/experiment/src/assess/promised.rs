@@ -11,7 +11,7 @@ use anachron_vocabulary::Operation;
 
 use super::{Kind, Requirements};
 use crate::strategy::mode::{Consistency, Convergence, Level, Retries, Violation};
-use crate::strategy::{Declared, Mode, Promises};
+use crate::strategy::{Declared, Mode, Promises, Purpose};
 pub(crate) use review::Review;
 
 /// What a configuration promises beyond the guarantee of its mode.
@@ -141,7 +141,9 @@ impl Requirements {
             promised: Some(Promised {
                 operations: if repeats_updates { None } else { promises },
                 has_log: has_log(&mode, declared),
-                gossips: variant.strategy.options.contains_key("gossip_interval"),
+                gossips: declared
+                    .option_for(Purpose::GossipInterval)
+                    .is_some_and(|name| variant.strategy.options.contains_key(name)),
                 completion: requires(Check::Completion),
                 stable_leader: requires(Check::StableLeader),
                 catch_up: requires(Check::CatchUp),

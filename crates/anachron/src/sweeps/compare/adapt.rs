@@ -1,6 +1,7 @@
 //! Puts a mode in the place of a scenario's variants, and changes nothing else unless the mode cannot work otherwise.
 
 use anachron_experiment::campaign;
+use anachron_experiment::strategy::description::Routing;
 use anachron_experiment::strategy::mode::Retries;
 use anachron_experiment::strategy::names::rename_nodes;
 use anachron_experiment::strategy::{Mode, StrategyEntry};
@@ -46,7 +47,7 @@ pub(super) fn adapt(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> A
             "clients give up after a timeout, because a retry could execute an operation twice".to_owned(),
         );
     }
-    let has_redirects = !["leaderless", "multi-leader"].contains(&strategy.family);
+    let has_redirects = strategy.routing() == Routing::Leader;
     if closest.is_none()
         && has_redirects
         && clients.iter().any(|client| matches!(client.choice, NodeChoice::Fixed(_)))
@@ -108,7 +109,11 @@ fn inherit_options(strategy: &StrategyEntry, base: &Variant, options: &mut Json)
 /// Replaces the routing and removes the operator commands, as the releases did whose artefacts must still be reproduced.
 pub(super) fn rewrite(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> Adaptation {
     let mut variant = mode_variant(source, strategy, mode);
-    let policy = if mode.is_linearizable() && strategy.family != "leaderless" { "leader" } else { "sticky" };
+    let policy = if mode.is_linearizable() && strategy.routing() != Routing::Coordinator {
+        "leader"
+    } else {
+        "sticky"
+    };
     variant["client_nodes"] = json!({"clients": {policy: "nodes"}});
     let mut changes = vec![change("variants", json!([variant])), change("operator", json!([]))];
     if mode.retries == Retries::GiveUp {

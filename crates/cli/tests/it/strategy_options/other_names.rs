@@ -1,4 +1,8 @@
-//! A built-in strategy that is registered under another name gives the same text.
+//! A built-in strategy that is compiled in another crate and registered under another name gives the same text.
+
+/// The source of the built-in strategies, which can use only the public API here.
+#[path = "../../../../experiment/src/built_in/mod.rs"]
+mod copies;
 
 use std::sync::atomic::AtomicBool;
 
@@ -7,8 +11,8 @@ use anachron::scenarios::{Change, Flags, Source};
 use anachron::strategy::{Mode, OptionDoc, StrategyEntry, built_in_strategies};
 use anachron::studies::strategy_table;
 use anachron::sweeps::{Options, Sweep, text};
-use anachron_experiment::strategy::OptionType;
 use anachron_experiment::strategy::mode::Cluster;
+use anachron_experiment::strategy::{self, OptionType};
 use anachron_report::Style;
 
 use crate::harness::{TestDir, runs_all_cases};
@@ -20,8 +24,9 @@ fn other_name(name: &str) -> &'static str {
     format!("q{}", &name[1..]).leak()
 }
 
-/// Copies an entry under other names. It shares no table and no function with the original, and has no help texts.
-fn copy_of(entry: &StrategyEntry) -> StrategyEntry {
+/// Copies an entry under other names. It shares only its replica with the original, and has no help texts.
+fn copy_of(original: &StrategyEntry) -> StrategyEntry {
+    let entry = copies::ENTRIES.iter().find(|entry| entry.name == original.name).unwrap();
     let modes = entry.modes.iter().map(|mode| Mode { name: other_name(mode.name), ..*mode });
     let options = entry.options.iter().map(|option| OptionDoc { values: "", meaning: "", ..*option });
     StrategyEntry {
@@ -30,7 +35,7 @@ fn copy_of(entry: &StrategyEntry) -> StrategyEntry {
         options: options.collect::<Vec<_>>().leak(),
         configure: |options| {
             let is_original = |entry: &&StrategyEntry| entry.name[1..] == options.entry().name[1..];
-            (built_in_strategies().iter().find(is_original).unwrap().configure)(options)
+            (copies::ENTRIES.iter().find(is_original).unwrap().configure)(options)
         },
         ..*entry
     }

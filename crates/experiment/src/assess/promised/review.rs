@@ -71,7 +71,7 @@ impl Review {
         }
         // Only the author of a custom replica can give the checks more to look at.
         let declared = experiment.strategy.declared();
-        if declared.protocol.is_some() || declared.is_program {
+        if declared.built_in_name().is_some() || declared.is_program {
             coverage.idle_hooks = None;
         }
 
