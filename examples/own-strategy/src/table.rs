@@ -1,29 +1,48 @@
-//! The strategy's name, options and injectable bugs, as used in scenario files.
+//! The strategy's name, options, guarantees and injectable bugs.
 
-use anachron::strategy::{BugDoc, Configured, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
+use anachron::strategy::description::{
+    DataType, Description, FeatureDraw, OptionRow, Promises, Range, Subject, ValueType, needs, option_docs,
+};
+use anachron::strategy::{BugDoc, Configured, Model, OptionError, Options, Strategy, StrategyEntry};
 
 use crate::{Config, PrimaryBackup, Reads};
 
 /// The table entry for the `primary-backup` strategy.
 pub const ENTRY: StrategyEntry = StrategyEntry {
     summary: "the primary orders writes and the backup acknowledges them",
-    options: &[
-        OptionDoc {
-            name: "reads",
-            values: "\"backup\" or \"any\"",
-            default: "backup",
-            meaning: "whether reads are served only by the backup or by either node",
-        },
-        OptionDoc {
-            name: "resend_interval",
-            values: "a duration",
-            default: "50ms",
-            meaning: "how long the primary waits before it resends unacknowledged writes",
-        },
-    ],
+    options: option_docs!(OPTIONS),
     weakenings: || vec![REPLY_AT_PRIMARY, READ_BEFORE_SYNC],
-    ..StrategyEntry::new("primary-backup", configure)
+    ..StrategyEntry::new("primary-backup", |options| DESCRIPTION.configure(options, configure))
 };
+
+const OPTIONS: &[OptionRow] = &[
+    OptionRow::new(
+        "reads",
+        ValueType::Choice(&["backup", "any"]),
+        "whether reads are served only by the backup or by either node",
+    )
+    .default("backup"),
+    OptionRow::new("resend_interval", ValueType::Duration, "how long the primary waits before it resends")
+        .default("50ms")
+        .drawn_since(1, Range::Millis(20, 50)),
+];
+
+static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
+    .prerequisites(&[&[(&["reads=any", "pb-read-before-sync"], &[needs::READ])]])
+    .features(&[FeatureDraw::new(
+        "fast resends with a restart",
+        &[("resend_interval", Range::Millis(5, 15))],
+        &[needs::LOST_MEMORY],
+    )])
+    .data_type(|_| DataType::Registers)
+    .omitted_models(&[Model::KeyValue]);
+
+fn promises(subject: Subject<'_>) -> Promises {
+    let mut promises = Promises::state_machine(subject.is("reads", "backup"));
+    // A write needs both nodes.
+    promises.tolerates_minority = false;
+    promises
+}
 
 const REPLY_AT_PRIMARY: BugDoc = BugDoc {
     name: "pb-answer-at-primary",
@@ -43,8 +62,8 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     }
     let is_injected = |bug: BugDoc| options.injected_bugs().any(|name| name == bug.name);
     Ok(Box::new(Configured::<PrimaryBackup>(Config {
-        reads: options.choice("reads", &[("backup", Reads::Backup), ("any", Reads::Any)], Reads::Backup)?,
-        resend_interval: options.duration("resend_interval", Config::default().resend_interval)?,
+        reads: options.select("reads", &[("backup", Reads::Backup), ("any", Reads::Any)])?,
+        resend_interval: options.value("resend_interval")?,
         initial: options.initial_values(),
         reply_at_primary: is_injected(REPLY_AT_PRIMARY),
         read_before_sync: is_injected(READ_BEFORE_SYNC),

@@ -58,3 +58,41 @@ fn commands_treat_the_custom_strategy_like_a_built_in_one() {
     run("mutants pb-answer-at-primary --seeds 3 --max-runs 200", 0, "found in mode primary-backup");
     run("matrix primary-backup", 2, "requires exactly two nodes");
 }
+
+/// Runs the executable, and returns its exit code and its output on one line.
+fn run(arguments: &str) -> (Option<i32>, String) {
+    let result = Command::new(EXECUTABLE).args(arguments.split(' ')).output().unwrap();
+    let output = String::from_utf8([result.stdout, result.stderr].concat()).unwrap();
+    (result.status.code(), output.split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+#[test]
+fn the_description_warns_about_a_missing_prerequisite() {
+    let command = "run --strategy primary-backup --nodes 2 --set strategy.options.reads=any";
+    let warning = "`reads` has no effect: it needs a read";
+    let (_, output) = run(&format!(
+        r#"{command} --set clients.*.workload.mix={{"write":1}} --set simulation.final_reads=false"#
+    ));
+    assert!(output.contains(warning), "{output}");
+    assert!(!run(command).1.contains(warning));
+}
+
+#[test]
+fn a_search_draws_the_feature_of_the_description() {
+    let (code, output) = run("campaign primary-backup --chaos --seed-count 60");
+    assert_eq!(code, Some(0), "{output}");
+    assert!(
+        output.contains("% fast resends with a restart") && !output.contains(" 0% fast resends"),
+        "{output}"
+    );
+}
+
+#[test]
+fn the_promise_of_linearizability_depends_on_an_option() {
+    let command = "campaign --strategy primary-backup --nodes 2 --chaos --seed-count 20";
+    let stale = "--set strategy.options.reads=any";
+    let (code, output) = run(&format!("{command} {stale}"));
+    assert_eq!(code, Some(0), "{output}");
+    assert_eq!(run(&format!("{} {stale}", command.replace("campaign", "sweep"))).0, Some(1));
+    assert_eq!(run(&format!("{command} --inject-bug pb-answer-at-primary")).0, Some(1));
+}
