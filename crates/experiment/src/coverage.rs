@@ -8,6 +8,7 @@
 //!
 //! All counts are sums, so the account does not depend on how the runs were split into threads or shards.
 
+mod agenda;
 mod checklist;
 mod limitations;
 mod named;
@@ -28,6 +29,7 @@ use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Operation, Outcome};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+pub(crate) use agenda::Agenda;
 pub(crate) use checklist::Checklist;
 use checklist::Subject;
 pub use named::NamedSubjects;
@@ -74,6 +76,9 @@ pub struct Coverage {
     /// The methods of `Replica` that gave their safety checks nothing to look at in any run. Absent if those checks never ran.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) idle_hooks: Option<Vec<String>>,
+    /// The situations and checks of a search, if its strategy is described.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    agenda: Option<Agenda>,
     /// Whether the nodes of some run have not reported their final values.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -154,6 +159,7 @@ impl Coverage {
         self.limitations.extend(other.limitations.iter().cloned());
         self.steps.merge(&other.steps);
         self.merge_idle_hooks(other.idle_hooks.as_deref());
+        self.merge_agenda(other.agenda.as_ref());
         for note in &other.notes {
             self.add_note(note);
         }

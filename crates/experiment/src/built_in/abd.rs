@@ -7,8 +7,8 @@ use super::RESEND;
 use super::strategy::description::Need::{Feature, NoBug};
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    DataType, Description, Need, OptionRow, Promises, Remedy, Routing, Rule, Rules, Subject, ValueType,
-    option_docs,
+    DataType, Description, Need, OptionRow, Promises, Remedy, Routing, Rule, Rules, Situation, Subject,
+    ValueType, option_docs,
 };
 use super::strategy::mode::{Convergence, Mode, PaperCost, RequiredLinks, Retries};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
@@ -46,6 +46,7 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .prerequisites(&[PREREQUISITES])
     .data_type(|_| DataType::Registers)
     .omitted_models(&[Model::Register, Model::KeyValue])
+    .situations(&[Situation::UNSYNCED_RESTART])
     .rules(rules)
     .routing(Routing::Coordinator);
 

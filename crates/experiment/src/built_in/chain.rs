@@ -4,7 +4,7 @@ use anachron_replication::chain::{Chain, Config, InjectedBug, Reads};
 
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    Description, OptionRow, Promises, Purpose, Roles, Rule, Rules, Subject, ValueType, option_docs,
+    Description, OptionRow, Promises, Purpose, Roles, Rule, Rules, Situation, Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{Formula, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks};
 use super::strategy::{BugDoc, BuiltIn, OptionError, Options, Strategy, StrategyEntry};
@@ -52,6 +52,7 @@ static CRAQ_DESCRIPTION: Description =
 const fn describe(entry: StrategyEntry) -> Description {
     Description::new(entry, OPTIONS, promises)
         .prerequisites(&[PREREQUISITES])
+        .situations(&[Situation::new("chain reconfigured")])
         .roles(|subject| Roles::managed_by(subject, "master"))
 }
 

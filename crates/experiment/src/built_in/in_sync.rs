@@ -14,7 +14,7 @@ use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{BATCH_SIZE, DURABILITY, HEARTBEAT, RESEND, RETRY, SUSPICION_TIMEOUT};
+use super::{BATCH_SIZE, DURABILITY, HEARTBEAT, LEADER_CHANGE, RESEND, RETRY, SUSPICION_TIMEOUT};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "in-sync-replicas",
@@ -120,6 +120,7 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("The leader waits for all in-sync replicas, as in Kafka")
     .prerequisites(&[PREREQUISITES])
     .roles(|subject| Roles::managed_by(subject, "controller"))
+    .situations(&[LEADER_CHANGE])
     .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {

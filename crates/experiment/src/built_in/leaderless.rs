@@ -17,8 +17,8 @@ use super::strategy::description::Need::{Any, Feature, Is, NoBug, Set};
 use super::strategy::description::Range::{Millis, NodeCount, OneOf, Optional, Unset};
 use super::strategy::description::needs::{LOST_MEMORY, PARTITION, READ, RESTART, SLOW_NODE};
 use super::strategy::description::{
-    Description, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Routing, Rule, Rules, Subject,
-    Survives, ValueType, option_docs,
+    Description, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Routing, Rule, Rules, Situation,
+    Subject, Survives, ValueType, option_docs,
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
@@ -89,12 +89,23 @@ static LAMPORT_DESCRIPTION: Description = describe(LAMPORT)
 const fn describe(entry: StrategyEntry) -> Description {
     Description::new(entry, OPTIONS, promises)
         .features(FEATURES)
+        .situations(SITUATIONS)
         .data_type(data_type_of_siblings)
         .omitted_models(&[Model::Register])
         .replica_of(first_replica)
         .rules(rules)
         .routing(Routing::Coordinator)
 }
+
+const SITUATIONS: &[Situation] = &[
+    Situation::new("hint handed off").only_if(&[HINTS]),
+    Situation::new("hint stored on a fallback")
+        .only_if(&[HINTS, Is("quorums", &["sloppy"])])
+        .needs(&[FALLBACK_REPLICA]),
+    Situation::new("tombstone purged")
+        .only_if(&[Set("tombstone_grace", "100ms")])
+        .needs(&[DELETE, SHORT_GRACE]),
+];
 
 const FEATURES: &[FeatureDraw] = &[
     FeatureDraw::new(
@@ -314,6 +325,16 @@ const FALLBACK_REPLICA: Need = Feature {
         }
         subject.set(&format!("options.n={}", nodes - 1))
     },
+};
+
+const SHORT_GRACE: Need = Feature {
+    what: "a `tombstone_grace` that ends within the run",
+    is_present: |subject| {
+        // The probes after healing may take as long again.
+        let length = (subject.scenario.duration + subject.scenario.afterwards.settle).saturating_mul(2);
+        subject.duration("tombstone_grace") < Some(length)
+    },
+    remedy: |subject| subject.set("options.tombstone_grace=100ms"),
 };
 
 const DELETE: Need = Feature {

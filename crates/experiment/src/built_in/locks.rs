@@ -21,8 +21,8 @@ use super::strategy::description::Need::{Is, NoBug};
 use super::strategy::description::Range::Millis;
 use super::strategy::description::needs::RESTART;
 use super::strategy::description::{
-    DataType, Description, OptionRow, Promises, Purpose, Roles, Rule, Rules, Subject, Survives, ValueType,
-    option_docs,
+    DataType, Description, OptionRow, Promises, Purpose, Roles, Rule, Rules, Situation, Subject, Survives,
+    ValueType, option_docs,
 };
 use super::strategy::mode::{Cluster, Consistency, Crashes, Formula, Level, Mode, Object, PaperCost};
 use super::strategy::{BugDoc, BuiltIn, OptionError, Options, Strategy, StrategyEntry};
@@ -153,6 +153,7 @@ const REDLOCK_DRAWS: &[OptionRow] = &[
 static DESCRIPTION: Description = describe(LEASE_LOCK, OPTIONS, promises)
     .tagline("Locks with leases and fencing tokens")
     .base_mode(base_mode)
+    .situations(&[Situation::LEADER_CHANGE])
     .with_short_leases();
 
 static REDLOCK_DESCRIPTION: Description = describe(REDLOCK, REDLOCK_DRAWS, redlock_promises)

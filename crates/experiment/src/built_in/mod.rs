@@ -29,7 +29,7 @@ mod total_order;
 mod transactions;
 mod viewstamped;
 
-use super::strategy::description::{DataType, Need, Range, needs};
+use super::strategy::description::{DataType, Need, Range, Remedy, Situation, needs};
 use super::strategy::{self, StrategyEntry};
 
 /// The strategies in the order in which they are listed to users. Append a new one.
@@ -64,6 +64,14 @@ const SUSPICION_TIMEOUT: Range = Range::Millis(300, 360);
 const RESEND: Range = Range::Millis(30, 120);
 const BATCH_SIZE: Range = Range::Number(1, 15);
 const FIRST_CANDIDATE: Range = Range::Optional(&Range::Node);
+
+const LEADER_CHANGE: Situation = Situation::LEADER_CHANGE.only_if(&[PEER]);
+
+const PEER: Need = Need::Feature {
+    what: "a second node",
+    is_present: |subject| subject.nodes() > 1,
+    remedy: |_| Remedy::Edit("add a node to `cluster.nodes`".to_owned()),
+};
 
 /// A request that reaches the session table twice, which a read in the log and an injected bug can also cause.
 const RETRY: Need = Need::Feature {

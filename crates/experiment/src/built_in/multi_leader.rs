@@ -12,8 +12,8 @@ use super::strategy::description::Need::Is;
 use super::strategy::description::Range::{Node, OneOf};
 use super::strategy::description::needs::{LOST_MEMORY, RESTART};
 use super::strategy::description::{
-    Description, FeatureDraw, OptionRow, Promises, Routing, Rule, Rules, Subject, Survives, ValueType,
-    option_docs,
+    Description, FeatureDraw, OptionRow, Promises, Routing, Rule, Rules, Situation, Subject, Survives,
+    ValueType, option_docs,
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
@@ -90,7 +90,7 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .base_mode(base_mode)
     .omitted_models(&[Model::Register])
     .alternative("for nodes that apply updates in different orders, use `total-order` with its option `delivery` set to \"fifo\"")
-    .rules(rules)
+    .situations(&[Situation::UNSYNCED_RESTART]).rules(rules)
     .routing(Routing::Local);
 
 fn promises(subject: Subject<'_>) -> Promises {

@@ -12,7 +12,9 @@ use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT, RANDOMIZED_TIMEOUT, RETRY};
+use super::{
+    BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT, LEADER_CHANGE, RANDOMIZED_TIMEOUT, RETRY,
+};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "multi-paxos",
@@ -48,6 +50,7 @@ const OPTIONS: &[OptionRow] = &[
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("A stable leader runs Paxos for each slot of a log")
     .prerequisites(&[PREREQUISITES])
+    .situations(&[LEADER_CHANGE])
     .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {

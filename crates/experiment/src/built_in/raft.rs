@@ -10,14 +10,17 @@ use super::strategy::description::Need::{Any, Bug, Feature, Is, NoBug, Set};
 use super::strategy::description::Range::{Number, OneOf, Optional};
 use super::strategy::description::needs::{CLOCK_STEP, DUPLICATES, LOST_MEMORY, PARTITION, READ, RESTART};
 use super::strategy::description::{
-    Description, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Rule, Rules, Subject, ValueType,
-    option_docs,
+    Description, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Rule, Rules, Situation, Subject,
+    ValueType, option_docs,
 };
 use super::strategy::mode::{
     Clocks, Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT, RANDOMIZED_TIMEOUT, RETRY};
+use super::{
+    BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT, LEADER_CHANGE, PEER, RANDOMIZED_TIMEOUT,
+    RETRY,
+};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "raft",
@@ -137,6 +140,10 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
             &[PARTITION],
         ),
     ])
+    .situations(&[
+        LEADER_CHANGE,
+        Situation::SNAPSHOT.only_if(&[Set("snapshot_after", "3"), PEER]).needs(&[LONG_LOG]),
+    ])
     .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
@@ -230,6 +237,18 @@ const PREREQUISITES: &[Rule] = &[
 const LEASES: Need = Is("reads", &["lease"]);
 const CHECK_QUORUM: Need = Is("check_quorum", &["true"]);
 const CONFIRMED_READS: Need = NoBug("raft-read-leader-memory");
+
+const LONG_LOG: Need = Feature {
+    what: "more log entries than `snapshot_after`",
+    is_present: |subject| {
+        /// A generous allowance for the entries of elections and final reads.
+        const OTHER_ENTRIES: usize = 200;
+        let scenario = subject.scenario;
+        let operations: usize = scenario.clients.iter().map(|client| client.workload.operations()).sum();
+        subject.count("snapshot_after") <= Some(operations + scenario.operator.len() + OTHER_ENTRIES)
+    },
+    remedy: |subject| subject.set("options.snapshot_after=10"),
+};
 
 const TRANSFER: Need = Feature {
     what: "a leadership transfer",

@@ -18,7 +18,7 @@ use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{BATCH_SIZE, DURABILITY, FLAG, HEARTBEAT, RESEND, RETRY};
+use super::{BATCH_SIZE, DURABILITY, FLAG, HEARTBEAT, LEADER_CHANGE, RESEND, RETRY};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "single-leader",
@@ -57,6 +57,7 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("One leader orders writes and ships its log to followers")
     .prerequisites(&[PREREQUISITES])
     .base_mode(base_mode)
+    .situations(&[LEADER_CHANGE.needs(&[NEW_LEADER])])
     .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
@@ -140,12 +141,19 @@ const AUTOMATIC: Need = Is("failover", &["automatic"]);
 const WAITS_FOR_FOLLOWERS: Need = Is("replication", &["semi-synchronous", "synchronous"]);
 const WAITS_FOR_DISK: Need = Is("durability", &["sync-then-acknowledge"]);
 
+const NEW_LEADER: Need = Feature {
+    what: "automatic failover or a `promote` command",
+    is_present: |subject| {
+        AUTOMATIC.is_met(subject) || subject.has_command(|command| *command == OperatorCommand::Promote)
+    },
+    remedy: |subject| subject.add_command("promote"),
+};
+
 /// A leader whose log or epoch conflicts with another node's, which includes one that restarts without some of its data.
 const FAILOVER: Need = Feature {
     what: "automatic failover or a `promote` command",
     is_present: |subject| {
-        AUTOMATIC.is_met(subject)
-            || subject.has_command(|command| *command == OperatorCommand::Promote)
+        NEW_LEADER.is_met(subject)
             || RESTART.is_met(subject) && (subject.loses_synced_data() || !WAITS_FOR_DISK.is_met(subject))
     },
     remedy: |subject| subject.set("options.failover=automatic"),

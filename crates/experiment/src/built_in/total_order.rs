@@ -11,13 +11,14 @@ use anachron_replication::total_order::{
 use super::strategy::description::Need::{Is, NoBug};
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    Description, OptionRow, Promises, Purpose, Rule, Rules, Subject, Survives, ValueType, option_docs,
+    Description, OptionRow, Promises, Purpose, Rule, Rules, Situation, Subject, Survives, ValueType,
+    option_docs,
 };
 use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{FLAG, HEARTBEAT, SUSPICION_TIMEOUT};
+use super::{FLAG, HEARTBEAT, PEER, SUSPICION_TIMEOUT};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "total-order",
@@ -92,6 +93,12 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("All nodes apply the same operations in the same order")
     .prerequisites(&[PREREQUISITES])
     .base_mode(base_mode)
+    .situations(&[Situation::LEADER_CHANGE.only_if(&[
+        PEER,
+        Is("delivery", &["total"]),
+        Is("protocol", &["sequencer", "raft", "multi-paxos"]),
+        Is("failover", &["automatic"]),
+    ])])
     .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {

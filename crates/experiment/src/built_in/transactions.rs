@@ -14,7 +14,7 @@ use super::strategy::mode::{
     Consistency, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{ELECTION_TIMEOUT, FIRST_CANDIDATE, HEARTBEAT, RANDOMIZED_TIMEOUT};
+use super::{ELECTION_TIMEOUT, FIRST_CANDIDATE, HEARTBEAT, LEADER_CHANGE, RANDOMIZED_TIMEOUT};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "transactions",
@@ -83,6 +83,7 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
         if is_weak { "transactions-local-snapshots" } else { "transactions" }
     })
     .omitted_models(&[Model::Register])
+    .situations(&[LEADER_CHANGE])
     .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {

@@ -11,7 +11,7 @@ use super::strategy::mode::{
     Consistency, Crashes, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{ELECTION_TIMEOUT, FLAG, HEARTBEAT, RANDOMIZED_TIMEOUT, RETRY};
+use super::{ELECTION_TIMEOUT, FLAG, HEARTBEAT, LEADER_CHANGE, RANDOMIZED_TIMEOUT, RETRY};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "viewstamped",
@@ -72,6 +72,7 @@ const OPTIONS: &[OptionRow] = &[
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("Viewstamped Replication: nodes take turns as the primary")
     .prerequisites(&[PREREQUISITES])
+    .situations(&[LEADER_CHANGE])
     .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {

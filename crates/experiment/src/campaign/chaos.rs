@@ -12,6 +12,7 @@ mod given;
 mod liveness;
 mod notes;
 mod situations;
+mod standby;
 mod stretch;
 mod takeover;
 mod version;
@@ -35,6 +36,7 @@ use crate::swarm::{Kind, Rng, Stream, Swarm};
 pub(super) use fault_model::find_excess;
 use given::Assumption;
 pub(super) use given::Given;
+pub(super) use standby::promote_one_standby;
 pub(super) use version::Version;
 
 /// The version of `--chaos`. It increases whenever a release gives a seed another scenario.
@@ -165,6 +167,9 @@ impl Chaos<'_> {
 
         if theme != Theme::Classic {
             self.draw_options(&mut draft, theme, feature);
+        }
+        if !self.names("operator") {
+            promote_one_standby(self.full.declared, &mut draft.scenario);
         }
         if theme == Theme::BareQuorum {
             self.leave_bare_quorum(&mut draft);

@@ -11,16 +11,17 @@ use anachron_trace::{Activity, Audit, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 use crate::Coverage;
+use crate::strategy::description::Situation;
 use crate::watch::InvariantMonitor;
 
-const LEADER_CHANGE: &str = "leader change";
+const LEADER_CHANGE: &str = Situation::LEADER_CHANGE.name;
 const UNCOMMITTED_ENTRIES: &str = "leader change with uncommitted entries";
 const READ_DURING_ELECTION: &str = "read during an election";
 const TWO_LEADERS: &str = "deposed leader still active";
 const SECOND_OFFICE: &str = "second period in office";
 const INTERRUPTED_CHANGE: &str = "leader change during a membership change";
-const SNAPSHOT_INSTALLED: &str = "snapshot installed";
-const UNSYNCED_DATA: &str = "restart with unsynced data";
+const SNAPSHOT_INSTALLED: &str = Situation::SNAPSHOT.name;
+const UNSYNCED_DATA: &str = Situation::UNSYNCED_RESTART.name;
 
 /// Collects the coverage of one run, and passes every event on to an invariant monitor.
 pub(crate) struct CoverageObserver {

@@ -79,7 +79,8 @@ impl Coverage {
     /// [`warnings`](Self::warnings), these do not make a pass doubtful.
     #[doc(hidden)]
     pub fn notes(&self) -> Vec<CoverageWarning> {
-        self.describe_notes(false).chain(self.describe_idle_hooks()).collect()
+        let agenda = self.agenda_notes().into_iter().map(|note| note.describe(self.runs));
+        self.describe_notes(false).chain(agenda).chain(self.describe_idle_hooks()).collect()
     }
 
     /// Keeps the hooks that were also idle in further runs, whose list is `None` if they have not checked any.

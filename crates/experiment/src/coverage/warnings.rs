@@ -62,7 +62,7 @@ impl CoverageWarning {
 
 impl fmt::Display for CoverageWarning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}; {}", self.text, self.hint)
+        if self.hint.is_empty() { f.write_str(&self.text) } else { write!(f, "{}; {}", self.text, self.hint) }
     }
 }
 

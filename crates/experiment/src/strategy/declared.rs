@@ -162,6 +162,15 @@ impl Declared {
         Some(self.protocol?.tagline)
     }
 
+    /// Returns the names of the situations that the guarantees are about.
+    pub fn situation_names(self) -> Vec<&'static str> {
+        self.protocol
+            .iter()
+            .flat_map(|description| description.situations)
+            .map(|situation| situation.name)
+            .collect()
+    }
+
     /// Returns whether each update needs twelve message delays within one lease.
     pub fn has_short_leases(self) -> bool {
         self.protocol.is_some_and(|description| description.has_short_leases)

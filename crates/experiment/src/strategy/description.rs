@@ -39,6 +39,7 @@ pub use super::option_values::OptionValue;
 pub use super::prerequisites::{Need, Remedy, Rule, Subject, needs};
 pub use super::promises::{Promises, Survives};
 pub use super::rules::Rules;
+pub use super::situation::Situation;
 use super::{Declared, OptionError, Options, Strategy, StrategyEntry};
 #[doc(inline)]
 pub use crate::option_docs;
@@ -52,6 +53,7 @@ pub struct Description {
     pub(crate) tagline: &'static str,
     pub(crate) prerequisites: &'static [&'static [Rule]],
     pub(crate) features: &'static [FeatureDraw],
+    pub(crate) situations: &'static [Situation],
     pub(crate) data_type: fn(&anachron_scenario::Strategy) -> DataType,
     pub(crate) roles: fn(Subject<'_>) -> Roles,
     pub(crate) routing: Routing,
@@ -79,6 +81,7 @@ impl Description {
             tagline: entry.summary,
             prerequisites: &[],
             features: &[],
+            situations: &[],
             data_type: |_| DataType::StateMachine,
             roles: |_| Roles::Replicas,
             routing: Routing::Leader,
@@ -108,6 +111,12 @@ impl Description {
     #[must_use]
     pub const fn features(self, features: &'static [FeatureDraw]) -> Self {
         Self { features, ..self }
+    }
+
+    /// Lists the situations that the guarantees are about.
+    #[must_use]
+    pub const fn situations(self, situations: &'static [Situation]) -> Self {
+        Self { situations, ..self }
     }
 
     /// Says what the replicas store, which selects the operations of a search.

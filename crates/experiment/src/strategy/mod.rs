@@ -21,6 +21,7 @@ pub(crate) mod promises;
 mod rules;
 mod settings;
 mod signature;
+mod situation;
 mod variant_mode;
 mod warnings;
 

@@ -176,7 +176,7 @@ impl Need {
         }
     }
 
-    fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         match self {
             Self::Is(option, ["true"]) => format!("`{option}` to be true"),
             Self::Is(option, values) => format!("`{option}` to be \"{}\"", values.join("\" or \"")),

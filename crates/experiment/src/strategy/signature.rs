@@ -4,7 +4,7 @@
 //! built-in and custom strategies alike. An [`OptionDoc`](super::OptionDoc) only has text for people.
 
 use std::ops::RangeInclusive;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use anachron_scenario::Scenario;
 use anachron_sim::catch_panic;
@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::description::Routing;
 use super::operations::DataType;
-use super::{Declared, Mode, Options, StrategyEntry, conventions};
+use super::{Declared, Mode, Options, Promises, StrategyEntry, conventions};
 use crate::campaign::mode_options;
 
 /// The numbers of nodes that are tried, because a strategy may reject some.
@@ -61,6 +61,8 @@ struct Signature {
     declared: Declared,
     /// The data type of a mode, if the strategy describes it.
     data_type: Option<DataType>,
+    /// The promises of each mode, which only a search needs.
+    promises: OnceLock<Vec<Promises>>,
 }
 
 impl Signature {
@@ -77,13 +79,7 @@ impl Signature {
 
     /// Configures a mode, records what that reveals, and returns whether the strategy has accepted it.
     fn try_mode(&mut self, entry: &StrategyEntry, mode: &Mode, size: u16) -> bool {
-        let file = json!({
-            "model": mode.object.model(),
-            "cluster": {"nodes": mode.cluster.names(size)},
-            "strategy": {"name": "any", "options": mode_options(mode, size)},
-            "clients": [{"name": "c", "workload": {"operations": 1}}],
-        });
-        let Ok(scenario) = Scenario::parse(&file.to_string()) else { return false };
+        let Some(scenario) = smallest_scenario(mode, size) else { return false };
         let variant = &scenario.variants[0];
         let Ok(options) = Options::new(entry, &scenario, &variant.strategy) else { return false };
 
@@ -101,6 +97,17 @@ impl Signature {
     fn type_of(&self, option: &str) -> Option<&OptionType> {
         self.types.iter().find(|(name, _)| *name == option).map(|(_, option_type)| option_type)
     }
+}
+
+/// Returns a scenario that has a mode's options and cluster, and no faults.
+pub(crate) fn smallest_scenario(mode: &Mode, size: u16) -> Option<Scenario> {
+    let file = json!({
+        "model": mode.object.model(),
+        "cluster": {"nodes": mode.cluster.names(size)},
+        "strategy": {"name": "any", "options": mode_options(mode, size)},
+        "clients": [{"name": "c", "workload": {"operations": 1}}],
+    });
+    Scenario::parse(&file.to_string()).ok()
 }
 
 #[doc(hidden)]
@@ -133,6 +140,17 @@ impl StrategyEntry {
     /// Returns whether the strategy is meant for transactions rather than single operations.
     pub fn is_transactional(&self) -> bool {
         self.signature().data_type == Some(DataType::Transactions)
+    }
+
+    /// Returns what each mode promises without faults, if the strategy is described.
+    pub(crate) fn promises_of_modes(&self) -> &'static [Promises] {
+        let signature = self.signature();
+        signature.promises.get_or_init(|| {
+            let scenarios = self.campaign_modes().iter().filter_map(|mode| smallest_scenario(mode, 3));
+            scenarios
+                .filter_map(|scenario| signature.declared.promises(&scenario, &scenario.variants[0]))
+                .collect()
+        })
     }
 
     /// Returns the entry's signature, which is observed once and never freed, because tables are static.

@@ -148,6 +148,7 @@ impl Master {
         self.current = self.current.next(chain, joining);
         cx.append(Record::Configured(self.current.clone()));
         cx.sync();
+        cx.sometimes("chain reconfigured", true);
         cx.note(|| format!("reconfigures the chain to {:?}", self.current));
         for peer in cx.peers() {
             self.send_configuration(peer, cx);

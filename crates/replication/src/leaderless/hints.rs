@@ -234,6 +234,7 @@ impl<V: Versioning> Leaderless<V> {
     ) {
         self.observe(versions);
         self.store_hint(replica, key, versions, cx);
+        cx.sometimes("hint stored on a fallback", true);
         cx.send_after_sync(cx.appended(), from, Message::Stored { id, mark: versions.mark() });
     }
 
@@ -292,6 +293,7 @@ impl<V: Versioning> Leaderless<V> {
     ) {
         if self.hints.entries.get(&(replica, key)).is_some_and(|hint| hint.mark() == mark) {
             self.remove_hint(replica, key, cx);
+            cx.sometimes("hint handed off", true);
             let pending = self.hints.len();
             cx.note(|| format!("completes a hinted handoff to {replica}; hints pending: {pending}"));
         }

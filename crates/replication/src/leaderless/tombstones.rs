@@ -160,6 +160,7 @@ impl<V: Versioning> Leaderless<V> {
         if has_newer_version || self.registers.written().all(|(written, _)| written != key) {
             return;
         }
+        cx.sometimes("tombstone purged", true);
         self.remove_register(key, tombstone, cx.me());
         self.append(Record::Purged { key, versions: tombstone.clone() }, cx);
     }

@@ -12,6 +12,7 @@ use super::{COMMANDS, Draft, Version, clients, divide};
 use crate::campaign::options;
 use crate::campaign::workload::{Operations, max_think_time};
 use crate::coverage::SearchNote;
+use crate::strategy::description::Subject;
 use crate::strategy::mode::{Cluster, Crashes};
 use crate::strategy::{DataType, Declared, Mode, Purpose, StrategyEntry, conventions};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
@@ -62,8 +63,8 @@ pub(in crate::campaign) struct Given {
     scenario: Scenario,
     /// Paths without the selectors of variants and clients, such as `clients.timeout` and `strategy.options.r`.
     named: Vec<String>,
-    /// Whether a promotion takes effect without an election, so that only a careful operator avoids two leaders.
-    has_manual_failover: bool,
+    /// Whether runs have no commands, because a promotion takes effect without an election and could give an epoch two leaders.
+    omits_commands: bool,
     /// Whether the user has named a duration that is shorter than its option's default.
     has_short_timeout: bool,
     version: &'static Version,
@@ -128,8 +129,8 @@ impl Given {
             operator: scenario.operator_for(variant).to_vec(),
             ..scenario.with_only_variant(variant.clone())
         };
-        let has_manual_failover = match declared.rules(&scenario, variant) {
-            Some(rules) => rules.has_manual_failover,
+        let omits_commands = match declared.rules(&scenario, variant) {
+            Some(rules) => rules.has_manual_failover && !version.promotes_standby,
             None => conventions::has_manual_failover(entry, &variant.strategy),
         };
         let has_short_timeout = variant.strategy.options.iter().any(|(name, value)| {
@@ -142,13 +143,18 @@ impl Given {
             named,
             has_short_timeout,
             version,
-            has_manual_failover,
+            omits_commands,
             declared,
             lock_servers,
             stores_sets,
             unknown_choices,
             mode,
         }
+    }
+
+    /// Returns the user's configuration, if the strategy describes it.
+    pub(super) fn subject(&self) -> Option<Subject<'_>> {
+        self.declared.subject(&self.scenario, &self.scenario.variants[0])
     }
 
     /// Returns notes on the guarantees that the user's options leave unchecked or unknown.
@@ -412,7 +418,7 @@ impl Given {
             _ => true,
         });
         scenario.set_random_faults(&plan);
-        if self.has_manual_failover {
+        if self.omits_commands {
             scenario.operator.clear();
         }
     }
@@ -546,7 +552,7 @@ impl Given {
             _ if self.fixes_faults() => false,
             Kind::ClockStep | Kind::ClockDrift | Kind::ClockFreeze => self.allows(*kind),
             Kind::Membership if fixes_members => false,
-            _ => !(COMMANDS.contains(kind) && (self.names("operator") || self.has_manual_failover)),
+            _ => !(COMMANDS.contains(kind) && (self.names("operator") || self.omits_commands)),
         });
     }
 

@@ -4,8 +4,12 @@ use anachron_scenario::Check;
 
 use super::{Chaos, Theme};
 use crate::coverage::SearchNote;
+use crate::strategy::description::{Need, Situation};
 use crate::strategy::mode::{Cluster, RequiredLinks};
-use crate::swarm::Kind;
+use crate::swarm::{Kind, Rng, Stream};
+
+/// The number of runs that are drawn, whichever seeds a search has, before a situation counts as unreachable.
+const REACHABILITY_DRAFTS: u64 = 200;
 
 impl Theme {
     /// Returns what only the runs of this theme test.
@@ -35,6 +39,7 @@ impl Chaos<'_> {
         }
         let mut notes = self.ruled_out();
         notes.extend(self.unclaimed());
+        notes.extend(self.unreachable());
 
         if let Some(given) = self.given {
             notes.extend(given.notes());
@@ -80,6 +85,39 @@ impl Chaos<'_> {
             SearchNote::new(&format!("named {named}"), &text, "to test them, leave that to the seed")
         };
         groups.into_iter().map(note).collect()
+    }
+
+    /// Returns a warning if the guarantees of the user's configuration are about a situation that no run can reach.
+    fn unreachable(&self) -> Option<SearchNote> {
+        let own = self.given?.subject()?;
+        let mut problems = Vec::new();
+        for situation in own.description.situations.iter().filter(|situation| situation.applies_to(own)) {
+            if let Some(need) = self.need_of_every_run(situation) {
+                problems.push(format!("{}, which needs {}", situation.name, need.describe()));
+            }
+        }
+        if problems.is_empty() {
+            return None;
+        }
+
+        let text = format!("unreachable with the values that you named: {}", problems.join("; "));
+        Some(
+            SearchNote::new("unreachable-situations", &text, "name fewer values, or add what is missing")
+                .into_warning(),
+        )
+    }
+
+    /// Returns a prerequisite of a situation that the last draft lacks, unless some draft has them all.
+    fn need_of_every_run(&self, situation: &Situation) -> Option<&'static Need> {
+        let mut missing = None;
+        for seed in 0..REACHABILITY_DRAFTS {
+            let rng = &mut Rng::unscaled(seed, Stream::Theme);
+            let theme = self.sample_theme(seed, rng);
+            let scenario = self.compose(seed, theme, self.sample_feature(seed, theme), rng).scenario;
+            let subject = self.full.declared.subject(&scenario, &scenario.variants[0])?;
+            missing = Some(situation.missing_need(subject)?);
+        }
+        missing
     }
 
     /// Returns a note on the checks that run, but cannot fail.

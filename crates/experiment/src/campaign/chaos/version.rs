@@ -15,6 +15,8 @@ pub(in crate::campaign) struct Version {
     /// Whether about half of the runs are ambushes, and some of the others keep the members that their operator has left. The
     /// patient clients of a weak built-in strategy then also wait without retries.
     pub(super) has_ambushes: bool,
+    /// Whether the operator promotes a node under the manual failover of a described strategy.
+    pub(super) promotes_standby: bool,
 }
 
 const FIRST: Version = Version {
@@ -33,6 +35,7 @@ const FIRST: Version = Version {
     ],
     adapts: false,
     has_ambushes: false,
+    promotes_standby: false,
 };
 
 const SECOND: Version = Version {
@@ -55,10 +58,16 @@ const SECOND: Version = Version {
     ],
     adapts: true,
     has_ambushes: false,
+    promotes_standby: false,
 };
 
-const CURRENT: Version =
-    Version { generator: Generator::Chaos, number: super::CHAOS_VERSION, has_ambushes: true, ..SECOND };
+const CURRENT: Version = Version {
+    generator: Generator::Chaos,
+    number: super::CHAOS_VERSION,
+    has_ambushes: true,
+    promotes_standby: true,
+    ..SECOND
+};
 
 impl Version {
     pub(in crate::campaign) fn of(generator: Generator) -> &'static Self {

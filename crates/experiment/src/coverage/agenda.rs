@@ -1,0 +1,174 @@
+//! What a search of a described strategy is meant to test, and how far its runs have got.
+//!
+//! ```text
+//! note: not reached: hint handed off
+//! note: not tested, because the options turn it off: tombstone purged
+//! note: not required, because the options do not promise it: freshness of reads
+//! ```
+//!
+//! None of these makes a pass doubtful, because a search may be short and a configuration may be weak on purpose.
+
+use std::collections::BTreeMap;
+
+use anachron_scenario::{Check, Scenario};
+use serde::{Deserialize, Serialize};
+
+use super::{Coverage, SearchNote};
+use crate::strategy::{Declared, Promises, Survives};
+
+/// The situations and the checks of a strategy, each with the best status that it had in any run.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Agenda {
+    situations: BTreeMap<String, Status>,
+    checks: BTreeMap<String, Status>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum Status {
+    /// The options rule it out.
+    Off,
+    /// The options allow a check, but the scenario gives it nothing to look at.
+    Idle,
+    /// A check has run, or a situation was possible.
+    On,
+}
+
+/// A check that applies only if the options make a promise.
+struct OptionalCheck {
+    name: &'static str,
+    is_promised: fn(&Promises) -> bool,
+    has_evidence: fn(&Scenario) -> bool,
+}
+
+const OPTIONAL_CHECKS: [OptionalCheck; 8] = [
+    OptionalCheck { name: "linearizability", is_promised: |it| it.linearizable, has_evidence: |_| true },
+    OptionalCheck { name: "order of updates", is_promised: |it| it.ordered_updates, has_evidence: |_| true },
+    OptionalCheck { name: "freshness of reads", is_promised: |it| it.fresh_reads, has_evidence: |_| true },
+    OptionalCheck {
+        name: "causal order of concurrent leaders",
+        is_promised: |it| it.causal && !it.ordered_updates,
+        has_evidence: |_| true,
+    },
+    OptionalCheck {
+        name: "durability of writes",
+        is_promised: |it| it.writes_survive > Survives::Nothing,
+        has_evidence: |_| true,
+    },
+    OptionalCheck { name: "convergence", is_promised: |it| it.catches_up, has_evidence: heals },
+    OptionalCheck { name: "recovery after the faults", is_promised: |it| it.recovers, has_evidence: heals },
+    OptionalCheck {
+        name: "leader stability",
+        is_promised: |it| it.stable_leader,
+        has_evidence: has_steady_leader,
+    },
+];
+
+fn heals(scenario: &Scenario) -> bool {
+    scenario.afterwards.heal || requires(scenario, Check::Probes)
+}
+
+fn has_steady_leader(scenario: &Scenario) -> bool {
+    requires(scenario, Check::StableLeader)
+}
+
+fn requires(scenario: &Scenario, check: Check) -> bool {
+    scenario.checks().is_some_and(|checks| checks.require.contains(&check))
+}
+
+impl Agenda {
+    /// Returns the agenda of a generated scenario, if its strategy is described. Only `--chaos` derives checks from the options.
+    pub(crate) fn of_run(declared: Declared, scenario: &Scenario, is_chaos: bool) -> Option<Self> {
+        let subject = declared.subject(scenario, &scenario.variants[0])?;
+        let mut agenda = Self::default();
+        for situation in subject.description.situations {
+            let status = if situation.applies_to(subject) { Status::On } else { Status::Off };
+            agenda.situations.insert(situation.name.to_owned(), status);
+        }
+        if !is_chaos {
+            return Some(agenda);
+        }
+
+        let promises = subject.promises();
+        let of_modes = subject.description.entry.promises_of_modes();
+        for check in &OPTIONAL_CHECKS {
+            let status = if !(check.is_promised)(&promises) {
+                Status::Off
+            } else if (check.has_evidence)(scenario) {
+                Status::On
+            } else {
+                Status::Idle
+            };
+            // A promise that no mode makes is foreign to the protocol, and was not turned off by an option.
+            if status != Status::Off || of_modes.iter().any(check.is_promised) {
+                agenda.checks.insert(check.name.to_owned(), status);
+            }
+        }
+        Some(agenda)
+    }
+}
+
+fn keep_best(best: &mut BTreeMap<String, Status>, others: &BTreeMap<String, Status>) {
+    for (name, &status) in others {
+        match best.get_mut(name) {
+            Some(known) => *known = status.max(*known),
+            None => _ = best.insert(name.clone(), status),
+        }
+    }
+}
+
+fn names_with(statuses: &BTreeMap<String, Status>, wanted: Status) -> Vec<&str> {
+    statuses.iter().filter(|&(_, &status)| status == wanted).map(|(name, _)| name.as_str()).collect()
+}
+
+impl Coverage {
+    /// Returns whether the [notes](Self::notes) name the states that no run reached. That is so if the strategy is described,
+    /// because a search can then tell a state that it missed by chance from one that is unreachable.
+    #[doc(hidden)]
+    pub fn notes_unreached_states(&self) -> bool {
+        self.agenda.is_some()
+    }
+
+    pub(crate) fn merge_agenda(&mut self, other: Option<&Agenda>) {
+        let Some(other) = other else { return };
+        let agenda = self.agenda.get_or_insert_default();
+        keep_best(&mut agenda.situations, &other.situations);
+        keep_best(&mut agenda.checks, &other.checks);
+    }
+
+    pub(super) fn agenda_notes(&self) -> Vec<SearchNote> {
+        let Some(Agenda { situations, checks }) = &self.agenda else { return Vec::new() };
+
+        // The observer also tracks states that the description does not list.
+        let mut missed = names_with(situations, Status::On);
+        missed.retain(|&name| self.states().all(|(state, _)| state != name));
+        missed.extend(
+            self.unreached()
+                .filter(|&state| situations.get(state) != Some(&Status::Off))
+                .map(|state| -> &str { state }),
+        );
+        missed.sort_unstable();
+
+        let mut turned_off = names_with(situations, Status::Off);
+        turned_off.retain(|&name| self.states().all(|(state, runs)| state != name || runs == 0));
+
+        let lists = [
+            ("unreached", "not reached", missed),
+            ("situations-off", "not tested, because the options turn it off", turned_off),
+            (
+                "checks-idle",
+                "not checked, because no run gave it anything to look at",
+                names_with(checks, Status::Idle),
+            ),
+            (
+                "checks-off",
+                "not required, because the options do not promise it",
+                names_with(checks, Status::Off),
+            ),
+        ];
+        let lists = lists.into_iter().filter(|(.., names)| !names.is_empty());
+        lists
+            .map(|(id, label, names)| SearchNote::new(id, &format!("{label}: {}", names.join("; ")), ""))
+            .collect()
+    }
+}
