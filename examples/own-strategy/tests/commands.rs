@@ -79,7 +79,7 @@ fn the_description_warns_about_a_missing_prerequisite() {
 
 #[test]
 fn a_search_draws_the_feature_of_the_description() {
-    let (code, output) = run("campaign primary-backup --chaos --seed-count 60");
+    let (code, output) = run("campaign primary-backup --chaos --seed-count 60 -v");
     assert_eq!(code, Some(0), "{output}");
     assert!(
         output.contains("% fast resends with a restart") && !output.contains(" 0% fast resends"),

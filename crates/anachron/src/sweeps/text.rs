@@ -21,9 +21,12 @@ pub(super) use tables::failed;
 /// What [`totals_with`] prints, and how.
 #[derive(Clone, Copy, Default)]
 #[doc(hidden)]
+#[allow(clippy::struct_excessive_bools)] // the parts of the output are independent
 pub struct Layout {
     /// Whether to omit the kinds of anomaly, and what the rows that passed have exercised.
     pub is_brief: bool,
+    /// Whether to omit only what the rows have exercised.
+    pub omits_exercised: bool,
     /// Whether to omit the table of metrics, because they were collected only for a plot.
     pub omits_metrics: bool,
     /// Whether to print every statistic on a line of its own, and a row's name in one column. The artefacts of earlier
@@ -39,7 +42,7 @@ pub fn totals(results: &Results, is_brief: bool, style: Style) -> String {
 /// Returns the verdict, the tables and the remarks.
 pub fn totals_with(results: &Results, layout: Layout, style: Style) -> String {
     let mut remarks = paragraphs(&remarks::all_remarks(results, layout), style);
-    if !layout.is_brief {
+    if !layout.is_brief && (layout.has_long_tables || !layout.omits_exercised) {
         remarks += &exercised(results, style);
     }
     let mut sections = vec![

@@ -55,7 +55,7 @@ impl Row<'_> {
                 warnings.extend(self.named_warning(name, &text, "check that the strategy serves it"));
             }
             let unreached = coverage.unreached().collect::<Vec<_>>().join("; ");
-            if !unreached.is_empty() {
+            if !unreached.is_empty() && !coverage.notes_unreached_states() {
                 let text = format!("no run reached: {unreached}");
                 warnings.extend(self.named_warning("unreached-states", &text, "run more seeds"));
             }

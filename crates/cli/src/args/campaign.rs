@@ -89,7 +89,10 @@ pub(crate) struct CampaignArgs {
     /// Write the results as JUnit XML, with replay commands
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
-    /// Exit with code 5 if a pass has a warning, such as a state that no run reached
+    /// Also list the states and operations that the runs reached
+    #[arg(short, long)]
+    pub verbose: bool,
+    /// Exit with code 5 if a pass has a warning, such as an unreachable situation
     #[arg(long)]
     pub strict: bool,
     /// Plot the share of the runs that break a guarantee, as .svg, .pdf or .png

@@ -59,6 +59,7 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
             view = View::take_from(&mut options);
         }
     }
+    output.layout.omits_exercised = !args.verbose && args.program.bin.is_none();
     let search = Search { target, options, view, requested, cases, examples: Examples::None, advice: None };
     saved::resuming(&args.search, || search.run(output))
 }

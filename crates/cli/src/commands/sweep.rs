@@ -56,6 +56,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         style: &args.style,
         is_strict: args.strict,
     };
+    output.layout.omits_exercised = options.chaos && !args.verbose && args.program.bin.is_none();
     let examples = if !args.verbose && args.program.bin.is_none() && args.expect.is_none() {
         Examples::First
     } else if is_measurement(args) || args.expect.is_some() {

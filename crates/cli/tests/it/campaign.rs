@@ -48,21 +48,23 @@ fn a_time_budget_ends_an_unbounded_search_after_testing_every_mode() {
 }
 
 #[test]
-fn a_clean_campaign_reports_its_coverage_and_warns_about_gaps() {
-    let output =
-        anachron("campaign raft-log --seeds 0..25").run().assert_code(0).assert_stdout_has("States reached:");
+fn a_clean_campaign_reports_its_coverage_and_names_the_gaps() {
+    let output = anachron("campaign raft-log --seeds 0..25 -v")
+        .run()
+        .assert_code(0)
+        .assert_stdout_has("States reached:");
     assert!(
         output.stdout.contains("snapshot installed (") && !output.stderr.contains("warning"),
         "{}",
         output.stdout
     );
-    let warns = |seed| {
+    let has_gap = |seed| {
         anachron(&format!("campaign raft-log --seeds {seed}"))
             .run()
             .stderr
-            .contains("warning: raft-log: no run reached: ")
+            .contains("note: raft-log: not reached: ")
     };
-    assert!((0..5).any(warns));
+    assert!((0..5).any(has_gap));
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 mod false_alarms;
 mod other_names;
+mod situations;
 
 use crate::harness::TestDir;
 

@@ -15,6 +15,7 @@ use super::trial::{ProgramTrial, Trial};
 use super::{CampaignScenario, ClusterConfig, Generator, cluster_configs, scenario, scenario_index};
 use crate::assess::Requirements;
 use crate::check::Limits;
+use crate::coverage::Agenda;
 use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size, expecting_success};
 use crate::strategy::{Declared, Mode, StrategyEntry, configure, modes_in};
 use crate::{Experiment, ExperimentError};
@@ -110,7 +111,9 @@ impl<'a> Runner<'a> {
         prepare: impl Fn(&Scenario, &Variant) -> Result<Experiment, ExperimentError> + Send + Sync + 'a,
     ) -> Result<Self, ExperimentError> {
         let template = |scenario: Scenario| {
-            Ok(CampaignScenario { experiment: prepare(&scenario, &scenario.variants[0])?, scenario })
+            let mut experiment = prepare(&scenario, &scenario.variants[0])?;
+            experiment.review.agenda = Agenda::of_run(experiment.strategy.declared(), &scenario, false);
+            Ok(CampaignScenario { scenario, experiment })
         };
         let templates = scenarios.into_iter().map(template).collect::<Result<_, ExperimentError>>()?;
         Ok(Self {
@@ -278,6 +281,8 @@ impl<'a> Runner<'a> {
     ) -> Result<Case<'_>, ExperimentError> {
         let mut experiment = (self.prepare)(&scenario, &scenario.variants[0])?;
         experiment.review.notes = self.cache.notes.get().cloned().unwrap_or_default();
+        experiment.review.agenda =
+            Agenda::of_run(experiment.strategy.declared(), &scenario, self.generator.is_chaos());
         Ok(Case {
             seed,
             prepared: Prepared::Generated(Box::new(CampaignScenario { scenario, experiment })),

@@ -24,7 +24,7 @@ impl Random {
 }
 
 /// Returns every value of an option that has few, and a spread of values for any other, written as for `--set`.
-fn values(entry: &StrategyEntry, option: &OptionDoc) -> Vec<String> {
+pub(super) fn values(entry: &StrategyEntry, option: &OptionDoc) -> Vec<String> {
     let default = Change::new("", option.default).value;
     let millis = |value: &Json| {
         value.as_str().and_then(|text| parse_duration(text).ok()).map(|time| time.0 / 1_000_000)
@@ -53,7 +53,7 @@ fn values(entry: &StrategyEntry, option: &OptionDoc) -> Vec<String> {
     words.iter().map(|&word| word.to_owned()).collect()
 }
 
-fn set(option: &OptionDoc, value: &str) -> String {
+pub(super) fn set(option: &OptionDoc, value: &str) -> String {
     format!(" --set strategy.options.{}={value}", option.name)
 }
 

@@ -10,7 +10,7 @@ use anachron_trace::NoopObserver;
 use super::Promised;
 use crate::assess::{Assessment, Finding, Kind};
 use crate::campaign::{incomplete_after_healing, with_longer_deadlines};
-use crate::coverage::{Coverage, SearchNote};
+use crate::coverage::{Agenda, Coverage, SearchNote};
 use crate::run_failure::RunFailure;
 use crate::strategy::Declared;
 use crate::watch::{InvariantMonitor, InvariantViolation};
@@ -32,6 +32,8 @@ pub(crate) struct Review {
     pub(crate) notes: Arc<[SearchNote]>,
     /// The states that follow from how the scenario was drawn, and whether it reaches each.
     pub(crate) states: Vec<(&'static str, bool)>,
+    /// The situations and checks of that search.
+    pub(crate) agenda: Option<Agenda>,
 }
 
 impl Review {
@@ -69,6 +71,7 @@ impl Review {
         for note in self.notes.iter() {
             coverage.add_note(note);
         }
+        coverage.merge_agenda(self.agenda.as_ref());
         // Only the author of a custom replica can give the checks more to look at.
         let declared = experiment.strategy.declared();
         if declared.built_in_name().is_some() || declared.is_program {
