@@ -252,6 +252,12 @@ impl<'a, R: Replica> Context<'a, R> {
     #[inline]
     #[track_caller]
     fn emit(&mut self, effect: impl FnOnce() -> Effect<R>) {
+        // A loop that keeps sending would otherwise use up the memory before anything could name it.
+        const MAX_EFFECTS: usize = 1_000_000;
+        assert!(
+            self.effects.len() < MAX_EFFECTS,
+            "one step has a million effects, so the replica probably loops"
+        );
         self.effects.extend(std::iter::once_with(effect));
         if let Some(calls) = self.calls {
             Self::log_call(calls, self.effects, Location::caller());

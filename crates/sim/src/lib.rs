@@ -46,6 +46,7 @@ mod panic;
 pub mod plan;
 mod probe_plans;
 mod process;
+mod progress;
 mod queue;
 mod renamed;
 mod replicas;
@@ -67,6 +68,8 @@ pub use anachron_world::{AmbushLimits, FaultView};
 #[doc(hidden)]
 pub use arrivals::Arrivals;
 pub use panic::{Panic, catch_panic};
+#[doc(hidden)]
+pub use progress::{RunningStep, running_steps};
 pub use renamed::root::*;
 pub use run::{
     Ending, FinalState, ProbeResults, Run, Stage, Statistics, simulate, simulate_catching,

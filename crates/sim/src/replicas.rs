@@ -184,6 +184,8 @@ pub(crate) struct TypedReplicas<'w, R: Replica> {
     effects: Vec<Effect<R>>,
     /// Reusable buffer for the coverage points that a step reports with [`Context::sometimes`].
     coverage: Vec<(&'static str, bool)>,
+    /// Absent if the replicas drive processes, which have their own time limits.
+    pub(crate) progress: Option<crate::progress::Progress>,
 }
 
 struct Node<R: Replica> {
@@ -241,6 +243,7 @@ impl<'w, R: Replica> TypedReplicas<'w, R> {
             messages: MessageSlab { entries: Vec::new(), free: Vec::new() },
             effects: Vec::new(),
             coverage: Vec::new(),
+            progress: None,
         }
     }
 }
@@ -408,6 +411,9 @@ impl<R: Replica> TypedReplicas<'_, R> {
 
 impl<R: Replica> Replicas for TypedReplicas<'_, R> {
     fn step(&mut self, node: NodeId, input: &Input<'_>, simulation: &mut Simulation<'_>) -> bool {
+        if let Some(progress) = &self.progress {
+            progress.enter(simulation.step, node);
+        }
         let (index, wants_notes) = (node.index(), simulation.wants_notes());
         let clock_reads = simulation.is_watching_clocks().then(ClockReads::default);
         if R::USES_CLIENT_CONTEXTS

@@ -227,6 +227,9 @@ fn run<R: Replica>(
         observer.sometimes(coverage_point, false);
     }
     let mut replicas = TypedReplicas::<R>::new(config, env.nodes);
+    if matches!(on_panic, OnPanic::Report) {
+        replicas.progress = Some(crate::progress::Progress::start(env.seed));
+    }
     let gap_policy = if R::RECORDS_STAND_ALONE { GapPolicy::Skip } else { GapPolicy::Truncate };
     let mut simulation = Simulation::new(env, settings, gap_policy, probes.as_ref(), observer, interrupted);
     simulation.disk_listener = disk_listener;

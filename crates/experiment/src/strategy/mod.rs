@@ -24,6 +24,8 @@ mod signature;
 mod situation;
 mod variant_mode;
 mod warnings;
+#[doc(hidden)]
+pub mod watchdog;
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, PoisonError};
@@ -170,6 +172,7 @@ where
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
     ) -> Run {
+        watchdog::start();
         simulate_catching::<R>(environment, &self.0, observer, interrupted)
     }
 
@@ -197,6 +200,7 @@ where
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
     ) -> Run {
+        watchdog::start();
         R::simulate(environment, &self.0, observer, interrupted)
     }
 

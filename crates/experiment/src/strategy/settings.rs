@@ -9,7 +9,7 @@ use anachron_sim::{Environment, Run, SimulationSettings, simulate_with_settings}
 use anachron_simulators::Simulated;
 use anachron_trace::Observer;
 
-use super::{BuiltIn, Configured, Declared, OptionError, Simulate, Strategy};
+use super::{BuiltIn, Configured, Declared, OptionError, Simulate, Strategy, watchdog};
 
 /// A simulation that accepts other settings than those of engine 3. See [`Strategy::accepts_settings`].
 pub trait AcceptsSettings {
@@ -40,6 +40,7 @@ impl<R: Replica> AcceptsSettings for Configured<R> {
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
     ) -> Run {
+        watchdog::start();
         simulate_with_settings::<R>(environment, settings, &self.0, observer, interrupted)
     }
 }
@@ -56,6 +57,7 @@ impl<R: Simulated> AcceptsSettings for BuiltIn<R> {
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
     ) -> Run {
+        watchdog::start();
         R::simulate_with_settings(environment, settings, &self.0, observer, interrupted)
     }
 }
