@@ -266,6 +266,11 @@ impl Nodes for Cluster {
         self.factory.message_kind(self.messages[message.0 as usize].2)
     }
 
+    fn next_timer(&mut self, state: StateId) -> Option<String> {
+        let &(timer, _) = self.restore(state).machine.timers.first()?;
+        Some(self.factory.timer_name(timer))
+    }
+
     fn answer(&self, id: u16) -> &Answer {
         &self.responses[usize::from(id)]
     }

@@ -58,6 +58,8 @@ pub(crate) trait ReplicaFactory {
     /// Returns a short name for the kind of `message`.
     fn message_kind(&self, message: u32) -> String;
 
+    fn timer_name(&self, timer: u16) -> String;
+
     fn leading_roles(&self) -> &'static [&'static str];
 }
 
@@ -238,6 +240,10 @@ impl<R: Replica + 'static> ReplicaFactory for TypedFactory<R> {
 
     fn message_kind(&self, message: u32) -> String {
         R::summary(&self.messages.borrow().values[message as usize]).kind.into_owned()
+    }
+
+    fn timer_name(&self, timer: u16) -> String {
+        format!("{:?}", self.timers.borrow().values[usize::from(timer)])
     }
 
     fn leading_roles(&self) -> &'static [&'static str] {

@@ -22,6 +22,7 @@
 mod cached_checker;
 mod cluster;
 mod dead_messages;
+mod election;
 mod erased;
 mod id_map;
 mod nodes;

@@ -108,6 +108,12 @@ pub trait Nodes {
     /// Returns a short name for the kind of `message`, such as `RequestVote`.
     fn kind(&self, message: MessageId) -> String;
 
+    /// Returns the name of the timer that fires next in `state`, if it is known.
+    fn next_timer(&mut self, state: StateId) -> Option<String> {
+        let _ = state;
+        None
+    }
+
     /// Returns the response with the given ID.
     fn answer(&self, id: u16) -> &Answer;
 

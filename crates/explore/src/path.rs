@@ -2,7 +2,7 @@
 
 use anachron_vocabulary::NodeId;
 
-use crate::nodes::Input;
+use crate::nodes::{Input, StateId};
 use crate::plan::Clocks;
 use crate::report::PathStep;
 use crate::state_space::StateSpace;
@@ -22,45 +22,55 @@ pub(crate) fn reconstruct_path(parents: &[(u32, u32)], last: u32, action: u32) -
     path
 }
 
-/// Replays a path and returns the details of each step.
-pub(crate) fn replay(space: &mut StateSpace<'_>, path: &[u32]) -> Vec<PathStep> {
-    let mut states = space.initial_state();
-    states.truncate(usize::from(space.plan.nodes));
-    let mut result = Vec::new();
+/// Replays a path from the first boot, and returns the details of each step and the names of the timers that fire.
+pub(crate) fn replay(space: &mut StateSpace<'_>, path: &[u32]) -> (Vec<PathStep>, Vec<Option<String>>) {
+    let (mut states, _) = space.boot();
+    let mut steps = Vec::new();
+    let mut timers = Vec::new();
     for &action in path {
         let (node, input) = space.decode_action(action);
-        let steps = &mut space.steps;
-        if input == Input::Timer && space.plan.clocks == Clocks::Shared {
-            let deadline = steps.summary(states[node]).due.expect("a timer is pending");
-            let wait = Input::Wait(steps.nodes.moment(deadline));
-            for state in &mut states {
-                if steps.summary(*state).now < deadline {
-                    let id = steps.step_id(*state, wait);
-                    *state = steps.get(id).next;
-                }
+        if input == Input::Timer {
+            timers.push(space.steps.nodes.next_timer(StateId(states[node])));
+        }
+        steps.push(take_step(space, &mut states, node, input).0);
+    }
+    (steps, timers)
+}
+
+/// Applies one input to the states of the nodes. Also returns whether the replica has reported a violation.
+pub(crate) fn take_step(
+    space: &mut StateSpace<'_>,
+    states: &mut [u32],
+    node: usize,
+    input: Input,
+) -> (PathStep, bool) {
+    let steps = &mut space.steps;
+    if input == Input::Timer && space.plan.clocks == Clocks::Shared {
+        let deadline = steps.summary(states[node]).due.expect("a timer is pending");
+        let wait = Input::Wait(steps.nodes.moment(deadline));
+        for state in &mut *states {
+            if steps.summary(*state).now < deadline {
+                let id = steps.step_id(*state, wait);
+                *state = steps.get(id).next;
             }
         }
-        let mut path_step = PathStep {
-            node: NodeId::from_index(node),
-            input,
-            sends: Vec::new(),
-            answers: Vec::new(),
-            syncs: 0,
-        };
-        let is_lost = matches!(input, Input::Message(_)) && !steps.summary(states[node]).is_up;
-        if !is_lost {
-            let syncs = steps.summary(states[node]).syncs;
-            let id = steps.step_id(states[node], input);
-            let step = steps.details(id);
-            path_step.sends.clone_from(&step.sends);
-            let responses = step.answers.iter();
-            path_step.answers =
-                responses.map(|&(call, response)| (call, steps.nodes.answer(response).clone())).collect();
-            states[node] = step.next.0;
-            let remaining = if input == Input::Crash { 0 } else { syncs - usize::from(input == Input::Sync) };
-            path_step.syncs = steps.summary(states[node]).syncs.saturating_sub(remaining);
-        }
-        result.push(path_step);
     }
-    result
+    let mut path_step =
+        PathStep { node: NodeId::from_index(node), input, sends: Vec::new(), answers: Vec::new(), syncs: 0 };
+    let is_lost = matches!(input, Input::Message(_)) && !steps.summary(states[node]).is_up;
+    let mut is_broken = false;
+    if !is_lost {
+        let syncs = steps.summary(states[node]).syncs;
+        let id = steps.step_id(states[node], input);
+        let step = steps.details(id);
+        is_broken = step.broken.is_some();
+        path_step.sends.clone_from(&step.sends);
+        let responses = step.answers.iter();
+        path_step.answers =
+            responses.map(|&(call, response)| (call, steps.nodes.answer(response).clone())).collect();
+        states[node] = step.next.0;
+        let remaining = if input == Input::Crash { 0 } else { syncs - usize::from(input == Input::Sync) };
+        path_step.syncs = steps.summary(states[node]).syncs.saturating_sub(remaining);
+    }
+    (path_step, is_broken)
 }

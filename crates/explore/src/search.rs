@@ -1,10 +1,11 @@
 //! Breadth-first search over all interleavings, so the first violation found has a shortest path.
 
 use crate::dead_messages::DeadMessages;
+use crate::election::elect;
 use crate::nodes::{Input, MessageId, Nodes};
 use crate::path::{reconstruct_path, replay};
 use crate::plan::{Plan, ResponseChecker};
-use crate::report::{Outcome, Progress, Reached, Report};
+use crate::report::{Outcome, PathStep, Progress, Reached, Report};
 use crate::state_space::{StateSpace, Successor};
 use crate::table::Visited;
 
@@ -13,6 +14,8 @@ pub struct Search<'a> {
     space: StateSpace<'a>,
     /// The progress to report: the highest state count and depth of any pass so far.
     best: Progress,
+    /// The names of the timers that fire in the counterexample.
+    timers: Vec<Option<String>>,
 }
 
 /// The states at one depth, stored contiguously.
@@ -85,12 +88,28 @@ impl<'a> Search<'a> {
         plan: &'a Plan,
         reduce: bool,
     ) -> Self {
-        Self { space: StateSpace::new(nodes, checker, plan, reduce), best: Progress::default() }
+        Self {
+            space: StateSpace::new(nodes, checker, plan, reduce),
+            best: Progress::default(),
+            timers: Vec::new(),
+        }
     }
 
     /// Disables sleep sets, so that no step is skipped. The same states are visited.
     pub fn take_all_steps(&mut self) {
         self.space.use_sleep_sets = false;
+    }
+
+    /// Starts from a cluster that has elected a leader without faults, and returns whether there is one. The timers of that
+    /// election do not count towards the bound. A counterexample begins with its steps.
+    pub fn start_elected(&mut self) -> bool {
+        self.space.elected = elect(&mut self.space);
+        self.space.elected.is_some()
+    }
+
+    /// Returns the name of each timer that fires in the counterexample, in order, if the nodes know it.
+    pub fn fired_timers(&self) -> &[Option<String>] {
+        &self.timers
     }
 
     /// Searches until all states are visited, a violation is found, or `should_continue` returns false. The
@@ -145,7 +164,7 @@ impl<'a> Search<'a> {
                         return None;
                     }
                     let path = reconstruct_path(&discovered.parents, index, action);
-                    outcome = Outcome::Wrong(replay(&mut self.space, &path), violation);
+                    outcome = Outcome::Wrong(self.describe_path(&path), violation);
                     break 'levels;
                 }
                 if step_count == 0 {
@@ -193,6 +212,15 @@ impl<'a> Search<'a> {
         };
         let (progress, answered, nodes) = (self.best, space.any_succeeded, space.steps.nodes.counts());
         Some(Report { progress, reached, steps, passes, nodes, answered, outcome })
+    }
+
+    /// Returns the steps of the election, if there is one, and then those of a path.
+    fn describe_path(&mut self, path: &[u32]) -> Vec<PathStep> {
+        let election = self.space.elected.as_ref().map_or(&[][..], |elected| &elected.actions);
+        let actions = [election, path].concat();
+        let (steps, timers) = replay(&mut self.space, &actions);
+        self.timers = timers;
+        steps
     }
 
     /// Returns whether this pass has dropped a message that turned out to be live.

@@ -19,6 +19,7 @@ use anachron_vocabulary::NodeId;
 
 use crate::cached_checker::CachedChecker;
 use crate::dead_messages::DeadMessages;
+use crate::election::Elected;
 use crate::nodes::{Input, MessageId, Nodes};
 use crate::plan::{Clocks, Plan, ResponseChecker};
 use crate::report::Violation;
@@ -31,6 +32,8 @@ pub(crate) struct StateSpace<'a> {
     pub(crate) steps: StepCache<'a>,
     pub(crate) checker: CachedChecker<'a>,
     pub(crate) plan: &'a Plan,
+    /// The cluster from which the search starts, unless that is the first boot.
+    pub(crate) elected: Option<Elected>,
     /// The indices of each client's calls.
     calls_by_client: Vec<Vec<u16>>,
     /// The dead-message analysis, or `None` if all messages are kept.
@@ -108,6 +111,7 @@ impl<'a> StateSpace<'a> {
             steps: StepCache::new(nodes),
             checker: CachedChecker::new(checker),
             plan,
+            elected: None,
             calls_by_client: (0..clients).map(calls_of).collect(),
             dead_messages: reduce.then(DeadMessages::default),
             use_sleep_sets: reduce && !plan.links_keep_order,
@@ -122,17 +126,27 @@ impl<'a> StateSpace<'a> {
         }
     }
 
-    /// Returns the initial state, in which all nodes have just booted.
-    pub(crate) fn initial_state(&mut self) -> Vec<u32> {
-        let mut state = vec![0; self.header_len()];
+    /// Boots all nodes, and returns their states and the messages that they send.
+    pub(crate) fn boot(&mut self) -> (Vec<u32>, Vec<u32>) {
+        let mut states = Vec::new();
         let mut sent = Vec::new();
-        for (node, state) in state.iter_mut().enumerate().take(self.node_count()) {
+        for node in 0..self.node_count() {
             let unbooted = self.steps.unbooted_state(node);
             let id = self.steps.step_id(unbooted, Input::Boot);
             let step = self.steps.get(id);
-            *state = step.next;
+            states.push(step.next);
             sent.extend_from_slice(self.steps.sends(step));
         }
+        (states, sent)
+    }
+
+    /// Returns the initial state, in which all nodes have just booted or have elected a leader.
+    pub(crate) fn initial_state(&mut self) -> Vec<u32> {
+        let (mut state, mut sent) = match &self.elected {
+            Some(elected) => (elected.states.clone(), Vec::new()),
+            None => self.boot(),
+        };
+        state.resize(self.header_len(), 0);
         sent.retain(|&message| self.is_live(&state, message));
         state.extend(sent);
         state
@@ -430,7 +444,7 @@ fn hash_word(position: u64, word: u32) -> u64 {
 }
 
 /// Encodes a node and its input in one word.
-fn encode_action(node: usize, input: Input) -> u32 {
+pub(crate) fn encode_action(node: usize, input: Input) -> u32 {
     let node = u32::from(NodeId::from_index(node).0);
     input.encode() | if matches!(input, Input::Message(_)) { 0 } else { node << 16 }
 }

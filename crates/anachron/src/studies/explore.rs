@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::explore::{self, Outcome, Progress, Report, Scope, Violation};
+use anachron_experiment::explore::{self, Outcome, Progress, Report, Scope, Start, Violation};
 use anachron_experiment::watch::invariant_title;
 use anachron_report::number::count;
 use anachron_report::{Style, jsonl, text};
@@ -28,6 +28,7 @@ pub struct Exploration<'s> {
     settings: ExploreSettings,
     search: explore::Exploration,
     scope: Scope,
+    origin: Start,
     was_interrupted: bool,
 }
 
@@ -45,6 +46,30 @@ impl Evaluator<'_> {
         variant: &'s Variant,
         settings: ExploreSettings,
     ) -> Result<Exploration<'s>, Error> {
+        self.explore_from(source, variant, settings, Start::Boot)
+    }
+
+    /// Like [`explore`](Self::explore), but starts from a cluster that has elected a leader without faults. The timers of that
+    /// election do not count towards the bound.
+    ///
+    /// # Errors
+    /// Also fails if the nodes elect no leader.
+    pub fn explore_elected<'s>(
+        &self,
+        source: &'s Source,
+        variant: &'s Variant,
+        settings: ExploreSettings,
+    ) -> Result<Exploration<'s>, Error> {
+        self.explore_from(source, variant, settings, Start::Elected)
+    }
+
+    fn explore_from<'s>(
+        &self,
+        source: &'s Source,
+        variant: &'s Variant,
+        settings: ExploreSettings,
+        origin: Start,
+    ) -> Result<Exploration<'s>, Error> {
         source.refuse_steps("`explore`", "it chooses the order of events itself")?;
         source.experiment(variant)?;
         let (scenario, start) = (&source.scenario, Instant::now());
@@ -57,8 +82,15 @@ impl Evaluator<'_> {
             let has_time = self.limits.time.is_none_or(|limit| start.elapsed() < limit);
             has_time && bytes < self.limits.memory && !self.is_interrupted()
         };
-        let search =
-            || explore::explore_with_scope(source.strategies, scenario, variant, settings, should_continue);
+        let search = || {
+            explore::explore_with_scope(
+                source.strategies,
+                scenario,
+                variant,
+                (settings, origin),
+                should_continue,
+            )
+        };
         let (mut search, scope) =
             self.task(&format!("exploring {}", scenario.id), None, search).map_err(|error| {
                 Error::NotExplorable { scenario: source.name.clone(), reason: error.to_string() }
@@ -72,6 +104,7 @@ impl Evaluator<'_> {
             settings,
             search,
             scope,
+            origin,
             was_interrupted: self.is_interrupted(),
         })
     }
@@ -101,6 +134,10 @@ impl Exploration<'_> {
         let outcome = &self.search.report.outcome;
         let is_violation = matches!(outcome, Outcome::Wrong(..));
         let mut remarks = Vec::new();
+        if self.origin == Start::Elected {
+            remarks
+                .push("Started after one election without faults, whose timeouts do not count.".to_owned());
+        }
         if !incomplete.is_empty() {
             let condition = if *outcome == Outcome::Stopped { "without a timeout" } else { "on any path" };
             remarks.push(format!("Cannot complete {condition}: {}.", incomplete.join(", ")));
@@ -220,7 +257,7 @@ impl Render for Exploration<'_> {
                 "timeouts": self.timeouts, "crashes": self.settings.crashes,
                 "clocks": if self.clocks == ClockModel::Shared { "shared" } else { "own" },
                 "message_loss": is_unordered, "message_reordering": is_unordered, "message_duplication": false,
-                "invariants": !self.settings.only_clients,
+                "invariants": !self.settings.only_clients, "elected": self.origin == Start::Elected,
             },
             "incomplete": self.scope.incomplete, "ignored": self.scope.ignored, "clock_offsets_ns": self.scope.clock_offsets,
         });

@@ -58,6 +58,11 @@ pub(crate) struct ExploreArgs {
     /// `independent` otherwise.
     #[arg(long, value_enum, value_name = "MODEL", hide_possible_values = true, help_heading = "Bounds")]
     pub clocks: Option<Clocks>,
+    /// Start from a cluster that has elected a leader
+    ///
+    /// The timeouts of that election do not count towards `--timeouts`. Other ways in which it could go are not explored.
+    #[arg(long, help_heading = "Bounds")]
+    pub elected: bool,
     /// Deliver the messages on each link in FIFO order, without loss
     #[arg(long, help_heading = "Bounds")]
     pub in_order: bool,

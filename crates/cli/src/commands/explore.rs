@@ -44,7 +44,13 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     };
     let limits = Budget { time: args.time, memory: args.memory, threads: None }.limits();
     let start = Instant::now();
-    let mut result = study::run(limits, output, |evaluator| evaluator.explore(&source, variant, settings))?;
+    let mut result = study::run(limits, output, |evaluator| {
+        if args.elected {
+            evaluator.explore_elected(&source, variant, settings)
+        } else {
+            evaluator.explore(&source, variant, settings)
+        }
+    })?;
     let path = args.out.clone().unwrap_or_else(|| format!("{}-found.json", source.scenario.id).into());
     if let Some(scenario) = &mut result.counterexample {
         name_after_file(scenario, &path);
@@ -68,8 +74,11 @@ fn advice(result: &Exploration<'_>, args: &ExploreArgs) -> Vec<String> {
     let (timeouts, crashes) = (result.timeouts + 1, args.crashes + 1);
     match result.status() {
         Status::Empty => {
+            let election = if args.elected { "" } else { ", or skip the first election with `--elected`" };
             vec![
-                format!("hint: allow more timers to fire, for example with `--timeouts {timeouts}`"),
+                format!(
+                    "hint: allow more timers to fire, for example with `--timeouts {timeouts}`{election}"
+                ),
                 "hint: requests are not redirected, so check that each client's `node` serves them"
                     .to_owned(),
             ]

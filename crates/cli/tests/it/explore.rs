@@ -150,3 +150,29 @@ fn work_under_a_lock_uses_up_no_timeout() {
     dir.write("s.json", scenario).anachron("explore s.json --timeouts 0").run().assert_code(5);
     dir.anachron("explore s.json").run().assert_code(0).assert_stdout_has("at most 1 timeout");
 }
+
+#[test]
+fn a_search_can_start_from_an_elected_cluster() {
+    let dir = TestDir::new();
+    let scenario = r#"{"strategy": {"name": "raft", "options": {"reads": "local"}}, "cluster": {"nodes": 3}, "clients": [
+        {"name": "A", "node": "round-robin", "operations": [{"at": "1s", "f": "write", "arg": 1}, {"at": "2s", "f": "read"}]}]}"#;
+    dir.write("s.json", scenario);
+    dir.anachron("explore s.json --timeouts 0").run().assert_code(5).assert_stdout_has("`--elected`");
+
+    let search = "explore s.json --timeouts 0 --elected";
+    dir.anachron(&format!("{search} --out found.json"))
+        .run()
+        .assert_code(1)
+        .assert_stdout_has("the timer `Election");
+    dir.anachron("run found.json").run().assert_code(1);
+    dir.anachron(&format!("{search} --set strategy.options.reads=log"))
+        .run()
+        .assert_code(0)
+        .assert_stdout_has("Started after one election");
+
+    dir.write(
+        "abd.json",
+        dir.read("s.json").replace(r#"{"name": "raft", "options": {"reads": "local"}}"#, r#""abd""#),
+    );
+    dir.anachron("explore abd.json --elected").run().assert_code(2);
+}

@@ -62,6 +62,17 @@ pub struct Settings {
     pub limits: Limits,
 }
 
+/// The state from which a search starts.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Start {
+    /// All nodes have just booted.
+    Boot,
+    /// The nodes have elected a leader without faults.
+    Elected,
+}
+
 /// The reason why a search has no result.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -78,6 +89,11 @@ pub enum ExploreError {
     /// The named strategy cannot be stepped one node at a time.
     #[error("strategy `{0}` does not support model checking")]
     NoNodes(String),
+    /// The search was to start from an elected cluster, but there is none.
+    #[error(
+        "the nodes do not elect a single leader without a violation, so the search cannot start after an election"
+    )]
+    NoLeader,
     /// The search finished, but an operation completed on no path, so the absence of violations proves little.
     ///
     /// The usual cause is that [`Settings::timeouts`] is too low for the nodes to elect a leader.
@@ -160,7 +176,8 @@ pub fn explore(
     settings: Settings,
     should_continue: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Exploration, ExploreError> {
-    let (exploration, scope) = explore_with_scope(strategies, scenario, variant, settings, should_continue)?;
+    let (exploration, scope) =
+        explore_with_scope(strategies, scenario, variant, (settings, Start::Boot), should_continue)?;
     if exploration.report.outcome != Outcome::Sound
         || exploration.report.answered && scope.incomplete.is_empty()
     {
@@ -179,7 +196,7 @@ pub fn explore_with_scope(
     strategies: &'static [StrategyEntry],
     scenario: &Scenario,
     variant: &Variant,
-    settings: Settings,
+    (settings, start): (Settings, Start),
     should_continue: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<(Exploration, Scope), ExploreError> {
     let mut scope =
@@ -191,7 +208,7 @@ pub fn explore_with_scope(
             strategies,
             scenario,
             variant,
-            settings,
+            (settings, start),
             &offsets,
             &mut completed,
             should_continue,
@@ -217,7 +234,7 @@ pub fn explore_with_scope(
     }
     let settings = Settings { timeouts: Some(1), ..settings };
     let (wider, mut wider_scope) =
-        explore_with_scope(strategies, scenario, variant, settings, should_continue)?;
+        explore_with_scope(strategies, scenario, variant, (settings, start), should_continue)?;
     if wider.report.outcome == Outcome::Stopped {
         wider_scope.incomplete = scope.incomplete;
     }
@@ -229,7 +246,7 @@ fn explore_within(
     strategies: &'static [StrategyEntry],
     scenario: &Scenario,
     variant: &Variant,
-    settings: Settings,
+    (settings, start): (Settings, Start),
     clock_offsets: &[i64],
     completed: &mut SortedSet<u16>,
     should_continue: &mut dyn FnMut(Progress) -> bool,
@@ -272,7 +289,11 @@ fn explore_within(
     if settings.takes_all_steps {
         search.take_all_steps();
     }
+    if start == Start::Elected && !search.start_elected() {
+        return Err(ExploreError::NoLeader);
+    }
     let mut report = search.run(should_continue);
+    let timers = search.fired_timers().to_vec();
     let initial_sends = search.initial_messages();
     drop(search);
     if let Some(panic) = nodes.startup_panic.take() {
@@ -291,7 +312,7 @@ fn explore_within(
             failure: None,
         });
     };
-    let describer = StepDescriber { scenario, calls: &calls, nodes: &nodes };
+    let mut describer = StepDescriber { scenario, calls: &calls, nodes: &nodes, timers: timers.into_iter() };
     let steps: Vec<String> = path_steps.iter().map(|step| describer.describe_step(step)).collect();
     let path = Path {
         strategies,
@@ -370,17 +391,22 @@ struct StepDescriber<'a> {
     scenario: &'a Scenario,
     calls: &'a [ClientCall],
     nodes: &'a dyn Nodes,
+    /// The names of the timers that have yet to fire.
+    timers: std::vec::IntoIter<Option<String>>,
 }
 
 impl StepDescriber<'_> {
     /// Describes one step, such as `A calls write 1 at n1; A receives ok`.
-    fn describe_step(&self, step: &PathStep) -> String {
+    fn describe_step(&mut self, step: &PathStep) -> String {
         let node = self.scenario.node_name(step.node);
         let mut text = match step.input {
             Input::Boot => format!("{node} restarts"),
             Input::Crash => format!("{node} crashes"),
             Input::Sync => format!("{node} syncs its disk"),
-            Input::Timer => format!("a timer fires on {node}"),
+            Input::Timer => match self.timers.next().flatten() {
+                Some(name) => format!("the timer `{name}` fires on {node}"),
+                None => format!("a timer fires on {node}"),
+            },
             Input::Message(message) => {
                 let (from, _) = self.nodes.ends(message);
                 format!("{node} receives {} from {}", self.nodes.kind(message), self.scenario.node_name(from))

@@ -58,6 +58,10 @@ impl Nodes for CatchPanics {
         self.nodes.kind(message)
     }
 
+    fn next_timer(&mut self, state: StateId) -> Option<String> {
+        self.nodes.next_timer(state)
+    }
+
     fn answer(&self, index: u16) -> &Answer {
         self.nodes.answer(index)
     }
