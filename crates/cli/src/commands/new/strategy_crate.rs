@@ -29,6 +29,24 @@ fn main() -> std::process::ExitCode {
 }
 "#;
 
+/// The packages that run for every seed of a search.
+const HOT_PACKAGES: [&str; 14] = [
+    "anachron-checker",
+    "anachron-experiment",
+    "anachron-history",
+    "anachron-node",
+    "anachron-sim",
+    "anachron-sorted",
+    "anachron-trace",
+    "anachron-vocabulary",
+    "anachron-watch",
+    "anachron-world",
+    "hashbrown",
+    "ppv-lite86",
+    "rand_chacha",
+    "rand_core",
+];
+
 /// Creates the crate in a new directory, and prints the commands that test it.
 pub(super) fn create(directory: &Path, clone: Option<&Path>, output: &mut Output) -> Result<Exit, CliError> {
     let quoted = quote_path(directory, output.style);
@@ -128,6 +146,7 @@ fn manifest(name: &str, clone: &Path) -> String {
     // A JSON string is also a TOML string.
     let [library, cli] =
         ["anachron", "cli"].map(|member| json!(clone.join("crates").join(member).to_string_lossy()));
+    let optimized = HOT_PACKAGES.map(|package| format!("{package}.opt-level = 2\n")).concat();
     format!(
         r#"[package]
 name = "{name}"
@@ -153,10 +172,18 @@ test = false
 name = "replica"
 path = "src/replica.rs"
 
-# Shortens the first build. Use `--release` for long sweeps.
-[profile.dev.package."*"]
-debug = false
+# A search spends its time in this crate and in the packages below. Optimizing the others would only lengthen the first build.
+[profile.dev]
+opt-level = 1
+lto = "off"
 
+[profile.dev.package."*"]
+opt-level = 0
+debug = false
+debug-assertions = false
+
+[profile.dev.package]
+{optimized}
 # Keeps this package out of any enclosing workspace.
 [workspace]
 "#
