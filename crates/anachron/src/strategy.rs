@@ -55,6 +55,8 @@ pub(crate) mod operation_coverage;
 pub use anachron_experiment::campaign::{Cause, Coverage, Generator};
 pub use anachron_experiment::strategy::description;
 pub use anachron_experiment::strategy::mode::{Clocks, Convergence, Crashes, Mode, RequiredLinks, Retries};
+#[doc(hidden)]
+pub use anachron_experiment::strategy::watchdog;
 pub use anachron_experiment::strategy::{
     BugDoc, Configured, Declared, OptionDoc, OptionError, Options, Strategy, StrategyEntry,
     built_in_strategies,

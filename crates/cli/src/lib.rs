@@ -99,6 +99,11 @@ pub fn main() -> ExitCode {
 pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
     #[cfg(unix)]
     allocator::configure(!custom.is_empty());
+    anachron::strategy::watchdog::on_give_up(|step| {
+        output::note(&format!("error: {step}"));
+        output::note("hint: replay that seed with `run` in a debugger, and interrupt it to see the loop");
+        std::process::exit(Exit::Undecided as i32);
+    });
     match register_strategies(custom).and_then(|()| parse_and_run()).unwrap_or_else(CliError::report) {
         Exit::Interrupted => interrupt::terminate(),
         exit => exit.into(),

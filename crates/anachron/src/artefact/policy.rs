@@ -109,7 +109,10 @@ const COMMANDS: [(&str, Arguments); 11] = [
         &[
             (Scenario, "SCENARIO"),
             (Output, "--out"),
-            (Value, "--variant --timeouts --crashes --clocks --in-order --only-clients --set --inject-bug"),
+            (
+                Value,
+                "--variant --timeouts --crashes --clocks --elected --in-order --only-clients --set --inject-bug",
+            ),
         ],
     ),
     ("mutants", &[(Output, "--cases --report"), (Value, "BUG --seeds --max-seeds --max-runs --generator")]),

@@ -145,7 +145,8 @@ impl Obligations {
             ("claims", self.used.claims),
             ("applied", self.used.applied),
             ("audited_log", self.used.audited_log),
-            ("may_promote", self.used.may_promote),
+            // Only a protocol whose successors are appointed has this method, and it reports the lengths of its logs too.
+            ("may_promote", self.used.may_promote || self.committed.is_none()),
         ];
         hooks.into_iter().filter(|&(_, is_used)| !is_used).map(|(name, _)| name).collect()
     }

@@ -47,7 +47,18 @@ pub(super) fn header(
             None => lines.push(format!("Variant: {part}")),
         }
     }
-    paragraph("", title, style) + &lines.join(",\n") + "\n"
+    paragraph("", title, style) + &lines.join(",\n") + "\n" + &drawn_options(scenario, variant, style)
+}
+
+/// Returns a line with the options of a generated run, which the reader has not chosen.
+fn drawn_options(scenario: &Scenario, variant: &Variant, style: Style) -> String {
+    let strategy = &variant.strategy;
+    if scenario.checks().is_none() || strategy.options.is_empty() || strategy.name == crate::program::NAME {
+        return String::new();
+    }
+    let options =
+        strategy.options.iter().map(|(name, value)| format!("{name}={}", value.to_string().replace('"', "")));
+    paragraph("Options: ", &options.collect::<Vec<_>>().join(" "), style)
 }
 
 /// Returns the title of a script, and its strategy as a `strategy` line would give it.

@@ -123,3 +123,11 @@ fn the_search_promotes_a_node_under_manual_failover() {
     assert_eq!(run(&format!("{synchronous} --strict")).0, 0);
     assert_eq!(run(&format!("{synchronous} --inject-bug sl-old-primary-not-fenced")).0, 1);
 }
+
+#[test]
+fn a_drawn_run_shows_its_options() {
+    let (_, output) = run("run chaos3-leaderless-majorities-0 --seed 0");
+    let (_, options) = output.split_once("Options: ").expect(&output);
+    assert!(options.split(' ').take(15).any(|option| option == "n=2"), "{output}");
+    assert!(!run("run --strategy raft").1.contains("Options: "));
+}
