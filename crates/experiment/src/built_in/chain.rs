@@ -52,7 +52,7 @@ static CRAQ_DESCRIPTION: Description =
 const fn describe(entry: StrategyEntry) -> Description {
     Description::new(entry, OPTIONS, promises)
         .prerequisites(&[PREREQUISITES])
-        .situations(&[Situation::new("chain reconfigured")])
+        .situations(SITUATIONS)
         .roles(|subject| Roles::managed_by(subject, "master"))
 }
 
@@ -74,6 +74,8 @@ fn craq_rules(subject: Subject<'_>) -> Rules {
     rules.read = "any member serves a read, and asks the tail if it has an unacknowledged write";
     rules
 }
+
+const SITUATIONS: &[Situation] = &[Situation::new("chain reconfigured")];
 
 const PREREQUISITES: &[Rule] = &[(&["chain-dirty-read", "chain-no-epoch-check"], &[READ])];
 
