@@ -157,7 +157,8 @@ static DESCRIPTION: Description = describe(LEASE_LOCK, OPTIONS, promises)
     .with_short_leases();
 
 static REDLOCK_DESCRIPTION: Description = describe(REDLOCK, REDLOCK_DRAWS, redlock_promises)
-    .tagline("Locks granted by a majority of independent nodes");
+    .tagline("Locks granted by a majority of independent nodes")
+    .situations(&[Situation::UNSYNCED_RESTART]);
 
 const fn describe(
     entry: StrategyEntry,
