@@ -59,6 +59,8 @@ pub enum VersionFact {
         to: NodeId,
         /// The request on whose behalf the receiver is to store the versions.
         request: Option<RequestId>,
+        /// The read that the message responds to.
+        reply_to: Option<RequestId>,
         /// The journal position that is durable when the message leaves.
         after: Position,
         /// The versions, each with its key if the message names one.

@@ -1,7 +1,8 @@
 //! What a node tells the simulator about its versions, and what its configuration promises for them.
 
 use anachron_node::{
-    AuditedVersion, CausalContext, Context, Precision, Repair, Supersession, VersionFact, VersionRules,
+    AuditedVersion, CausalContext, Context, Precision, Repair, RequestId, Supersession, VersionFact,
+    VersionRules,
 };
 use anachron_vocabulary::{Key, NodeId};
 
@@ -17,11 +18,15 @@ impl<V: Versions> Message<V> {
         audited
     }
 
+    /// Returns the read that this message responds to.
+    fn reply_to(&self) -> Option<RequestId> {
+        if let Self::Found { id, .. } = self { Some(*id) } else { None }
+    }
+
     /// Describes the arrival of this message.
     pub(super) fn received(&self, from: NodeId) -> VersionFact {
-        let reply_to = if let Self::Found { id, .. } = self { Some(*id) } else { None };
         let versions = self.audited().into_iter().map(|(_, version)| version).collect();
-        VersionFact::Received { from, reply_to, versions }
+        VersionFact::Received { from, reply_to: self.reply_to(), versions }
     }
 }
 
@@ -79,7 +84,13 @@ impl<V: Versioning> Leaderless<V> {
     pub(super) fn audit_step(&self, cx: &mut Context<'_, Self>) {
         cx.version_facts_of_sends(|to, after, message: &Message<VersionsOf<V>>| {
             let request = if let Message::Store { id, .. } = message { Some(*id) } else { None };
-            VersionFact::Sent { to, request, after, versions: message.audited() }
+            VersionFact::Sent {
+                to,
+                request,
+                reply_to: message.reply_to(),
+                after,
+                versions: message.audited(),
+            }
         });
         if self.pending.has_appended(cx.appended()) {
             cx.version_fact(|| self.stored_versions());

@@ -47,7 +47,7 @@ impl<V: Versioning> MultiLeader<V> {
                     update.versions.audit(&mut |version| versions.push((Some(update.key), version)));
                 }
             }
-            VersionFact::Sent { to, request: None, after, versions }
+            VersionFact::Sent { to, request: None, reply_to: None, after, versions }
         });
         if cx.appended() != self.position {
             cx.version_fact(|| self.stored_versions());

@@ -5,8 +5,10 @@
 //! | Write Quorum | `w` distinct nodes have synced a write, or one that supersedes it, when it is acknowledged. |
 //! | Version Retention | A node keeps a version until it is superseded, handed off or purged, also across restarts. |
 //! | Tombstone Purge | A tombstone is purged only after every replica has synced it. |
+//! | Delete Durability | A restart does not bring back a value whose tombstone has been purged. |
 //! | Version Durability | A new version leaves its coordinator only once it is durable there, so that it is never reused. |
 //! | Read Quorum | The result of a read includes the replies of `r` distinct nodes. |
+//! | Reply Completeness | A reply to a read includes all that its sender stores for the key. |
 //! | Read Repair | A read repairs the nodes that its option names. |
 //! | Clock Condition | A logical timestamp exceeds all that its node has seen (Lamport 1978). |
 //! | Causal Supersession | A version supersedes its causal past. By Version Retention, it supersedes nothing else. |
@@ -16,6 +18,8 @@
 mod lineage;
 mod reads;
 mod storage;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 
@@ -34,6 +38,8 @@ pub(super) const VERSION_RETENTION: &str = "Version Retention";
 pub(super) const TOMBSTONE_PURGE: &str = "Tombstone Purge";
 pub(super) const VERSION_DURABILITY: &str = "Version Durability";
 pub(super) const READ_QUORUM: &str = "Read Quorum";
+pub(super) const REPLY_COMPLETENESS: &str = "Reply Completeness";
+pub(super) const DELETE_DURABILITY: &str = "Delete Durability";
 pub(super) const READ_REPAIR: &str = "Read Repair";
 pub(super) const CLOCK_CONDITION: &str = "Clock Condition";
 pub(super) const CAUSAL_SUPERSESSION: &str = "Causal Supersession";
@@ -47,6 +53,8 @@ pub(super) struct VersionAudit {
     nodes: Vec<Node>,
     /// The result of each read. It has several if it was retried.
     results: BTreeMap<RequestId, Vec<Vec<VersionIndex>>>,
+    /// The key of each read, which its replies do not name.
+    read_keys: BTreeMap<RequestId, Key>,
     /// The number of writes so far.
     writes: u64,
 }
@@ -126,7 +134,7 @@ impl KeyHistory {
 impl VersionAudit {
     pub(super) fn new(nodes: usize) -> Self {
         let nodes = (0..nodes).map(|_| Node::default()).collect();
-        Self { keys: BTreeMap::new(), nodes, results: BTreeMap::new(), writes: 0 }
+        Self { keys: BTreeMap::new(), nodes, results: BTreeMap::new(), read_keys: BTreeMap::new(), writes: 0 }
     }
 
     fn history(&mut self, key: Key) -> &mut KeyHistory {
@@ -185,11 +193,13 @@ impl VersionAudit {
                     expired
                         .extend(tombstones.into_iter().filter(|&index| lineage.version(index).is_tombstone));
                 }
-                (VersionFact::Sent { to, request, after, versions }, _) => {
+                (VersionFact::Sent { to, request, reply_to, after, versions }, _) => {
                     self.check_durability(node, (to, after), &versions)?;
+                    let versions = versions.into_iter().map(|(_, version)| version);
                     if let Some(id) = request {
-                        let versions: Vec<_> = versions.into_iter().map(|(_, version)| version).collect();
-                        self.on_repair(node, to, id, &versions);
+                        self.on_repair(node, to, id, &versions.collect::<Vec<_>>());
+                    } else if let Some(id) = reply_to {
+                        self.check_reply(node, id, &versions.collect::<Vec<_>>())?;
                     }
                 }
                 (VersionFact::Stores(versions), _) => self.on_stores(node, step.appended, &versions)?,

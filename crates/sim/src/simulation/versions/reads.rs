@@ -6,7 +6,10 @@ use anachron_node::{AuditedVersion, Repair, Request, RequestId, VersionRules};
 use anachron_vocabulary::{Key, NodeId};
 
 use super::lineage::VersionIndex;
-use super::{Acknowledgement, Breach, READ_QUORUM, READ_REPAIR, VersionAudit, counts_towards_quorum};
+use super::{
+    Acknowledgement, Breach, READ_QUORUM, READ_REPAIR, REPLY_COMPLETENESS, VersionAudit,
+    counts_towards_quorum,
+};
 
 /// A read that its coordinator is serving, or has answered and may still repair for.
 pub(super) struct OpenRead {
@@ -22,12 +25,34 @@ impl VersionAudit {
     pub(super) fn on_read_started(&mut self, node: NodeId, request: &Request, rules: VersionRules) {
         let key = request.key;
         self.set_rules(key, &rules);
+        self.read_keys.insert(request.id, key);
         let state = &mut self.nodes[node.index()];
         let mut replies = BTreeMap::new();
         if counts_towards_quorum(&rules, node) {
             replies.insert(node, state.storage.register(key).to_vec());
         }
         state.reads.insert(request.id, OpenRead { key, rules, replies, result: None });
+    }
+
+    /// Checks that a reply to a read accounts for every version that its sender stores, including tombstones and hints.
+    ///
+    /// Quorums overlap so that some reply has the latest acknowledged write. A reply that leaves out a version defeats that overlap,
+    /// although the coordinator has merged the replies of a full quorum. Leaving out a tombstone brings a deleted value back.
+    pub(super) fn check_reply(
+        &self,
+        node: NodeId,
+        id: RequestId,
+        versions: &[AuditedVersion],
+    ) -> Result<(), Breach> {
+        let Some(&key) = self.read_keys.get(&id) else { return Ok(()) };
+        let history = &self.keys[&key];
+        let stored = self.nodes[node.index()].storage.versions(key);
+        let Some(missing) = history.find_missing(&history.lineage.find_all(versions), &stored) else {
+            return Ok(());
+        };
+
+        let write = history.lineage.request(missing);
+        Err((REPLY_COMPLETENESS, format!("replies to a read of {key:?} without {write:?}, which it stores")))
     }
 
     pub(super) fn on_reply(

@@ -6,7 +6,9 @@ use anachron_node::{AuditedVersion, Clock, Position, VersionRules};
 use anachron_vocabulary::{Key, NodeId};
 
 use super::lineage::VersionIndex;
-use super::{Breach, CAUSAL_SUPERSESSION, TOMBSTONE_PURGE, VERSION_RETENTION, VersionAudit};
+use super::{
+    Breach, CAUSAL_SUPERSESSION, DELETE_DURABILITY, TOMBSTONE_PURGE, VERSION_RETENTION, VersionAudit,
+};
 
 /// The versions of one key on one node.
 #[derive(Clone, PartialEq, Default)]
@@ -31,6 +33,8 @@ pub(super) struct Storage {
     unsynced: VecDeque<(Position, Key, KeyCopy)>,
     /// The hints that the node has handed off and the tombstones that it has purged.
     released: BTreeMap<Key, Vec<VersionIndex>>,
+    /// The versions that the disk may hold, from a restart until the node says what it has recovered.
+    recoverable: Option<Vec<(Key, VersionIndex)>>,
     /// The greatest timestamp that has ever been durable here.
     pub(super) durable_timestamp: Option<Clock>,
 }
@@ -41,8 +45,17 @@ impl Storage {
         self.current.get(&key).map_or(&[], |copy| &copy.register)
     }
 
+    /// Returns the versions in the node's register and in its hints.
+    pub(super) fn versions(&self, key: Key) -> Vec<VersionIndex> {
+        self.current.get(&key).into_iter().flat_map(KeyCopy::all).collect()
+    }
+
     /// Forgets the changes that a crash may have undone.
     pub(super) fn restart(&mut self) {
+        let unsynced = self.unsynced.iter().map(|(_, key, copy)| (key, copy));
+        let copies = self.durable.iter().chain(unsynced);
+        self.recoverable =
+            Some(copies.flat_map(|(&key, copy)| copy.all().map(move |index| (key, index))).collect());
         self.unsynced.clear();
         self.current.clone_from(&self.durable);
     }
@@ -94,6 +107,9 @@ impl VersionAudit {
             }
         }
 
+        if let Some(recoverable) = self.nodes[node.index()].storage.recoverable.take() {
+            copies.iter().try_for_each(|(&key, copy)| self.check_recovered(key, copy, &recoverable))?;
+        }
         for (key, copy) in copies {
             let storage = &mut self.nodes[node.index()].storage;
             if storage.current.get(&key) == Some(&copy) {
@@ -104,6 +120,31 @@ impl VersionAudit {
             self.keys[&key].check_siblings("stores", &copy.register)?;
             self.check_register(node, key, &before.register, &copy.register)?;
             self.check_hints(node, key, &before, &copy)?;
+        }
+        Ok(())
+    }
+
+    /// Checks that a node does not recover a deleted value which it had durably dropped.
+    ///
+    /// Once a tombstone is purged, nothing supersedes the values that it deleted, so one surviving copy spreads to every replica. A
+    /// message that outlasts the grace period may supply that copy. A node's own disk has no such excuse.
+    fn check_recovered(
+        &self,
+        key: Key,
+        copy: &KeyCopy,
+        recoverable: &[(Key, VersionIndex)],
+    ) -> Result<(), Breach> {
+        let history = &self.keys[&key];
+        for index in copy.all().filter(|&index| !recoverable.contains(&(key, index))) {
+            if !history.lineage.version(index).is_tombstone
+                && history.lineage.covers(&history.purged, &[index])
+            {
+                let write = history.lineage.request(index);
+                return Err((
+                    DELETE_DURABILITY,
+                    format!("restarts with {write:?}, which a purged tombstone had deleted"),
+                ));
+            }
         }
         Ok(())
     }

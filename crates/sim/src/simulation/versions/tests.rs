@@ -1,0 +1,105 @@
+//! Feeds the audit the facts of a correct node and of a broken one.
+
+use anachron_node::Repair;
+use anachron_vocabulary::Operation;
+
+use super::*;
+
+const NODE: NodeId = NodeId(0);
+const KEY: Key = Key(0);
+
+fn rules() -> VersionRules {
+    VersionRules {
+        supersession: Supersession::Causal(CausalContext::Stored, Precision::Exact),
+        replicas: vec![NODE],
+        is_sloppy: false,
+        read_quorum: 1,
+        write_quorum: 1,
+        repair: Repair::Never,
+        purges: true,
+    }
+}
+
+fn version(id: u64, is_tombstone: bool) -> AuditedVersion {
+    AuditedVersion { id, content: id, timestamp: None, is_tombstone }
+}
+
+fn request(serial: u64, operation: Operation) -> Request {
+    Request { id: RequestId { client: ClientId(0), serial }, key: KEY, operation }
+}
+
+fn stores(versions: &[AuditedVersion]) -> VersionFact {
+    VersionFact::Stores(versions.iter().map(|version| (KEY, None, version.clone())).collect())
+}
+
+/// Returns the invariant that a step violates. The step syncs whatever it appends.
+fn violation(
+    audit: &mut VersionAudit,
+    request: Option<&Request>,
+    facts: Vec<VersionFact>,
+) -> Option<&'static str> {
+    let step = Step {
+        node: NODE,
+        request: request.map(|request| (request, None)),
+        appended: Position(1),
+        synced: Position(1),
+    };
+    audit.check_step(&step, facts.into_iter()).err().map(|(invariant, _)| invariant)
+}
+
+/// Returns the audit of a node that has written version 1, and deleted it with version 2.
+fn after_delete() -> VersionAudit {
+    let mut audit = VersionAudit::new(2);
+    for (id, operation) in [(1, Operation::Write(1.into())), (2, Operation::Delete)] {
+        let versions = vec![version(id, operation == Operation::Delete)];
+        let facts = vec![
+            VersionFact::Wrote { versions: versions.clone(), bytes: 0, rules: rules() },
+            stores(&versions),
+        ];
+        assert_eq!(violation(&mut audit, Some(&request(id, operation)), facts), None);
+    }
+    audit
+}
+
+#[test]
+fn a_reply_must_not_hide_a_tombstone() {
+    let read = request(3, Operation::Read);
+    let replies = [
+        (vec![version(2, true)], None),
+        (vec![version(1, false)], Some(REPLY_COMPLETENESS)),
+        (Vec::new(), Some(REPLY_COMPLETENESS)),
+    ];
+    for (reply, expected) in replies {
+        let versions = reply.into_iter().map(|version| (None, version)).collect();
+        let sent = VersionFact::Sent {
+            to: NodeId(1),
+            request: None,
+            reply_to: Some(read.id),
+            after: Position(1),
+            versions,
+        };
+        assert_eq!(
+            violation(&mut after_delete(), Some(&read), vec![VersionFact::ReadStarted(rules()), sent]),
+            expected
+        );
+    }
+}
+
+#[test]
+fn a_restart_must_not_undo_a_purged_delete() {
+    for (recovered, expected) in [(Vec::new(), None), (vec![version(1, false)], Some(DELETE_DURABILITY))] {
+        let mut audit = after_delete();
+        assert_eq!(violation(&mut audit, None, vec![stores(&[])]), None);
+        audit.on_boot(NODE);
+        assert_eq!(violation(&mut audit, None, vec![stores(&recovered)]), expected);
+    }
+}
+
+#[test]
+fn a_late_message_may_undo_a_purged_delete() {
+    let mut audit = after_delete();
+    assert_eq!(violation(&mut audit, None, vec![stores(&[])]), None);
+    assert_eq!(violation(&mut audit, None, vec![stores(&[version(1, false)])]), None);
+    audit.on_boot(NODE);
+    assert_eq!(violation(&mut audit, None, vec![stores(&[version(1, false)])]), None);
+}
