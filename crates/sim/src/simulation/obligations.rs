@@ -34,6 +34,8 @@ pub const OBLIGATIONS: &[&str] = &[
     versions::TOMBSTONE_PURGE,
     versions::VERSION_DURABILITY,
     versions::READ_QUORUM,
+    versions::REPLY_COMPLETENESS,
+    versions::DELETE_DURABILITY,
     versions::READ_REPAIR,
     versions::CLOCK_CONDITION,
     versions::CAUSAL_SUPERSESSION,
