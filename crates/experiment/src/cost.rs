@@ -69,9 +69,11 @@ pub fn measure(entry: &StrategyEntry, mode: &Mode, nodes: u16) -> Result<Costs, 
     let (names, entry_nodes) = (mode.cluster.names(nodes), mode.cluster.entry_nodes(nodes));
     let [write, read] = mode.object.operations();
     let mut options = options(mode, nodes);
-    if mode.cluster == Cluster::Locks {
+    if mode.cluster == Cluster::Locks
+        && let Some(work_time) = entry.declared().option_for(crate::strategy::Purpose::WorkTime)
+    {
         // The critical section must take no time and use no timer.
-        options["work_time"] = json!("0ms");
+        options[work_time] = json!("0ms");
     }
     // The first pair of operations finds the leader, and is not counted. The interval between operations is coprime to the
     // heartbeat intervals, so that the samples cover many phases.

@@ -46,6 +46,7 @@ impl Evaluator<'_> {
             {
                 Ok(()) => supported.push((entry, mode)),
                 Err(error) if is_detailed => return Err(error),
+                Err(_) if entry.has_manual_failover(mode) => {}
                 Err(error) => self.emit(Event::Warning(&format!("warning: {error}"))),
             }
         }

@@ -209,6 +209,8 @@ fn select_modes(
     if names.is_empty() {
         let mut modes: Vec<_> = all_modes(strategies)
             .filter(|(_, mode)| mode.object == Object::Register && mode.cluster == Cluster::Alike)
+            // Its figures would depend on the commands of the scenario.
+            .filter(|(entry, mode)| !entry.has_manual_failover(mode))
             .collect();
         anachron_sorted::by_key(&mut modes, |(_, mode)| !mode.is_linearizable());
         return Ok(modes);

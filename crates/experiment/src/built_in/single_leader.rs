@@ -188,6 +188,13 @@ const MODES: &[Mode] = &[
         asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second },
         ..MODE
     },
+    // Without heartbeats, only retransmission repairs a follower.
+    Mode {
+        name: "single-leader-manual-failover",
+        options: r#"{"replication": "semi-synchronous", "followers": 1, "failover": "manual"}"#,
+        promise: Consistency::weaker(Level::Eventual, 81, AnomalyKind::StaleRead),
+        ..MODE
+    },
 ];
 
 /// The defaults for the modes above.

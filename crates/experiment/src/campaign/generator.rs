@@ -240,13 +240,14 @@ impl SwarmScenarios<'_> {
         }
         let mut swarm = self.swarm(&scenario, shape, window, self.behavior(), rng);
         vary_options(&mut scenario.variants[0], shape.profile, rng);
-        if !shape.is_short() && !has_learners(&scenario) && rng.percent(35) {
+        if !shape.is_short() && !has_learners(self.declared, &scenario) && rng.percent(35) {
             scenario.operator.clear();
         }
         let meets_timing_assumptions = self.inject(&mut scenario, &mut swarm, mode_seed, true, rng);
-        if scenario.afterwards.heal && !has_learners(&scenario) {
+        if scenario.afterwards.heal && !has_learners(self.declared, &scenario) {
             restore_membership(&mut scenario, swarm.window.end);
         }
+        super::chaos::promote_one_standby(self.declared, &mut scenario);
         scenario.story = describe_setup(&scenario, shape.profile, swarm.window.end);
         "The scenario depends on the seed in its ID. Another `--seed` changes only latencies and timeouts."
             .clone_into(&mut scenario.notice);
@@ -340,7 +341,9 @@ impl SwarmScenarios<'_> {
             swarm.kinds.retain(|&kind| kind != Kind::ClockFreeze && (kind != Kind::ClockDrift || ppm > 0));
         }
         // The final probes of the cluster with learners depend on its membership and its operator.
-        if has_learners(scenario) && profile != Profile::Short || self.mode.cluster != Cluster::Alike {
+        if has_learners(self.declared, scenario) && profile != Profile::Short
+            || self.mode.cluster != Cluster::Alike
+        {
             swarm.kinds.retain(|&kind| kind != Kind::Membership);
         }
         swarm
@@ -476,8 +479,9 @@ pub(super) fn mix(seed: u64, text: &str) -> u64 {
     text.bytes().fold(seed, |hash, byte| hash.rotate_left(5) ^ u64::from(byte))
 }
 
-fn has_learners(scenario: &Scenario) -> bool {
-    scenario.variants[0].strategy.options.contains_key("learners")
+fn has_learners(declared: Declared, scenario: &Scenario) -> bool {
+    let option = declared.option_for(crate::strategy::Purpose::Learners);
+    option.is_some_and(|name| scenario.variants[0].strategy.options.contains_key(name))
 }
 
 /// Delays the responses that the workers of a lock service receive from the lock servers and from the resource.

@@ -26,7 +26,9 @@ use crate::ExperimentError;
 use crate::strategy::mode::{
     Clocks, Cluster, Consistency, Convergence, Crashes, Mode, Object, RequiredLinks, Retries,
 };
-use crate::strategy::{StrategyEntry, built_in_strategies, configure, is_built_in, modes_in};
+use crate::strategy::{
+    Declared, Purpose, StrategyEntry, built_in_strategies, configure, is_built_in, modes_in,
+};
 
 /// The prefix of the scenario IDs.
 pub(super) const PREFIX: &str = "campaign-";
@@ -84,7 +86,12 @@ pub fn cluster_configs(entry: &StrategyEntry) -> &'static [ClusterConfig] {
 
 /// Returns whether a strategy has an option that makes some nodes learners, and so has members that can change.
 pub(super) fn has_learners_option(entry: &StrategyEntry) -> bool {
-    entry.options.iter().any(|option| option.name == "learners")
+    learners_option(entry).is_some()
+}
+
+fn learners_option(entry: &StrategyEntry) -> Option<&'static str> {
+    let mut names = entry.options.iter().map(|option| option.name);
+    names.find(|&name| entry.declared().option_for(Purpose::Learners) == Some(name))
 }
 
 /// Returns the clusters that a strategy accepts, whatever its name, optionally including the one with learners.
@@ -177,6 +184,8 @@ pub fn scenarios(mode: &Mode, model: Model, nodes: Option<u16>) -> Result<Vec<Sc
         model,
         injected_bug: None,
         changes_members: mode.name == "raft",
+        has_standby: false,
+        learners_option: Declared::new().option_for(Purpose::Learners),
     };
     clusters.into_iter().map(|cluster| parse(&generate_json(strategy, mode, cluster))).collect()
 }
@@ -227,8 +236,17 @@ pub(super) fn template_text(
         Object::Lock => Model::Mutex,
         Object::List => Model::List,
     };
+    let has_standby = entry.has_manual_failover(mode);
     generate_json(
-        Subject { name: entry.name, summary: entry.summary, model, injected_bug, changes_members },
+        Subject {
+            name: entry.name,
+            summary: entry.summary,
+            model,
+            injected_bug,
+            changes_members,
+            has_standby,
+            learners_option: learners_option(entry).or(Declared::new().option_for(Purpose::Learners)),
+        },
         mode,
         cluster,
     )
@@ -242,6 +260,9 @@ struct Subject<'a> {
     model: Model,
     injected_bug: Option<&'a str>,
     changes_members: bool,
+    /// Whether the operator promotes only one node, because a promotion needs no election.
+    has_standby: bool,
+    learners_option: Option<&'a str>,
 }
 
 fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> String {
@@ -278,13 +299,16 @@ fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> 
             vec![json!({"at": ms(times.final_partition), "partition": [leader_side, voters]})]
         }
     };
-    if !learners.is_empty() {
-        options["learners"] = json!(learners);
+    if !learners.is_empty()
+        && let Some(name) = strategy.learners_option
+    {
+        options[name] = json!(learners);
     }
     let operator = match (cluster.has_operator, strategy.changes_members) {
         (false, _) if learners.is_empty() => Vec::new(),
         (false, _) => vec![json!({"at": ms(times.final_partition - 300), "transfer": names[0]})],
         (true, true) => [membership_changes(&names), promotions(&names)].concat(),
+        (true, false) if strategy.has_standby => promotions(&names[names.len() - 1..]),
         (true, false) => promotions(&names[..usize::from(nodes)]),
     };
     let operator_note =

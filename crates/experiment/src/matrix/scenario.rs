@@ -121,7 +121,9 @@ impl MatrixScenario {
     /// The operations and faults do not depend on `table`, so adding a strategy changes no other variant's runs.
     pub fn text_with(self, table: &[StrategyEntry]) -> String {
         let modes = modes_in(table).filter(|&(entry, mode)| {
-            mode.cluster == self.cluster && (is_built_in(entry.name) || check_support(entry, mode).is_ok())
+            mode.cluster == self.cluster
+                && !entry.has_manual_failover(mode)
+                && (is_built_in(entry.name) || check_support(entry, mode).is_ok())
         });
         self.generate(&modes.map(|(entry, mode)| variant(entry, mode)).collect::<Vec<_>>())
     }
@@ -322,7 +324,7 @@ impl MatrixScenario {
     }
 }
 
-/// Checks that a mode can run in the matrix's scenarios. Every built-in mode can.
+/// Checks that a mode can run in the matrix's scenarios. Every built-in mode can, unless it needs an operator.
 ///
 /// # Errors
 /// Fails if the mode has another data type, does not tolerate the faults, or rejects a cluster of five nodes.
@@ -335,6 +337,8 @@ pub fn check_support(entry: &StrategyEntry, mode: &Mode) -> Result<(), Experimen
         format!("the matrix requires the `{}` model", scenario.object().model())
     } else if !tolerates_drift || crashes == Crashes::Restart && mode.crashes != crashes {
         format!("the matrix requires a mode that tolerates {}, and {clocks}", crashes.description())
+    } else if entry.has_manual_failover(mode) {
+        "the matrix has no operator, so it requires a mode that replaces its leader by itself".to_owned()
     } else if let Err(error) = scenario.experiment(entry, mode) {
         format!("the matrix uses {NODES} nodes: {}", error.message())
     } else {

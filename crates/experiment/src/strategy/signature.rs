@@ -100,7 +100,7 @@ impl Signature {
 }
 
 /// Returns a scenario that has a mode's options and cluster, and no faults.
-pub(crate) fn smallest_scenario(mode: &Mode, size: u16) -> Option<Scenario> {
+fn smallest_scenario(mode: &Mode, size: u16) -> Option<Scenario> {
     let file = json!({
         "model": mode.object.model(),
         "cluster": {"nodes": mode.cluster.names(size)},
@@ -140,6 +140,13 @@ impl StrategyEntry {
     /// Returns whether the strategy is meant for transactions rather than single operations.
     pub fn is_transactional(&self) -> bool {
         self.signature().data_type == Some(DataType::Transactions)
+    }
+
+    /// Returns whether the strategy's description says that only an operator replaces the leader of a mode.
+    pub fn has_manual_failover(&self, mode: &Mode) -> bool {
+        let scenario = if self.options.is_empty() { None } else { smallest_scenario(mode, 3) };
+        let rules = scenario.and_then(|scenario| self.declared().rules(&scenario, &scenario.variants[0]));
+        rules.is_some_and(|rules| rules.has_manual_failover)
     }
 
     /// Returns what each mode promises without faults, if the strategy is described.

@@ -295,7 +295,9 @@ fn raft_gets_every_operation_of_its_store() {
 #[test]
 fn every_mode_passes_replays_by_name_and_keeps_its_runs() {
     let mut runs = String::new();
-    for (index, (_, mode)) in (0..).zip(modes()) {
+    // The position of a mode selects its seeds, so a later mode comes last.
+    let (later, first): (Vec<_>, Vec<_>) = modes().partition(|(entry, mode)| entry.has_manual_failover(mode));
+    for (index, (_, mode)) in (0..).zip([first, later].concat()) {
         let runner = runner(mode.name);
         runs += mode.name;
         for seed in index * 3..index * 3 + 3 {

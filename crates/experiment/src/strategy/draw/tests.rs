@@ -33,12 +33,15 @@ const AFFECT_PROMISES: [&str; 14] = [
 fn scenario(entry: &StrategyEntry, mode: &Mode, has_crash: bool) -> Scenario {
     let faults =
         if has_crash { json!([{"at": "1s", "lasting": "1s", "crash": "leader"}]) } else { json!([]) };
+    let promotions =
+        Vec::from_iter(entry.has_manual_failover(mode).then(|| json!({"at": "1s", "promote": "n2"})));
     let file = json!({
         "model": "key-value",
         "cluster": {"nodes": mode.cluster.names(5)},
         "strategy": {"name": entry.name, "options": crate::campaign::options(mode, 5)},
         "clients": [{"name": "c", "workload": {"operations": 9, "mix": {"read": 1, "write": 1, "delete": 1}}}],
         "faults": faults,
+        "operator": promotions,
     });
     Scenario::parse(&file.to_string()).expect("a valid scenario")
 }
