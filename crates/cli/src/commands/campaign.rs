@@ -59,6 +59,7 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
             view = View::take_from(&mut options);
         }
     }
+    output.layout.omits_exercised = !args.verbose && args.program.bin.is_none();
     Search { target, options, view, requested, cases, examples: Examples::None, advice: None }.run(output)
 }
 

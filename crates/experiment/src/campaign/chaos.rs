@@ -12,6 +12,7 @@ mod given;
 mod liveness;
 mod notes;
 mod situations;
+mod standby;
 mod stretch;
 mod takeover;
 mod version;
@@ -28,13 +29,14 @@ use super::focus::Focus;
 use super::generator::{Profile, Shape, SwarmScenarios, mix, removed_nodes, restore_membership};
 use super::support::{Prepare, Support};
 use super::workload::probe_every_key;
-use crate::strategy::Preserve;
 use crate::strategy::feature::FeatureDraw;
 use crate::strategy::mode::{Cluster, Convergence, Retries};
+use crate::strategy::{Preserve, Purpose};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
 pub(super) use fault_model::find_excess;
 use given::Assumption;
 pub(super) use given::Given;
+pub(super) use standby::promote_one_standby;
 pub(super) use version::Version;
 
 /// The version of `--chaos`. It increases whenever a release gives a seed another scenario.
@@ -165,6 +167,9 @@ impl Chaos<'_> {
 
         if theme != Theme::Classic {
             self.draw_options(&mut draft, theme, feature);
+        }
+        if !self.names("operator") {
+            promote_one_standby(self.full.declared, &mut draft.scenario);
         }
         if theme == Theme::BareQuorum {
             self.leave_bare_quorum(&mut draft);
@@ -554,7 +559,7 @@ impl Chaos<'_> {
     }
 
     fn draw_options(&self, draft: &mut Draft, theme: Theme, feature: Option<&FeatureDraw>) {
-        let mut fixed = self.given.map(Given::options).unwrap_or_default();
+        let mut undrawn = Vec::new();
         if matches!(
             theme,
             Theme::NoFaults
@@ -564,19 +569,23 @@ impl Chaos<'_> {
                 | Theme::Reconfiguration
         ) {
             // These runs assume that the first node leads, as it does by default.
-            fixed.push("initial_leader".to_owned());
+            undrawn.push(Purpose::InitialLeader);
         }
         if !draft.scenario.variants[0].expect.keeps.is_empty() {
             // The probes write concurrently by isolating every node, so each node must be a replica.
-            fixed.push("n".to_owned());
+            undrawn.push(Purpose::Replicas);
         }
         if theme == Theme::BareQuorum || !draft.shape.is_short() {
             // The probes compete with clients that retry, whose load can exceed what tiny batches carry.
-            fixed.push("entries_per_message".to_owned());
+            undrawn.push(Purpose::BatchSize);
         }
+        let mut fixed = self.given.map(Given::options).unwrap_or_default();
+        let undrawn = undrawn.into_iter().filter_map(|purpose| self.full.declared.option_for(purpose));
+        fixed.extend(undrawn.map(str::to_owned));
+
         let preserve = if draft.scenario.afterwards.heal { Preserve::Liveness } else { Preserve::Safety };
         let rng = &mut draft.rng(Stream::Options);
-        self.full.declared.draw_options(&mut draft.scenario, &fixed, preserve, rng);
+        self.full.declared.draw_options(self.version.number, &mut draft.scenario, &fixed, preserve, rng);
         if let Some((feature, description)) = feature.zip(self.full.declared.protocol) {
             feature.draw(description, &mut draft.scenario, &fixed, preserve, rng);
         }

@@ -2,8 +2,9 @@
 //!
 //! The simulator is generic over the replica type. [`Strategy`] erases that type, at the cost of one dynamic call per run.
 
+pub(crate) mod conventions;
 mod declared;
-pub(crate) mod description;
+pub mod description;
 pub(crate) mod draw;
 mod dynamic;
 pub(crate) mod feature;
@@ -12,13 +13,19 @@ pub mod mode;
 #[doc(hidden)]
 pub mod names;
 pub(crate) mod operations;
+mod option_row;
+mod option_values;
 mod options;
 pub(crate) mod prerequisites;
 pub(crate) mod promises;
+mod rules;
 mod settings;
 mod signature;
+mod situation;
 mod variant_mode;
 mod warnings;
+#[doc(hidden)]
+pub mod watchdog;
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, PoisonError};
@@ -36,9 +43,10 @@ use crate::watch::InvariantMonitor;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::strategy::*;
 pub use declared::Declared;
-pub(crate) use description::Roles;
+pub use description::Description;
 #[doc(hidden)]
 pub use description::Rules;
+pub(crate) use description::{Purpose, Roles};
 pub(crate) use draw::Preserve;
 pub use mode::Mode;
 pub(crate) use operations::DataType;
@@ -118,7 +126,8 @@ pub trait Strategy: Send + Sync {
 pub struct Configured<R: Replica>(pub R::Config);
 
 /// A built-in replica type and its configuration. Unlike [`Configured`], it uses the precompiled simulator.
-pub(crate) struct BuiltIn<R: Replica>(pub(crate) R::Config);
+#[doc(hidden)]
+pub struct BuiltIn<R: Replica>(pub R::Config);
 
 /// A simulation that reports to an observer. Every implementation is also a [`Strategy`].
 pub trait Simulate: Send + Sync {
@@ -163,6 +172,7 @@ where
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
     ) -> Run {
+        watchdog::start();
         simulate_catching::<R>(environment, &self.0, observer, interrupted)
     }
 
@@ -190,6 +200,7 @@ where
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
     ) -> Run {
+        watchdog::start();
         R::simulate(environment, &self.0, observer, interrupted)
     }
 

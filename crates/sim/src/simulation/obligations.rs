@@ -34,6 +34,8 @@ pub const OBLIGATIONS: &[&str] = &[
     versions::TOMBSTONE_PURGE,
     versions::VERSION_DURABILITY,
     versions::READ_QUORUM,
+    versions::REPLY_COMPLETENESS,
+    versions::DELETE_DURABILITY,
     versions::READ_REPAIR,
     versions::CLOCK_CONDITION,
     versions::CAUSAL_SUPERSESSION,
@@ -145,7 +147,8 @@ impl Obligations {
             ("claims", self.used.claims),
             ("applied", self.used.applied),
             ("audited_log", self.used.audited_log),
-            ("may_promote", self.used.may_promote),
+            // Only a protocol whose successors are appointed has this method, and it reports the lengths of its logs too.
+            ("may_promote", self.used.may_promote || self.committed.is_none()),
         ];
         hooks.into_iter().filter(|&(_, is_used)| !is_used).map(|(name, _)| name).collect()
     }

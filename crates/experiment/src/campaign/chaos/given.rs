@@ -12,8 +12,9 @@ use super::{COMMANDS, Draft, Version, clients, divide};
 use crate::campaign::options;
 use crate::campaign::workload::{Operations, max_think_time};
 use crate::coverage::SearchNote;
+use crate::strategy::description::Subject;
 use crate::strategy::mode::{Cluster, Crashes};
-use crate::strategy::{DataType, Declared, Mode, StrategyEntry};
+use crate::strategy::{DataType, Declared, Mode, Purpose, StrategyEntry, conventions};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
 pub(super) use assumptions::Assumption;
 
@@ -62,11 +63,12 @@ pub(in crate::campaign) struct Given {
     scenario: Scenario,
     /// Paths without the selectors of variants and clients, such as `clients.timeout` and `strategy.options.r`.
     named: Vec<String>,
-    /// Whether a promotion takes effect without an election, so that only a careful operator avoids two leaders.
-    has_manual_failover: bool,
+    /// Whether runs have no commands, because a promotion takes effect without an election and could give an epoch two leaders.
+    omits_commands: bool,
     /// Whether the user has named a duration that is shorter than its option's default.
     has_short_timeout: bool,
     version: &'static Version,
+    declared: Declared,
     /// The number of lock servers, if the options select them.
     lock_servers: Option<u16>,
     /// Whether the options make every key a set.
@@ -127,8 +129,10 @@ impl Given {
             operator: scenario.operator_for(variant).to_vec(),
             ..scenario.with_only_variant(variant.clone())
         };
-        let failover =
-            variant.strategy.options.get("failover").cloned().or_else(|| entry.default_value("failover"));
+        let omits_commands = match declared.rules(&scenario, variant) {
+            Some(rules) => rules.has_manual_failover && !version.promotes_standby,
+            None => conventions::has_manual_failover(entry, &variant.strategy),
+        };
         let has_short_timeout = variant.strategy.options.iter().any(|(name, value)| {
             let default = entry.default_value(name).and_then(|default| as_duration(&default));
             usual.get(name) != Some(value)
@@ -139,12 +143,18 @@ impl Given {
             named,
             has_short_timeout,
             version,
-            has_manual_failover: failover.is_some_and(|failover| failover == "manual"),
+            omits_commands,
+            declared,
             lock_servers,
             stores_sets,
             unknown_choices,
             mode,
         }
+    }
+
+    /// Returns the user's configuration, if the strategy describes it.
+    pub(super) fn subject(&self) -> Option<Subject<'_>> {
+        self.declared.subject(&self.scenario, &self.scenario.variants[0])
     }
 
     /// Returns notes on the guarantees that the user's options leave unchecked or unknown.
@@ -176,6 +186,10 @@ impl Given {
 
     fn names_any(&self, fields: &[&str]) -> bool {
         fields.iter().any(|field| self.names(field))
+    }
+
+    fn names_option_for(&self, purpose: Purpose) -> bool {
+        self.declared.option_for(purpose).is_some_and(|name| self.names(&format!("strategy.options.{name}")))
     }
 
     fn names_only(&self, fields: &[&str]) -> bool {
@@ -404,7 +418,7 @@ impl Given {
             _ => true,
         });
         scenario.set_random_faults(&plan);
-        if self.has_manual_failover {
+        if self.omits_commands {
             scenario.operator.clear();
         }
     }
@@ -531,13 +545,14 @@ impl Given {
             swarm.max_drift_ppm = 0;
         }
         // Restoring the members would prolong the run.
-        let fixes_members = self.names_any(&["strategy.options.voters", "strategy.options.learners"])
+        let fixes_members = self.names_option_for(Purpose::Voters)
+            || self.names_option_for(Purpose::Learners)
             || heals && self.names("duration");
         swarm.kinds.retain(|kind| match kind {
             _ if self.fixes_faults() => false,
             Kind::ClockStep | Kind::ClockDrift | Kind::ClockFreeze => self.allows(*kind),
             Kind::Membership if fixes_members => false,
-            _ => !(COMMANDS.contains(kind) && (self.names("operator") || self.has_manual_failover)),
+            _ => !(COMMANDS.contains(kind) && (self.names("operator") || self.omits_commands)),
         });
     }
 

@@ -6,6 +6,7 @@ use crate::campaign::Generator;
 /// The settings in which the versions differ.
 pub(in crate::campaign) struct Version {
     pub(super) generator: Generator,
+    pub(super) number: u32,
     /// The themes and their weights.
     pub(super) themes: &'static [(Theme, u64)],
     /// Whether runs follow the strategy's declarations, its trial and the assumptions of each theme. Otherwise, only a built-in
@@ -14,10 +15,13 @@ pub(in crate::campaign) struct Version {
     /// Whether about half of the runs are ambushes, and some of the others keep the members that their operator has left. The
     /// patient clients of a weak built-in strategy then also wait without retries.
     pub(super) has_ambushes: bool,
+    /// Whether the operator promotes a node under the manual failover of a described strategy.
+    pub(super) promotes_standby: bool,
 }
 
 const FIRST: Version = Version {
     generator: Generator::Chaos1,
+    number: 1,
     themes: &[
         (Theme::Faults, 62),
         (Theme::NoFaults, 2),
@@ -31,10 +35,12 @@ const FIRST: Version = Version {
     ],
     adapts: false,
     has_ambushes: false,
+    promotes_standby: false,
 };
 
 const SECOND: Version = Version {
     generator: Generator::Chaos2,
+    number: 2,
     themes: &[
         (Theme::Faults, 45),
         (Theme::NoFaults, 2),
@@ -52,9 +58,16 @@ const SECOND: Version = Version {
     ],
     adapts: true,
     has_ambushes: false,
+    promotes_standby: false,
 };
 
-const CURRENT: Version = Version { generator: Generator::Chaos, has_ambushes: true, ..SECOND };
+const CURRENT: Version = Version {
+    generator: Generator::Chaos,
+    number: super::CHAOS_VERSION,
+    has_ambushes: true,
+    promotes_standby: true,
+    ..SECOND
+};
 
 impl Version {
     pub(in crate::campaign) fn of(generator: Generator) -> &'static Self {
