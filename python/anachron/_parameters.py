@@ -84,16 +84,32 @@ def experiment_arguments(
     return arguments
 
 
+def lists_of_one_value(flags: Flags) -> dict[str, object]:
+    """Returns the only value of each such list, by its flag. The command takes it for a plain value, which has no column."""
+    found = {}
+    for name, value in flags.items():
+        plain = json.loads(encode(value))
+        # A list of strategies gives the variants, and all the faults of a list apply to every row.
+        if isinstance(plain, list) and len(plain) == 1 and name not in ("strategy", "faults"):
+            found[name.replace("_", "-")] = plain[0]
+    return found
+
+
 def encode(value: object) -> str:
-    """Returns a field's value as JSON. Also accepts NumPy values, fractions, decimals, paths and time deltas."""
+    """Returns a field's value as JSON.
+
+    Also accepts any sequence, NumPy and pandas values, fractions, decimals, paths and time deltas.
+    """
     return json.dumps(value, default=_to_json)
 
 
 def chaos_arguments(chaos: int) -> list[str]:
     """Returns the argument for `True`, which selects the current version of chaos, or for the number of a version."""
-    if isinstance(chaos, bool) or not chaos:
-        return ["--chaos"] if chaos else []
-    return [f"--chaos={chaos}"]
+    # NumPy's booleans are not instances of `bool`.
+    version = json.loads(encode(chaos))
+    if not version:
+        return []
+    return ["--chaos"] if version is True else [f"--chaos={version}"]
 
 
 def set_arguments(fields: Mapping[str, object] | None) -> list[str]:
@@ -162,7 +178,13 @@ def _to_json(value: Any) -> object:
         return os.fspath(value)
     if isinstance(value, Decimal):
         return float(value)
-    if type(value).__module__ == "numpy" and value.dtype.kind in "biufU":
+    if isinstance(value, Sequence) and not isinstance(value, (bytes, bytearray)):
+        return list(value)
+
+    library = type(value).__module__.partition(".")[0]
+    if library == "numpy" and value.dtype.kind in "biufUO":
+        return value.tolist()
+    if library == "pandas" and hasattr(value, "tolist"):
         return value.tolist()
     raise InputError(f"{value!r} of type {type(value).__name__} is not a valid value for a scenario field")
 

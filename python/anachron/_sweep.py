@@ -73,7 +73,7 @@ def sweep(
     Workers need the same build of this package, but no shared disk. Each uses one thread and at most `memory` for
     checking. A shard that is killed runs again. The results are byte-identical to those of a single process.
     """
-    seed_range = range(seeds) if isinstance(seeds, int) else seeds
+    seed_range = seeds if isinstance(seeds, range) else range(seeds)
     if seed_range.step != 1 or seed_range.start < 0 or not seed_range:
         raise InputError(
             f"seeds: expected a positive count or a non-empty range of non-negative seeds with step 1, found {seeds}"
@@ -91,7 +91,7 @@ def sweep(
     for option, names in (("--variant", variant), ("--measure", metric), ("--weaken", inject_bug)):
         for name in [names] if isinstance(names, str) else names:
             arguments += [option, name]
-    arguments += _parameters.chaos_arguments(chaos) + ["--every-run"] * every_run
+    arguments += _parameters.chaos_arguments(chaos) + (["--every-run"] if every_run else [])
     arguments += _parameters.program_arguments(program, options, absolute=True)
 
     temporary = Directory() if directory is None else None
@@ -118,7 +118,7 @@ def sweep(
             if not file.exists() or seed_range == first_range == _saved_seeds(file):
                 run_shards(first_range, file)
             _add_seeds(file, arguments, run_shards, bar)
-    return Sweep(file, temporary)
+    return Sweep(file, temporary, _constants=_parameters.lists_of_one_value(flags))
 
 
 def _add_seeds(
@@ -209,12 +209,22 @@ def _warnings(record: dict[str, Any]) -> list[str]:
 
 
 class Sweep(Renderable):
-    """The results of a sweep. A notebook displays the summary table, with paired comparisons."""
+    """The results of a sweep. A notebook displays the summary table, with paired comparisons.
 
-    def __init__(self, file: Path, directory: Directory | None = None) -> None:
-        self.file = file
+    `Sweep("all.jsonl")` opens a saved sweep.
+    """
+
+    def __init__(
+        self,
+        file: str | os.PathLike[str],
+        directory: Directory | None = None,
+        *,
+        _constants: Mapping[str, object] | None = None,
+    ) -> None:
+        self.file = Path(file)
         """The results as JSON Lines. Deleted with this object unless the sweep was given a `directory`."""
         self._directory = directory
+        self._constants = dict(_constants or {})
 
     @cached_property
     def summary(self) -> pd.DataFrame:
@@ -289,12 +299,13 @@ class Sweep(Renderable):
     @cached_property
     def _varied(self) -> dict[str, list[object]]:
         """The values of each varied field, by path."""
-        points = [case.get("point", {}) for case in self._header["arms"]]
+        points = [{**case.get("point", {}), **self._constants} for case in self._header["arms"]]
         return {path: [point[path] for point in points] for path in points[0]}
 
     def _frame(
         self, rows: list[dict[str, Any]], columns: list[str], integers: list[str], floats: list[str]
     ) -> pd.DataFrame:
+        rows = [{**row, **self._constants} for row in rows] if self._constants else rows
         frame = _frames.build_frame(rows, columns, integer_columns=integers)
         frame = frame.astype(dict.fromkeys(floats, "float64"))
         for path, values in self._varied.items():

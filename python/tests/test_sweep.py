@@ -9,6 +9,8 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
+import numpy as np
+import pandas as pd
 import pytest
 
 import anachron as an
@@ -30,6 +32,35 @@ def test_summary_has_rates_and_metrics() -> None:
     assert summary["rate_high"].dtype == summary["stale-reads"].dtype == "float64"
     assert "<svg" in sweep.plot().svg
     assert "raft latency=2ms" in str(sweep)
+
+
+@pytest.mark.parametrize(
+    "nodes", [range(3, 6, 2), (3, 5), np.array([3, 5]), pd.Series([3, 5]), pd.Index([3, 5]), [3], range(3, 4)]
+)
+def test_any_sequence_is_a_column(nodes) -> None:
+    sweep = an.sweep(strategy="abd", nodes=nodes, operations=2, seeds=1, every_run=True)
+    assert sweep.summary["nodes"].tolist() == sweep.runs["nodes"].tolist() == list(nodes)
+
+
+def test_list_of_one_value_has_the_columns_of_a_longer_one() -> None:
+    one, two = (
+        an.sweep(strategy=["abd"], faults=["crash"], clock_skew=skews, operations=2, seeds=1).summary
+        for skews in (["5ms"], ["5ms", "9ms"])
+    )
+    assert list(one.columns) == list(two.columns)
+    assert one["clock-skew_ms"].tolist() == [5]
+
+
+@pytest.mark.parametrize("value", [True, False, 1])
+def test_numpy_scalars_mean_what_plain_ones_do(value) -> None:
+    scalar = np.array(value)[()]
+    plain, converted = (an.run(strategy="abd", operations=2, chaos=chaos) for chaos in (value, scalar))
+    assert converted.replay == plain.replay
+
+    plain_sweep = an.sweep(strategy="abd", operations=2, seeds=1, chaos=value, every_run=value)
+    sweep = an.sweep(strategy="abd", operations=2, seeds=np.array(1)[()], chaos=scalar, every_run=scalar)
+    assert sweep.file.read_bytes() == plain_sweep.file.read_bytes()
+    assert repr(an.Sweep(str(sweep.file))) == repr(sweep)
 
 
 def test_every_run_keeps_all_runs() -> None:
