@@ -6,9 +6,10 @@ operations that its end cuts off take their outcomes from a longer run.
 
 import math
 import re
+import sys
 from collections import defaultdict
 from fractions import Fraction
-from itertools import groupby, pairwise
+from itertools import chain, groupby, pairwise
 from statistics import mean
 
 MS, SECOND = 10**6, 10**9
@@ -117,7 +118,7 @@ def latencies(operations):
 class Oracle:
     """The metrics of one run."""
 
-    def __init__(self, scenario, operations, events, continued=()):
+    def __init__(self, scenario, operations, events, continued=(), continued_events=()):
         self.scenario = scenario
         self.duration = nanos(scenario["duration"])
         self.warm_up = nanos(scenario.get("measurement", {}).get("warm_up", "0s"))
@@ -125,6 +126,7 @@ class Oracle:
         self.nodes = [f"n{number + 1}" for number in range(scenario["cluster"]["nodes"])]
         self.servers = self.nodes[: scenario["strategy"]["options"].get("lock_nodes")]
         self.events = [event for event in events if event["at_ns"] <= self.duration]
+        self.followed_events = continued_events or self.events
         self.operations = [
             {"arrival": op["call"], "until": self.duration if op["end"] is None else op["end"], **op}
             for op in operations
@@ -202,11 +204,11 @@ class Oracle:
             found |= share(name, (count >= least for count in versions))
         return found
 
-    def states(self):
+    def states(self, events):
         """Yields each event, with the nodes that then reach a majority, and whether a leader reaches a running one."""
         leads, paused, crashed, cuts, down = {}, {}, {}, {}, []
         majority = self.nodes
-        for event in self.events:
+        for event in events:
             if event["what"] in ("crashed", "booted"):
                 crashed[event["node"]] = event["what"] == "crashed"
             if event["what"] in ("role", "crashed"):
@@ -229,18 +231,60 @@ class Oracle:
             ]
             yield event, majority, any(count > len(self.servers) / 2 for count in followers)
 
-    def of_leaders(self):
-        has_leader, sides = {}, {}
-        for event, majority, is_led in self.states():
-            if event["at_ns"] < self.duration:
-                has_leader[event["at_ns"]] = is_led
-            if event["what"] == "sent" and event["from"] not in self.nodes and event["operations"]:
-                side = "majority" if event["to"] in majority else "minority"
-                sides.setdefault(event["operations"][0], side if majority != self.nodes else None)
+    def requests(self):
+        """Returns the requests of each operation, and the node to credit with it. A request ends when its node changes sides."""
+        requests, senders, responders = defaultdict(list), {}, {}
+        sides, sender = dict.fromkeys(self.nodes), None
+        for event, majority, _ in self.states(self.followed_events):
+            now = {node: None if majority == self.nodes else node in majority for node in self.nodes}
+            for request in chain(*requests.values()) if now != sides else ():
+                if now[request["to"]] != sides[request["to"]]:
+                    request["until"] = min(request["until"], event["at_ns"])
+            sides = now
+            if event["what"] == "sent":
+                senders[event["message"]] = event["from"]
+                if event["from"] not in self.nodes and event["operations"]:
+                    request = {**event, "is_majority": sides[event["to"]], "until": math.inf}
+                    requests[event["operations"][0]].append(request)
+            elif event["what"] == "return" and requests[event["operation"]]:
+                asked = [request["to"] for request in requests[event["operation"]]]
+                responders[event["operation"]] = sender if sender in asked else asked[-1]
+            sender = senders.get(event["message"]) if event["what"] == "delivered" else None
+        return requests, responders
+
+    def of_sides(self):
+        """Returns `completed` for each side of a partition, and for each node."""
+        requests, responders = self.requests()
+
+        def answered(op):
+            own = [request for request in requests[op["id"]] if request["to"] == responders.get(op["id"])]
+            return [request for request in own if is_ok(op) and op["end"] <= request["until"]]
+
+        slowest = max(
+            (op["end"] - answered(op)[-1]["at_ns"] for op in self.followed if answered(op)), default=0
+        )
+        measured = [op for op in self.followed if op["arrival"] >= self.start]
         found = {}
-        for side in ("majority", "minority"):
-            sent = [op for op in self.followed if sides.get(op["id"]) == side and op["arrival"] >= self.start]
-            found |= share(f"completed.{side}", map(is_ok, sent))
+        for side, is_majority in (("majority", True), ("minority", False)):
+            outcomes = []
+            for op in measured:
+                sent = [request for request in requests[op["id"]] if request["is_majority"] == is_majority]
+                if any(request in sent for request in answered(op)):
+                    outcomes.append(True)
+                elif sent and sent[0]["until"] > min(
+                    op["end"] or sys.maxsize, sent[0]["at_ns"] + 2 * slowest
+                ):
+                    outcomes.append(False)
+            found |= share(f"completed.{side}", outcomes)
+        for node in self.nodes:
+            sent = [op for op in measured if any(request["to"] == node for request in requests[op["id"]])]
+            found |= share(f"{node}:completed", (is_ok(op) and responders[op["id"]] == node for op in sent))
+        return found
+
+    def of_leaders(self):
+        states = self.states(self.events)
+        has_leader = {event["at_ns"]: is_led for event, _, is_led in states if event["at_ns"] < self.duration}
+        found = {}
         if not any(has_leader.values()):
             return found
         changes = [next(times) for _, times in groupby(has_leader, has_leader.get)]
@@ -291,4 +335,11 @@ class Oracle:
             "stuck": not run["progressed"],
             "broken-invariants": any("invariant" in trouble for trouble in run["troubles"]),
         }
-        return verdicts | self.of_clients() | self.of_leaders() | self.of_traffic() | self.of_faults()
+        return (
+            verdicts
+            | self.of_clients()
+            | self.of_sides()
+            | self.of_leaders()
+            | self.of_traffic()
+            | self.of_faults()
+        )

@@ -1,5 +1,6 @@
 """Compares each metric with a value that follows from how a scenario is built, and tests relations between scenarios."""
 
+import json
 import math
 
 import pytest
@@ -38,6 +39,12 @@ def script(name, node, *, reads=(), writes=(), timeout="50ms"):
         "retry": {"attempts": 1},
         "operations": operations,
     }
+
+
+def retrying(nodes, **operations):
+    """Returns a client that tries two nodes in this order."""
+    client = script("A", {"leader": nodes}, **operations)
+    return client | {"retry": {"attempts": 2, "backoff": "1ms", "after_timeout": "same-request"}}
 
 
 def load(**workload):
@@ -118,6 +125,40 @@ TRUTHS = {
         ),
         {"completed.majority": 1, "completed.minority": 0, "completed": 0.75},
     ),
+    # The client gives up on the crashed n1 after 50 ms, and n2 serves the read in two round trips.
+    "retry": (
+        cluster("abd", [retrying(["n1", "n2"], reads=[10])], [{"at": "0ms", "crash": "n1"}]),
+        {"completed": 1, "n1:completed": 0, "n2:completed": 1, "n1:available": 0, "n1:throughput": 0},
+    ),
+    # A follower only redirects.
+    "redirect": (
+        cluster(
+            "raft",
+            [retrying(["n2", "n1"], writes=[330]) | {"timeout": "1s"}],
+            initial_leader="n1",
+        ),
+        {"completed": 1, "n2:completed": 0, "n1:completed": 1},
+    ),
+    # The paused n1 responds while the client is waiting for the crashed n2.
+    "late response": (
+        cluster(
+            "lamport",
+            [retrying(["n1", "n2"], reads=[10])],
+            [fault(5, 65, pause="n1"), {"at": "0ms", "crash": "n2"}],
+            r=1,
+            w=3,
+        ),
+        {"n1:completed": 1, "n2:completed": 0},
+    ),
+    # The minority responds only after the partition, whose end also cuts the majority's last write short.
+    "healed partition": (
+        cluster(
+            "abd",
+            [script("A", "n1", writes=[10, 490]), script("B", "n3", reads=[10], timeout="1s")],
+            [ISOLATE_N3 | {"lasting": "500ms"}],
+        ),
+        {"completed": 1, "completed.majority": 1, "completed.minority": 0},
+    ),
     # The only node pauses for 400 ms, and again for the last 600 ms.
     "pauses": (
         cluster(
@@ -192,6 +233,16 @@ def test_known_values(sweep, name):
     assert {metric: row["measures"][metric]["value"] for metric in expected} == pytest.approx(
         expected, rel=0.006
     )
+
+
+@pytest.mark.parametrize("timeout", ["250ms", "3s"])
+@pytest.mark.parametrize("lasting", ["430ms", "1600ms"])
+def test_only_a_sloppy_quorum_serves_the_minority(sweep, root, timeout, lasting):
+    scenario = json.loads((root / "docs/sweeps/partition.json").read_text())
+    changes = ["--set", f"clients.c.timeout={timeout}", "--set", f"faults[0].lasting={lasting}"]
+    rows = {row["variant"]: row for row in sweep(scenario, "completed", *changes, seeds=4)}
+    assert rows["raft"]["completed.minority"] == rows["abd"]["completed.minority"] == 0
+    assert rows["sloppy"]["completed.minority"] == rows["sloppy"]["completed.majority"] == 1
 
 
 def test_every_metric_has_a_known_value():

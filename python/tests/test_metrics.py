@@ -30,6 +30,7 @@ METRICS = [
     "all",
     "nodes:messages",
     "nodes:bytes",
+    "nodes:completed",
     *(scope + name for scope in SCOPES for name in CLIENT_METRICS),
 ]
 
@@ -72,22 +73,25 @@ def measure(directory, scenario, *options, metrics=METRICS):
     }, records
 
 
+def read_events(trace):
+    return [event for event in map(json.loads, trace.read_text().splitlines()) if event["kind"] == "event"]
+
+
 def test_metrics_agree_with_their_oracles(tmp_path):
     positive, stale_models = Counter(), set()
     trace = tmp_path / "trace.jsonl"
     for scenario in scenarios(step=3 if ROUNDS > 1 else 5, models=len(scenario_generator.MODELS)):
         scenario["measurement"]["max_wait"] = "100ms"
         found, records = measure(tmp_path, scenario, "--trace", trace)
-        continued = []
+        events = read_events(trace)
+        continued, continued_events = [], []
         if any(operation["end"] is None for operation in records["operation"]):
             longer = scenario | {"duration": "20s"}
             if "fault_plan" in scenario:
                 longer["fault_plan"] = {"until": scenario["duration"], **scenario["fault_plan"]}
-            continued = call("run", save(tmp_path, "longer", longer))[1]["operation"]
-        events = [
-            event for event in map(json.loads, trace.read_text().splitlines()) if event["kind"] == "event"
-        ]
-        oracle = Oracle(scenario, records["operation"], events, continued)
+            continued = call("run", save(tmp_path, "longer", longer), "--trace", trace)[1]["operation"]
+            continued_events = read_events(trace)
+        oracle = Oracle(scenario, records["operation"], events, continued, continued_events)
         expected = oracle.of_run(records["run"][0])
         for prefix, scope in SCOPES.items():
             values = oracle.of_clients(**scope).items()

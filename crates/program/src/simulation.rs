@@ -338,6 +338,10 @@ impl Observer for Tracker<'_> {
         self.inner.on_activity(activity);
     }
 
+    fn on_other_responder(&mut self, time: VirtualTime, operation: OperationId, node: NodeId) {
+        self.inner.on_other_responder(time, operation, node);
+    }
+
     fn weighs(&self) -> bool {
         self.inner.weighs()
     }

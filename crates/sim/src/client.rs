@@ -287,6 +287,11 @@ impl<'w> Client<'w> {
         self.current.as_ref().map(|current| (current.id, current.key, &current.operation))
     }
 
+    /// Returns the node that the latest request of the operation in progress was sent to.
+    pub(crate) fn target(&self) -> Option<NodeId> {
+        self.current.as_ref()?.target
+    }
+
     /// Handles a response.
     pub(crate) fn on_response(
         &mut self,

@@ -48,6 +48,13 @@ pub trait Observer {
         let _ = (time, operation, node);
     }
 
+    /// Called when an operation is ended by another node than the one that its last request was sent to. That is a late
+    /// response to an earlier request, or the response to one that was forwarded. Called at [`TraceLevel::Invariants`] and above.
+    #[doc(hidden)]
+    fn on_other_responder(&mut self, time: VirtualTime, operation: OperationId, node: NodeId) {
+        let _ = (time, operation, node);
+    }
+
     /// Called when a node sets or cancels a timer. `due` is the time at which the timer fires if nothing
     /// intervenes, or `None` if it is cancelled or the node's clock is frozen. Called at [`TraceLevel::Everything`].
     fn on_timer_set(&mut self, time: VirtualTime, node: NodeId, timer: &dyn Debug, due: Option<VirtualTime>) {

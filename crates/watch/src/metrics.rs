@@ -1,6 +1,7 @@
 //! Collects metrics that cannot be computed from a history: leader availability, partition sides and message
 //! traffic.
 
+mod attempts;
 mod reachability;
 mod traffic;
 
@@ -8,6 +9,9 @@ pub use crate::renamed::metrics::*;
 use anachron_sorted::SortedMap;
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, OperationId, VirtualDuration, VirtualTime};
+#[doc(hidden)]
+pub use attempts::Attempt;
+use attempts::AttemptLog;
 use reachability::Reachability;
 use traffic::Traffic;
 #[doc(hidden)]
@@ -26,10 +30,10 @@ pub struct TraceMetrics {
     pub messages: u64,
     /// The total size of those messages in bytes.
     pub bytes: u64,
-    /// For each operation, the node that its last request was sent to, or [`NO_NODE`] if there was none.
+    /// For each operation, the node that its last request was sent to, or [`NO_NODE`] if there was none. If the response to an
+    /// earlier request has ended the operation, it is the node of that request.
     pub asked: Vec<NodeId>,
-    /// For each operation whose first request was sent during a partition, the side of the partition that
-    /// the request was sent to.
+    /// For each operation with a request during a partition, the side that the first such request was sent to.
     pub sides: SortedMap<OperationId, Side>,
 }
 
@@ -46,6 +50,8 @@ pub struct TraceDetails {
     pub idle_messages: u64,
     /// The start and any end of each fault, in order of start.
     pub faults: Vec<(VirtualTime, Option<VirtualTime>)>,
+    /// The requests of the clients, in the order in which they were sent.
+    pub attempts: Vec<Attempt>,
 }
 
 /// What a [`MetricsCollector`] needs to know about a scenario.
@@ -97,8 +103,7 @@ pub struct MetricsCollector {
     last_scripted: VirtualTime,
     /// The intervals with an available leader, of which the last may be open.
     reigns: Vec<(VirtualTime, Option<VirtualTime>)>,
-    /// The number of operations whose first request has been sent.
-    requested: usize,
+    attempts: AttemptLog,
 }
 
 impl MetricsCollector {
@@ -120,13 +125,13 @@ impl MetricsCollector {
             is_paused: vec![false; nodes],
             is_crashed: vec![false; nodes],
             options,
+            attempts: AttemptLog::new(nodes, &reachability),
             reachability,
             traffic: Traffic::default(),
             faults: Vec::new(),
             active_faults: SortedMap::new(),
             last_scripted: VirtualTime::ZERO,
             reigns: Vec::new(),
-            requested: 0,
         }
     }
 
@@ -169,6 +174,7 @@ impl MetricsCollector {
             self.reachability.update(&cuts, false);
             self.faults[position].1 = Some(now);
         }
+        self.attempts.update_sides(now, &self.reachability);
     }
 
     /// Starts or ends a reign after a change in leadership or reachability. A state that lasts no time does not count.
@@ -197,15 +203,17 @@ impl MetricsCollector {
             self.metrics.asked.resize(operation.index() + 1, NO_NODE);
         }
         self.metrics.asked[operation.index()] = node;
-        // Operations are numbered in call order. A retry keeps the side of the first request.
-        if operation.index() < self.requested {
-            return;
-        }
-        self.requested = operation.index() + 1;
-        if self.reachability.is_partitioned() {
-            let side =
-                if self.reachability.has_majority(node.index()) { Side::Majority } else { Side::Minority };
+        if let Some(side) = self.attempts.add(time, operation, node)
+            && !self.metrics.sides.contains_key(&operation)
+        {
             self.metrics.sides.insert(operation, side);
+        }
+    }
+
+    /// Credits an operation to the node that has ended it. The response to a forwarded request counts for the node that forwarded it.
+    pub(crate) fn on_other_responder(&mut self, time: VirtualTime, operation: OperationId, node: NodeId) {
+        if time <= self.end && self.attempts.has_asked(operation, node) {
+            self.metrics.asked[operation.index()] = node;
         }
     }
 
@@ -243,8 +251,13 @@ impl MetricsCollector {
     /// Returns the metrics of a workload that lasted until its last response, or until the end of the run.
     #[doc(hidden)]
     pub fn finish_workload(self, workload_end: VirtualTime) -> (TraceMetrics, TraceDetails) {
-        let Self { mut metrics, mut reigns, traffic, options, faults, .. } = self;
-        let mut details = TraceDetails { idle_messages: traffic.idle, faults, ..TraceDetails::default() };
+        let Self { mut metrics, mut reigns, traffic, options, faults, attempts, .. } = self;
+        let mut details = TraceDetails {
+            idle_messages: traffic.idle,
+            faults,
+            attempts: attempts.attempts,
+            ..TraceDetails::default()
+        };
         details.sent = if workload_end < self.end { traffic.until_last_return() } else { traffic.total };
         for sent in &details.sent {
             metrics.messages += sent.messages;
@@ -335,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn first_request_determines_partition_side() {
+    fn operations_have_the_side_of_a_request_and_the_node_that_answered() {
         let mut collector = MetricsCollector::new(3, VirtualTime(1000 * MS));
         collector.on_request(VirtualTime(1), OperationId(0), NodeId(1));
         let cuts = vec![(NodeId(1), NodeId(0)), (NodeId(1), NodeId(2))];
@@ -347,9 +360,18 @@ mod tests {
         for (operation, node) in [(0, 1), (1, 1), (2, 0), (1, 2)] {
             collector.on_request(VirtualTime(20 * MS), OperationId(operation), NodeId(node));
         }
-        let sides = SortedMap::from([(OperationId(1), Side::Minority), (OperationId(2), Side::Majority)]);
-        let metrics = collector.finish();
-        assert_eq!(metrics.sides, sides);
+        let sides = [(0, Side::Minority), (1, Side::Minority), (2, Side::Majority)];
+        let metrics = collector.clone().finish();
+        assert_eq!(
+            metrics.sides,
+            SortedMap::from(sides.map(|(operation, side)| (OperationId(operation), side)))
+        );
         assert_eq!(metrics.asked, [1, 2, 0].map(NodeId), "the target of the last request");
+
+        // Only operation 1 has asked that node. Operation 2 was forwarded to it.
+        for operation in [1, 2] {
+            collector.on_other_responder(VirtualTime(30 * MS), OperationId(operation), NodeId(1));
+        }
+        assert_eq!(collector.finish().asked, [1, 1, 0].map(NodeId));
     }
 }

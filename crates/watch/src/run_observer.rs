@@ -44,6 +44,10 @@ impl Observer for RunObserver {
         self.meter.on_request(time, operation, node);
     }
 
+    fn on_other_responder(&mut self, time: VirtualTime, operation: OperationId, node: NodeId) {
+        self.meter.on_other_responder(time, operation, node);
+    }
+
     fn weighs(&self) -> bool {
         self.weighs_messages
     }

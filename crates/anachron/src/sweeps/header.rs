@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use anachron_experiment::ENGINE;
-use anachron_experiment::metrics::distribution_name;
+use anachron_experiment::metrics::{distribution_name, is_about_requests_to_node};
+use anachron_experiment::{ENGINE, Experiment};
 use anachron_report::number::count;
 use anachron_report::{Style, text};
 use serde::{Deserialize, Serialize};
@@ -26,7 +26,7 @@ struct Revision {
 }
 
 /// The revisions, oldest first. A file without a version precedes them all.
-const REVISIONS: [Revision; 3] = [
+const REVISIONS: [Revision; 4] = [
     Revision {
         version: 2,
         built_in: "bytes completed.majority completed.minority election leaderless messages outage stale-by-2 stale-by-3 \
@@ -39,7 +39,15 @@ const REVISIONS: [Revision; 3] = [
         affects_custom: |_| true,
     },
     Revision { version: 4, built_in: "election leaderless unfinished-elections", affects_custom: |_| false },
+    Revision {
+        version: NODES_REVISED,
+        built_in: "completed.majority completed.minority",
+        affects_custom: |_| false,
+    },
 ];
+
+/// The revision that also changed the metrics of single nodes. Only the scenario tells which names are those of nodes.
+const NODES_REVISED: u32 = 5;
 
 /// Everything that determines the results of a sweep. Two shards of one sweep differ only in their seeds.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -318,9 +326,12 @@ impl Header {
     }
 
     /// Returns the version of this build's definitions of the sweep's metrics.
-    pub(super) fn current_metric_version(&self) -> Option<u32> {
+    pub(super) fn current_metric_version(&self, experiment: &Experiment) -> Option<u32> {
+        let has_nodes = self.statistics.iter().any(|name| is_about_requests_to_node(experiment, name));
         let mut versions = REVISIONS.iter().map(|revision| revision.version);
-        versions.rfind(|version| !self.metrics_revised_since(Some(version - 1)).is_empty())
+        versions.rfind(|&version| {
+            has_nodes && version == NODES_REVISED || !self.metrics_revised_since(Some(version - 1)).is_empty()
+        })
     }
 
     /// Returns the sweep's metrics whose definitions have changed since a version.
@@ -396,6 +407,10 @@ impl Header {
             self.scenario == other.scenario && (same_behavior || self.text_hash == other.text_hash);
         let scripts = self.scripts.as_ref().zip(other.scripts.as_ref());
         let changed = scripts.and_then(|(own, other)| own.conflict(other));
+        let mut revised = self.metrics_revised_since(self.metric_version.min(other.metric_version));
+        if revised.is_empty() {
+            revised.push("those of single nodes".to_owned());
+        }
         let checks = [
             (
                 self.modes().is_some() == other.modes().is_some(),
@@ -417,12 +432,7 @@ impl Header {
             (self.injected_bugs == other.injected_bugs, Mismatch::InjectedBugs(other.injected_bugs.clone())),
             (self.custom_metrics == other.custom_metrics, Mismatch::CustomMetrics),
             (self.metrics == other.metrics, Mismatch::Metrics),
-            (
-                self.metric_version == other.metric_version,
-                Mismatch::Definitions(
-                    self.metrics_revised_since(self.metric_version.min(other.metric_version)),
-                ),
-            ),
+            (self.metric_version == other.metric_version, Mismatch::Definitions(revised)),
             (self.baseline == other.baseline, Mismatch::Baseline),
             (self.expect == other.expect, Mismatch::Expectation),
             (self.stop_at == other.stop_at, Mismatch::StopAt),

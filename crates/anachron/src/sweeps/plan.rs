@@ -143,7 +143,8 @@ impl Sweep {
             header.metrics = metrics::select_for_rows(&experiments, &header.metrics)?;
             header.statistics = metrics::union(&experiments, |row| statistic_names(row, &header.metrics));
         }
-        header.metric_version = header.current_metric_version();
+        header.metric_version =
+            rows.iter().filter_map(|row| header.current_metric_version(&row.experiment)).max();
         for FixedRow { experiment, .. } in &mut rows {
             ensure_memory(experiment, limits.threads.get())?;
             experiment.prepare_only_for(&header.statistics);

@@ -27,7 +27,7 @@ pub(super) fn list(output: &mut Output) -> Result<(), CliError> {
         `latency.read.ok.p95` and `time-behind.max`. A partial name, such as `latency.read`, selects every metric that starts with it.";
     let groups = format!(
         "To restrict a metric to one client, region or node, put its name first: `A:latency`, `tokyo:stale-reads`, \
-         `n2:completed`. For a node, the metric covers the operations sent to that node. For a full breakdown, use `clients:latency`, \
+         `n2:completed`. A node is credited only with the operations that it answered. For a full breakdown, use `clients:latency`, \
          `regions:latency` or `nodes:latency`. `reads:` and `writes:` select operations by their kind, as in `writes:outage`. \
          `1s..2s:` selects a window of time, and `every-100ms:` a series of windows. These prefixes apply to the following metrics: {}. \
          `n1:messages` and `n1:bytes` count what one node sends.",

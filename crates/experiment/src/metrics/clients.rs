@@ -34,9 +34,18 @@ pub(super) struct Members<'a> {
 }
 
 impl<'a> Members<'a> {
-    pub(super) fn new(run: &'a Observed<'a>, group: &'a Group) -> Self {
+    /// Collects the operations of a group. That of a node also has the operations that were `abandoned` there.
+    pub(super) fn new(
+        run: &'a Observed<'a>,
+        group: &'a Group,
+        abandoned: &'a [MeasuredOperation<'a>],
+    ) -> Self {
         let mut operations = Vec::with_capacity(run.requests.operations.len());
         operations.extend(run.requests.operations.iter().filter(|operation| group.contains(operation)));
+        if !abandoned.is_empty() {
+            operations.extend(abandoned);
+            anachron_sorted::by_key(&mut operations, |operation| operation.arrival);
+        }
         Self { run, group, operations, waits: OnceCell::new() }
     }
 

@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_history::{History, Record};
 use anachron_sim::{Ending, Environment};
 use anachron_vocabulary::{NodeId, VirtualDuration};
+use anachron_watch::metrics::Attempt;
 
 use super::observed::Requests;
 use crate::run_failure::workload_records;
@@ -22,8 +23,9 @@ const EXTRA_STEPS: u64 = 20_000;
 
 pub(super) struct Continuation {
     pub history: History,
-    /// The node to which each operation was last sent.
+    /// The node that answered each operation, or to which it was last sent.
     pub nodes: Vec<NodeId>,
+    pub attempts: Vec<Attempt>,
 }
 
 /// Returns a longer run, or `None` if no request was cut off or the run cannot be continued.
@@ -48,11 +50,12 @@ pub(super) fn follow(
     for _ in 0..MAX_ATTEMPTS {
         // Timestamps are signed.
         environment.duration = VirtualDuration(duration.0.saturating_add(extra).min(u64::MAX / 2));
-        let (run, trace, _) = experiment.run_metered(&environment, interrupted);
+        let (run, trace, details) = experiment.run_metered(&environment, interrupted);
         if !extends(&run.history.records, workload_records(&result.run.history, duration)) {
             break;
         }
-        let history = &continued.insert(Continuation { history: run.history, nodes: trace.asked }).history;
+        let longer = Continuation { history: run.history, nodes: trace.asked, attempts: details.attempts };
+        let history = &continued.insert(longer).history;
         if run.ending != Ending::TimeUp || Requests::new(experiment, result.seed, history, &[]).have_ended() {
             break;
         }

@@ -153,7 +153,8 @@ impl CustomMetric {
 
     /// Evaluates the metric over a set of operations.
     pub(super) fn measure(&self, set: &OperationSet<'_>) -> Option<MetricValue> {
-        self.evaluate(set.operations.iter().map(|operation| operation_fields(set.run, operation)))
+        let operations = set.operations.iter().filter(|operation| !operation.is_abandoned);
+        self.evaluate(operations.map(|operation| operation_fields(set.run, operation)))
     }
 
     fn evaluate<'r>(

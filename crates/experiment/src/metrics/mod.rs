@@ -23,6 +23,7 @@ mod custom;
 pub(crate) mod observed;
 mod scope;
 mod selection;
+mod sides;
 mod sums;
 mod table;
 mod threshold;
@@ -44,7 +45,7 @@ pub use sums::{Pairs, Statistic, Sums, Unit};
 pub use table::{METRICS, MetricDoc, built_in_metrics};
 
 use clients::OUTCOMES;
-use scope::{Scope, split_prefix};
+use scope::{Group, Scope, split_prefix};
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::metrics::*;
@@ -134,6 +135,14 @@ pub fn statistic_names(experiment: &Experiment, wanted: &[String]) -> Vec<String
     names
 }
 
+/// Returns whether a statistic is about the operations of one node, such as `n2:completed`.
+#[doc(hidden)]
+pub fn is_about_requests_to_node(experiment: &Experiment, statistic: &str) -> bool {
+    let (prefix, metric) = split_prefix(statistic);
+    let is_node = Scope::find(experiment, prefix).is_some_and(|scope| matches!(scope.group, Group::Node(_)));
+    is_node && !matches!(metric, "messages" | "bytes")
+}
+
 /// Returns the statistics that `wanted` names among those that a sweep has collected. A distribution has all its percentiles.
 #[doc(hidden)]
 pub fn collected_statistics(collected: &[String], wanted: &str) -> Vec<String> {
@@ -185,7 +194,7 @@ impl Metrics {
     /// Like [`from_run`](Self::from_run), but adds the metrics of each group or window that `wanted` names, as in
     /// `tokyo:latency`. A group is a client, a node, a region, `reads` or `writes`.
     ///
-    /// The run is simulated again if `wanted` names the traffic of a node, or a metric that `from_run` leaves out.
+    /// The run is simulated again if `wanted` names a node, or a metric that `from_run` leaves out.
     pub fn with_groups(experiment: &Experiment, result: &RunResult, wanted: &[String]) -> Self {
         let mut names = wanted.to_vec();
         let prefixes: SortedSet<&str> =
@@ -206,7 +215,7 @@ impl Metrics {
     /// Computes the metrics of a run. Metrics that do not apply to the run are omitted, and so are `faulty`, `idle-messages`,
     /// `unfinished-elections`, `siblings` and `version-bytes`, for which the result holds too little of the trace.
     ///
-    /// The seed is simulated again for metrics over events, and to follow requests that the end of the run has cut off. To compare
+    /// The seed is simulated again for metrics over events, for the sides of a partition, and to follow requests that the end of the run has cut off. To compare
     /// `available` between experiments, give their scenarios the same `measurement.max_wait`.
     pub fn from_run(experiment: &Experiment, result: &RunResult) -> Self {
         Selection::all(experiment).compute(experiment, result, None, &AtomicBool::new(false))

@@ -11,7 +11,7 @@ use anachron_history::{History, Record};
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::{Arrivals, SimulationSettings};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, Outcome, VirtualDuration, VirtualTime};
-use anachron_watch::metrics::{CollectorOptions, TraceDetails};
+use anachron_watch::metrics::{Attempt, CollectorOptions, TraceDetails};
 
 use crate::run_failure::workload_records;
 use crate::{Experiment, RunResult};
@@ -68,6 +68,7 @@ fn end_of(record: &Record, duration: VirtualDuration) -> u64 {
 }
 
 /// An operation of a workload. Times are in nanoseconds.
+#[derive(Clone)]
 pub(super) struct MeasuredOperation<'r> {
     /// The index in the history.
     pub index: usize,
@@ -76,8 +77,10 @@ pub(super) struct MeasuredOperation<'r> {
     pub arrival: u64,
     /// The time of the response or timeout, or the end of the run if it has neither.
     pub end: u64,
-    /// The node that it was last sent to.
+    /// The node that answered it, or else that it was last sent to.
     pub node: Option<NodeId>,
+    /// Whether this is only the part of an operation at a `node` that the client gave up on, before it asked another.
+    pub is_abandoned: bool,
     /// Whether its client has a rate.
     pub is_open_loop: bool,
 }
@@ -85,7 +88,7 @@ pub(super) struct MeasuredOperation<'r> {
 impl MeasuredOperation<'_> {
     /// Returns whether the operation returned a result.
     pub(super) fn is_ok(&self) -> bool {
-        matches!(self.record.outcome, Outcome::Ok(_))
+        !self.is_abandoned && matches!(self.record.outcome, Outcome::Ok(_))
     }
 
     pub(super) fn call(&self) -> u64 {
@@ -93,7 +96,7 @@ impl MeasuredOperation<'_> {
     }
 
     pub(super) fn latency(&self) -> Option<u64> {
-        self.record.end.map(|_| self.end - self.arrival)
+        (self.record.end.is_some() && !self.is_abandoned).then(|| self.end - self.arrival)
     }
 }
 
@@ -131,6 +134,7 @@ impl<'r> Requests<'r> {
                     arrival,
                     end: end_of(record, world.duration),
                     node: nodes.get(index).copied(),
+                    is_abandoned: false,
                     is_open_loop: scheduled.is_some(),
                 });
             }
@@ -172,9 +176,41 @@ pub(super) struct Observed<'r> {
     pub interrupted: &'r AtomicBool,
     pub details: OnceCell<TraceDetails>,
     pub staleness: OnceCell<Vec<Option<Staleness>>>,
+    /// The attempts of the [continuation](super::continuation), if `requests` are from one.
+    pub continued_attempts: Option<&'r [Attempt]>,
+    /// The attempts, sorted by operation.
+    pub attempts: OnceCell<Vec<Attempt>>,
 }
 
-impl Observed<'_> {
+impl<'r> Observed<'r> {
+    /// Returns the requests that were sent for an operation, in order.
+    pub(super) fn attempts(&self, operation: &MeasuredOperation<'_>) -> &[Attempt] {
+        let all = self.attempts.get_or_init(|| {
+            let mut all = self.continued_attempts.unwrap_or_else(|| &self.details().attempts).to_vec();
+            anachron_sorted::by_key(&mut all, |attempt| attempt.operation);
+            all
+        });
+        let rest = &all[all.partition_point(|attempt| attempt.operation.index() < operation.index)..];
+        &rest[..rest.partition_point(|attempt| attempt.operation.index() == operation.index)]
+    }
+
+    /// Returns the operations that were sent to a node but ended at another, each up to the time at which its client moved on.
+    pub(super) fn abandoned_at(&self, node: NodeId) -> Vec<MeasuredOperation<'r>> {
+        let mut abandoned = Vec::new();
+        for operation in self.requests.operations.iter().filter(|operation| operation.node != Some(node)) {
+            let attempts = self.attempts(operation);
+            let Some(last) = attempts.iter().rposition(|attempt| attempt.node == node) else { continue };
+            let end = attempts.get(last + 1).map_or(operation.end, |next| next.sent.0);
+            abandoned.push(MeasuredOperation {
+                end,
+                node: Some(node),
+                is_abandoned: true,
+                ..operation.clone()
+            });
+        }
+        abandoned
+    }
+
     /// Returns the details of the trace, for which the run may have to be simulated again.
     pub(super) fn details(&self) -> &TraceDetails {
         self.details.get_or_init(|| {
@@ -185,6 +221,9 @@ impl Observed<'_> {
     }
 
     pub(super) fn staleness(&self, operation: &MeasuredOperation<'_>) -> Option<Staleness> {
+        if operation.is_abandoned {
+            return None;
+        }
         let measure = || {
             let records = workload_records(&self.result.run.history, self.experiment.world.duration);
             let options = &self.experiment.options;

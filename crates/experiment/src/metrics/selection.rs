@@ -175,11 +175,14 @@ impl Selection {
             interrupted,
             details: details.map_or_else(OnceCell::new, OnceCell::from),
             staleness: OnceCell::new(),
+            continued_attempts: continued.as_ref().map(|longer| &longer.attempts[..]),
+            attempts: OnceCell::new(),
         };
         metrics.0.extend(custom::events::measure(&run, &self.over_events));
         for (group, items) in &self.groups {
             run.max_wait = if *group == Group::All { max_wait } else { group_max_wait };
-            let members = Members::new(&run, group);
+            let abandoned = if let Group::Node(node) = group { run.abandoned_at(*node) } else { Vec::new() };
+            let members = Members::new(&run, group, &abandoned);
             for Item { key, window, definition } in items {
                 let set = members.during(window.as_ref());
                 let value = match definition {

@@ -9,11 +9,12 @@
 //! during the run.
 
 use anachron_checker::VerdictKind;
-use anachron_vocabulary::{OperationId, VirtualDuration};
+use anachron_vocabulary::VirtualDuration;
 use anachron_watch::metrics::{IDLE_PERIOD, Sent, Side};
 
 use super::clients::{OperationSet, completed, faulty, queued, throughput};
 use super::scope::{Group, Scope};
+use super::sides::completed_on;
 use super::versions::{siblings, version_bytes};
 use super::waits::{available, longest_outage};
 use super::{MetricValue, Unit};
@@ -125,12 +126,12 @@ const TABLE: &[MetricDoc] = &[
     with_outcomes(client_metric("completed", "fraction of operations that returned a result", completed)),
     with_outcomes(run_metric(
         "completed.majority",
-        "fraction of operations that returned a result, among those sent to the majority side of a partition",
+        "fraction of the operations sent to the majority side of a partition that this side answered with a result",
         |set| completed_on(set, Side::Majority),
     )),
     with_outcomes(run_metric(
         "completed.minority",
-        "fraction of operations that returned a result, among those sent to the minority side of a partition",
+        "fraction of the operations sent to the minority side of a partition that this side answered with a result",
         |set| completed_on(set, Side::Minority),
     )),
     run_metric(
@@ -289,13 +290,4 @@ fn idle_messages(set: &OperationSet<'_>) -> Option<MetricValue> {
 pub(super) fn has_idle_period(set: &OperationSet<'_>) -> bool {
     !set.run.result.run.step_limit_reached
         && set.run.requests.period.end + IDLE_PERIOD.0 <= set.run.experiment.world.duration.0
-}
-
-/// Returns the proportion of the operations sent to this side of a partition that returned a result.
-fn completed_on(set: &OperationSet<'_>, side: Side) -> Option<MetricValue> {
-    let is_on_side = |index| set.run.result.seen.sides.get(&OperationId::from_index(index)) == Some(&side);
-    proportion(
-        set.count(|operation| operation.is_ok() && is_on_side(operation.index)),
-        set.count(|operation| is_on_side(operation.index)),
-    )
 }

@@ -7,6 +7,7 @@ use std::hash::Hash;
 
 use super::{Occasion, SimEvent, Simulation};
 use crate::bandwidth::message_size;
+use crate::client::Action;
 use crate::network::{DropSample, Transit};
 use crate::replicas::{Input, MessageHandle, Replicas, Response};
 
@@ -134,7 +135,14 @@ impl Simulation<'_> {
         self.observe(|| EventKind::Delivered { message: id });
         let index = client.index();
         let (request_id, result) = response;
+        let is_from_target = self.clients[index].target() == Some(from);
         let action = self.clients[index].on_response(self.now, from, request_id, result);
+        if let Action::Complete { id, .. } = action
+            && !is_from_target
+            && self.trace_level >= TraceLevel::Invariants
+        {
+            self.observer.on_other_responder(self.now, id, from);
+        }
         self.apply_client_action(index, action);
     }
 

@@ -2,6 +2,8 @@
 
 use anachron_vocabulary::NodeId;
 
+use super::Side;
+
 #[derive(Clone, Debug)]
 pub(super) struct Reachability {
     nodes: usize,
@@ -42,7 +44,7 @@ impl Reachability {
         self.minority = (0..self.nodes).filter(|&node| !self.has_majority(node)).count();
     }
 
-    pub(super) fn has_majority(&self, node: usize) -> bool {
+    fn has_majority(&self, node: usize) -> bool {
         self.unreachable.get(node).is_none_or(|unreachable| 2 * unreachable < self.servers)
     }
 
@@ -55,7 +57,9 @@ impl Reachability {
         2 * reachable > self.servers
     }
 
-    pub(super) fn is_partitioned(&self) -> bool {
-        self.minority > 0
+    /// Returns the side that a node is on, unless every node has a majority.
+    pub(super) fn side(&self, node: usize) -> Option<Side> {
+        let side = if self.has_majority(node) { Side::Majority } else { Side::Minority };
+        (self.minority > 0).then_some(side)
     }
 }
