@@ -45,6 +45,10 @@ impl Observer for ActivityObserver {
         self.inner.ask(time, operation, node);
     }
 
+    fn on_other_responder(&mut self, time: VirtualTime, operation: OperationId, node: NodeId) {
+        self.inner.on_other_responder(time, operation, node);
+    }
+
     fn weighs(&self) -> bool {
         self.inner.weighs()
     }
