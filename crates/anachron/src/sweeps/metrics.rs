@@ -18,7 +18,8 @@ use std::sync::atomic::AtomicBool;
 
 pub use anachron_experiment::metrics::{CustomMetric, METRICS, Statistic, Unit, built_in_metrics};
 use anachron_experiment::metrics::{
-    Metrics, Selection, Sums, collected_statistics, distribution_name, expand_groups, statistic_names,
+    Metrics, OVERALL, Selection, Sums, collected_statistics, distribution_name, exact_name, expand_groups,
+    statistic_names,
 };
 use anachron_experiment::{Experiment, RunResult};
 use anachron_report::number::significant_digits;
@@ -92,6 +93,9 @@ pub(super) fn select_saved(results: &Results, names: &[String]) -> Result<(Vec<S
         };
         // A table abridges a distribution that is selected as a whole, but not a statistic that is named.
         metrics.extend(found.iter().map(|statistic| {
+            if exact_name(name).is_some() {
+                return format!("{statistic}{OVERALL}");
+            }
             let whole = whole_distribution(statistic, &found).filter(|_| distribution_name(name).is_none());
             whole.unwrap_or(statistic).to_owned()
         }));

@@ -24,7 +24,8 @@ pub(super) fn list(output: &mut Output) -> Result<(), CliError> {
     let groupable: Vec<&str> =
         built_in_metrics().iter().filter(|metric| metric.of_clients).map(|metric| metric.name).collect();
     let statistics = "A metric with several values per run has a mean, any percentile and a maximum, such as `election.mean`, \
-        `latency.read.ok.p95` and `time-behind.max`. A partial name, such as `latency.read`, selects every metric that starts with it.";
+        `latency.read.ok.p95` and `time-behind.max`. A partial name, such as `latency.read`, selects every metric that starts with it. \
+        So does `completed`; `completed.overall` leaves out the two sides.";
     let groups = format!(
         "To restrict a metric to one client, region or node, put its name first: `A:latency`, `tokyo:stale-reads`, \
          `n2:completed`. A node is credited only with the operations that it answered. For a full breakdown, use `clients:latency`, \

@@ -171,9 +171,23 @@ pub fn distribution_name(name: &str) -> Option<&str> {
     name.strip_suffix(".mean").or_else(|| name.strip_suffix(".max")).or_else(percentile)
 }
 
+/// The suffix with which `completed` selects only itself, and not the sides of a partition too.
+#[doc(hidden)]
+pub const OVERALL: &str = ".overall";
+
+/// Returns the only metric that a name such as `completed.overall` selects.
+#[doc(hidden)]
+pub fn exact_name(wanted: &str) -> Option<&str> {
+    wanted.strip_suffix(OVERALL).filter(|name| split_prefix(name).1 == "completed")
+}
+
 /// Returns whether `name` equals `prefix` or extends it with further dot-separated components. For example,
 /// `latency.read.ok` matches `latency`.
 fn matches_prefix(name: &str, prefix: &str) -> bool {
+    if let Some(exact) = exact_name(prefix) {
+        return name == exact;
+    }
+
     // `p99.9` must not match `p99`.
     let is_component =
         |rest: &str| rest.strip_prefix('.').is_some_and(|rest| !rest.starts_with(char::is_numeric));

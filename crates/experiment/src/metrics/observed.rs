@@ -13,6 +13,7 @@ use anachron_sim::{Arrivals, SimulationSettings};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, Outcome, VirtualDuration, VirtualTime};
 use anachron_watch::metrics::{Attempt, CollectorOptions, TraceDetails};
 
+use super::versions::Samples;
 use crate::run_failure::workload_records;
 use crate::{Experiment, RunResult};
 
@@ -178,6 +179,7 @@ pub(super) struct Observed<'r> {
     pub staleness: OnceCell<Vec<Option<Staleness>>>,
     /// The attempts of the [continuation](super::continuation), if `requests` are from one.
     pub continued_attempts: Option<&'r [Attempt]>,
+    pub versions: OnceCell<Samples>,
     /// The attempts, sorted by operation.
     pub attempts: OnceCell<Vec<Attempt>>,
 }

@@ -176,6 +176,7 @@ impl Selection {
             details: details.map_or_else(OnceCell::new, OnceCell::from),
             staleness: OnceCell::new(),
             continued_attempts: continued.as_ref().map(|longer| &longer.attempts[..]),
+            versions: OnceCell::new(),
             attempts: OnceCell::new(),
         };
         metrics.0.extend(custom::events::measure(&run, &self.over_events));

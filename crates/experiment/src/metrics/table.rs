@@ -55,7 +55,7 @@ impl MetricDoc {
         self.of_clients
             || match (&scope.group, &scope.window) {
                 (Group::All, None) => true,
-                (Group::All, Some(_)) => self.name == "faulty",
+                (Group::All, Some(_)) => matches!(self.name, "faulty" | "siblings" | "version-bytes"),
                 (Group::Node(_), None) => matches!(self.name, "messages" | "bytes"),
                 _ => false,
             }

@@ -1,22 +1,34 @@
 //! The cost of versions: the siblings that reads find, and the size of the clocks that writes replicate.
 
-use std::ops::RangeInclusive;
-
 use anachron_node::VersionFact;
 use anachron_trace::{Event, Observer, TraceLevel};
 use anachron_vocabulary::VirtualTime;
 
 use super::MetricValue;
 use super::clients::OperationSet;
+use super::observed::Observed;
 
-/// Collects one number from some of the facts about versions.
-struct Sampler {
-    period: RangeInclusive<VirtualTime>,
-    sample: fn(&VersionFact) -> Option<usize>,
-    samples: Vec<u64>,
+/// The numbers that the replicas of a run have reported, each with its time.
+#[derive(Default)]
+pub(super) struct Samples {
+    siblings: Vec<(VirtualTime, usize)>,
+    bytes: Vec<(VirtualTime, usize)>,
 }
 
-impl Observer for Sampler {
+impl Samples {
+    /// Simulates the run again, because replicas describe their versions only on request.
+    fn of(run: &Observed<'_>) -> Self {
+        let mut environment = run.experiment.environment(run.result.seed);
+        // The probes after the run are no part of the workload.
+        environment.afterwards = None;
+
+        let mut samples = Self::default();
+        run.experiment.strategy.run_until(&environment, &mut samples, run.interrupted);
+        samples
+    }
+}
+
+impl Observer for Samples {
     fn attention(&self) -> TraceLevel {
         TraceLevel::Nothing
     }
@@ -28,34 +40,29 @@ impl Observer for Sampler {
     }
 
     fn on_version_fact(&mut self, time: VirtualTime, fact: &VersionFact) {
-        if self.period.contains(&time) {
-            self.samples.extend((self.sample)(fact).map(|number| number as u64));
+        match fact {
+            VersionFact::Read { versions, .. } if !versions.is_empty() => {
+                self.siblings.push((time, versions.len()));
+            }
+            VersionFact::Wrote { bytes, .. } => self.bytes.push((time, *bytes)),
+            _ => {}
         }
     }
 }
 
 /// Returns the number of versions in each read's result, unless the key has none.
 pub(super) fn siblings(set: &OperationSet<'_>) -> Option<MetricValue> {
-    measure(set, |fact| match fact {
-        VersionFact::Read { versions, .. } if !versions.is_empty() => Some(versions.len()),
-        _ => None,
-    })
+    in_window(set, &set.run.versions.get_or_init(|| Samples::of(set.run)).siblings)
 }
 
 /// Returns the encoded size of the clocks that each write replicates.
 pub(super) fn version_bytes(set: &OperationSet<'_>) -> Option<MetricValue> {
-    measure(set, |fact| if let VersionFact::Wrote { bytes, .. } = fact { Some(*bytes) } else { None })
+    in_window(set, &set.run.versions.get_or_init(|| Samples::of(set.run)).bytes)
 }
 
-/// Simulates the run again, because replicas describe their versions only on request.
-fn measure(set: &OperationSet<'_>, sample: fn(&VersionFact) -> Option<usize>) -> Option<MetricValue> {
-    let experiment = set.run.experiment;
-    let period = experiment.measurement.collector.start..=VirtualTime::ZERO + experiment.world.duration;
-    let mut environment = experiment.environment(set.run.result.seed);
-    // The probes after the run are no part of the workload.
-    environment.afterwards = None;
-
-    let mut sampler = Sampler { period, sample, samples: Vec::new() };
-    experiment.strategy.run_until(&environment, &mut sampler, set.run.interrupted);
-    (!sampler.samples.is_empty()).then_some(MetricValue::Counts(sampler.samples))
+fn in_window(set: &OperationSet<'_>, samples: &[(VirtualTime, usize)]) -> Option<MetricValue> {
+    let duration = set.run.experiment.world.duration;
+    let samples = samples.iter().filter(|(time, _)| set.window.contains(&time.0) && time.0 <= duration.0);
+    let counts: Vec<u64> = samples.map(|&(_, count)| count as u64).collect();
+    (!counts.is_empty()).then_some(MetricValue::Counts(counts))
 }
