@@ -77,6 +77,9 @@ pub enum Error {
     /// The file to resume is from a different sweep.
     #[error("cannot resume `{}`: {mismatch}", display_path(path))]
     ResumeMismatch { path: PathBuf, mismatch: Mismatch },
+    /// The file to resume has no last seed, and nothing else would end the search.
+    #[error("cannot resume `{}` without a limit: its search was given only a time", display_path(.0))]
+    Endless(PathBuf),
     /// The file to resume has no intact checkpoint.
     #[error("cannot resume `{}`: {reason}", display_path(path))]
     ResumeCorrupted { path: PathBuf, reason: String },

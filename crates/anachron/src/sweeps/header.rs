@@ -49,6 +49,9 @@ const REVISIONS: [Revision; 4] = [
 /// The revision that also changed the metrics of single nodes. Only the scenario tells which names are those of nodes.
 const NODES_REVISED: u32 = 5;
 
+/// The seeds of a search that was given only a time.
+const UNLIMITED_SEEDS: Range<u64> = 0..u64::MAX;
+
 /// Everything that determines the results of a sweep. Two shards of one sweep differ only in their seeds.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Header {
@@ -125,6 +128,9 @@ pub(crate) struct Header {
     /// Whether the baseline was chosen after the runs, so that they are not paired with its runs.
     #[serde(rename = "unpaired", default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unpaired: bool,
+    /// Whether the results were merged from files that lack some of their seeds. A file tells that by its last checkpoint.
+    #[serde(skip)]
+    pub is_partial: bool,
 }
 
 /// A shard, and the seed range that it is a part of.
@@ -251,7 +257,7 @@ impl Header {
         let (all_seeds, shard) = match (&options.seeds, resumed) {
             (Some(seeds), _) => (seeds.clone(), options.shard),
             (None, Some(old)) => (old.all_seeds(), options.shard.or(old.shard.map(|old| old.shard))),
-            (None, None) if options.time.is_some() && options.shard.is_none() => (0..u64::MAX, None),
+            (None, None) if options.time.is_some() && options.shard.is_none() => (UNLIMITED_SEEDS, None),
             (None, None) => (0..1000, options.shard),
         };
         if all_seeds.is_empty() {
@@ -280,6 +286,7 @@ impl Header {
             criterion: None,
             build: None,
             is_unpaired: false,
+            is_partial: false,
             first_seed: seeds.start,
             end_seed: seeds.end,
             shard: shard.map(|shard| Sharding {
@@ -318,6 +325,11 @@ impl Header {
 
     pub(super) fn seeds(&self) -> Range<u64> {
         self.first_seed..self.end_seed
+    }
+
+    /// Returns whether the search has no last seed, so that it is complete when its time is up.
+    pub(super) fn is_unlimited(&self) -> bool {
+        self.seeds() == UNLIMITED_SEEDS && self.shard.is_none()
     }
 
     /// Returns the seeds of all shards together.

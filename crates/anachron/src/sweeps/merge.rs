@@ -1,13 +1,16 @@
 //! Combines the files of a sweep's shards.
+//!
+//! A file may be unfinished. A seed is saved only once every row has run it, so even then all rows have the same seeds.
 
+use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use super::file::{Format, StoredSweep, SweepFile};
 use super::header::Header;
+use super::plan::finished_seeds;
 use super::report::SeedMap;
-use super::results::Progress;
 use super::saved::{CONFIRMATION_TIME, Loaded, describe_build};
 use super::{Criterion, Error, MergeProblem, Mismatch, Results, Sweep};
 use crate::output::Outputs;
@@ -29,7 +32,8 @@ impl Merge {
     /// the inputs also cover.
     ///
     /// # Errors
-    /// Fails if a file is invalid or unfinished, if the files differ in more than their seeds, or if seeds are missing or repeated.
+    /// Fails if a file is invalid, if one of several is unfinished, if the files differ in more than their seeds, or if seeds are
+    /// missing or repeated.
     /// Also fails if `output` cannot be written, must not be overwritten, or is JSON Lines although the inputs are CSV.
     pub fn new(inputs: &[impl AsRef<Path>], output: &Path, replace: bool) -> Result<Self, Error> {
         let mut merge = Self::open(inputs)?;
@@ -37,7 +41,7 @@ impl Merge {
         Ok(merge)
     }
 
-    /// Like [`new`](Self::new), without an output file.
+    /// Like [`new`](Self::new), without an output file. Any of the files may then be unfinished.
     ///
     /// # Errors
     /// See [`new`](Self::new).
@@ -71,8 +75,9 @@ impl Merge {
     /// See [`new`](Self::new).
     #[doc(hidden)]
     pub fn set_output(&mut self, output: &Path, replace: bool) -> Result<(), Error> {
+        self.ensure_no_gaps()?;
         if !replace {
-            ensure_superseded(output, &self.results.header).map_err(Error::occupied)?;
+            ensure_superseded(output, &self.results).map_err(Error::occupied)?;
         }
         let format = self.shards[0].format;
         let file = SweepFile::open(output, &mut self.outputs)?.with_format_for_device(output, format);
@@ -82,6 +87,18 @@ impl Merge {
         }
         self.file = Some(file);
         Ok(())
+    }
+
+    /// Fails if one of several files is unfinished. A sweep file or a report cannot have gaps between its seeds.
+    fn ensure_no_gaps(&self) -> Result<(), Error> {
+        match self.shards.iter().find(|shard| !is_complete(shard)) {
+            Some(shard) if self.shards.len() > 1 => Err(Error::Merge {
+                path: shard.path.clone(),
+                first: self.shards[0].path.clone(),
+                problem: MergeProblem::Unfinished,
+            }),
+            _ => Ok(()),
+        }
     }
 
     /// Runs some seeds of the files again, to confirm that they belong together. `source` is the scenario, if there is one and it is
@@ -160,9 +177,10 @@ impl Merge {
     /// Reads the results by seed, for [`Results::grid`].
     ///
     /// # Errors
-    /// Fails if a file cannot be read.
+    /// Fails if a file cannot be read, or if one of several is unfinished.
     #[doc(hidden)]
     pub fn map_seeds(&mut self) -> Result<(), Error> {
+        self.ensure_no_gaps()?;
         self.results.seed_map = Some(SeedMap::new(&self.results.header, &self.shards)?);
         Ok(())
     }
@@ -192,7 +210,8 @@ impl Merge {
 /// no gaps or overlaps.
 fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
     let (first, last) = shards.first().zip(shards.last()).ok_or(Error::NothingToMerge)?;
-    let seeds = first.header.all_seeds().start..last.header.all_seeds().end;
+    let end_seed = last.header.shard.map_or(end_of(last), |sharding| sharding.end_seed);
+    let seeds = first.header.all_seeds().start..end_seed;
     // Files from earlier builds do not have this hash.
     let behavior_hash = shards.iter().find_map(|shard| shard.header.behavior_hash.clone());
     let header = Header {
@@ -210,39 +229,60 @@ fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
             .filter(|_| shards.iter().all(|shard| shard.header.build == first.header.build)),
         accepted_warnings: shards.iter().flat_map(|shard| shard.header.accepted_warnings.clone()).collect(),
         is_unpaired: shards.iter().any(|shard| shard.header.is_unpaired),
+        is_partial: !shards.iter().all(is_complete),
         ..first.header.clone()
     };
     let mut results = Results::new(header, None)?;
     let Results { header, progress: total, .. } = &mut results;
+    let mut covered_until = seeds.start;
     for shard in shards {
         let error = |problem| Error::Merge { path: shard.path.clone(), first: first.path.clone(), problem };
-        let progress = validate(shard, first).map_err(error)?;
+        validate(shard, first).map_err(error)?;
+        if shards.len() > 1 && is_complete(shard) && finished_seeds(shard).end < end_of(shard) {
+            return Err(error(MergeProblem::StoppedEarly));
+        }
         if let Some(criterion) = shard.header.criterion.filter(|&criterion| criterion != header.criterion()) {
             let is_campaign = criterion == Criterion::Guarantees;
             return Err(error(MergeProblem::Mismatch(Mismatch::Command { is_campaign })));
         }
-        if shard.header.first_seed < total.next_seed {
+        if shard.header.first_seed < covered_until {
             return Err(error(MergeProblem::Overlap(shard.header.first_seed)));
         }
-        if shard.header.first_seed > total.next_seed {
-            return Err(Error::MissingSeeds(total.next_seed..shard.header.first_seed));
+        if shard.header.first_seed > covered_until {
+            return Err(Error::MissingSeeds(covered_until..shard.header.first_seed));
         }
+        covered_until = end_of(shard);
+
+        let Some(progress) = &shard.progress else { continue };
         let mut tallies = progress.tallies.iter().zip(&total.tallies);
         if let Some(file) = tallies.find_map(|(tally, sum)| tally.binaries.conflict(&sum.binaries)) {
             return Err(error(MergeProblem::Mismatch(Mismatch::Program(file))));
         }
-        total.next_seed = shard.header.end_seed;
+        total.next_seed = progress.next_seed;
         total.tallies.iter_mut().zip(&progress.tallies).for_each(|(sum, tally)| sum.merge(tally, header));
     }
-    if total.next_seed < seeds.end {
-        return Err(Error::MissingSeeds(total.next_seed..seeds.end));
+    if covered_until < seeds.end {
+        return Err(Error::MissingSeeds(covered_until..seeds.end));
     }
-    total.is_complete = true;
+    total.is_complete = !header.is_partial;
     Ok(results)
 }
 
-/// Checks that a file is complete and from the same sweep as `first`, and returns its totals.
-fn validate<'a>(shard: &'a StoredSweep, first: &StoredSweep) -> Result<&'a Progress, MergeProblem> {
+fn is_complete(file: &StoredSweep) -> bool {
+    file.progress.as_ref().is_some_and(|progress| progress.is_complete)
+}
+
+/// Returns the end of the seeds that a file is meant to have. A search that was given only a time has those that it reached.
+fn end_of(file: &StoredSweep) -> u64 {
+    if file.header.is_unlimited() && is_complete(file) {
+        finished_seeds(file).end
+    } else {
+        file.header.end_seed
+    }
+}
+
+/// Checks that a file is intact and from the same sweep as `first`.
+fn validate(shard: &StoredSweep, first: &StoredSweep) -> Result<(), MergeProblem> {
     if let Some(reason) = &shard.corruption {
         return Err(MergeProblem::Corrupted(reason.clone()));
     }
@@ -264,18 +304,22 @@ fn validate<'a>(shard: &'a StoredSweep, first: &StoredSweep) -> Result<&'a Progr
     if sharding(shard) != sharding(first) {
         return Err(MergeProblem::Shards(first.path.clone()));
     }
-    let progress =
-        shard.progress.as_ref().filter(|progress| progress.is_complete).ok_or(MergeProblem::Unfinished)?;
-    if progress.next_seed == shard.header.end_seed { Ok(progress) } else { Err(MergeProblem::StoppedEarly) }
+    Ok(())
 }
 
 /// Checks that overwriting `path` with the merged sweep loses nothing.
-fn ensure_superseded(path: &Path, merged: &Header) -> Result<(), Error> {
-    let Some(StoredSweep { header: old, .. }) = StoredSweep::read_existing_output(path)? else {
-        return Ok(());
+fn ensure_superseded(path: &Path, merged: &Results) -> Result<(), Error> {
+    let Some(old) = StoredSweep::read_existing_output(path)? else { return Ok(()) };
+    let Range { start, end } =
+        if merged.is_complete() { merged.seeds() } else { merged.seeds().start..merged.progress.next_seed };
+    // An unfinished file may replace an earlier state of itself.
+    let old_seeds = if merged.is_complete() && !old.header.is_unlimited() {
+        old.header.seeds()
+    } else {
+        finished_seeds(&old)
     };
-    let is_covered = merged.first_seed <= old.first_seed && old.end_seed <= merged.end_seed;
-    match merged.mismatch(&old).or((!is_covered).then(|| Mismatch::Seeds(old.seeds()))) {
+    let is_covered = start <= old_seeds.start && old_seeds.end <= end;
+    match merged.header.mismatch(&old.header).or((!is_covered).then_some(Mismatch::Seeds(old_seeds))) {
         Some(mismatch) => Err(Error::DifferentSweep { path: path.to_owned(), mismatch }),
         None => Ok(()),
     }

@@ -1,5 +1,6 @@
 //! Plans a sweep: validates its options, prepares its rows and opens its file.
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -220,7 +221,7 @@ impl Sweep {
     }
 
     fn validate_resumed(&mut self, mut stored: StoredSweep) -> Result<StoredSweep, Error> {
-        let adds_seeds = adds_seeds(&self.results.header, &stored);
+        let adds_seeds = adds_seeds(&self.results.header, &stored, self.time.is_some());
         if adds_seeds && let Some(progress) = &mut stored.progress {
             progress.is_complete = false;
         }
@@ -230,9 +231,14 @@ impl Sweep {
         }
         let (header, path) = (&self.results.header, stored.path.clone());
         let seeds = stored.header.seeds();
-        let seed_mismatch = (seeds != header.seeds() && !adds_seeds).then_some(Mismatch::Seeds(seeds));
+        let seed_mismatch =
+            (seeds != header.seeds() && !adds_seeds).then(|| Mismatch::Seeds(covered_seeds(&stored)));
         if let Some(mismatch) = seed_mismatch.or_else(|| header.mismatch(&stored.header)) {
             return Err(Error::ResumeMismatch { path, mismatch });
+        }
+        let is_complete = stored.progress.as_ref().is_some_and(|progress| progress.is_complete);
+        if header.is_unlimited() && self.time.is_none() && header.stop_at.is_none() && !is_complete {
+            return Err(Error::Endless(path));
         }
         if let Some(reason) = stored.corruption.clone() {
             let Some(progress) = &stored.progress else {
@@ -290,7 +296,7 @@ fn is_linked_in(strategy: &str) -> bool {
 }
 
 /// Returns whether a sweep can continue a stored one beyond its last seed.
-fn adds_seeds(new: &Header, stored: &StoredSweep) -> bool {
+fn adds_seeds(new: &Header, stored: &StoredSweep, has_time: bool) -> bool {
     let old = &stored.header;
     let complete = stored.progress.iter().filter(|progress| progress.is_complete);
     let has_stopped = complete.flat_map(|progress| &progress.tallies).any(|tally| match old.stop_at {
@@ -299,11 +305,27 @@ fn adds_seeds(new: &Header, stored: &StoredSweep) -> bool {
         Some(StopAt::BrokenGuarantee) => tally.count(BROKEN_GUARANTEE) > 0,
         None => false,
     });
+    let goes_further = match (old.is_unlimited(), new.is_unlimited()) {
+        (true, true) => has_time,
+        (true, false) => covered_seeds(stored).end <= new.end_seed,
+        (false, _) => old.end_seed < new.end_seed,
+    };
     old.shard.is_none()
         && new.shard.is_none()
         && old.first_seed == new.first_seed
-        && old.end_seed < new.end_seed
+        && goes_further
         && !has_stopped
+}
+
+/// Returns the seeds of a stored sweep. Those of an unlimited one are the seeds that it has run.
+pub(super) fn covered_seeds(stored: &StoredSweep) -> Range<u64> {
+    if stored.header.is_unlimited() { finished_seeds(stored) } else { stored.header.seeds() }
+}
+
+/// Returns the seeds whose results a file holds.
+pub(super) fn finished_seeds(stored: &StoredSweep) -> Range<u64> {
+    let first = stored.header.first_seed;
+    first..stored.progress.as_ref().map_or(first, |progress| progress.next_seed)
 }
 
 fn read_resumed(options: &Options) -> Result<Option<StoredSweep>, Error> {
@@ -319,7 +341,9 @@ fn read_finished(path: &Path, header: &Header) -> Result<Option<StoredSweep>, Er
     let Some(stored) = StoredSweep::read_existing_output(path)? else { return Ok(None) };
     let (old, path) = (&stored.header, path.to_owned());
     let same_seeds = (old.seeds(), old.shard) == (header.seeds(), header.shard);
-    if let Some(mismatch) = header.mismatch(old).or((!same_seeds).then(|| Mismatch::Seeds(old.seeds()))) {
+    if let Some(mismatch) =
+        header.mismatch(old).or((!same_seeds).then(|| Mismatch::Seeds(covered_seeds(&stored))))
+    {
         return Err(Error::DifferentSweep { path, mismatch });
     }
     match (&stored.progress, &stored.corruption) {

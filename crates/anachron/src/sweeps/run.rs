@@ -312,7 +312,8 @@ impl Sweep {
             }
         });
         save_result?;
-        progress.is_complete |= progress.next_seed == header.end_seed;
+        progress.is_complete |=
+            progress.next_seed == header.end_seed || is_out_of_time && header.is_unlimited();
         self.results.is_out_of_time = is_out_of_time;
         appender.map_or(Ok(()), |appender| appender.finish(&self.results))
     }

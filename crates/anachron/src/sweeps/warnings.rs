@@ -1,6 +1,6 @@
 //! The warnings that qualify the pass of a row, and that `--strict` rejects.
 //!
-//! Each has a name by which `allow_idle` accepts it, except for the warning that a run was cut short.
+//! Each has a name by which `allow_idle` accepts it, except for the warnings that a run was cut short or the sweep is unfinished.
 
 use anachron_experiment::CUT_SHORT;
 use anachron_experiment::assess::{Severity, UNANSWERED};
@@ -49,6 +49,7 @@ impl Row<'_> {
             warnings.push(Warning::new(&format!("{} reached the step limit", count(cut_off, "run")), ""));
         }
         warnings.extend(self.unanswered_warning());
+        warnings.extend(self.partial_warning());
 
         if self.header().modes().is_some() && self.severity() < Severity::Failure {
             for (name, text) in operation_coverage::failed_operations(coverage) {
@@ -90,6 +91,22 @@ impl Row<'_> {
         }
         let text = "the file is from an earlier release, which did not record what each run exercised";
         self.named_warning("unrecorded-coverage", text, "run the sweep again, with `--replace`")
+    }
+
+    fn partial_warning(self) -> Option<Warning> {
+        let header = self.header();
+        if !header.is_partial {
+            return None;
+        }
+
+        let finished = self.summary().seeds;
+        let (seeds, limit) = if header.is_unlimited() {
+            (count(finished, "seed"), " and `--time`")
+        } else {
+            (format!("{} of {}", thousands(finished), count(header.end_seed - header.first_seed, "seed")), "")
+        };
+        let text = format!("the sweep is unfinished, so the results cover only {seeds}");
+        Some(Warning::new(&text, &format!("unless it is still running, continue it with `--resume`{limit}")))
     }
 
     fn accepts(self, name: &str) -> bool {

@@ -70,7 +70,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
         saved::keep_older(file, &scenario);
     }
 
-    let seeds = count(results.seeds().end - results.seeds().start, "seed");
+    let seeds = count(results.rows().map(|row| row.summary().seeds).max().unwrap_or(0), "seed");
     let files = count(args.files.len() as u64, "file");
     output.text(&paragraph(
         "",

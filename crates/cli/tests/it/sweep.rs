@@ -2,6 +2,7 @@
 
 mod figures;
 mod numbers;
+mod partial;
 mod saved;
 mod tables;
 

@@ -80,6 +80,10 @@ fn hint(error: &Error) -> Option<String> {
         Error::ResumeMismatch { .. } => {
             "use the original scenario, programs and options, or start over with `--out` and `--replace`"
         }
+        Error::Endless(path) => &format!(
+            "add `--time` or `--seed-count`, or show the seeds that it has with `anachron merge {}`",
+            quote_path(path, Style::default())
+        ),
         Error::ResumeCorrupted { .. } => "start over with `--out` and `--replace`",
         Error::Merge { problem, first, .. } => match problem {
             MergeProblem::Corrupted(_) => "rerun its seeds with `anachron sweep`",
@@ -94,7 +98,9 @@ fn hint(error: &Error) -> Option<String> {
                 display_path(first)
             ),
             MergeProblem::Shards(_) => "run all shards with the same `--seeds` and shard count",
-            MergeProblem::Unfinished => "finish it with `--resume`",
+            MergeProblem::Unfinished => {
+                "finish it with `--resume`, or omit `--out` and `--report` to see the results so far"
+            }
             MergeProblem::StoppedEarly => "rerun it without `--until-violation` or `--fail-fast`",
             _ => return None,
         },
