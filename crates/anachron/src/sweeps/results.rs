@@ -101,7 +101,7 @@ impl Results {
 
     /// Returns whether the sweep ended before it was complete and before its [time](super::Options::time) was up.
     pub fn is_interrupted(&self) -> bool {
-        !self.is_complete() && !self.is_out_of_time
+        !self.is_complete() && !self.is_out_of_time && !self.header.is_partial
     }
 
     /// Returns the first seed that gave two different runs. The sweep of a cluster repeats its first seed and each failing one.

@@ -146,7 +146,7 @@ fn limits(results: &Results, row: Row<'_>) -> Vec<String> {
         ));
     }
     let is_partial = !results.is_complete() && summary.seeds < results.seeds().end - results.seeds().start;
-    if is_partial && results.seeds().end < u64::MAX {
+    if is_partial && results.seeds().end < u64::MAX && !results.header.is_partial {
         let reason = if results.is_interrupted() { "interrupted" } else { "out of time" };
         let (done, total) =
             (thousands(summary.seeds), count(results.seeds().end - results.seeds().start, "seed"));
