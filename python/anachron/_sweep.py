@@ -7,6 +7,7 @@ import json
 import os
 import re
 import tempfile
+from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property, partial
 from pathlib import Path
@@ -199,6 +200,13 @@ def _progress_callback(file: Path, first_seed: int, bar: Progress) -> Callable[[
     return poll
 
 
+def _is_complete(file: Path) -> bool:
+    """Returns whether the last line of a file says that its sweep is complete."""
+    with file.open("rb") as lines:
+        last = deque(lines, maxlen=1)
+    return any(line.startswith(b'{"v":1,"kind":"end","complete":true') for line in last)
+
+
 def _metric_column(name: str, taken: Sequence[str]) -> str:
     """Returns the name of a metric's column, by the same rule as in CSV files."""
     return f"metric.{name}" if name in taken else name
@@ -211,7 +219,7 @@ def _warnings(record: dict[str, Any]) -> list[str]:
 class Sweep(Renderable):
     """The results of a sweep. A notebook displays the summary table, with paired comparisons.
 
-    `Sweep("all.jsonl")` opens a saved sweep.
+    `Sweep("all.jsonl")` opens a saved sweep. If that is unfinished, the results are those of its finished seeds.
     """
 
     def __init__(
@@ -274,6 +282,10 @@ class Sweep(Renderable):
     def warnings(self) -> list[str]:
         """The reasons to doubt that the runs have tested their scenario, or to doubt a metric, each with its row."""
         found = []
+        if self._snapshot != self.file:
+            found.append(
+                f"the sweep is unfinished, and has only {next(self._records('sweep'))['judged']} seeds"
+            )
         for record in self._records("sweep"):
             point = "".join(f" {path}={value}" for path, value in record.get("point", {}).items())
             found += [f"{record['variant']}{point}: {warning}" for warning in _warnings(record)]
@@ -312,14 +324,47 @@ class Sweep(Renderable):
             _parameters.convert_column(frame, path, values)
         return frame
 
-    def plot(self, options: Sequence[str] = (), *, metric: str | Sequence[str] = ()) -> Plot:
+    def plot(
+        self,
+        options: Sequence[str] = (),
+        *,
+        metric: str | Sequence[str] = (),
+        variant: str | Sequence[str] = (),
+        x_axis: str | None = None,
+        curves: str | Sequence[str] = (),
+        panels: str | Sequence[str] = (),
+        heatmap: bool = False,
+        versus: str | None = None,
+        distribution: bool = False,
+        label: Mapping[Any, str] | None = None,
+        axis: Mapping[str, str] | None = None,
+        title: str | None = None,
+        size: str | None = None,
+    ) -> Plot:
         """Plots the metrics, or only those in `metric`, or the violation rate if there are none.
 
-        One varied field gives a line chart, and two give a heatmap. `options` are extra arguments for
-        `anachron merge`, for example `["--label", "stale-reads=Stale reads"]`.
+        The keywords are the options of `anachron merge`, and `size` is `--plot-size`. `x_axis`, `curves` and `panels`
+        each name varied fields, or `"variant"`. `label` maps a metric, field, value or variant to its text, as in
+        `{"stale-reads": "Stale reads"}`, and `axis` maps a name to a range or scale, as in `{"latency": "1..100,log"}`.
+        `options` are extra arguments.
         """
-        names = [metric] if isinstance(metric, str) else metric
-        draw = partial(self._draw, (*options, *(f"--metric={name}" for name in names)))
+        arguments = list(options)
+        single = {"x-axis": x_axis, "versus": versus, "title": title, "plot-size": size}
+        arguments += [f"--{option}={value}" for option, value in single.items() if value is not None]
+        for option, names in {
+            "metric": metric,
+            "variant": variant,
+            "curves": curves,
+            "panels": panels,
+        }.items():
+            arguments += [f"--{option}={name}" for name in ([names] if isinstance(names, str) else names)]
+        for option, texts in {"label": label, "axis": axis}.items():
+            arguments += [f"--{option}={name}={text}" for name, text in (texts or {}).items()]
+        arguments += [
+            flag for flag, is_set in {"--heatmap": heatmap, "--distribution": distribution}.items() if is_set
+        ]
+
+        draw = partial(self._draw, arguments)
         return Plot(draw(".svg").decode(), draw)
 
     def _draw(self, options: Sequence[str], suffix: str) -> bytes:
@@ -328,14 +373,24 @@ class Sweep(Renderable):
             self._merge(["--plot", str(image), *options])
             return image.read_bytes()
 
+    @cached_property
+    def _snapshot(self) -> Path:
+        """The file or, if that is unfinished, a copy of its finished seeds that has one summary per row."""
+        if _is_complete(self.file):
+            return self.file
+        self._snapshot_directory = Directory()
+        copy = Path(self._snapshot_directory.name, "snapshot.jsonl")
+        _executable.call(["merge", str(self.file), "--out", str(copy)])
+        return copy
+
     def _records(self, kind: str) -> Iterator[dict[str, Any]]:
         prefix = f'{{"v":1,"kind":"{kind}",'.encode()
-        with self.file.open("rb") as lines:
+        with self._snapshot.open("rb") as lines:
             yield from (json.loads(line) for line in lines if line.startswith(prefix))
 
     def _merge(self, options: list[str]) -> str:
         """Returns the output of `anachron merge`, which summarizes the file without repeating any runs."""
-        return _executable.call(["merge", str(self.file), "--out", os.devnull, *options]).text
+        return _executable.call(["merge", str(self._snapshot), "--out", os.devnull, *options]).text
 
     def _render(self, options: list[str]) -> str:
         return self._merge(options)

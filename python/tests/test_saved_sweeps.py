@@ -163,3 +163,40 @@ def test_a_varied_value_gives_the_run_of_its_flag(flag, varied):
         for option in ("", flag, f"--vary {varied}")
     )
     assert found == flagged != plain
+
+
+def test_plot_has_the_choices_of_the_command():
+    sweep = an.sweep(
+        strategy=["abd", "raft"], nodes=[3, 5], loss=[0, "1%"], operations=2, seeds=1, metric="messages"
+    )
+    shutil.copy(sweep.file, "all.jsonl")
+    for keywords, options in [
+        (
+            {"x_axis": "strategy", "panels": "nodes", "label": {3: "Three"}},
+            "--x-axis strategy --panels nodes --label 3=Three",
+        ),
+        (
+            {"curves": ["loss"], "variant": "abd", "size": "3in"},
+            "--curves loss --variant abd --plot-size 3in",
+        ),
+        (
+            {"heatmap": True, "title": "", "axis": {"messages": "0..99"}},
+            "--heatmap --title '' --axis messages=0..99",
+        ),
+    ]:
+        cli(f"merge all.jsonl --plot p.svg {options}")
+        assert sweep.plot(**keywords).svg == Path("p.svg").read_text() != sweep.plot().svg
+    with pytest.raises(an.InputError, match="does not vary `keys`"):
+        sweep.plot(panels="keys")
+
+
+def test_unfinished_file_has_its_finished_seeds_once():
+    for _ in range(2):
+        [row] = rows("sweep stale.json --seed-count 100000 --time 1ms --every-run --resume part.jsonl")
+    with Path("part.jsonl").open("a") as file:
+        file.write('{"v":1,"kind":"seed","se')
+
+    sweep = an.Sweep("part.jsonl")
+    assert sweep.summary["seeds"].tolist() == [len(sweep.runs)] == [row["judged"]]
+    assert f"unfinished, and has only {row['judged']} seeds" in sweep.warnings[0]
+    assert "unfinished" in sweep.plot().svg

@@ -1,17 +1,13 @@
 //! Plots the statistics of a sweep.
 //!
-//! | Number of varied fields | Chart |
-//! |-|-|
-//! | none | a dot per variant, or the distribution of a metric that has many values per run |
-//! | one | a curve per variant, or a distribution per row if the field is not numeric |
-//! | two | a heatmap per variant |
-//! | more | a dot per row |
-//!
-//! Metrics over time, and one metric against another, are in [`series`].
+//! A plot has a panel for each [`Subject`], such as a statistic. The [`Roles`] say which of the varied fields is on its horizontal
+//! axis, which give its curves, and which repeat the panel. [`charts`] and [`series`] turn the rows of one panel into a chart.
 
+mod charts;
 mod data;
 mod image;
 mod names;
+mod roles;
 mod series;
 mod style;
 
@@ -19,28 +15,23 @@ use std::collections::BTreeMap;
 use std::io::Write as _;
 use std::path::Path;
 
-use anachron_experiment::metrics::distribution_name;
+use anachron_experiment::metrics::{distribution_name, exact_name};
 use anachron_report::number::count;
-use anachron_report::plot::{
-    Axes, Axis, Chart, Curve, Dot, Panel, Plot, Rendered, Settings, Steps, render, tick_label,
-};
-use anachron_report::{Style, text};
-use serde_json::Value as Json;
+use anachron_report::plot::{Chart, Measured, Panel, PanelSettings, Plot, Rendered, Settings, render};
 
 use super::header::{Case, Header};
 use super::metrics::{Statistic, Unit, counts, display_unit};
-use super::records::{parameter_number, unquoted};
+use super::records::parameter_number;
 use super::{Criterion, Error, Results, Row};
 use crate::output::{OutputFile, Outputs};
 pub use image::ImageFile;
+use roles::{Dimension, Roles};
+use series::Window;
 pub use style::PlotStyle;
-use style::{names_metric, names_parameter};
+use style::names_metric;
 
 /// The name of the variant of a scenario that has only a strategy.
 const UNNAMED_VARIANT: &str = "default";
-
-/// The metrics that a plot draws as distributions, with their units.
-type Distributions = Vec<(String, Unit)>;
 
 /// The files of a plot: the image, and its data as `.csv` (one value per line) and `.dat` (in columns).
 #[derive(Debug)]
@@ -66,8 +57,9 @@ impl PlotFiles {
     /// Plots the results, and writes the image and both data files.
     ///
     /// # Errors
-    /// Fails if a file cannot be converted or written.
+    /// Fails if the style is [invalid](PlotStyle::validate), or if a file cannot be converted or written.
     pub fn write(self, results: &Results, style: &PlotStyle) -> Result<(), Error> {
+        style.validate(results)?;
         let figure = Figure::new(results, style);
         self.image.write(&figure.image.svg)?;
         self.dat.write(|file| file.write_all(data::tsv(results, &figure.distributions).as_bytes()))?;
@@ -92,7 +84,9 @@ impl Figure {
         let selected = &results.header.metrics;
         anachron_sorted::by_key(&mut names, |name| {
             let is_same_group = |key: &str| key.matches(':').count() == name.matches(':').count();
-            selected.iter().position(|key| is_same_group(key) && names_metric(key, name))
+            selected.iter().position(|key| {
+                exact_name(key) == Some(name) || is_same_group(key) && names_metric(key, name)
+            })
         });
         // If another panel shows why the sweep failed, a default panel need not show 0%.
         if results.statistic_names().is_empty() && !problems.is_empty() {
@@ -100,10 +94,22 @@ impl Figure {
         }
         names.splice(..0, problems);
 
-        let statistics =
-            |row: Row<'_>| [row.displayed_statistics(), counts::statistics(row, &names)].concat();
-        let rows = results.rows().map(|row| (row, statistics(row))).collect();
-        Plotter { results, rows, style: &style.with_titles(results) }.draw(names)
+        let rows = results.rows().map(|row| RowValues {
+            row,
+            statistics: [row.displayed_statistics(), counts::statistics(row, &names)].concat(),
+        });
+        let header = &results.header;
+        let roles = style.roles(header);
+        let row_dimensions = roles.within_panel(header);
+        Plotter {
+            results,
+            header,
+            rows: rows.collect(),
+            style: &style.with_titles(results),
+            roles,
+            row_dimensions,
+        }
+        .draw(&names)
     }
 }
 
@@ -133,233 +139,253 @@ fn problem_names(results: &Results) -> Vec<String> {
 /// The percentiles that curves and heatmaps show when all of a metric's statistics are selected.
 const PERCENTILES: [&str; 2] = [".p50", ".p99"];
 
+/// What a panel shows.
+enum Subject<'n> {
+    /// A statistic, in each of these windows.
+    OverTime(&'n str, Vec<Window<'n>>),
+    /// The statistic `y` against the statistic `x`.
+    Versus {
+        x: &'n str,
+        y: &'n str,
+    },
+    /// The cumulative distribution of a metric.
+    Distribution(&'n str, Unit),
+    Statistic(&'n str),
+}
+
+/// A row, with the statistics that can be plotted.
+struct RowValues<'a> {
+    row: Row<'a>,
+    statistics: Vec<Statistic>,
+}
+
+impl<'a> RowValues<'a> {
+    fn case(&self) -> &'a Case {
+        self.row.case()
+    }
+
+    fn statistic(&self, name: &str) -> Option<&Statistic> {
+        self.statistics.iter().find(|statistic| statistic.name == name)
+    }
+
+    fn measured(&self, name: &str) -> Measured {
+        self.statistic(name).map(display_estimate)
+    }
+}
+
 struct Plotter<'a> {
     results: &'a Results,
-    rows: Vec<(Row<'a>, Vec<Statistic>)>,
+    header: &'a Header,
+    rows: Vec<RowValues<'a>>,
     style: &'a PlotStyle,
+    roles: Roles<'a>,
+    /// The dimensions in which the rows of one panel differ.
+    row_dimensions: Vec<Dimension<'a>>,
 }
 
 impl Plotter<'_> {
-    fn draw(&self, mut names: Vec<String>) -> Figure {
-        let (series, positions): (Vec<_>, Vec<_>) = self.take_series(&mut names).into_iter().unzip();
-        let (panels, distributions) = self.panels(&names);
-        let (panels, axes): (Vec<Panel>, Vec<Axes>) = series.into_iter().chain(panels).unzip();
-        let has_shades = positions.iter().any(|positions| !positions.shades.is_empty());
-        let shading = if has_shades { " Faults are shaded." } else { "" };
-        let remark = if self.results.rows().all(|row| row.summary().all_runs_identical()) {
-            " Every seed produced the same run."
-        } else if panels.iter().any(|panel| has_intervals(&panel.chart)) {
-            " Intervals show 95% confidence."
-        } else {
-            ""
-        };
-        let has_medians = panels.iter().any(|panel| matches!(panel.chart, Chart::Distribution { .. }));
-        let medians = if has_medians { " A marker on a distribution shows its median." } else { "" };
-        // A sweep that stops early, or runs for a fixed time, covers fewer seeds than its range.
-        let seeds = self.results.rows().map(|row| row.summary().seeds).min().unwrap_or(0);
-        let subtitle = format!("{} per variant.{remark}{medians}{shading}", count(seeds, "seed"));
+    fn draw(&self, names: &[String]) -> Figure {
+        let subjects = self.subjects(names);
+        let (panels, settings): (Vec<_>, Vec<_>) =
+            subjects.iter().flat_map(|subject| self.panels(subject)).unzip();
         let title = self.style.title.as_deref().unwrap_or(self.results.scenario()).to_owned();
-        let threshold = self
-            .results
-            .shared_max_wait()
-            .map(|wait| format!("A wait of {wait} or more counts as unavailable."));
-        let notes =
-            if title.is_empty() { Vec::new() } else { [subtitle].into_iter().chain(threshold).collect() };
-        let settings = Settings { axes, positions, size: self.style.size, name_parts: self.all_name_parts() };
-        Figure { image: render(&Plot { title, notes, panels }, &settings), distributions }
+        let notes = if title.is_empty() { Vec::new() } else { self.notes(&panels, &settings) };
+        let settings =
+            Settings { panels: settings, size: self.style.size, name_parts: self.all_name_parts() };
+
+        let distributions = subjects.iter().filter_map(|subject| match *subject {
+            Subject::Distribution(metric, unit) => Some((metric.to_owned(), unit)),
+            _ => None,
+        });
+        Figure {
+            image: render(&Plot { title, notes, panels }, &settings),
+            distributions: distributions.collect(),
+        }
     }
 
-    /// Returns the panels, and the metrics that are drawn as distributions.
-    fn panels(&self, names: &[String]) -> (Vec<(Panel, Axes)>, Distributions) {
-        let parameters: Vec<&str> = self.results.header.parameters().collect();
-        let x_axis = parameters
-            .first()
-            .map_or_else(Axis::default, |path| self.style.axis(|key| names_parameter(key, path)));
-        let header = &self.results.header;
-        let has_numeric_axis = match parameters[..] {
-            [] => false,
-            [path] => parameter_number(header, path, &header.cases[0].parameters[path]).is_some(),
-            _ => true,
-        };
-        let mut panels = Vec::new();
-        let mut drawn_distributions: Vec<(String, Unit)> = Vec::new();
-        for name in names {
-            let Some(unit) = self.find(name, |_| true).map(|statistic| statistic.unit) else { continue };
-            let title = self.style.label_with_unit(name, unit);
-            let mut add = |panel: Panel, metric: &str| {
-                let mut values = self.style.axis(|key| names_metric(key, metric));
-                // The heatmaps of all variants share one colour scale, so that they can be compared.
-                if matches!(panel.chart, Chart::Heat { .. }) {
-                    values.ends = values.ends.or_else(|| Some(self.range(metric)));
-                }
-                panels.push((panel, Axes { across: x_axis, values }));
-            };
-            let fully_selected_metric = distribution_name(name).filter(|metric| {
+    fn subjects<'n>(&'n self, names: &'n [String]) -> Vec<Subject<'n>> {
+        let mut totals: Vec<&str> = names.iter().map(String::as_str).collect();
+        let mut subjects = Vec::new();
+        for (statistic, windows) in series::over_time(names) {
+            totals.retain(|name| windows.iter().all(|(_, other)| name != other));
+            subjects.push(Subject::OverTime(statistic, windows));
+        }
+        if let Some(x) = self.style.versus_statistic().filter(|x| totals.contains(x) && totals.len() > 1) {
+            subjects.extend(totals.into_iter().filter(|y| *y != x).map(|y| Subject::Versus { x, y }));
+            return subjects;
+        }
+
+        for &name in &totals {
+            let Some(unit) = self.unit(name) else { continue };
+            let whole = distribution_name(name).filter(|metric| {
                 PERCENTILES
                     .iter()
                     .chain(&[".mean", ".max"])
-                    .all(|suffix| names.contains(&format!("{metric}{suffix}")))
+                    .all(|suffix| totals.contains(&&*format!("{metric}{suffix}")))
             });
             let distribution = if self.style.distributions {
                 distribution_name(name)
             } else {
-                fully_selected_metric.filter(|_| !has_numeric_axis)
+                whole.filter(|_| self.prefers_distributions())
             };
             if let Some(metric) = distribution {
-                if drawn_distributions.iter().all(|(drawn, _)| drawn != metric) {
-                    drawn_distributions.push((metric.to_owned(), unit));
-                    add(self.distribution(metric, unit), metric);
+                if !subjects
+                    .iter()
+                    .any(|other| matches!(other, Subject::Distribution(drawn, _) if *drawn == metric))
+                {
+                    subjects.push(Subject::Distribution(metric, unit));
                 }
-                continue;
-            }
-            match (&parameters[..], fully_selected_metric) {
-                ([_] | [_, _], Some(_)) if !PERCENTILES.iter().any(|suffix| name.ends_with(suffix)) => {}
-                ([x], _) => add(Panel { title, chart: self.curves(name, x) }, name),
-                ([x, y], _) => {
-                    for variant in self.results.variants() {
-                        let title = match self.series_name(&Case::new(variant)) {
-                            name if name.is_empty() => title.clone(),
-                            name => format!("{name}: {title}"),
-                        };
-                        add(Panel { title, chart: self.heatmap(name, variant, x, y) }, name);
-                    }
-                }
-                _ => add(Panel { title, chart: self.dots(name) }, name),
+            } else if whole.is_none()
+                || self.roles.axis.is_none()
+                || PERCENTILES.iter().any(|suffix| name.ends_with(suffix))
+            {
+                subjects.push(Subject::Statistic(name));
             }
         }
-        (panels, drawn_distributions)
+        subjects
     }
 
-    /// Returns the name of a row or a curve.
-    fn series_name(&self, case: &Case) -> String {
-        self.name_parts(case).join(", ")
+    /// Returns whether a distribution that is selected as a whole is drawn as one, because no field calls for an axis.
+    ///
+    /// The data files depend on this, so even a field with one value counts.
+    fn prefers_distributions(&self) -> bool {
+        if self.style.x_axis.is_some() || self.roles.is_heatmap {
+            return false;
+        }
+        let fields: Vec<Dimension<'_>> = self
+            .header
+            .parameters()
+            .map(Dimension::Field)
+            .filter(|field| !self.roles.panels.contains(field))
+            .collect();
+        match fields[..] {
+            [] => true,
+            [field] => {
+                !field.is_numeric(self.header)
+                    || !self.style.curves.is_empty() && self.roles.curves.contains(&field)
+            }
+            _ => false,
+        }
     }
 
-    /// Returns the parts of the name of each possible curve: a row, or the rows that differ in their first fields.
+    /// Returns the panels of a subject, which share the scale of their values.
+    fn panels(&self, subject: &Subject<'_>) -> Vec<(Panel, PanelSettings)> {
+        let rows: Vec<&RowValues<'_>> = self.rows.iter().collect();
+        let mut panels = Vec::new();
+        for rows in group_by(&rows, &self.roles.panels) {
+            let panel = match subject {
+                Subject::OverTime(statistic, windows) => self.time_panel(statistic, windows, &rows),
+                Subject::Versus { x, y } => self.versus_panel(x, y, &rows),
+                Subject::Distribution(metric, unit) => Some(self.distribution_panel(metric, *unit, &rows)),
+                Subject::Statistic(name) => self.statistic_panel(name, &rows),
+            };
+            let Some((panel, settings)) = panel else { continue };
+            let heading = self.style.name_parts(rows[0].case(), &self.roles.panels).join(", ");
+            panels.push((panel, PanelSettings { heading, ..settings }));
+        }
+
+        let values: Vec<Measured> = panels.iter().flat_map(|(panel, _)| panel.chart.values()).collect();
+        for (_, settings) in &mut panels {
+            settings.shared_values.clone_from(&values);
+        }
+        panels
+    }
+
+    /// Returns the lines below the title.
+    fn notes(&self, panels: &[Panel], settings: &[PanelSettings]) -> Vec<String> {
+        // A sweep that stops early, or runs for a fixed time, covers fewer seeds than its range.
+        let seeds = self.results.rows().map(|row| row.summary().seeds).min().unwrap_or(0);
+        let mut sentences = vec![format!("{} per variant.", count(seeds, "seed"))];
+        if self.header.is_partial {
+            sentences.push("The sweep is unfinished.".to_owned());
+        }
+        let mut values = panels.iter().flat_map(|panel| panel.chart.values()).flatten();
+        if self.results.rows().all(|row| row.summary().all_runs_identical()) {
+            sentences.push("Every seed produced the same run.".to_owned());
+        } else if values.any(|(_, interval)| interval.is_some()) {
+            sentences.push("Intervals show 95% confidence.".to_owned());
+        }
+        if panels.iter().any(|panel| matches!(panel.chart, Chart::Distribution { .. })) {
+            sentences.push("A marker on a distribution shows its median.".to_owned());
+        }
+        if settings
+            .iter()
+            .filter_map(|panel| panel.positions.as_ref())
+            .any(|positions| !positions.shades.is_empty())
+        {
+            sentences.push("Faults are shaded.".to_owned());
+        }
+
+        let mut notes = vec![sentences.join(" ")];
+        let fixed: Vec<Dimension<'_>> = self
+            .header
+            .parameters()
+            .map(Dimension::Field)
+            .filter(|field| !field.is_varied(self.header))
+            .collect();
+        if !fixed.is_empty() {
+            notes.push(format!(
+                "All with {}.",
+                self.style.name_parts(&self.header.cases[0], &fixed).join(", ")
+            ));
+        }
+        let threshold = self.results.shared_max_wait();
+        notes.extend(threshold.map(|wait| format!("A wait of {wait} or more counts as unavailable.")));
+        notes
+    }
+
+    /// Returns the name that tells a row from the others of its panel.
+    fn row_name(&self, case: &Case) -> String {
+        match self.style.find_label(&case.label()) {
+            Some(label) if !case.parameters.is_empty() => label.to_owned(),
+            _ => self.curve_name(case, &self.row_dimensions),
+        }
+    }
+
+    /// Returns the name of the rows that agree with `case` in some dimensions. Without any, that is the name of the only variant.
+    fn curve_name(&self, case: &Case, dimensions: &[Dimension<'_>]) -> String {
+        if !dimensions.is_empty() {
+            return self.style.name_parts(case, dimensions).join(", ");
+        }
+        let variant = self.style.value_label(Dimension::Variant, case);
+        if variant == UNNAMED_VARIANT || Dimension::Variant.is_varied(self.header) {
+            String::new()
+        } else {
+            variant
+        }
+    }
+
+    /// Returns the parts of the name of each possible curve, from which the legend derives their styles.
     fn all_name_parts(&self) -> BTreeMap<String, Vec<String>> {
         let mut all = BTreeMap::new();
-        for case in &self.results.header.cases {
-            for skipped in 0..=case.parameters.len() {
-                let parameters = case.parameters.clone().into_iter().skip(skipped).collect();
-                let parts = self.name_parts(&Case { parameters, ..case.clone() });
+        for case in &self.header.cases {
+            for dimensions in [&self.roles.curves, &self.row_dimensions] {
+                let parts = self.style.name_parts(case, dimensions);
                 all.insert(parts.join(", "), parts);
             }
         }
         all
     }
 
-    /// Returns the variant and the settings of a row or a curve. It omits the variant if there is only one, unless that is
-    /// all that there is to say.
-    fn name_parts(&self, case: &Case) -> Vec<String> {
-        if let Some(label) = self.style.find_label(&case.label()).filter(|_| !case.parameters.is_empty()) {
-            return vec![label.to_owned()];
-        }
-        let mut variant = self.style.label(&case.variant);
-        let is_only_variant = self.results.header.cases.iter().all(|other| other.variant == case.variant);
-        if is_only_variant && (variant == UNNAMED_VARIANT || !case.parameters.is_empty()) {
-            variant.clear();
-        }
-
-        let settings = case.parameters.iter().map(|(path, value)| {
-            let label = self.style.labels.iter().find(|(key, _)| names_parameter(key, path));
-            let name = label.map_or_else(|| names::words(case.short_path(path)), |(_, label)| label.clone());
-            format!("{name} {}", unquoted(value))
-        });
-        let extra = case.extra_nodes.map(|extra| format!("+{}", count(extra.into(), "node")));
-        let variant: Vec<String> =
-            [variant].into_iter().chain(extra).filter(|part| !part.is_empty()).collect();
-        let parts = [variant.join(", ")].into_iter().chain(settings).filter(|part| !part.is_empty());
-        parts.map(|part| text::sanitize(&part, Style::default())).collect()
+    /// Returns the unit of a statistic, unless no row has it.
+    fn unit(&self, name: &str) -> Option<Unit> {
+        self.rows.iter().find_map(|row| row.statistic(name)).map(|statistic| statistic.unit)
     }
+}
 
-    /// Returns a statistic from the first selected row that has it.
-    fn find(&self, name: &str, is_selected: impl Fn(Row<'_>) -> bool) -> Option<&Statistic> {
-        let rows = self.rows.iter().filter(|(row, _)| is_selected(*row));
-        rows.flat_map(|(_, statistics)| statistics).find(|statistic| statistic.name == name)
-    }
-
-    /// Returns the smallest range that includes zero and every value of a statistic.
-    fn range(&self, name: &str) -> (f64, f64) {
-        let statistics = self.rows.iter().flat_map(|(_, statistics)| statistics);
-        let values = statistics
-            .filter(|statistic| statistic.name == name)
-            .map(|statistic| display_estimate(statistic).0);
-        values.fold((0.0, 0.0), |(low, high), value| (value.min(low), value.max(high)))
-    }
-
-    /// Returns the distinct values of a parameter: ascending if they are numbers, and otherwise as given.
-    fn values(&self, path: &str) -> Vec<&Json> {
-        let mut cases: Vec<&Case> = self.results.header.cases.iter().collect();
-        sort_by_parameters(&self.results.header, &mut cases);
-        distinct(cases.into_iter().map(|case| &case.parameters[path]))
-    }
-
-    fn dots(&self, name: &str) -> Chart {
-        let dots = self.rows.iter().enumerate().filter_map(|(index, (row, statistics))| {
-            let (value, interval) =
-                display_estimate(statistics.iter().find(|statistic| statistic.name == name)?);
-            Some(Dot { look: index, name: self.series_name(row.case()), value, interval })
-        });
-        Chart::Dots(dots.collect())
-    }
-
-    fn distribution(&self, metric: &str, unit: Unit) -> Panel {
-        let (factor, _) = display_unit(unit);
-        let curves = self.results.rows().filter_map(|row| {
-            let points = row
-                .tally()
-                .metrics
-                .cdf(metric)?
-                .into_iter()
-                .map(|(value, fraction)| (value * factor, fraction));
-            Some(Steps { name: self.series_name(row.case()), points: points.collect() })
-        });
-        Panel {
-            title: "Cumulative share (%)".to_owned(),
-            chart: Chart::Distribution {
-                over: self.style.label_with_unit(metric, unit),
-                curves: curves.collect(),
-            },
+/// Groups the rows that agree in some dimensions, in order of their first rows.
+fn group_by<'r, 'a>(rows: &[&'r RowValues<'a>], dimensions: &[Dimension<'_>]) -> Vec<Vec<&'r RowValues<'a>>> {
+    let mut groups: Vec<Vec<&RowValues<'_>>> = Vec::new();
+    for &row in rows {
+        let own = groups
+            .iter_mut()
+            .find(|group| dimensions.iter().all(|dimension| dimension.is_same(group[0].case(), row.case())));
+        match own {
+            Some(group) => group.push(row),
+            None => groups.push(vec![row]),
         }
     }
-
-    fn curves(&self, name: &str, path: &str) -> Chart {
-        let values = self.values(path);
-        let curves = self.results.variants().into_iter().map(|variant| {
-            let statistic_at = |&value: &&Json| {
-                self.find(name, |row| row.variant() == variant && row.parameters()[path] == *value)
-            };
-            Curve {
-                name: self.series_name(&Case::new(variant)),
-                points: values.iter().map(|value| statistic_at(value).map(display_estimate)).collect(),
-            }
-        });
-        let number = |value| parameter_number(&self.results.header, path, value);
-        let ticks = values.iter().map(|&value| match number(value) {
-            Some(time) if time.is_duration => (tick_label(time.value), Some(time.value)),
-            other => (unquoted(value), other.map(|number| number.value)),
-        });
-        let unit = if number(values[0]).is_some_and(|number| number.is_duration) { " (ms)" } else { "" };
-        let x_label = self.style.parameter_label(path) + unit;
-        Chart::Curves { over: x_label, ticks: ticks.collect(), curves: curves.collect() }
-    }
-
-    fn heatmap(&self, name: &str, variant: &str, x_path: &str, y_path: &str) -> Chart {
-        let columns = self.values(x_path);
-        let cell = |x: &Json, y: &Json| {
-            let is_cell = |row: Row<'_>| row.variant() == variant && row.parameters().values().eq([x, y]);
-            self.find(name, is_cell).map(|statistic| display_estimate(statistic).0)
-        };
-        let rows = self
-            .values(y_path)
-            .into_iter()
-            .map(|y| (unquoted(y), columns.iter().map(|x| cell(x, y)).collect()));
-        Chart::Heat {
-            over: [x_path, y_path].map(|path| self.style.parameter_label(path)),
-            columns: columns.iter().map(|value| unquoted(value)).collect(),
-            rows: rows.collect(),
-        }
-    }
+    groups
 }
 
 /// Returns a value and its confidence interval in display units.
@@ -387,15 +413,5 @@ fn sort_by_parameters(header: &Header, cases: &mut [&Case]) {
         anachron_sorted::by_key(cases, |case| {
             values.iter().position(|&value| *value == case.parameters[path])
         });
-    }
-}
-
-fn has_intervals(chart: &Chart) -> bool {
-    match chart {
-        Chart::Dots(dots) => dots.iter().any(|dot| dot.interval.is_some()),
-        Chart::Curves { curves, .. } => {
-            curves.iter().flat_map(|curve| &curve.points).flatten().any(|(_, interval)| interval.is_some())
-        }
-        Chart::Rows { .. } | Chart::Distribution { .. } | Chart::Heat { .. } => false,
     }
 }

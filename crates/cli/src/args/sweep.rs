@@ -133,7 +133,7 @@ pub(crate) struct SweepArgs {
 
     /// Plot the metrics as .svg, .pdf or .png
     ///
-    /// Varying one field gives a line chart; varying two gives a heatmap. A metric such as `every-1s:throughput` is
+    /// One varied field is the horizontal axis, and the variants and any other field are the curves. A metric such as `every-1s:throughput` is
     /// plotted over time. If you select no metrics, the plot shows the share of the runs with
     /// each kind of failure. The plotted data is also saved in the same directory, as .csv (long format, one value per row) and .dat (wide
     /// format).
@@ -183,9 +183,25 @@ impl VariedParameter {
 /// Plot options.
 #[derive(Args, Debug, Default)]
 pub(crate) struct PlotArgs {
-    /// Label a metric, field or variant, e.g. 'stale-reads=Stale reads'
+    /// Put this varied field, or `variant`, on the horizontal axis
     ///
-    /// May be repeated.
+    /// A field is named by its path, or by the last part of that. The default is the numeric field with the most values.
+    #[arg(long, value_name = "FIELD", requires = "plot", help_heading = "Plot")]
+    pub x_axis: Option<String>,
+    /// Draw a curve for each value of these fields, or each `variant`
+    ///
+    /// This is the default for a field without another role.
+    #[arg(long, value_name = "FIELDS", value_delimiter = ',', requires = "plot", help_heading = "Plot")]
+    pub curves: Vec<String>,
+    /// Draw a panel for each value of these fields, or each `variant`
+    #[arg(long, value_name = "FIELDS", value_delimiter = ',', requires = "plot", help_heading = "Plot")]
+    pub panels: Vec<String>,
+    /// Draw a heatmap of two varied fields instead of curves
+    #[arg(long, requires = "plot", conflicts_with_all = ["versus", "distribution"], help_heading = "Plot")]
+    pub heatmap: bool,
+    /// Label a metric, field, value or variant, e.g. 'stale-reads=Stale reads'
+    ///
+    /// A name such as `nodes:3` is a value of only one field. May be repeated.
     #[arg(long, value_name = "NAME=TEXT", value_parser = parse_label, requires = "plot", help_heading = "Plot")]
     pub label: Vec<(String, String)>,
     /// Set the range or scale of an axis, e.g. stale-reads=0..50
@@ -196,7 +212,7 @@ pub(crate) struct PlotArgs {
     pub axis: Vec<(String, Axis)>,
     /// Plot the other metrics against this one, e.g. throughput
     ///
-    /// It must be one of the selected metrics. Each curve follows the values of the first varied field.
+    /// It must be one of the selected metrics. Each curve follows the values of `--x-axis`, or of the first varied field.
     #[arg(long, value_name = "METRIC", requires = "plot", help_heading = "Plot")]
     pub versus: Option<String>,
     /// Draw one distribution curve per row, for a metric such as election
@@ -224,6 +240,10 @@ impl PlotArgs {
         style.versus.clone_from(&self.versus);
         style.distributions = self.distribution;
         style.size = self.plot_size;
+        style.x_axis.clone_from(&self.x_axis);
+        style.curves.clone_from(&self.curves);
+        style.panels.clone_from(&self.panels);
+        style.heatmap = self.heatmap;
         style
     }
 }
@@ -284,7 +304,7 @@ Examples:
   anachron merge all.jsonl --variant raft --out raft.csv
 
 Exit codes: 0 merged (even with violations), 2 invalid input; with --strict,
-those of `sweep --strict` or `campaign --strict`";
+those of `sweep --strict` or `campaign --strict`, and 5 if the search is unfinished";
 
 /// Arguments of `merge`.
 #[derive(Args, Debug)]

@@ -1,8 +1,10 @@
 //! `anachron sweep`: one scenario with many seeds.
 
 mod figures;
+mod labels;
 mod numbers;
 mod partial;
+mod roles;
 mod saved;
 mod tables;
 

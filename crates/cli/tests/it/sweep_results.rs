@@ -140,7 +140,7 @@ fn plot_is_written_with_csv_data() {
         ("", ["Stale reads (%)", "Election time (ms)"]),
         ("--vary cluster.nodes=3,5", ["Stale reads (%)", "Election time, p99 (ms)"]),
         (
-            "--vary cluster.nodes=3,5 --vary clients.c.timeout=50ms,100ms",
+            "--vary cluster.nodes=3,5 --vary clients.c.timeout=50ms,100ms --heatmap",
             ["weak: Stale reads (%)", "sound: Election time, p50 (ms)"],
         ),
     ] {

@@ -1,17 +1,14 @@
 //! SVG primitives and the style sheet for light pages, dark pages and print.
 
-use std::borrow::Cow;
-
 use quick_xml::Writer;
 use quick_xml::events::{BytesEnd, BytesStart, Event};
 
+use super::labels::LINE_HEIGHT;
 use super::look::Look;
+use super::to_f64;
 use crate::xml;
 
 pub(super) type Attributes<'a> = &'a [(&'a str, &'a str)];
-
-/// The approximate width of a character of a label.
-pub(super) const CHARACTER_WIDTH: f64 = 6.1;
 
 /// The style sheet. Series colours are based on the colour-blind-safe palette of Okabe and Ito, darkened for
 /// light pages and lightened for dark ones.
@@ -42,13 +39,25 @@ pub(super) struct Drawing {
     pub(super) height: f64,
     /// Whether an [`arrow`](Self::arrow) has been drawn.
     pub(super) has_arrows: bool,
+    /// Whether the drawing only serves to measure a panel, and so can leave out the long paths.
+    is_draft: bool,
 }
 
 const INFALLIBLE_WRITE: &str = "writing to a Vec cannot fail";
 
 impl Drawing {
     pub(super) fn new(width: f64, height: f64) -> Self {
-        Self { writer: Writer::new_with_indent(Vec::new(), b' ', 1), width, height, has_arrows: false }
+        Self {
+            writer: Writer::new_with_indent(Vec::new(), b' ', 1),
+            width,
+            height,
+            has_arrows: false,
+            is_draft: false,
+        }
+    }
+
+    pub(super) fn draft(width: f64, height: f64) -> Self {
+        Self { is_draft: true, ..Self::new(width, height) }
     }
 
     /// Opens the root element, which is `points` wide if that is given, and draws the background.
@@ -106,6 +115,14 @@ impl Drawing {
         self.text_element("text", &[("class", class), ("x", &x), ("y", &y), ("text-anchor", anchor)], label);
     }
 
+    /// Draws the lines of a label, of which the first is at a point. Returns their height.
+    pub(super) fn lines(&mut self, [x, y]: [f64; 2], class: &str, anchor: &str, lines: &[String]) -> f64 {
+        for (index, line) in lines.iter().enumerate() {
+            self.label([x, y + LINE_HEIGHT * to_f64(index)], class, anchor, line);
+        }
+        LINE_HEIGHT * to_f64(lines.len())
+    }
+
     /// Draws text that runs upwards, centred on a point.
     pub(super) fn vertical_label(&mut self, centre: [f64; 2], label: &str) {
         let [x, y] = centre.map(format_coordinate);
@@ -124,14 +141,14 @@ impl Drawing {
 
     /// Fills a polygon, unless it has no area.
     pub(super) fn polygon(&mut self, class: &str, points: &[[f64; 2]]) {
-        if points.len() > 2 {
+        if points.len() > 2 && !self.is_draft {
             self.empty_element("path", &[("class", class), ("d", &(path_data(points) + "Z"))]);
         }
     }
 
     /// Draws the line of a series, unless it has fewer than two points.
     pub(super) fn curve(&mut self, look: Look, points: &[[f64; 2]]) {
-        if points.len() > 1 {
+        if points.len() > 1 && !self.is_draft {
             let (class, data) = (look.class("line"), path_data(points));
             self.empty_element(
                 "path",
@@ -174,22 +191,4 @@ fn path_data(points: &[[f64; 2]]) -> String {
 fn format_coordinate(coordinate: f64) -> String {
     let text = format!("{coordinate:.1}");
     text.strip_suffix(".0").map_or(text.clone(), str::to_owned)
-}
-
-/// Returns the number of characters that fit approximately into a width in pixels.
-#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // a number of characters
-pub(super) fn characters_in(pixels: f64) -> usize {
-    (pixels / CHARACTER_WIDTH) as usize
-}
-
-/// Shortens a label to fit approximately into a width in pixels. It keeps both ends, because names of rows often
-/// differ only in their last value.
-pub(super) fn fit_label(name: &str, pixels: f64) -> Cow<'_, str> {
-    let max_chars = characters_in(pixels);
-    if name.chars().count() <= max_chars {
-        return name.into();
-    }
-    let kept = max_chars.saturating_sub(1);
-    let end = name.chars().skip(name.chars().count() - kept / 2);
-    name.chars().take(kept.div_ceil(2)).chain(['…']).chain(end).collect::<String>().into()
 }

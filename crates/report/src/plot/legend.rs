@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::drawing::{CHARACTER_WIDTH, Drawing, fit_label};
+use super::drawing::Drawing;
+use super::labels::{Font, LINE_HEIGHT};
 use super::look::Look;
 use super::{Chart, Panel, to_f64};
 
@@ -88,27 +89,29 @@ impl<'a> Legend<'a> {
     }
 
     pub(super) fn height(&self, width: f64) -> f64 {
-        let rows = self.sections.iter().map(|entries| entries.len().div_ceil(columns(entries, width).0));
-        ROW_HEIGHT * to_f64(rows.sum())
+        self.draw(&mut Drawing::draft(width, 0.0), [0.0, 0.0], width)
     }
 
-    /// Draws the entries in columns, centred within a width.
-    pub(super) fn draw(&self, drawing: &mut Drawing, [left, top]: [f64; 2], width: f64) {
+    /// Draws the entries in columns, centred within a width. Returns their height.
+    pub(super) fn draw(&self, drawing: &mut Drawing, [left, top]: [f64; 2], width: f64) -> f64 {
         let mut y = top + ROW_HEIGHT / 2.0;
         for entries in &self.sections {
             let (columns, column_width) = columns(entries, width);
             let unused = width - to_f64(columns) * column_width + ENTRY_GAP;
             let left = left + unused / 2.0;
             for row in entries.chunks(columns) {
+                let mut text_height = LINE_HEIGHT;
                 for (column, (name, symbol)) in row.iter().enumerate() {
                     let x = left + column_width * to_f64(column);
                     symbol.draw(drawing, [x, y]);
-                    let label = fit_label(name, column_width - ENTRY_GAP - TEXT_OFFSET);
-                    drawing.label([x + TEXT_OFFSET, y + 4.0], "ink", "start", &label);
+                    let lines = Font::LABEL.wrap(name, width - TEXT_OFFSET);
+                    text_height =
+                        text_height.max(drawing.lines([x + TEXT_OFFSET, y + 4.0], "ink", "start", &lines));
                 }
-                y += ROW_HEIGHT;
+                y += ROW_HEIGHT - LINE_HEIGHT + text_height;
             }
         }
+        y - top - ROW_HEIGHT / 2.0
     }
 }
 
@@ -129,8 +132,8 @@ impl Symbol {
 
 /// Returns the number of columns that fit into a width, and the width of each.
 fn columns(entries: &[(String, Symbol)], width: f64) -> (usize, f64) {
-    let longest = entries.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
-    let column_width = (TEXT_OFFSET + CHARACTER_WIDTH * to_f64(longest + 1)).min(width) + ENTRY_GAP;
+    let widest = Font::LABEL.widest(entries.iter().map(|(name, _)| name));
+    let column_width = (TEXT_OFFSET + widest).min(width) + ENTRY_GAP;
     let fits = |columns: &usize| to_f64(*columns) * column_width - ENTRY_GAP <= width;
     ((1..=entries.len()).rfind(fits).unwrap_or(1), column_width)
 }

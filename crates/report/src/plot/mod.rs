@@ -12,11 +12,13 @@
 //! A plot has its own background. It follows `prefers-color-scheme` on screen and is light in print. Series
 //! differ in colour, marker and dash pattern, and all panels share one legend. The output is deterministic.
 //!
-//! A value is never moved to fit an axis. Lines are clipped, and an arrow at the edge replaces the value's marker.
+//! A label is never shortened: it wraps, and its panel grows. A value is never moved to fit an axis.
+//! Lines are clipped, and an arrow at the edge replaces the value's marker.
 
 mod charts;
 mod drawing;
 mod frame;
+mod labels;
 mod layout;
 mod legend;
 mod look;
@@ -87,6 +89,24 @@ pub enum Chart {
         /// The values of the vertical parameter, each with its row of cells.
         rows: Vec<(String, Vec<Option<f64>>)>,
     },
+}
+
+impl Chart {
+    /// Returns the values that the chart's value axis or colour scale covers.
+    #[doc(hidden)]
+    pub fn values(&self) -> Vec<Measured> {
+        match self {
+            Self::Dots(dots) => dots.iter().map(|dot| Some((dot.value, dot.interval))).collect(),
+            Self::Rows { columns, .. } => columns.iter().flat_map(|(_, values)| values).copied().collect(),
+            Self::Curves { curves, .. } => curves.iter().flat_map(|curve| &curve.points).copied().collect(),
+            Self::Distribution { curves, .. } => {
+                curves.iter().flat_map(|curve| &curve.points).map(|&(value, _)| Some((value, None))).collect()
+            }
+            Self::Heat { rows, .. } => {
+                rows.iter().flat_map(|(_, cells)| cells).map(|cell| Some(((*cell)?, None))).collect()
+            }
+        }
+    }
 }
 
 /// A measurement, if there is one: the value and its optional confidence interval `(low, high)`. An unknown
@@ -164,14 +184,26 @@ pub struct Positions {
     pub shades: Vec<((f64, f64), f64)>,
 }
 
+/// The settings of one panel.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct PanelSettings {
+    /// The ranges and scales of the axes.
+    pub axes: Axes,
+    /// The positions of the points, if the chart has no ticks.
+    pub positions: Option<Positions>,
+    /// The text above the chart. It may be empty.
+    pub heading: String,
+    /// The values of the panels that this one shares its scale with.
+    pub shared_values: Vec<Measured>,
+}
+
 /// The settings for [`render`].
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
-    /// The axes of the first panels.
-    pub axes: Vec<Axes>,
-    /// The positions for the first panels.
-    pub positions: Vec<Positions>,
+    /// The settings of the first panels.
+    pub panels: Vec<PanelSettings>,
     /// The printed size.
     pub size: Option<Size>,
     /// The parts of each curve's name. If every curve has them, the first selects its colour and marker, and the others
@@ -219,19 +251,20 @@ pub fn svg(plot: &Plot) -> String {
 
 /// Renders a plot with axis settings for each panel. An empty title takes no space.
 pub fn svg_with_axes(plot: &Plot, axes: &[Axes]) -> String {
-    render(plot, &Settings { axes: axes.to_vec(), ..Settings::default() }).svg
+    let panels = axes.iter().map(|&axes| PanelSettings { axes, ..PanelSettings::default() }).collect();
+    render(plot, &Settings { panels, ..Settings::default() }).svg
 }
 
 /// Renders a plot, and reports what it could not show as requested.
 #[doc(hidden)]
 pub fn render(plot: &Plot, settings: &Settings) -> Rendered {
     let mut legend = Legend::new(&plot.panels, &settings.name_parts);
-    let mut layout = Layout::new(plot, &legend, settings.size);
+    let mut layout = Layout::new(plot, &legend, settings);
     let (mut drawing, mut outside) = layout.draw(plot, &legend, settings);
     // Only drawing the panels shows whether the legend needs room to explain an arrow.
     if drawing.has_arrows {
         legend.explain_arrows();
-        layout = Layout::new(plot, &legend, settings.size);
+        layout = Layout::new(plot, &legend, settings);
         (drawing, outside) = layout.draw(plot, &legend, settings);
     }
 

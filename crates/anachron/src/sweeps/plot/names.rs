@@ -6,10 +6,12 @@ use anachron_experiment::metrics::distribution_name;
 const CONTAINERS: [&str; 7] = ["cluster", "variants", "strategy", "options", "workload", "kinds", "*"];
 
 /// The names of the metrics whose own name is not a noun phrase.
-const METRIC_NAMES: [(&str, &str); 12] = [
+const METRIC_NAMES: [(&str, &str); 14] = [
     ("available", "availability"),
     ("broken-guarantees", "runs that broke a guarantee"),
     ("completed", "completed operations"),
+    ("completed.majority", "completed by the majority"),
+    ("completed.minority", "completed by the minority"),
     ("diverged", "diverged runs"),
     ("election", "election time"),
     ("failed", "failed runs"),

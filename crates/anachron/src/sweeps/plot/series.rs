@@ -3,16 +3,13 @@
 use std::ops::Range;
 
 use anachron_experiment::metrics::split_window;
-use anachron_report::plot::{Axes, Chart, Curve, Measured, Panel, Positions};
+use anachron_report::plot::{Axes, Chart, Curve, Panel, PanelSettings, Positions};
 
-use super::{Plotter, display_estimate, distinct, names_metric, sort_by_parameters};
-use crate::sweeps::header::Case;
-use crate::sweeps::records::parameter_number;
+use super::charts::measured_along;
+use super::{Plotter, RowValues, group_by, names_metric};
 
 /// The name by which labels and axes refer to time.
 pub(super) const TIME: &str = "time";
-
-type PositionedPanel = ((Panel, Axes), Positions);
 
 /// A window, and the name of a statistic in it.
 pub(super) type Window<'n> = (Range<u64>, &'n str);
@@ -39,34 +36,21 @@ fn seconds(nanos: u64) -> f64 {
 }
 
 impl Plotter<'_> {
-    /// Returns these panels, and removes their statistics from `names`.
-    pub(super) fn take_series(&self, names: &mut Vec<String>) -> Vec<PositionedPanel> {
-        let mut panels = Vec::new();
-        for (statistic, windows) in over_time(&names.clone()) {
-            names.retain(|name| windows.iter().all(|(_, other)| name != other));
-            panels.extend(self.time_panel(statistic, &windows));
-        }
-        if let Some(x) = self.style.versus.as_ref().filter(|x| names.contains(x) && names.len() > 1) {
-            panels.extend(names.drain(..).filter(|y| y != x).filter_map(|y| self.versus_panel(x, &y)));
-        }
-        panels
-    }
-
-    fn measured(&self, name: &str, case: &Case) -> Measured {
-        self.find(name, |row| row.case() == case).map(display_estimate)
-    }
-
-    fn time_panel(&self, statistic: &str, windows: &[Window<'_>]) -> Option<PositionedPanel> {
+    pub(super) fn time_panel(
+        &self,
+        statistic: &str,
+        windows: &[Window<'_>],
+        rows: &[&RowValues<'_>],
+    ) -> Option<(Panel, PanelSettings)> {
         // The windows after the workload have no values.
-        let windows =
-            &windows[..=windows.iter().rposition(|(_, name)| self.find(name, |_| true).is_some())?];
-        let unit = self.find(windows.last()?.1, |_| true)?.unit;
-        let curves = self.results.rows().map(|row| Curve {
-            name: self.series_name(row.case()),
-            points: windows.iter().map(|(_, name)| self.measured(name, row.case())).collect(),
+        let windows = &windows[..=windows.iter().rposition(|(_, name)| self.unit(name).is_some())?];
+        let unit = self.unit(windows.last()?.1)?;
+        let curves = rows.iter().map(|row| Curve {
+            name: self.row_name(row.case()),
+            points: windows.iter().map(|(_, name)| row.measured(name)).collect(),
         });
         let faulty: Vec<_> =
-            self.results.rows().flat_map(|row| row.tally().metrics.faulty_windows()).collect();
+            rows.iter().flat_map(|values| values.row.tally().metrics.faulty_windows()).collect();
         let shades = windows.iter().filter_map(|(window, _)| {
             let shares = faulty.iter().filter(|(other, _)| other == window).map(|(_, share)| *share);
             let share = shares.fold(0.0, f64::max);
@@ -83,42 +67,42 @@ impl Plotter<'_> {
             across: self.style.axis(|key| key == TIME),
             values: self.style.axis(|key| names_metric(key, statistic)),
         };
-        let positions =
-            Positions { curves: vec![times.collect(); self.rows.len()], shades: shades.collect() };
-        Some(((Panel { title: self.style.label_with_unit(statistic, unit), chart }, axes), positions))
+        let positions = Positions { curves: vec![times.collect(); rows.len()], shades: shades.collect() };
+        let settings = PanelSettings { axes, positions: Some(positions), ..PanelSettings::default() };
+        Some((Panel { title: self.style.label_with_unit(statistic, unit), chart }, settings))
     }
 
-    /// Plots `y` against `x`. The rows that differ only in the first varied field form a curve, if that field is numeric.
-    fn versus_panel(&self, x: &str, y: &str) -> Option<PositionedPanel> {
-        let header = &self.results.header;
-        let mut cases: Vec<&Case> = header.cases.iter().collect();
-        sort_by_parameters(header, &mut cases);
-        let first = cases[0]
-            .parameters
-            .iter()
-            .next()
-            .filter(|(path, value)| parameter_number(header, path, value).is_some());
-        let curve_of = |case: &Case| {
-            let mut curve = case.clone();
-            curve.parameters.retain(|path, _| first.is_none_or(|(first, _)| first != path));
-            curve
-        };
+    /// Plots `y` against `x`. A curve follows the field that would be on the horizontal axis, if that field is numeric.
+    pub(super) fn versus_panel(
+        &self,
+        x: &str,
+        y: &str,
+        rows: &[&RowValues<'_>],
+    ) -> Option<(Panel, PanelSettings)> {
         let mut positions = Positions::default();
         let mut curves = Vec::new();
-        for curve in distinct(header.cases.iter().map(curve_of)) {
-            let values = |name| {
-                cases
-                    .iter()
-                    .filter(|case| curve_of(case) == curve)
-                    .map(|case| self.measured(name, case))
-                    .collect()
-            };
-            positions.curves.push(values(x));
-            curves.push(Curve { name: self.series_name(&curve), points: values(y) });
+        if let Some(field) = self.roles.axis.filter(|axis| axis.is_numeric(self.header)) {
+            let along = self.positions(field);
+            for curve in group_by(rows, &self.roles.curves) {
+                let name = self.curve_name(curve[0].case(), &self.roles.curves);
+                positions.curves.push(measured_along(x, &curve, field, &along));
+                curves.push(Curve { name, points: measured_along(y, &curve, field, &along) });
+            }
+        } else {
+            for row in rows {
+                positions.curves.push(vec![row.measured(x)]);
+                curves.push(Curve { name: self.row_name(row.case()), points: vec![row.measured(y)] });
+            }
         }
-        let label = |name| Some(self.style.label_with_unit(name, self.find(name, |_| true)?.unit));
+
+        let label = |name| Some(self.style.label_with_unit(name, self.unit(name)?));
         let [across, values] = [x, y].map(|name| self.style.axis(|key| names_metric(key, name)));
         let chart = Chart::Curves { over: label(x)?, ticks: Vec::new(), curves };
-        Some(((Panel { title: label(y)?, chart }, Axes { across, values }), positions))
+        let settings = PanelSettings {
+            axes: Axes { across, values },
+            positions: Some(positions),
+            ..PanelSettings::default()
+        };
+        Some((Panel { title: label(y)?, chart }, settings))
     }
 }

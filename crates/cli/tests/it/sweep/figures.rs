@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use super::labels::find_defect;
 use crate::harness::{TestDir, runs_all_cases};
 
 /// A scenario in which `clocks` has no stale reads without clock skew, and `abd` has none at all.
-const SCENARIO: &str = r#"{"cluster": {"network": {"latency": {"uniform": {"low": "1ms", "high": "9ms"}}}},
+pub(super) const SCENARIO: &str = r#"{"cluster": {"network": {"latency": {"uniform": {"low": "1ms", "high": "9ms"}}}},
     "clients": [{"name": "c", "count": 3, "node": "round-robin",
                  "workload": {"operations": 12, "think_time": {"exponential": {"mean": "40ms"}}}}],
     "variants": [{"name": "clocks", "strategy": {"name": "leaderless", "options": {"versions": "wall-clock", "r": 2, "w": 2}}},
@@ -15,28 +16,39 @@ const SCENARIO: &str = r#"{"cluster": {"network": {"latency": {"uniform": {"low"
 const TOLERANCE: f64 = 0.6;
 
 /// A linear congruential generator.
-struct Random(u32);
+pub(super) struct Random(u32);
 
 impl Random {
+    pub(super) fn new(seed: u32) -> Self {
+        Self(2_654_435_761_u32.wrapping_mul(seed + 1))
+    }
+
+    pub(super) fn below(&mut self, bound: usize) -> usize {
+        self.fraction();
+        (self.0 >> 16) as usize % bound
+    }
+
     /// Returns a number between 0 and 1.
     fn fraction(&mut self) -> f64 {
         self.0 = self.0.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
         (f64::from(self.0) + 0.5) / 4_294_967_296.0
     }
 
-    fn is_heads(&mut self) -> bool {
+    pub(super) fn is_heads(&mut self) -> bool {
         self.fraction() < 0.5
     }
 }
 
 /// The value of an `--axis` option.
 #[derive(Clone, Copy)]
-struct Axis {
+pub(super) struct Axis {
     is_logarithmic: bool,
     ends: Option<(f64, f64)>,
 }
 
 impl Axis {
+    pub(super) const LINEAR: Self = Self { is_logarithmic: false, ends: None };
+
     /// Draws an axis for values up to about `max`, which often cuts some of them off.
     fn random(random: &mut Random, max: f64) -> Self {
         let low = max * 0.4 * random.fraction();
@@ -56,7 +68,7 @@ impl Axis {
 
     /// Returns the function from values to pixels that the labelled ticks imply.
     #[allow(clippy::disallowed_methods)] // the result is compared with a tolerance
-    fn calibrate(self, mut ticks: Vec<(f64, f64)>) -> impl Fn(f64) -> f64 {
+    pub(super) fn calibrate(self, mut ticks: Vec<(f64, f64)>) -> impl Fn(f64) -> f64 {
         // A zero on a logarithmic axis has a tick of its own.
         let zero = ticks.iter().position(|(value, _)| self.is_logarithmic && *value == 0.0);
         let zero = zero.map(|index| ticks.remove(index).1);
@@ -72,43 +84,51 @@ impl Axis {
     }
 }
 
-fn attribute<'a>(element: &'a str, name: &str) -> &'a str {
+pub(super) fn attribute<'a>(element: &'a str, name: &str) -> &'a str {
     element
         .split_once(&format!(" {name}=\""))
         .and_then(|(_, rest)| rest.split('"').next())
         .unwrap_or_default()
 }
 
-fn numbers(text: &str) -> Vec<f64> {
+pub(super) fn numbers(text: &str) -> Vec<f64> {
     text.split(|c: char| !c.is_ascii_digit() && !".-".contains(c))
         .filter_map(|part| part.parse().ok())
         .collect()
 }
 
-fn content(element: &str) -> &str {
+pub(super) fn content(element: &str) -> &str {
     element.split(['>', '<']).nth(2).expect("an element with text")
 }
 
-/// A plot with one panel. Each element is on its own line.
-struct Figure<'a> {
+/// A panel of a plot, and the legend. Each element is on its own line.
+pub(super) struct Figure<'a> {
     panel: Vec<&'a str>,
     legend: Vec<&'a str>,
 }
 
 impl<'a> Figure<'a> {
+    /// Reads a plot that has one panel.
     fn new(svg: &'a str) -> Self {
-        let (panel, legend) =
-            svg.split_once(" <g ").and_then(|(_, rest)| rest.split_once("\n </g>")).expect(svg);
-        assert!(!legend.contains("<g "), "several panels: {svg}");
-        Self { panel: panel.lines().collect(), legend: legend.lines().collect() }
+        let mut panels = Self::panels(svg);
+        assert_eq!(panels.len(), 1, "{svg}");
+        panels.remove(0)
     }
 
-    fn elements(&self, class: &str) -> Vec<&'a str> {
+    pub(super) fn panels(svg: &'a str) -> Vec<Self> {
+        let (panels, legend) = svg.rsplit_once("\n </g>").expect(svg);
+        let panels = panels.split("\n <g ").skip(1);
+        panels
+            .map(|panel| Self { panel: panel.lines().collect(), legend: legend.lines().collect() })
+            .collect()
+    }
+
+    pub(super) fn elements(&self, class: &str) -> Vec<&'a str> {
         self.panel.iter().copied().filter(|element| attribute(element, "class").starts_with(class)).collect()
     }
 
     /// Returns the value and the coordinate of each labelled tick of the horizontal or the vertical axis.
-    fn ticks(&self, is_vertical: bool) -> Vec<(f64, f64)> {
+    pub(super) fn ticks(&self, is_vertical: bool) -> Vec<(f64, f64)> {
         let (anchor, coordinate, baseline) =
             if is_vertical { ("end", "y", 4.0) } else { ("middle", "x", 0.0) };
         let labels =
@@ -121,12 +141,12 @@ impl<'a> Figure<'a> {
     }
 
     /// Returns the position of each marker of a class.
-    fn markers(&self, class: &str) -> Vec<Vec<f64>> {
+    pub(super) fn markers(&self, class: &str) -> Vec<Vec<f64>> {
         self.elements(class).into_iter().map(|element| numbers(attribute(element, "transform"))).collect()
     }
 
     /// Returns the colour and the dash pattern of the line beside a name in the legend.
-    fn style(&self, name: &str) -> (&'a str, &'a str) {
+    pub(super) fn style(&self, name: &str) -> (&'a str, &'a str) {
         let entry =
             self.legend.iter().position(|element| element.contains(&format!(">{name}<"))).expect(name);
         let line =
@@ -136,7 +156,7 @@ impl<'a> Figure<'a> {
 }
 
 /// Returns the lines of `p.csv` that have a measure, after confirming that `p.dat` has their values too.
-fn records(dir: &TestDir, measure: &str) -> Vec<BTreeMap<String, String>> {
+pub(super) fn records(dir: &TestDir, measure: &str) -> Vec<BTreeMap<String, String>> {
     let (csv, dat) = (dir.read("p.csv"), dir.read("p.dat"));
     let mut lines = csv.lines().map(|line| line.split(',').map(str::to_owned));
     let names: Vec<String> = lines.next().expect("a header").collect();
@@ -151,13 +171,13 @@ fn records(dir: &TestDir, measure: &str) -> Vec<BTreeMap<String, String>> {
     records
 }
 
-fn number(record: &BTreeMap<String, String>, column: &str) -> f64 {
+pub(super) fn number(record: &BTreeMap<String, String>, column: &str) -> f64 {
     record[column].parse().expect("a number")
 }
 
 /// Asserts that there is a marker at each expected position, and no other.
 #[track_caller]
-fn assert_markers(mut markers: Vec<Vec<f64>>, expected: &[Vec<f64>], command: &str) {
+pub(super) fn assert_markers(mut markers: Vec<Vec<f64>>, expected: &[Vec<f64>], command: &str) {
     for point in expected {
         let is_there = |marker: &Vec<f64>| marker.iter().zip(point).all(|(a, b)| (a - b).abs() < TOLERANCE);
         let index = markers.iter().position(is_there);
@@ -178,7 +198,7 @@ fn check_random_plots(
     let cases = if runs_all_cases() { 300 } else { 24 };
     let mut cut_off = 0;
     for seed in 0..cases {
-        let mut random = Random(2_654_435_761_u32.wrapping_mul(seed + 1));
+        let mut random = Random::new(seed);
         let [width, height] = [220.0, 140.0].map(|least| (least + 300.0 * random.fraction()).round());
         let mut stderr = String::new();
         let is_cut = check(&dir, &mut random, &mut |options| {
@@ -190,6 +210,7 @@ fn check_random_plots(
             dir.read("p.svg").contains(&format!("width=\"{width}pt\" height=\"{height}pt\"")),
             "seed {seed}"
         );
+        assert_eq!(find_defect(&dir.read("p.svg"), &[]), None, "seed {seed}");
         assert_eq!(stderr.contains("cuts off"), is_cut, "seed {seed}: {stderr}");
         cut_off += u32::from(is_cut);
     }
@@ -271,7 +292,7 @@ fn distributions_follow_their_exported_steps() {
             let svg = plot(&options);
             let figure = Figure::new(&svg);
             let x_at = axis.calibrate(figure.ticks(false));
-            let y_at = Axis { is_logarithmic: false, ends: None }.calibrate(figure.ticks(true));
+            let y_at = Axis::LINEAR.calibrate(figure.ticks(true));
 
             let records = records(dir, "latency.write.ok.cdf");
             let mut medians = Vec::new();

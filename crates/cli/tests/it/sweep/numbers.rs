@@ -58,9 +58,9 @@ fn probabilities_are_numbers_on_axes_and_in_files() {
     let sweep =
         "sweep s.json --variant abd --seed-count 2 --vary cluster.network.drop=1/5,0,0.01 --plot p.svg";
     let ticks = || {
-        // The last line of this class is the axis itself.
+        // The first line of this class is the axis itself.
         let ticks = attributes(&dir.read("p.svg"), "class=\"axis\"", "x1");
-        (ticks[1] - ticks[0]) / (ticks[2] - ticks[0])
+        (ticks[2] - ticks[1]) / (ticks[3] - ticks[1])
     };
     dir.anachron(&format!("{sweep} --out all.csv")).run().assert_code(0);
     assert!((ticks() - 0.05).abs() < 0.001, "{}", ticks());
@@ -92,7 +92,7 @@ fn probabilities_are_numbers_on_axes_and_in_files() {
 #[test]
 fn heatmaps_share_a_scale_on_which_zero_is_palest() {
     let dir = fixture();
-    dir.anachron("sweep s.json --seed-count 3 --vary cluster.clocks.n1.offset=1s,2s --vary cluster.nodes=3 --plot p.svg")
+    dir.anachron("sweep s.json --seed-count 3 --vary cluster.clocks.n1.offset=1s,2s --vary cluster.nodes=3 --heatmap --curves nodes --plot p.svg")
         .run()
         .assert_code(1);
     let svg = dir.read("p.svg");
@@ -176,7 +176,7 @@ fn a_plot_has_one_legend_a_size_and_a_distribution_per_value() {
     };
 
     let svg = plot("--vary link --metric latency.read.ok,time-behind --plot-size 3x4in");
-    assert_eq!(svg.matches(">Cumulative share (%)<").count(), 2, "{svg}");
+    assert_eq!(svg.matches(">Cumulative share").count(), 2, "{svg}");
     assert_eq!(
         (svg.matches(">link near<").count(), svg.matches("class=\"line s1\"").count()),
         (1, 3),
