@@ -31,6 +31,8 @@ type Arguments = &'static [(Role, &'static str)];
 const COMMON: Arguments =
     &[(Value, "--output --color --ascii --width --verbose --budget --memory --threads")];
 
+const PLOT_ROLES: &str = "--x-axis --curves --panels --heatmap";
+
 /// The flags that describe an experiment.
 const EXPERIMENT: &str = "--strategy --nodes --clients --operations --keys --model --duration --latency --loss --clock-skew --faults --jitter --clock-drift";
 
@@ -58,6 +60,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
             ),
             (Value, "--seed --seed-count --keep-going"),
             (Value, "--extra-nodes --strict --versus --chaos --distribution --plot-size"),
+            (Value, PLOT_ROLES),
         ],
     ),
     (
@@ -78,6 +81,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
                 Value,
                 "--replace --label --axis --title --strict --set --versus --metric --variant --against --distribution --plot-size",
             ),
+            (Value, PLOT_ROLES),
         ],
     ),
     (
@@ -97,6 +101,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
         &[
             (Output, "--cases --report --out --resume --junit --plot"),
             (Value, "--strict --variant --vary --label --axis --title --versus --distribution --plot-size"),
+            (Value, PLOT_ROLES),
             (Value, EXPERIMENT),
             (Scenario, "MODE"),
             (Value, "--all --inject-bug --seeds --generator --chaos --set"),

@@ -44,6 +44,8 @@ impl<'a> Reports<'a> {
         planned: &Results,
         outputs: &mut Outputs,
     ) -> Result<Self, CliError> {
+        requested.style.to_style().validate(planned)?;
+
         // A path may be a named pipe, and opening one can block, so let a signal exit immediately.
         let plot = exit_on_signal(|| requested.plot.map(|path| PlotFiles::open(path, outputs)).transpose())?;
         let html = open(requested.html, outputs)?;
