@@ -91,6 +91,8 @@ pub(crate) struct ClientFields {
     pub(crate) arrivals: Option<u32>,
     pub(crate) backoff_multiplier: Option<f64>,
     pub(crate) max_backoff: Option<DurationText>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) repeats_mix: bool,
 }
 
 impl ClientFields {
@@ -100,6 +102,7 @@ impl ClientFields {
         settings.arrivals = self.arrivals;
         settings.backoff_multiplier = self.backoff_multiplier;
         settings.max_backoff = self.max_backoff.map(|max| max.0);
+        settings.repeats_mix = self.repeats_mix;
         settings
     }
 }
@@ -134,7 +137,7 @@ impl Extension {
         for client in &scenario.clients {
             let Some(mut fields) = stored.remove(&client.name) else { continue };
             if let Workload::Script(_) = client.workload {
-                fields = ClientFields { rate: None, arrivals: None, ..fields };
+                fields = ClientFields { rate: None, arrivals: None, repeats_mix: false, ..fields };
             }
             if fields != ClientFields::default() {
                 extension.clients.insert(client.name.clone(), fields);

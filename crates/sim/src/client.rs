@@ -139,7 +139,8 @@ impl<'w> Client<'w> {
         network: &Network,
         streams: Streams,
     ) -> Self {
-        let source = OperationSource::new(id, &plan.workload, keys, streams.workload(id));
+        let repeats_mix = settings.clients.get(&plan.name).is_some_and(|client| client.repeats_mix);
+        let source = OperationSource::new(id, &plan.workload, repeats_mix, keys, streams.workload(id));
         let mut random = streams.client(id);
         let selector = NodeSelector::new(&plan.choice, || network.nodes_by_latency(id), &mut random);
         Self {

@@ -63,11 +63,31 @@ pub(crate) struct OperationSource<'w> {
     issued: usize,
     /// The number of unique values generated so far.
     unique_value_count: i64,
+    /// See [`ClientSettings::repeats_mix`](anachron_world::ClientSettings::repeats_mix).
+    repeats_mix: bool,
+    /// The key of the current round of a repeated mix.
+    round_key: Key,
 }
 
 impl<'w> OperationSource<'w> {
-    pub(crate) fn new(client: ClientId, workload: &'w Workload, keys: KeyTable<'w>, random: Random) -> Self {
-        Self { client, workload, keys, random, bits: [0; 8], issued: 0, unique_value_count: 0 }
+    pub(crate) fn new(
+        client: ClientId,
+        workload: &'w Workload,
+        repeats_mix: bool,
+        keys: KeyTable<'w>,
+        random: Random,
+    ) -> Self {
+        Self {
+            client,
+            workload,
+            keys,
+            random,
+            bits: [0; 8],
+            issued: 0,
+            unique_value_count: 0,
+            repeats_mix,
+            round_key: Key(0),
+        }
     }
 
     /// Returns the call time of the next operation, no earlier than `earliest`, or `None` if there are no
@@ -80,6 +100,9 @@ impl<'w> OperationSource<'w> {
                     return None;
                 }
                 self.draw();
+                if self.repeats_mix && !(self.issued as u64).is_multiple_of(total_weight(&generated.mix)) {
+                    return Some(earliest);
+                }
                 let think_time = generated.think_time.sample([self.bits[0], self.bits[1]]);
                 Some(earliest.max(generated.start) + think_time)
             }
@@ -111,10 +134,23 @@ impl<'w> OperationSource<'w> {
         }
     }
 
+    /// Returns the kind and the key of the operation that has just been issued.
+    fn choose_kind_and_key(&mut self, generated: &Generated) -> (OperationKind, Key) {
+        let [_, _, kind_bits, key_bits, ..] = self.bits;
+        if !self.repeats_mix {
+            return (choose_weighted(&generated.mix, kind_bits), self.keys.choose(key_bits));
+        }
+
+        let position = (self.issued as u64 - 1) % total_weight(&generated.mix);
+        if position == 0 {
+            self.round_key = self.keys.choose(key_bits);
+        }
+        (at_weight(&generated.mix, position.into()), self.round_key)
+    }
+
     fn generate(&mut self, generated: &Generated, held_lock: Option<Key>) -> (Key, Operation) {
-        let [_, _, kind_bits, key_bits, value_bits, existing_bits, ..] = self.bits;
-        let kind = choose_weighted(&generated.mix, kind_bits);
-        let key = self.keys.choose(key_bits);
+        let [_, _, _, _, value_bits, existing_bits, ..] = self.bits;
+        let (kind, key) = self.choose_kind_and_key(generated);
         match kind {
             OperationKind::Read => (key, Operation::Read),
             OperationKind::Write => {
@@ -210,8 +246,16 @@ fn below(bound: u64, bits: u64) -> i64 {
 
 /// Picks one of `choices` with probability proportional to its weight.
 fn choose_weighted<T: Copy>(choices: &[(u32, T)], bits: u64) -> T {
-    let total: u64 = choices.iter().map(|(weight, _)| u64::from(*weight)).sum();
-    let mut remaining = (u128::from(bits) * u128::from(total)) >> 64;
+    at_weight(choices, (u128::from(bits) * u128::from(total_weight(choices))) >> 64)
+}
+
+fn total_weight<T>(choices: &[(u32, T)]) -> u64 {
+    choices.iter().map(|(weight, _)| u64::from(*weight)).sum()
+}
+
+/// Returns the choice at a position, if each takes as many positions as its weight.
+fn at_weight<T: Copy>(choices: &[(u32, T)], position: u128) -> T {
+    let mut remaining = position;
     for &(weight, choice) in choices {
         if remaining < u128::from(weight) {
             return choice;

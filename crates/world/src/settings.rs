@@ -99,6 +99,9 @@ pub struct ClientSettings {
     pub backoff_multiplier: Option<f64>,
     /// The longest backoff.
     pub max_backoff: Option<VirtualDuration>,
+    /// Whether a generated workload repeats its `mix` in order, each kind as often as its weight, instead of drawing from it.
+    /// The operations of one round have the same key, and no think time between them.
+    pub repeats_mix: bool,
 }
 
 impl SimulationSettings {

@@ -6,6 +6,7 @@ mod numbers;
 mod partial;
 mod roles;
 mod saved;
+mod sequences;
 mod tables;
 
 use crate::harness::{TestDir, anachron, assert_golden};

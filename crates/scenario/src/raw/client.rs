@@ -56,6 +56,7 @@ pub(crate) struct Workload {
     pub(crate) rate: Option<f64>,
     pub(crate) start: Option<DurationText>,
     pub(crate) mix: Option<Mix>,
+    pub(crate) sequence: Option<Vec<Keyword<OperationKind>>>,
     pub(crate) keys: Option<CountOrNames>,
     pub(crate) key_choice: Option<KeyChoice>,
     pub(crate) values: Option<ValuesText>,

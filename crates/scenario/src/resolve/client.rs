@@ -380,7 +380,7 @@ fn resolve_workload(
     let start = raw.start.map_or(VirtualTime::ZERO, |start| VirtualTime(start.0.0));
     cx.check_before_end(&path.field("start"), start, duration);
     let is_mutex = keys.model == Model::Mutex;
-    let mix = match &raw.mix {
+    let mut mix = match &raw.mix {
         _ if is_mutex => {
             for (is_specified, field) in [(raw.mix.is_some(), "mix"), (raw.values.is_some(), "values")] {
                 if is_specified {
@@ -408,6 +408,12 @@ fn resolve_workload(
             .collect(),
         Some(weights) => resolve_mix(cx, &path.field("mix"), keys.model, weights),
     };
+    if let Some(sequence) = &raw.sequence {
+        if raw.mix.is_some() {
+            cx.error(&path.field("sequence"), "expected either `mix` or `sequence`, found both");
+        }
+        mix = resolve_sequence(cx, &path.field("sequence"), keys.model, sequence);
+    }
     let database_key =
         (keys.model == Model::Transactions).then(|| (0, keys.intern(keys.model.default_key())));
     let keys = database_key.into_iter().chain(weighted_keys(cx, path, keys, &raw)).collect();
@@ -437,6 +443,40 @@ fn resolve_mix(cx: &mut Context<'_>, path: &Path, model: Model, raw: &raw::Mix) 
     }
     check_weights(cx, path, mix.iter().map(|(weight, _)| *weight));
     mix
+}
+
+/// Returns the mix that a client repeats in order.
+fn resolve_sequence(
+    cx: &mut Context<'_>,
+    path: &Path,
+    model: Model,
+    sequence: &[Keyword<OperationKind>],
+) -> Vec<(u32, OperationKind)> {
+    if sequence.is_empty() {
+        cx.schema_error(path, "expected at least one operation");
+    }
+    if matches!(model, Model::Mutex | Model::Transactions) {
+        cx.error(
+            path,
+            format!(
+                "`sequence` cannot be used with the `{model}` model, which has its own order of operations"
+            ),
+        );
+        return Vec::new();
+    }
+
+    let known: Vec<OperationKind> =
+        model.operations().iter().copied().filter(|&kind| can_generate(model, kind)).collect();
+    for (index, Keyword(kind)) in sequence.iter().enumerate() {
+        if !known.contains(kind) {
+            let known = join_or(known.iter().map(|kind| kind.name()));
+            let message = format!(
+                "cannot generate `{kind}` for the `{model}` model\nhint: use {known}, or set a different `model`"
+            );
+            cx.error(&path.index(index), message);
+        }
+    }
+    sequence.iter().map(|kind| (1, kind.0)).collect()
 }
 
 /// Returns whether a workload can generate this operation. Generated values are integers, but `append` in the

@@ -48,7 +48,10 @@ pub(super) fn id_from_file_stem(stem: &str) -> String {
 pub(super) fn infer_model(cx: &mut Context<'_>, clients: &[Client]) -> Model {
     let scripted = clients.iter().flat_map(|client| client.operations.iter().flatten()).map(|step| step.f.0);
     let mixes = clients.iter().filter_map(|client| client.workload.as_ref()?.mix.as_ref());
-    let used: Vec<_> = scripted.chain(mixes.flat_map(|mix| mix.weights().map(|(_, kind)| kind))).collect();
+    let sequences = clients.iter().filter_map(|client| client.workload.as_ref()?.sequence.as_ref());
+    let mut used: Vec<_> =
+        scripted.chain(mixes.flat_map(|mix| mix.weights().map(|(_, kind)| kind))).collect();
+    used.extend(sequences.flatten().map(|kind| kind.0));
     let unsupported = |model: &Model| used.iter().filter(|kind| !model.operations().contains(kind)).count();
     let model = MODELS.into_iter().min_by_key(unsupported).unwrap_or(Model::Register);
     if model == Model::List {

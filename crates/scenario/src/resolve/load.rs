@@ -48,7 +48,8 @@ pub(super) fn resolve(
     if let Some(multiplier) = backoff_multiplier {
         check_range(cx, &path.field("retry").field("backoff_multiplier"), multiplier, 1.0..=100.0);
     }
-    let fields = ClientFields { backoff_multiplier, max_backoff, ..ClientFields::default() };
+    let repeats_mix = client.workload.as_ref().is_some_and(|workload| workload.sequence.is_some());
+    let fields = ClientFields { backoff_multiplier, max_backoff, repeats_mix, ..ClientFields::default() };
     let Some(raw::Workload { rate: Some(rate), operations, start, .. }) = &mut client.workload else {
         return fields;
     };

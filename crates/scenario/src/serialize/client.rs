@@ -206,11 +206,13 @@ fn generated(generated: &Generated, extra: ClientFields, keys: &KeyFields, scena
     let is_default_mix = *mix == default_mix || matches!(mix[..], [(1, OperationKind::Lock)]);
     let mix_fields =
         mix.iter().fold(Object::default(), |object, (weight, kind)| object.with(kind.name(), *weight));
+    let sequence = mix.iter().flat_map(|&(weight, kind)| (0..weight).map(move |_| kind.name()));
     Object::default()
         .with_some("operations", if extra.rate.is_some() { extra.arrivals } else { Some(*operations) })
         .with_some("rate", extra.rate)
         .with_unless(start.0 == 0, "start", time(*start))
-        .with_unless(is_default_mix, "mix", mix_fields)
+        .with_unless(is_default_mix || extra.repeats_mix, "mix", mix_fields)
+        .with_some("sequence", extra.repeats_mix.then(|| sequence.collect::<Json>()))
         .with_some("keys", keys.list.clone())
         .with_some("key_choice", keys.choice.clone())
         .with_some("values", if let Values::Below(count) = values { Some(*count) } else { None })
