@@ -119,6 +119,10 @@ impl Given {
             }
         }
         named.extend(variant.node_choices.first().map(|_| "clients.node".to_owned()));
+        // A sequence is a mix that a client, which is known by its name, repeats in order.
+        if scenario.simulation_settings().clients.values().any(|client| client.repeats_mix) {
+            named.extend(["clients.name", "clients.workload.mix"].map(str::to_owned));
+        }
         named.retain(|path| {
             is_within(path, "strategy.options") || ENVIRONMENT.iter().any(|field| is_within(path, field))
         });
