@@ -54,6 +54,17 @@ pub(crate) fn lint(text: &str, scenario: &Scenario) -> Vec<ScenarioError> {
     errors
 }
 
+/// Returns a test of whether a text without placeholders would pass [`lint`] as a caption of `scenario`.
+pub(crate) fn text_validator(scenario: &Scenario) -> impl Fn(&str) -> bool + use<> {
+    let linter = json::parse(&scenario.to_json().unwrap_or_default()).ok().map(|mut tree| {
+        crate::canonical::canonicalize(&mut tree);
+        Linter::new(&tree, scenario)
+    });
+    move |text| {
+        !text.contains(['{', '}']) && linter.as_ref().is_none_or(|linter| linter.lint_text(text).is_empty())
+    }
+}
+
 /// The durations, keys and string arguments that a scenario defines, against which its captions are checked.
 struct Linter {
     durations: BTreeSet<u64>,

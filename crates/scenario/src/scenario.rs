@@ -239,6 +239,13 @@ impl Scenario {
         crate::caption_lint::lint(text, self)
     }
 
+    /// Returns a test of whether a text is a caption without placeholders that seems to hard-code no result. Creating the test
+    /// reads the whole scenario, and applying it does not.
+    #[doc(hidden)]
+    pub fn caption_validator(&self) -> impl Fn(&str) -> bool + use<> {
+        crate::caption_lint::text_validator(self)
+    }
+
     pub(crate) fn participants(&self) -> Participants<'_> {
         Participants { clients: &self.clients, nodes: &self.cluster.nodes }
     }

@@ -7,7 +7,7 @@ use anachron_checker::VerdictKind;
 use anachron_scenario::{
     Available, Completes, Endpoint, Expectation, ExpectedVerdict, OperatorAction, Scenario, Variant,
 };
-use anachron_sim::{FaultView, ScheduledFault, Workload};
+use anachron_sim::{Fault, FaultView, ScheduledFault, Workload};
 use anachron_vocabulary::{ClientId, Operation, OperationId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::explicit::default_label;
@@ -326,17 +326,9 @@ fn remove_inactive_options(declared: Declared, scenario: &mut Scenario) {
     scenario.variants[0].strategy.options.retain(|name, _| !inactive.contains(name));
 }
 
-/// Returns whether a text is a valid caption that seems to hard-code no result. A label with a rounded time is not.
-fn is_valid_caption(scenario: &Scenario, text: &str) -> bool {
-    let mut probe = Scenario { story: text.to_owned(), notice: String::new(), ..scenario.clone() };
-    for variant in &mut probe.variants {
-        variant.notice = None;
-    }
-    !text.contains(['{', '}']) && probe.lint_captions(&probe.to_json().unwrap_or_default()).is_empty()
-}
-
 /// Summarizes the operations and faults: `A writes 1. B reads. Faults: n1 down.`
 fn summarize(scenario: &Scenario) -> String {
+    let is_valid_caption = scenario.caption_validator();
     let mut sentences = Vec::new();
     for client in clients_by_first_call(scenario).into_iter().map(|client| &scenario.clients[client]) {
         let Workload::Script(operations) = &client.workload else { continue };
@@ -351,7 +343,7 @@ fn summarize(scenario: &Scenario) -> String {
             })
             .collect();
         let sentence = format!("{} {}.", client.name, actions.join(", then "));
-        sentences.push(if is_valid_caption(scenario, &sentence) {
+        sentences.push(if is_valid_caption(&sentence) {
             sentence
         } else {
             format!("{} runs its operations.", client.name)
@@ -363,7 +355,11 @@ fn summarize(scenario: &Scenario) -> String {
     if !commands.is_empty() {
         sentences.push(format!("The operator {}.", commands.join(", then ")));
     }
-    let faults: Vec<String> = scenario.faults.iter().map(|fault| describe_fault(scenario, fault)).collect();
+    let mut faults = Vec::new();
+    for ScheduledFault { fault, label, .. } in &scenario.faults {
+        // A label with a rounded time is no valid caption.
+        faults.push(if is_valid_caption(label) { label.clone() } else { describe_fault(scenario, fault) });
+    }
     if !faults.is_empty() {
         sentences.push(format!("Faults: {}.", faults.join("; ")));
     }
@@ -383,10 +379,7 @@ fn describe_action(scenario: &Scenario, action: &OperatorAction) -> String {
     action.command.nodes().iter().fold(verb.to_owned(), |text, node| text + " " + &names[node.index()])
 }
 
-fn describe_fault(scenario: &Scenario, ScheduledFault { fault, label, .. }: &ScheduledFault) -> String {
-    if is_valid_caption(scenario, label) {
-        return label.clone();
-    }
+fn describe_fault(scenario: &Scenario, fault: &Fault) -> String {
     let names: Vec<&str> =
         fault.endpoints().into_iter().map(|endpoint| scenario.endpoint_name(endpoint)).collect();
     format!("{} of {}", fault.views().find_map(FaultView::name).unwrap_or("fault"), names.join(" "))

@@ -45,6 +45,8 @@ pub(super) struct Search<'a> {
     pub keeps_cause: bool,
     /// Returns whether a limit on simulation steps has been reached.
     pub is_out_of_steps: &'a (dyn Fn() -> bool + Sync),
+    /// Receives the number of operations and faults from which each candidate is built, even if it is never run.
+    pub on_build: &'a (dyn Fn(usize) + Sync),
     /// If runs are slow, the candidates and seeds that were tried since `best` last changed.
     rejected: Vec<(Scenario, u64)>,
     settings: Settings,
@@ -84,6 +86,7 @@ impl<'a> Search<'a> {
             keeps_cause: false,
 
             is_out_of_steps: &|| false,
+            on_build: &|_| {},
             rejected: Vec::new(),
             settings,
             interrupted,
@@ -154,7 +157,12 @@ impl<'a> Search<'a> {
         let prepared: Vec<OnceLock<Option<Scenario>>> = (0..candidates).map(|_| OnceLock::new()).collect();
         let case = |job: usize| {
             let index = job / seeds_per_candidate;
-            let candidate = prepared[index].get_or_init(|| make(&self.best, index)).as_ref()?;
+            let candidate = prepared[index].get_or_init(|| {
+                let size = Size::of(&self.best);
+                (self.on_build)(size.operations + size.faults);
+                make(&self.best, index)
+            });
+            let candidate = candidate.as_ref()?;
             let seed = match job % seeds_per_candidate {
                 0 => candidate.variants[0].seed,
                 other => other as u64,
