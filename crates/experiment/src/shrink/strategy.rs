@@ -30,6 +30,9 @@ const MIN_TOLERANT_NODES: usize = 3;
 /// The cost of preparing a run, in steps.
 const STEPS_PER_RUN: u64 = 250;
 
+/// The cost of copying an operation or a fault into a candidate, in steps.
+const STEPS_PER_ELEMENT: u64 = 1;
+
 /// Returns whether a candidate's violation with a seed has the same cause as the original's.
 type HasSameCause<'a> = &'a (dyn Fn(&Scenario, u64) -> bool + Sync);
 
@@ -249,6 +252,8 @@ impl Shrinker<'_> {
 
         let is_out_of_steps =
             || constraints.total_steps.is_some_and(|total| oracle.steps.load(Ordering::Relaxed) >= total);
+        let on_build =
+            |elements| _ = oracle.steps.fetch_add(STEPS_PER_ELEMENT * elements as u64, Ordering::Relaxed);
         let assess = |candidate: &Scenario, seed| oracle.assess(candidate, seed);
         let mut search = self.search(oracle.start.clone(), &oracle.original, &assess);
         search.declared = experiment.strategy.declared();
@@ -256,6 +261,7 @@ impl Shrinker<'_> {
         search.keeps_cause = constraints.has_same_cause.is_some();
 
         search.is_out_of_steps = &is_out_of_steps;
+        search.on_build = &on_build;
         let source_seed = if oracle.ignores_recovery() || oracle.caused_by_bug && requirements.is_none() {
             if search.keeps_cause {
                 let shortcuts =
