@@ -139,7 +139,8 @@ impl<'w> Client<'w> {
         network: &Network,
         streams: Streams,
     ) -> Self {
-        let source = OperationSource::new(id, &plan.workload, keys, streams.workload(id));
+        let repeats_mix = settings.clients.get(&plan.name).is_some_and(|client| client.repeats_mix);
+        let source = OperationSource::new(id, &plan.workload, repeats_mix, keys, streams.workload(id));
         let mut random = streams.client(id);
         let selector = NodeSelector::new(&plan.choice, || network.nodes_by_latency(id), &mut random);
         Self {
@@ -285,6 +286,11 @@ impl<'w> Client<'w> {
     /// Returns the ID, key and next request of the operation in progress.
     pub(crate) fn current_operation(&self) -> Option<(OperationId, Key, &Operation)> {
         self.current.as_ref().map(|current| (current.id, current.key, &current.operation))
+    }
+
+    /// Returns the node that the latest request of the operation in progress was sent to.
+    pub(crate) fn target(&self) -> Option<NodeId> {
+        self.current.as_ref()?.target
     }
 
     /// Handles a response.

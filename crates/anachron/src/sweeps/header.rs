@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use anachron_experiment::ENGINE;
-use anachron_experiment::metrics::distribution_name;
+use anachron_experiment::metrics::{distribution_name, is_about_requests_to_node};
+use anachron_experiment::{ENGINE, Experiment};
 use anachron_report::number::count;
 use anachron_report::{Style, text};
 use serde::{Deserialize, Serialize};
@@ -26,7 +26,7 @@ struct Revision {
 }
 
 /// The revisions, oldest first. A file without a version precedes them all.
-const REVISIONS: [Revision; 3] = [
+const REVISIONS: [Revision; 4] = [
     Revision {
         version: 2,
         built_in: "bytes completed.majority completed.minority election leaderless messages outage stale-by-2 stale-by-3 \
@@ -39,7 +39,18 @@ const REVISIONS: [Revision; 3] = [
         affects_custom: |_| true,
     },
     Revision { version: 4, built_in: "election leaderless unfinished-elections", affects_custom: |_| false },
+    Revision {
+        version: NODES_REVISED,
+        built_in: "completed.majority completed.minority",
+        affects_custom: |_| false,
+    },
 ];
+
+/// The revision that also changed the metrics of single nodes. Only the scenario tells which names are those of nodes.
+const NODES_REVISED: u32 = 5;
+
+/// The seeds of a search that was given only a time.
+const UNLIMITED_SEEDS: Range<u64> = 0..u64::MAX;
 
 /// Everything that determines the results of a sweep. Two shards of one sweep differ only in their seeds.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -117,6 +128,9 @@ pub(crate) struct Header {
     /// Whether the baseline was chosen after the runs, so that they are not paired with its runs.
     #[serde(rename = "unpaired", default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unpaired: bool,
+    /// Whether the results were merged from files that lack some of their seeds. A file tells that by its last checkpoint.
+    #[serde(skip)]
+    pub is_partial: bool,
 }
 
 /// A shard, and the seed range that it is a part of.
@@ -243,7 +257,7 @@ impl Header {
         let (all_seeds, shard) = match (&options.seeds, resumed) {
             (Some(seeds), _) => (seeds.clone(), options.shard),
             (None, Some(old)) => (old.all_seeds(), options.shard.or(old.shard.map(|old| old.shard))),
-            (None, None) if options.time.is_some() && options.shard.is_none() => (0..u64::MAX, None),
+            (None, None) if options.time.is_some() && options.shard.is_none() => (UNLIMITED_SEEDS, None),
             (None, None) => (0..1000, options.shard),
         };
         if all_seeds.is_empty() {
@@ -272,6 +286,7 @@ impl Header {
             criterion: None,
             build: None,
             is_unpaired: false,
+            is_partial: false,
             first_seed: seeds.start,
             end_seed: seeds.end,
             shard: shard.map(|shard| Sharding {
@@ -312,15 +327,23 @@ impl Header {
         self.first_seed..self.end_seed
     }
 
+    /// Returns whether the search has no last seed, so that it is complete when its time is up.
+    pub(super) fn is_unlimited(&self) -> bool {
+        self.seeds() == UNLIMITED_SEEDS && self.shard.is_none()
+    }
+
     /// Returns the seeds of all shards together.
     pub(super) fn all_seeds(&self) -> Range<u64> {
         self.shard.map_or(self.seeds(), |sharding| sharding.first_seed..sharding.end_seed)
     }
 
     /// Returns the version of this build's definitions of the sweep's metrics.
-    pub(super) fn current_metric_version(&self) -> Option<u32> {
+    pub(super) fn current_metric_version(&self, experiment: &Experiment) -> Option<u32> {
+        let has_nodes = self.statistics.iter().any(|name| is_about_requests_to_node(experiment, name));
         let mut versions = REVISIONS.iter().map(|revision| revision.version);
-        versions.rfind(|version| !self.metrics_revised_since(Some(version - 1)).is_empty())
+        versions.rfind(|&version| {
+            has_nodes && version == NODES_REVISED || !self.metrics_revised_since(Some(version - 1)).is_empty()
+        })
     }
 
     /// Returns the sweep's metrics whose definitions have changed since a version.
@@ -396,6 +419,10 @@ impl Header {
             self.scenario == other.scenario && (same_behavior || self.text_hash == other.text_hash);
         let scripts = self.scripts.as_ref().zip(other.scripts.as_ref());
         let changed = scripts.and_then(|(own, other)| own.conflict(other));
+        let mut revised = self.metrics_revised_since(self.metric_version.min(other.metric_version));
+        if revised.is_empty() {
+            revised.push("those of single nodes".to_owned());
+        }
         let checks = [
             (
                 self.modes().is_some() == other.modes().is_some(),
@@ -417,12 +444,7 @@ impl Header {
             (self.injected_bugs == other.injected_bugs, Mismatch::InjectedBugs(other.injected_bugs.clone())),
             (self.custom_metrics == other.custom_metrics, Mismatch::CustomMetrics),
             (self.metrics == other.metrics, Mismatch::Metrics),
-            (
-                self.metric_version == other.metric_version,
-                Mismatch::Definitions(
-                    self.metrics_revised_since(self.metric_version.min(other.metric_version)),
-                ),
-            ),
+            (self.metric_version == other.metric_version, Mismatch::Definitions(revised)),
             (self.baseline == other.baseline, Mismatch::Baseline),
             (self.expect == other.expect, Mismatch::Expectation),
             (self.stop_at == other.stop_at, Mismatch::StopAt),

@@ -73,7 +73,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     merge.confirm(confirmed_source, &study::evaluator())?.inspect(|warning| note(warning));
     merge.write(Some(&INTERRUPTED))?;
 
-    let seeds = count(results.seeds().end - results.seeds().start, "seed");
+    let seeds = count(results.rows().map(|row| row.summary().seeds).max().unwrap_or(0), "seed");
     let files = count(args.files.len() as u64, "file");
     output.text(&paragraph(
         "",

@@ -1,8 +1,12 @@
 //! `anachron sweep`: one scenario with many seeds.
 
 mod figures;
+mod labels;
 mod numbers;
+mod partial;
+mod roles;
 mod saved;
+mod sequences;
 mod tables;
 
 use crate::harness::{TestDir, anachron, assert_golden};

@@ -23,6 +23,7 @@ mod custom;
 pub(crate) mod observed;
 mod scope;
 mod selection;
+mod sides;
 mod sums;
 mod table;
 mod threshold;
@@ -44,7 +45,7 @@ pub use sums::{Pairs, Statistic, Sums, Unit};
 pub use table::{METRICS, MetricDoc, built_in_metrics};
 
 use clients::OUTCOMES;
-use scope::{Scope, split_prefix};
+use scope::{Group, Scope, split_prefix};
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::metrics::*;
@@ -134,6 +135,14 @@ pub fn statistic_names(experiment: &Experiment, wanted: &[String]) -> Vec<String
     names
 }
 
+/// Returns whether a statistic is about the operations of one node, such as `n2:completed`.
+#[doc(hidden)]
+pub fn is_about_requests_to_node(experiment: &Experiment, statistic: &str) -> bool {
+    let (prefix, metric) = split_prefix(statistic);
+    let is_node = Scope::find(experiment, prefix).is_some_and(|scope| matches!(scope.group, Group::Node(_)));
+    is_node && !matches!(metric, "messages" | "bytes")
+}
+
 /// Returns the statistics that `wanted` names among those that a sweep has collected. A distribution has all its percentiles.
 #[doc(hidden)]
 pub fn collected_statistics(collected: &[String], wanted: &str) -> Vec<String> {
@@ -162,9 +171,23 @@ pub fn distribution_name(name: &str) -> Option<&str> {
     name.strip_suffix(".mean").or_else(|| name.strip_suffix(".max")).or_else(percentile)
 }
 
+/// The suffix with which `completed` selects only itself, and not the sides of a partition too.
+#[doc(hidden)]
+pub const OVERALL: &str = ".overall";
+
+/// Returns the only metric that a name such as `completed.overall` selects.
+#[doc(hidden)]
+pub fn exact_name(wanted: &str) -> Option<&str> {
+    wanted.strip_suffix(OVERALL).filter(|name| split_prefix(name).1 == "completed")
+}
+
 /// Returns whether `name` equals `prefix` or extends it with further dot-separated components. For example,
 /// `latency.read.ok` matches `latency`.
 fn matches_prefix(name: &str, prefix: &str) -> bool {
+    if let Some(exact) = exact_name(prefix) {
+        return name == exact;
+    }
+
     // `p99.9` must not match `p99`.
     let is_component =
         |rest: &str| rest.strip_prefix('.').is_some_and(|rest| !rest.starts_with(char::is_numeric));
@@ -185,7 +208,7 @@ impl Metrics {
     /// Like [`from_run`](Self::from_run), but adds the metrics of each group or window that `wanted` names, as in
     /// `tokyo:latency`. A group is a client, a node, a region, `reads` or `writes`.
     ///
-    /// The run is simulated again if `wanted` names the traffic of a node, or a metric that `from_run` leaves out.
+    /// The run is simulated again if `wanted` names a node, or a metric that `from_run` leaves out.
     pub fn with_groups(experiment: &Experiment, result: &RunResult, wanted: &[String]) -> Self {
         let mut names = wanted.to_vec();
         let prefixes: SortedSet<&str> =
@@ -206,7 +229,7 @@ impl Metrics {
     /// Computes the metrics of a run. Metrics that do not apply to the run are omitted, and so are `faulty`, `idle-messages`,
     /// `unfinished-elections`, `siblings` and `version-bytes`, for which the result holds too little of the trace.
     ///
-    /// The seed is simulated again for metrics over events, and to follow requests that the end of the run has cut off. To compare
+    /// The seed is simulated again for metrics over events, for the sides of a partition, and to follow requests that the end of the run has cut off. To compare
     /// `available` between experiments, give their scenarios the same `measurement.max_wait`.
     pub fn from_run(experiment: &Experiment, result: &RunResult) -> Self {
         Selection::all(experiment).compute(experiment, result, None, &AtomicBool::new(false))
