@@ -33,11 +33,44 @@ pub(super) fn no_writer_between(
     from: OperationId,
     until: OperationId,
 ) -> bool {
-    subject.writers(value).into_iter().all(|writer| {
-        writer != from
-            && writer != until
-            && (subject.precedes(writer, from) || subject.precedes(until, writer))
-    })
+    missing_prerequisites(subject, value, from, until).is_some()
+}
+
+/// Returns the values that the compare-and-sets which could write `value` between `from` and `until` would need, directly
+/// or through other compare-and-sets. The object has none of them after `from`, so it cannot get any of them before `until`.
+///
+/// The list is empty if no operation at all can write `value` in between. Returns `None` if one may succeed.
+pub(super) fn missing_prerequisites(
+    subject: &Subject<'_>,
+    value: &Value,
+    from: OperationId,
+    until: OperationId,
+) -> Option<Vec<Value>> {
+    const MAX_VALUES: usize = 5;
+    let is_between = |&writer: &OperationId| {
+        writer == from
+            || writer == until
+            || !subject.precedes(writer, from) && !subject.precedes(until, writer)
+    };
+
+    let mut values = vec![value.clone()];
+    let mut next = 0;
+    while next < values.len() {
+        for writer in subject.writers(&values[next]).into_iter().filter(is_between) {
+            let Operation::CompareAndSet { expected, .. } = &subject.record(writer).operation else {
+                return None;
+            };
+            let state = subject.state_after(from);
+            if !state.is_not(value) || !state.is_not(expected) || values.len() > MAX_VALUES {
+                return None;
+            }
+            if !values.contains(expected) {
+                values.push(expected.clone());
+            }
+        }
+        next += 1;
+    }
+    Some(values.split_off(1))
 }
 
 /// Returns the value that `since` wrote or observed, if `since` precedes `at` and no other operation can have

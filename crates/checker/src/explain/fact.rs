@@ -85,7 +85,8 @@ pub enum Fact {
         /// If set, writers that started after this operation returned are excluded.
         until: Option<OperationId>,
     },
-    /// Every possible writer of `value` returned before `from` started, or started after `until` returned.
+    /// No operation can write `value` between `from` and `until`. Every possible writer returned before `from` started,
+    /// started after `until` returned, or is a compare-and-set that cannot find its expected value in between.
     NoMakerBetween {
         /// The value.
         value: Value,

@@ -19,7 +19,7 @@ use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, OperationId, Value};
 
 use super::candidate::Candidate;
-use super::checks::{required_value, unchanged_value};
+use super::checks::{no_writer_between, required_value, unchanged_value};
 use super::fact::{Fact, Observation, Point};
 use super::kind::AnomalyKind;
 use super::render::{Renderer, format_occurrences, format_value};
@@ -312,6 +312,42 @@ pub(crate) fn find_stale_read(
         }
     }
     Vec::new()
+}
+
+/// Finds a read of an overwritten value that only a compare-and-set could have restored, although that cannot have found
+/// its expected value. The overwriting operation is one of `recent`.
+pub(crate) fn find_stale_read_despite_cas(
+    subject: &Subject<'_>,
+    counterexample: &[CounterexampleOperation],
+    recent: &[CounterexampleOperation],
+) -> Option<Candidate> {
+    for read in observers(subject, counterexample, ObserverKind::Read) {
+        let value = observed_value(subject, read);
+        let writers = writers_until(subject, &value, read);
+        let is_witness =
+            |&id: &OperationId| subject.precedes(id, read) && subject.state_after(id).is_not(&value);
+        let mut witnesses: Vec<OperationId> = recent.iter().map(|op| op.id).filter(is_witness).collect();
+        anachron_sorted::by_key(&mut witnesses, |&id| {
+            (!subject.may_change(id), std::cmp::Reverse(subject.record(id).call), id)
+        });
+
+        for witness in witnesses {
+            let earlier = writers.iter().copied().filter(|&writer| subject.precedes(writer, witness));
+            let source = earlier.max_by_key(|&writer| (subject.record(writer).call, writer));
+            if source.is_none() && *subject.initial() != value
+                || !no_writer_between(subject, &value, witness, read)
+            {
+                continue;
+            }
+            let mut candidate = stale_read_candidate(subject, read, &value, (&writers, 0), witness, None);
+            if let Some(source) = source {
+                candidate.sentences[0].push(Fact::FinishedBefore { earlier: source, later: witness });
+                candidate.sentences.insert(0, vec![Fact::Did(source)]);
+            }
+            return Some(candidate);
+        }
+    }
+    None
 }
 
 /// Builds the candidate for a stale read, listing the `writers` if there are at most `max_listed`. If

@@ -21,7 +21,7 @@ use std::fmt::Write as _;
 
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
-use super::checks::required_value;
+use super::checks::{missing_prerequisites, required_value};
 use super::fact::{Exclusion, Fact, Observation, OthersFact, Point};
 use super::omitted;
 use super::render::{
@@ -70,15 +70,7 @@ impl Renderer<'_> {
             Fact::OnlyMakers { value, starts: is_initial, makers: writers, until } => {
                 self.describe_writers(value, *is_initial, writers, *until)
             }
-            Fact::NoMakerBetween { value, from, until } => format!(
-                "No operation can set {object} to {} between {} and {}: each one either returned \
-                 before {} started or started after {} returned.",
-                super::render::abbreviate(value),
-                self.label(*from),
-                self.label(*until),
-                self.label(*from),
-                self.label(*until)
-            ),
+            Fact::NoMakerBetween { value, from, until } => self.describe_no_writer(value, *from, *until),
             Fact::Refused { value, attempts } => {
                 // Distinguish an operation that returned false because it observed another value from a
                 // failed operation, which never took effect.
@@ -419,6 +411,23 @@ impl Renderer<'_> {
             return format!("{first}, and then {second}.");
         }
         format!("{}. Each returned before the next started.", steps.join(", then "))
+    }
+
+    fn describe_no_writer(&self, value: &Value, from: OperationId, until: OperationId) -> String {
+        let missing = missing_prerequisites(self.subject, value, from, until).unwrap_or_default();
+        let (object, value) = (self.object(), super::render::abbreviate(value));
+        let (from, until) = (self.label(from), self.label(until));
+        let claim = format!("No operation can set {object} to {value} between {from} and {until}");
+        if missing.is_empty() {
+            return format!(
+                "{claim}: each one either returned before {from} started or started after {until} returned."
+            );
+        }
+        let missing: Vec<String> = missing.iter().map(format_value).collect();
+        format!(
+            "{claim}: only a CAS could, and it would first need {object} to be {}, which is impossible during that time.",
+            alternatives(&missing)
+        )
     }
 
     fn describe_writers(
