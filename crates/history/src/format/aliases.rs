@@ -164,7 +164,7 @@ pub(super) fn normalize_name(name: &str) -> String {
     name.chars().filter(|c| !matches!(c, '_' | '-' | ' ')).flat_map(char::to_lowercase).collect()
 }
 
-fn strip_time_suffixes(mut name: &str) -> &str {
+pub(super) fn strip_time_suffixes(mut name: &str) -> &str {
     while let Some(shorter) =
         TIME_SUFFIXES.iter().find_map(|suffix| name.strip_suffix(suffix)).filter(|rest| !rest.is_empty())
     {

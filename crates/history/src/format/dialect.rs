@@ -18,6 +18,7 @@
 //!
 //! Each distinct name is classified once per file.
 
+mod evidence;
 mod remaining;
 mod resolve;
 mod roles;
@@ -28,6 +29,7 @@ use super::aliases::{
 };
 use super::details::{self, Details, MAX_NAMES, Role, Side, Survey};
 use super::error::{ParseResult, RawError};
+use super::guesses::Guesses;
 use super::ignored::add_ignored;
 use super::json_fields::{Field, Fields, ReportedOutcome};
 use super::json_steps::StepReader;
@@ -184,8 +186,7 @@ pub(super) struct Dialect {
     pub(super) has_clients: Option<bool>,
     /// The number of lines that are not operations.
     pub(super) annotation_count: usize,
-    /// The number of results that were read as outcomes but may be stored values.
-    ambiguous_results: usize,
+    pub(super) guesses: Guesses,
     /// Whether any put specified an expected version.
     pub(super) has_versions: bool,
     pub(super) second_results: SecondResults,
@@ -385,8 +386,6 @@ impl Dialect {
         add_ignored(&mut notes, self.second_results.note());
         notes.extend((self.has_clients == Some(false)).then_some(Note::NoClients));
         notes.extend((self.annotation_count > 0).then_some(Note::Remarks(self.annotation_count)));
-        let count = self.ambiguous_results;
-        notes.extend((count > 0).then_some(Note::ResultsAsOutcomes(count)));
         notes
     }
 

@@ -3,6 +3,7 @@
 use super::dialect::{Dialect, ExtraField};
 use super::error::{ParseResult, RawError};
 use super::node::{Node, Row};
+use super::response::SuccessFlag;
 
 /// A field of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -114,6 +115,8 @@ pub(super) struct Fields<'r> {
     nodes: [Option<&'r Node<'r>>; Field::COUNT],
     /// The outcome implied by fields other than `outcome`.
     pub(super) implied_outcome: Option<ReportedOutcome>,
+    /// The inferred boolean that implies the outcome.
+    pub(super) flag: Option<SuccessFlag>,
     /// Whether the declared outcome is not a word, and has been interpreted like an inferred one.
     pub(super) is_outcome_implied: bool,
     /// Whether the key or element existed, if a field such as `found` reports it.

@@ -44,6 +44,7 @@ use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply,
 use super::bank::Span;
 use super::dialect::{Dialect, Timing};
 use super::error::{ParseResult, RawError, count_newlines};
+use super::guesses::{Guesses, Meaning};
 use super::interpreter::{Interpreter, TIMESTAMPS};
 use super::json_fields::Fields;
 use super::json_operation::{Calls, Invocation, Line, Response, parse_fields, parse_line, rescale};
@@ -55,7 +56,7 @@ use super::source::Source;
 use super::template::{Captures, Slot, Templates};
 use super::updates::empty_strings_to_null;
 use super::verb::Verb;
-use super::{Note, Parsed, ReadOptions, Reading};
+use super::{Ambiguities, Note, Parsed, ReadOptions, Reading};
 use crate::record::{ClientOrder, OrderCheck};
 use crate::{History, Malformed, Names, Record, Servers, TimeUnit, Timestamp};
 use plan::{Call, Part, Plan, Return};
@@ -70,18 +71,28 @@ pub(super) fn parse(
     texts: &[(usize, &str)],
     options: &ReadOptions,
 ) -> ParseResult<Reading> {
-    let mut reader =
-        Reader { dialect: Dialect::new(options), calls: Calls::for_clients(), ..Reader::default() };
-    let lines = texts.iter().map(|(_, text)| count_newlines(text).min(text.len() / MIN_LINE_LENGTH) + 1);
-    reader.out.history.records.reserve_exact(lines.sum());
-    reader.dialect.timing = Timing::Undetermined;
-    reader.dialect.takes_details = true;
-    let mut templates = Templates::new(source.rest.map(|rest| rest.lookahead));
-    let notes = source.for_each(&mut |row| {
-        reader.read_row(row, &mut templates)?;
-        templates.read_following(row, |plan, captures| reader.read_planned(plan, captures))
-    });
-    let notes = notes.map_err(|error| {
+    let mut reader = Reader::default();
+    let mut result = reader.read_all(source, texts, options, options.meanings.clone().unwrap_or_default());
+    let mut ambiguities = Ambiguities::default();
+    if options.meanings.is_none() {
+        // A stored word such as `ok` contradicts the other fields of its line if it is taken for an outcome.
+        if result.is_err()
+            && let Some(words) = reader.dialect.guesses.explain_error(source)
+        {
+            ambiguities.settled.push(words);
+            result = reader.read_all(source, texts, options, ambiguities.meanings(&[]));
+        }
+        if result.is_ok() {
+            let decisions = reader.dialect.guesses.decide(Some(&reader.out.history), &options.names);
+            let has_new_meanings = !decisions.meanings(&[]).is_empty();
+            ambiguities.append(decisions);
+            if has_new_meanings {
+                result = reader.read_all(source, texts, options, ambiguities.meanings(&[]));
+            }
+        }
+    }
+
+    let notes = result.map_err(|error| {
         match reader.dialect.omitted_value.and_then(|verb| omitted_value_hint(source, verb, options)) {
             Some(hint) => error.note(hint),
             None => error,
@@ -92,7 +103,8 @@ pub(super) fn parse(
         return Err(reader.first_annotation.unwrap_or_else(no_operation));
     }
     let mut reading = reader.finish(options)?;
-    reading.parsed.notes.extend(notes);
+    reading.parsed.notes.extend(notes.into_iter().chain(ambiguities.notes()));
+    reading.ambiguities.append(ambiguities);
     Ok(reading)
 }
 
@@ -142,6 +154,28 @@ struct Reader {
 }
 
 impl Reader {
+    /// Reads every record from the start, with these meanings of the inferred fields. Returns notes on what was left out.
+    fn read_all(
+        &mut self,
+        source: Source<'_>,
+        texts: &[(usize, &str)],
+        options: &ReadOptions,
+        meanings: Vec<Meaning>,
+    ) -> ParseResult<Vec<Note>> {
+        *self = Self { dialect: Dialect::new(options), calls: Calls::for_clients(), ..Self::default() };
+        let lines = texts.iter().map(|(_, text)| count_newlines(text).min(text.len() / MIN_LINE_LENGTH) + 1);
+        self.out.history.records.reserve_exact(lines.sum());
+        self.dialect.timing = Timing::Undetermined;
+        self.dialect.takes_details = true;
+        self.dialect.guesses = Guesses::new(meanings);
+
+        let mut templates = Templates::new(source.rest.map(|rest| rest.lookahead));
+        source.for_each(&mut |row| {
+            self.read_row(row, &mut templates)?;
+            templates.read_following(row, |plan, captures| self.read_planned(plan, captures))
+        })
+    }
+
     fn read_row(&mut self, row: &Row<'_>, templates: &mut Templates<'_, Plan>) -> ParseResult<()> {
         let format = self.dialect.time_format;
         let conventions = self.dialect.conventions();

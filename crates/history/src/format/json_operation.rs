@@ -14,11 +14,12 @@ use super::error::{ParseResult, RawError, quoted};
 use super::json_argument::parse_operation;
 use super::json_fields::{Field, Fields, ReportedOutcome};
 use super::keys::key_name;
-use super::naming::{names_option, quote_path, quote_value};
+use super::naming::{names_option, option, quote_path, quote_value};
 use super::nemesis::FaultEvent;
 use super::node::{Node, Row};
 use super::operands;
 use super::pairer::{Caller, Pairer};
+use super::response::{Reported, response_time};
 use super::timestamp::TimeFormat;
 use super::verb::{ArgumentShape, ResultShape, Verb};
 use crate::Timestamp;
@@ -237,6 +238,11 @@ pub(super) fn unknown_outcome_error(at: usize, word: &str) -> RawError {
 }
 
 #[cold]
+fn unset_time_hint(node: &Node<'_>) -> String {
+    format!("if 0 means that the operation did not return, pass {}", option("zero-is-unset", &node.name))
+}
+
+#[cold]
 fn invalid_time_error(at: usize, field: &str) -> RawError {
     RawError::expected(at, format!("a number or an RFC 3339 date as the {field} time"))
 }
@@ -272,7 +278,10 @@ impl<'r> Completion<'_, 'r> {
                 if dialect.time_format.scale() != scale {
                     rescale(call, dialect.time_format.scale(), row.at)?;
                 }
-                if time < *call {
+                // A program may leave the return time of an operation without a response at 0 or -1.
+                let is_unset = time <= 0 && time < *call;
+                let is_unsuccessful = stated.is_some_and(|outcome| outcome > ReportedOutcome::NotOk);
+                if time < *call && !(is_unset && is_unsuccessful) {
                     // Decimals and dates are stored in units that do not appear in the file.
                     let is_verbatim = dialect.time_format == TimeFormat::Integers;
                     let shown = if is_verbatim { format!(" ({call})") } else { String::new() };
@@ -280,9 +289,9 @@ impl<'r> Completion<'_, 'r> {
                         node.at,
                         format!("a return time no earlier than the call time{shown}"),
                     );
-                    return Err(error);
+                    return Err(if time == 0 { error.note(unset_time_hint(node)) } else { error });
                 }
-                Some(time)
+                (!is_unset).then_some(time)
             }
             None if dialect.timing == Timing::Clockless => Some(0),
             None if stated.is_some_and(|outcome| outcome != ReportedOutcome::Ok) => None,
@@ -290,12 +299,24 @@ impl<'r> Completion<'_, 'r> {
                 if let Some(offset) = fields.invalid_times[1] {
                     return Err(invalid_time_error(offset, "return"));
                 }
-                return Err(row
-                    .missing("return", "")
-                    .note("write `\"return\":null` if the outcome is unknown"));
+                return Err(row.missing("return", "").note(match response_time(row) {
+                    Some(node) => format!(
+                        "if {} is the return time, pass {}",
+                        quoted(&node.name),
+                        option("return", &node.name)
+                    ),
+                    None => "write `\"return\":null` if the outcome is unknown".to_owned(),
+                }));
             }
         };
-        let mut outcome = self.outcome(verb, operation, (stated, returned), dialect)?;
+        let mut reported = Reported::new(fields, stated);
+        if returned.is_some()
+            && (fields.flag.is_some() || fields.is_response_empty || dialect.has_inferred_result())
+        {
+            reported.revise(verb, fields, dialect);
+        }
+        let stated = reported.stated;
+        let mut outcome = self.outcome(verb, operation, reported, returned, dialect)?;
         if !matches!(outcome, Outcome::Ok(_))
             && let Some(word) = fields.at(Field::Outcome)
         {
@@ -327,11 +348,12 @@ impl<'r> Completion<'_, 'r> {
 
         verb: Verb,
         operation: &Operation,
-        (stated, returned): (Option<ReportedOutcome>, Option<i64>),
+        reported: Reported<'_>,
+        returned: Option<i64>,
         dialect: &mut Dialect,
     ) -> ParseResult<Outcome> {
         let Self { row, fields } = self;
-        let mut ret = fields.at(Field::Ret);
+        let Reported { stated, result: mut ret, found, answer } = reported;
         if verb == Verb::CompareAndSet
             && dialect.naming().role(dialect.result_path()).is_some_and(Role::is_stored_value)
             && let Some(stored) = ret.take_if(|ret| ret.flag().is_none())
@@ -372,6 +394,9 @@ impl<'r> Completion<'_, 'r> {
                 let offset = fields.at(Field::Return).map_or(row.end, |node| node.at);
                 return Err(RawError::expected(offset, "a return time for a successful operation"));
             }
+            (Some(ReportedOutcome::Ok) | None, Some(_)) if let Some(answer) = answer => {
+                Outcome::Ok(Reply::Answer(answer))
+            }
             (Some(ReportedOutcome::Ok) | None, Some(_))
                 if verb.result_shape() == ResultShape::Bool
                     && ret.is_none_or(Node::is_null)
@@ -402,7 +427,7 @@ impl<'r> Completion<'_, 'r> {
             {
                 Outcome::Ok(Reply::Answer(self.implied_answer(verb, dialect)?))
             }
-            (Some(ReportedOutcome::Ok) | None, Some(_)) => match (fields.found, verb.result_shape(), ret) {
+            (Some(ReportedOutcome::Ok) | None, Some(_)) => match (found, verb.result_shape(), ret) {
                 (Some(true), _, None) if verb == Verb::Exists => Outcome::Ok(Reply::Answer(true)),
                 (Some(false), ResultShape::Value, _) => self.not_found_outcome()?,
                 (Some(true), ResultShape::Value, None) => {
@@ -497,8 +522,7 @@ impl<'r> Completion<'_, 'r> {
         };
         match node.value()? {
             // Go and some other languages write a zero value when there is no value.
-            Value::Null | Value::Integer(0) => Ok(Outcome::Ok(Reply::Value(Value::Null))),
-            Value::Text(empty) if empty.is_empty() => Ok(Outcome::Ok(Reply::Value(Value::Null))),
+            value if is_zero_value(&value) => Ok(Outcome::Ok(Reply::Value(Value::Null))),
             _ => Err(RawError::expected(
                 node.at,
                 "no value, because another field indicates that nothing was found",

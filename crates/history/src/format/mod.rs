@@ -9,6 +9,9 @@
 //! | Returns are paired with their calls | `pairer` |
 //! | Arguments and results get their meaning, which yields a [`Reading`] | `operands`, `interpreter` |
 //!
+//! If an inferred field's meaning depends on the entire file (`guesses`), the file may be read twice. If it remains in doubt, the
+//! reading lists both meanings (`ambiguity`).
+//!
 //! A record that differs from an earlier one only in its values skips the first two stages (`template`).
 //! Jepsen's logs (`jepsen_log`) have templates but no field names, and enter at the third stage. `raw` omits the last one, for custom models.
 //! The formats of `etcd`, `plume` and `dbcop` have fixed layouts and their own decoders.
@@ -24,6 +27,7 @@
 //! [`LineReader`] reads an unbounded stream of native JSON Lines.
 
 mod aliases;
+mod ambiguity;
 mod arguments;
 mod bank;
 mod blocks;
@@ -44,6 +48,7 @@ mod error;
 pub mod etcd;
 mod event_times;
 mod events;
+mod guesses;
 mod gzip;
 mod ignored;
 mod interpreter;
@@ -72,6 +77,7 @@ mod porcupine_events;
 pub mod raw;
 mod reading;
 mod registers;
+mod response;
 mod results;
 mod rewrite;
 mod second_results;
@@ -96,6 +102,8 @@ use std::str::FromStr;
 
 use anachron_vocabulary::Value;
 
+#[doc(hidden)]
+pub use ambiguity::{Ambiguities, Ambiguity, Effect, Interpretation};
 #[doc(hidden)]
 pub use blocks::{Block, Blocks, read_in_blocks};
 pub use encoding::Decoder;
@@ -231,6 +239,8 @@ pub struct ReadOptions {
     pub strict: bool,
     /// Whether a rule that matches nothing is an error, even without `strict`.
     rejects_unmatched_rules: bool,
+    /// The meanings of the inferred fields, if an earlier reading of the file has chosen them.
+    meanings: Option<Vec<guesses::Meaning>>,
     /// Whether the model requires the numbers that acquires return to be fencing tokens.
     #[doc(hidden)]
     pub has_tokens: bool,
@@ -485,6 +495,18 @@ fn read_syntaxes(
         Syntax::Textbook(textbook) => textbook.complete(&mut reading.parsed),
         Syntax::Table(_) => table::read_digits_as_strings(&mut reading.parsed.history),
         Syntax::Json(_) => {}
+    }
+
+    let table = files
+        .iter()
+        .find_map(|(_, syntax)| if let Syntax::Table(table) = syntax { Some(table) } else { None });
+    match table {
+        Some(table) => reading.ambiguities.open.extend(table.key_ambiguity(&reading.parsed.history.keys)),
+        None if options.names.field(naming::AS_NUMBER).or(options.names.field(naming::AS_TEXT)).is_some() => {
+            return Err(RawError::expected(0, "a table, because the mapping gives a column a type")
+                .note("remove the rules `as-number` and `as-text`"));
+        }
+        None => {}
     }
     Ok(reading)
 }

@@ -23,11 +23,12 @@ use std::str::FromStr;
 use super::aliases::parse_outcome_word;
 use super::details::{ROLES, Role};
 use super::json_fields::ReportedOutcome;
+use super::verb::Verb;
 
 pub use propose::propose_mapping;
 pub(super) use propose::{Form, Inferred};
+pub(super) use rule::{AS_NUMBER, AS_TEXT, FalseMeans, FlagRule, IF_VERSION, is_inside};
 use rule::{FIELDS, IGNORE, Rule, Source, Statement, Word};
-pub(super) use rule::{IF_VERSION, is_inside};
 pub use suggest::{Alternative, AlternativeKind, alternatives};
 pub(super) use suggest::{suggest_process, unmatched_rule};
 pub use syntax::{names_option, option};
@@ -50,6 +51,7 @@ pub(super) use syntax::{quote_path, quote_value};
 pub struct Naming {
     rules: Vec<Rule>,
     words: Vec<Word>,
+    flags: Vec<FlagRule>,
     /// The rules that readers apply: a standard field, a role or [`IGNORE`], and a dotted path in the file.
     fields: Vec<(&'static str, String)>,
     /// What readers need to know about the original records, if they read a translation.
@@ -69,7 +71,11 @@ struct Original {
 impl Naming {
     /// Returns whether there are no mappings.
     pub fn is_empty(&self) -> bool {
-        self.rules.is_empty() && self.fields.is_empty() && self.words.is_empty() && self.original.is_none()
+        self.rules.is_empty()
+            && self.fields.is_empty()
+            && self.words.is_empty()
+            && self.flags.is_empty()
+            && self.original.is_none()
     }
 
     /// Parses the contents of a mapping file, in any encoding that a history may have.
@@ -86,6 +92,8 @@ impl Naming {
     pub fn merge(mut self, other: &Self) -> Self {
         self.rules.retain(|rule| !other.rules.iter().any(|new| new.conflicts_with(rule)));
         self.words.retain(|word| !other.words.iter().any(|new| new.conflicts_with(word)));
+        self.flags.retain(|flag| !other.flags.iter().any(|new| new.verb == flag.verb));
+        self.flags.extend_from_slice(&other.flags);
         self.rules.extend_from_slice(&other.rules);
         self.words.extend_from_slice(&other.words);
         self.with_fields()
@@ -106,6 +114,15 @@ impl Naming {
     /// Returns whether a standard field is declared in those records that have it under its standard name.
     pub(super) fn is_partial(&self, standard: &str) -> bool {
         self.original.as_ref().is_some_and(|original| original.partial.contains(&standard))
+    }
+
+    /// Returns what a false value in an inferred boolean such as `ok` is declared to mean.
+    pub(super) fn false_means(&self, verb: Verb) -> Option<FalseMeans> {
+        let rules = self
+            .flags
+            .iter()
+            .filter(|rule| rule.verb.is_none_or(|kind| kind == verb) && rule.meaning.suits(verb));
+        rules.max_by_key(|rule| rule.verb).map(|rule| rule.meaning)
     }
 
     /// Returns whether a translation has put declared outcomes in the field `outcome`.
@@ -236,6 +253,13 @@ impl Naming {
                 self.rules.push(rule);
                 Ok(())
             }
+            Statement::Flag(rule) => {
+                if let Some(other) = self.flags.iter().find(|other| other.verb == rule.verb) {
+                    return Err(format!("`{rule}` repeats `{other}`\nhint: remove one of the rules"));
+                }
+                self.flags.push(rule);
+                Ok(())
+            }
             Statement::Table(words) => words.into_iter().try_for_each(|word| {
                 if let Some(other) = self.words.iter().find(|other| other.conflicts_with(&word)) {
                     return Err(format!(
@@ -266,6 +290,7 @@ impl Naming {
 impl fmt::Display for Naming {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.rules.iter().try_for_each(|rule| writeln!(f, "{}", rule.text))?;
+        self.flags.iter().try_for_each(|rule| writeln!(f, "{rule}"))?;
         self.words
             .iter()
             .try_for_each(|word| writeln!(f, "{} = {}", word.meaning, syntax::quote_value(&word.value)))

@@ -31,7 +31,8 @@ pub enum Note {
         /// A plural description of the items.
         what: &'static str,
     },
-    /// This many results, such as `"pending"`, were interpreted as outcomes but could be stored values.
+    /// This many results, such as `"pending"`, were interpreted as outcomes but could be stored values. Readers no longer
+    /// report this, because a check tries both meanings.
     ResultsAsOutcomes(usize),
     /// A compressed file is truncated. Only the intact part was read.
     PackedFileCut,
@@ -133,6 +134,10 @@ pub enum Note {
     Drawing,
     /// Descriptions of two cells of a table that are spelled differently and were read as the same value.
     EqualCells(String, String),
+    /// A clause that states the meaning of a field, which only the entire file shows.
+    Settled(String),
+    /// A description of an ambiguous field of a stream, whose other meaning was not checked.
+    UntestedReading(String),
 }
 
 impl Note {
@@ -142,9 +147,14 @@ impl Note {
         matches!(self, Self::LastLineCut { .. } | Self::Unclosed | Self::PackedFileCut)
     }
 
-    /// Returns the note that keeps a strict check from passing, if any of `notes` is about truncation.
+    /// Returns the note that keeps a strict check from passing, if any of `notes` is about truncation or an untested reading.
     #[doc(hidden)]
     pub fn unchecked_end(notes: &[Self]) -> Option<Self> {
+        if let Some(reading) = notes.iter().find(|note| matches!(note, Self::UntestedReading(_))) {
+            return Some(Self::Unchecked(format!(
+                "a field is ambiguous, so a strict check cannot pass: {reading}"
+            )));
+        }
         let truncation = notes.iter().find(|note| note.is_truncation())?;
         Some(Self::Unchecked(format!(
             "the history is truncated, so a strict check cannot pass: {truncation}\n\
@@ -231,8 +241,9 @@ impl fmt::Display for Note {
             Self::EventOrder => f.write_str("the order of the events is read as real time; an invocation without a response is pending"),
             Self::EqualCells(first, second) => write!(f, "{first} and {second} are read as the same value"),
             Self::ResultsAs { operation, meaning } => write!(f, "the result of `{operation}` is read as {meaning}"),
-            Self::PollAnomaly(description) | Self::Unchecked(description) | Self::UnmatchedRule(description) => f.write_str(description),
+            Self::PollAnomaly(description) | Self::Unchecked(description) | Self::UnmatchedRule(description) | Self::UntestedReading(description) => f.write_str(description),
             Self::DeclaredIgnored(names) => write!(f, "fields declared as ignored: {}", quote_list(names)),
+            Self::Settled(premise) => write!(f, "inferred from the entire file that {premise}"),
             Self::UniqueIds => f.write_str("generating an ID is checked as adding it to a set that must not contain it"),
             Self::OtherOutcomes(words) => write!(f, "`*` in the mapping matched {}", quote_list(words)),
             Self::NeverSucceeded(kinds) => write!(f, "no `{}` succeeded", kinds.join("` or `")),

@@ -3,6 +3,7 @@
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::disambiguate::is_release;
+use super::edn::map_entries;
 use super::error::{ParseResult, RawError};
 use super::results::{self, OutcomeLookup};
 use super::verb::{ArgumentShape, ResultShape, Verb};
@@ -53,6 +54,15 @@ pub(super) fn pair(verb: Verb, argument: &Value, at: usize) -> ParseResult<(&Val
     }
 }
 
+/// Adds a hint to an error in a result that is a collection, which suggests an operation that no built-in model has.
+#[cold]
+fn suggest_custom_model(error: RawError, result: &Value) -> RawError {
+    if !matches!(result, Value::List(_)) && map_entries(result).is_none() {
+        return error;
+    }
+    error.note("no built-in model has such a result; write a custom model in Python, and pass it with `--model-file`")
+}
+
 /// Returns the outcome of an operation from its result, which is at offset `at`.
 #[inline]
 pub(super) fn outcome(
@@ -85,11 +95,11 @@ pub(super) fn outcome(
         // An integer may be the number of elements added to a set or the new value of a counter.
         (ResultShape::OptionalBool, _) if matches!(result, Value::Integer(_)) => ok(Reply::Value(result)),
         (ResultShape::OptionalBool, _) if operation.arguments().contains(&result) => ok(Reply::Done),
-        (ResultShape::OptionalBool, _) => results::parse_bool(&result, lookup).ok_or_else(|| invalid("`true`, `false` or `null`")),
+        (ResultShape::OptionalBool, _) => results::parse_bool(&result, lookup).ok_or_else(|| suggest_custom_model(invalid("`true`, `false` or `null`"), &result)),
         (ResultShape::OptionalInteger, _) => {
             let amount = if let Operation::Increment(amount) = operation { *amount } else { 0 };
             let reply = results::parse_counter(&result, amount, verb.returns_previous_count());
-            reply.map(Outcome::Ok).ok_or_else(|| invalid("an integer or `null`"))
+            reply.map(Outcome::Ok).ok_or_else(|| suggest_custom_model(invalid("an integer or `null`"), &result))
         }
         (ResultShape::Lock, _) => match results::parse_lock(&result, operation, lookup) {
             Some(outcome) => Ok(outcome),

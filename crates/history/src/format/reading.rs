@@ -25,6 +25,9 @@ pub struct Reading {
     /// The times of the events, for reports.
     #[doc(hidden)]
     pub event_times: super::EventTimes,
+    /// The fields whose meaning depends on the entire file.
+    #[doc(hidden)]
+    pub ambiguities: super::Ambiguities,
     pub(super) declared: Naming,
     pub(super) inferred: Inferred,
     /// The `:index` of each client event, if it differs from the event's time in the history.
@@ -56,7 +59,19 @@ impl Reading {
 
     /// Returns the declared and the inferred rules, one per line. An inferred rule may hold for only some of the records.
     pub fn mapping(&self) -> String {
-        self.declared.to_string() + &self.inferred.rules().concat()
+        self.declared.to_string() + &self.inferred_rules().concat()
+    }
+
+    /// Returns each inferred rule as a line of a mapping.
+    pub(super) fn inferred_rules(&self) -> Vec<String> {
+        let mut rules = self.inferred.rules();
+        for rule in self.ambiguities.rules().filter(|rule| !rule.is_empty()) {
+            let rule = rule.replacen('=', " = ", 1) + "\n";
+            if !rules.contains(&rule) {
+                rules.push(rule);
+            }
+        }
+        rules
     }
 
     /// Iterates over what was inferred, rewritten or left out. A history with a [`Note::Unchecked`] must not pass.
@@ -114,6 +129,7 @@ impl From<Parsed> for Reading {
         Self {
             parsed,
             event_times: super::EventTimes::default(),
+            ambiguities: super::Ambiguities::default(),
             declared: Naming::default(),
             inferred: Inferred::default(),
             event_indices: Vec::new(),

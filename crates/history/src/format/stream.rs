@@ -21,7 +21,7 @@ use super::json_operation::{Calls, Invocation, Line, Response, parse_line};
 use super::naming::translate::Translator;
 use super::node::Row;
 use super::verb::Verb;
-use super::{Note, ReadOptions, Successes, events, ignored};
+use super::{Ambiguity, Effect, Note, ReadOptions, Successes, events, ignored};
 use crate::ParseError;
 
 /// The number of lines after which a stream's unfamiliar fields are classified again.
@@ -115,6 +115,10 @@ impl LineReader {
     /// Returns notes on how the lines so far were interpreted.
     pub fn notes(&self) -> Vec<Note> {
         let mut notes = self.dialect.notes();
+        let ambiguities = self.dialect.guesses.decide(None, self.dialect.naming()).open;
+        notes.extend(
+            ambiguities.iter().filter(|field| field.effect != Effect::Weaker).map(Ambiguity::stream_note),
+        );
         notes.extend(self.dialect.inferred.note());
         notes.extend(self.successes.note());
         self.translator.iter().for_each(|translator| translator.add_notes(&mut notes));

@@ -9,6 +9,7 @@
 //! [`values`] gives all arguments and results one type.
 
 mod column;
+mod keys;
 mod numbers;
 mod rows;
 mod values;
@@ -134,6 +135,12 @@ impl<'a> Table<'a> {
     fn read_cell<'c>(&self, column: &Column, cell: &'c Cell<'_>, row: &[Cell<'_>]) -> ParseResult<Node<'c>> {
         Ok(match column.content {
             Content::Argument | Content::Result => self.read_value(column, cell, row)?,
+            Content::Key
+                if column.is_numeric
+                    && let Some(number) = keys::usual_spelling(&cell.text) =>
+            {
+                Node::string(cell.at, number)
+            }
             Content::Key | Content::Caller if !cell.spelling().is_empty() => {
                 let node = read_json(cell.at, &cell.text);
                 let is_integer = matches!(node.data, Data::Integer(_)) && cell.text == cell.spelling();
@@ -204,7 +211,10 @@ impl<'a> Table<'a> {
     #[cold]
     pub(super) fn describe(&self, at: usize) -> String {
         let mut found = "a table without rows".to_owned();
-        let _ = self.header.for_each_row(self.text, |_, cells, _| {
+        let _ = self.header.for_each_row(self.text, |_, cells, next| {
+            if *next > at {
+                *next = self.text.len();
+            }
             if let Some((column, cell)) =
                 self.header.columns.iter().zip(cells).rfind(|(_, cell)| cell.at <= at)
             {

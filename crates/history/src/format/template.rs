@@ -125,7 +125,7 @@ impl<'a> Captures<'a> {
     pub(super) fn node(&self, slot: Slot) -> Node<'a> {
         let &Capture { at, number, class, .. } = self.get(slot);
         let data = match class {
-            Class::Natural | Class::NonZero => Data::Integer(number),
+            Class::Natural | Class::NonZero | Class::WholeDecimal => Data::Integer(number),
             Class::Decimal => Data::Number(self.word(slot).into()),
             _ => Data::Text(self.word(slot).into()),
         };
@@ -210,6 +210,15 @@ impl Draft<'_> {
             {
                 Class::Date(*text.as_bytes().get(DATE_BYTES)?)
             }
+            // A table's keys and clients are text, even if they are written like `1.0`.
+            Data::Text(ref text)
+                if self.notation == Notation::Table
+                    && Class::Decimal
+                        .read(text.as_bytes())
+                        .is_some_and(|(length, _)| length == text.len()) =>
+            {
+                Class::Decimal
+            }
             Data::Text(_) => self.string_class(),
             _ => return None,
         };
@@ -269,7 +278,12 @@ impl Draft<'_> {
             }
             _ if self.values == MAX_VALUES => None,
             Value::Integer(number) => {
-                *at = self.add(*at, &number.to_string(), Class::NonZero, index)?;
+                *at = match format!("{number}.0") {
+                    decimal if self.text[*at..].starts_with(&decimal) => {
+                        self.add(*at, &decimal, Class::WholeDecimal, index)?
+                    }
+                    _ => self.add(*at, &number.to_string(), Class::NonZero, index)?,
+                };
                 self.values += 1;
                 Some(Operand::Integer(index))
             }

@@ -20,8 +20,10 @@ use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Value};
 
+use super::ambiguity::{Ambiguities, Ambiguity, ENOUGH_ZEROS, Effect, Interpretation};
 use super::details::{Detail, Details, Flag, Role, Side, as_bool, boolean, is_zero_value};
-use super::error::ParseResult;
+use super::error::{ParseResult, quoted};
+use super::naming::quote_path;
 use super::verb::Verb;
 use super::{Note, Parsed, ReadOptions, Reading, unmodelled};
 use crate::History;
@@ -103,7 +105,9 @@ impl Updates {
     /// If a condition or a result cannot be checked.
     pub(super) fn finish(mut self, reading: &mut Reading, options: &ReadOptions) -> ParseResult<()> {
         let Parsed { history, notes, .. } = &mut reading.parsed;
-        notes.extend(self.drop_unset_fields(history));
+        if let Some(detail) = self.drop_unset_fields(history) {
+            report_unset_result(detail, history, notes, &mut reading.ambiguities);
+        }
         if self.entries.is_empty() && !self.has_batch_or_increment {
             reading.may_have_increments = false;
             return Ok(());
@@ -199,9 +203,9 @@ impl Updates {
     /// Removes the results that a kind of operation never sets. Go writes every field of a struct, and a table has
     /// every column in every row, so each put may have `"Found":false` or a previous value of `null`.
     ///
-    /// A store whose deletes never find their key may write the same bytes, so a note names the field if deletes have no
-    /// other result.
-    fn drop_unset_fields(&mut self, history: &History) -> Option<Note> {
+    /// A store whose deletes never find their key may write the same bytes, so this returns such a field if deletes have
+    /// no other result.
+    fn drop_unset_fields(&mut self, history: &History) -> Option<Detail> {
         let (mut set, mut on_writes) = (SortedSet::new(), SortedSet::new());
         for entry in self.entries.values() {
             for detail in &entry.details.fields {
@@ -231,22 +235,22 @@ impl Updates {
                     Role::Flag(Flag::Removed) => !matches!(verb, Verb::Delete | Verb::GetAndDelete),
                     _ if is_conditional || verb.is_command() => false,
                     _ if verb == Verb::Delete => {
-                        detail.side == Side::Response && on_writes.contains(&detail.path)
+                        (detail.side == Side::Response || detail.side == Side::Line && is_shared_flag(detail))
+                            && on_writes.contains(&detail.path)
                             || detail.path.eq_ignore_ascii_case("value")
                                 && !matches!(detail.role, Role::Flag(_) | Role::Previous)
                                 && is_stored_type(&detail.value)
                     }
                     Role::Flag(_) => {
                         // The flags of reads and compare-and-sets have already been applied, so they are not in `set`.
-                        let name = detail.path.to_ascii_lowercase();
-                        !["existed", "created", "replaced"].iter().any(|end| name.ends_with(end))
-                            || set.iter().any(|(_, path)| *path == detail.path)
+                        is_shared_flag(detail) || set.iter().any(|(_, path)| *path == detail.path)
                     }
                     Role::Previous => false,
                     _ => detail.side == Side::Response,
                 };
                 let is_kept = !may_be_unset || set.contains(&(verb, detail.path.clone()));
                 let may_say_absent = verb == Verb::Delete
+                    && detail.role != Role::Flag(Flag::Swapped)
                     && detail.side != Side::Request
                     && as_bool(&detail.value) == Some(false);
                 // `found` is more likely to be the answer than `value`.
@@ -264,11 +268,41 @@ impl Updates {
             |detail: &Detail| matches!(detail.role, Role::Result | Role::Previous | Role::Flag(_));
         let has_answer =
             |entry: &Entry| entry.verb == Verb::Delete && entry.details.fields.iter().any(is_answer);
-        let Detail { path, role, .. } = ambiguous.filter(|_| !self.entries.values().any(has_answer))?;
-        // A rule only for deletes would hide a flag such as `found` from reads, which need it.
-        let scope = if matches!(role, Role::Flag(_)) { "" } else { "delete." };
-        Some(Note::UnsetResult { rule: format!("{scope}existed={path}"), field: path })
+        ambiguous.filter(|_| !self.entries.values().any(has_answer))
     }
+}
+
+/// Returns whether a field is a flag such as `found` or `swapped`, which updates have only because other operations do.
+fn is_shared_flag(detail: &Detail) -> bool {
+    let name = detail.path.to_ascii_lowercase();
+    matches!(detail.role, Role::Flag(_))
+        && !["existed", "created", "replaced"].iter().any(|end| name.ends_with(end))
+}
+
+/// Reports a field that is 0 or `false` in every delete. If there are few deletes, they may all have missed their keys.
+fn report_unset_result(
+    detail: Detail,
+    history: &History,
+    notes: &mut Vec<Note>,
+    ambiguities: &mut Ambiguities,
+) {
+    let Detail { path, role, side, .. } = detail;
+    let is_flag = matches!(role, Role::Flag(_));
+    // A rule only for deletes would hide a flag such as `found` from reads, which need it.
+    let rule = format!("{}existed={}", if is_flag { "" } else { "delete." }, quote_path(&path));
+    let mut deletes = history.records.iter().filter(|record| record.operation == Operation::Delete);
+    if side == Side::Response && !is_flag || deletes.nth(ENOUGH_ZEROS - 1).is_some() {
+        notes.push(Note::UnsetResult { rule, field: path });
+        return;
+    }
+
+    let premise = format!("{} says whether `delete` found its key", quoted(&path));
+    ambiguities.open.push(Ambiguity {
+        assumed: Interpretation::unset(Verb::Delete, &path),
+        other: Interpretation::new(premise, rule),
+        field: path,
+        effect: Effect::Stricter,
+    });
 }
 
 fn is_flag(value: &Value) -> bool {

@@ -153,6 +153,25 @@ fn values_have_one_type() {
 }
 
 #[test]
+fn integers_with_a_decimal_point_give_the_same_history() {
+    let table = |suffix: &str| {
+        let rows = (-30..30).map(|number| {
+            let time = 4 * (number + 30);
+            let key = format!("{}.5", number & 3);
+            let (written, read) = (format!("{number}{suffix}"), format!("{}{suffix}", number * 1_001));
+            format!("0,{key},write,{written},,{time},{time}\n1,{key},read,,{read},{time},{time}\n")
+        });
+        "client,key,f,arg,ret,call,return\n".to_owned()
+            + &rows.collect::<String>()
+            + "0,0.5,write,7.05,,300,300\n"
+    };
+    let [plain, decimal] =
+        ["", ".0"].map(|suffix| parse(table(suffix).as_bytes(), None).expect(suffix).history);
+    assert_eq!(plain.records, decimal.records);
+    assert!(decimal.keys.iter().eq(["2.5", "3.5", "0.5", "1.5"]));
+}
+
+#[test]
 fn digits_are_text_beside_appended_words() {
     let table = "client,f,value,call,return\n0,write,12,0,1\n0,append,ab,2,3\n0,append,3,4,5\n";
     let json = r#"{"client":0,"f":"write","arg":"12","call":0,"return":1}

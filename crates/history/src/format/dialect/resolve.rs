@@ -7,13 +7,15 @@ use crate::format::aliases::{
     OutcomeHint, Rank, declared_outcome_name, names_failure, normalize_name, parse_outcome_hint,
     parse_outcome_word,
 };
-use crate::format::details::{Detail, Flag, Role, Side, boolean, is_zero_value, word};
+use crate::format::details::{Detail, Flag, Role, Side, as_bool, boolean, is_zero_value, word};
 use crate::format::error::{ParseResult, RawError, quoted};
+use crate::format::guesses::Meaning;
 use crate::format::json_fields::{Field, Fields, ReportedOutcome};
 use crate::format::naming::option;
 use crate::format::naming::{Form, IF_VERSION, is_inside};
 use crate::format::node::{Node, Row};
 use crate::format::raw::to_json;
+use crate::format::response::{SuccessFlag, response_time};
 use crate::format::results;
 use crate::format::timestamp::is_time;
 use crate::format::verb::{ArgumentShape, ResultShape, Verb};
@@ -37,6 +39,7 @@ impl Dialect {
         for field in [Field::Client, Field::Key, Field::Event, Field::Call, Field::Return, Field::F] {
             line.map_field(field);
         }
+        line.find_response_time();
         if line.dialect.had_nested_input && line.fields.at(Field::F).is_some() {
             (line.fields.has_nested_input, line.dialect.is_porcupine) = (true, true);
         }
@@ -55,6 +58,7 @@ impl Dialect {
         }
         line.find_argument(verb);
         line.find_result(verb);
+        line.record_words();
         line.find_outcome(verb)?;
 
         line.dialect.require_one_role(verb, line.fields, &line.extras)?;
@@ -193,6 +197,35 @@ impl Line<'_, '_> {
             self.fields.versions[Version::Expected as usize] =
                 self.row.get(path).filter(|node| !node.is_null());
         }
+    }
+
+    /// Takes a field such as `response` as the return time, if the operation has no other.
+    fn find_response_time(&mut self) {
+        let has_time = self.fields.at(Field::Return).is_some();
+        self.dialect.guesses.has_return_time |= has_time;
+        if has_time
+            || self.is_explicit(Field::Return)
+            || self.dialect.guesses.assumes(&Meaning::ResponseIsNoTime)
+        {
+            return;
+        }
+        let Some(call) = self.fields.at(Field::Call) else { return };
+        let Some(node) = response_time(self.row) else { return };
+        let Some(name) = self.dialect.names.find(&node.name) else { return };
+
+        // Unless it is the counterpart of an invocation, a bare `response` may well be a result or a status.
+        let is_result = self.dialect.name_info[name as usize].nested_scope.is_some();
+        if is_result && !normalize_name(&call.name).starts_with("invo")
+            || self.dialect.naming.ignores(&node.name)
+        {
+            return;
+        }
+        self.extras.retain(|extra| extra.name != name);
+        self.fields.remaining.retain(|extra| extra.name != name);
+        self.fields.set(Field::Return, Some(node));
+        self.dialect.map_name(name, Field::Return);
+        self.dialect.inferred.add(None, Form::Field("return"), &node.name);
+        self.dialect.guesses.response_time = Some(node.name.to_string());
     }
 
     /// If the call or return time is missing, records the first field that has a matching name but does not
@@ -345,7 +378,9 @@ impl Line<'_, '_> {
                 && value(other).is_some_and(|value| {
                     !is_zero_value(&value)
                         && value != boolean(true)
-                        && word(&value).and_then(parse_outcome_word).is_none()
+                        && word(&value).is_none_or(|word| {
+                            parse_outcome_word(word).is_none() || self.dialect.guesses.is_stored_word(word)
+                        })
                 })
         };
         self.rank(extra, Field::Arg).is_some()
@@ -435,14 +470,7 @@ impl Line<'_, '_> {
                 ResultShape::Lock => true,
                 ResultShape::OptionalInteger => is_bool_or_null || node.is_number() || node.is_list(),
                 // In `"result":"timeout"`, the string is an outcome and not a value that was read.
-                _ => {
-                    line.rank(extra, Field::Outcome).is_none()
-                        || node.text().is_none()
-                        || !matches!(
-                            line.outcome_hint(extra),
-                            Some(OutcomeHint::Outcome(_) | OutcomeHint::Found(_))
-                        )
-                }
+                _ => line.outcome_word(extra).is_none_or(|word| line.dialect.guesses.is_stored_word(word)),
             }
         });
     }
@@ -457,13 +485,39 @@ impl Line<'_, '_> {
         }
     }
 
-    /// Returns whether an outcome field could instead hold the value that a read returned, as in
-    /// `"result":"pending"`.
-    fn may_be_stored_value(&self, extra: &ExtraField<'_>, verb: Option<Verb>) -> bool {
-        verb.is_some_and(|verb| verb.result_shape() == ResultShape::Value)
-            && self.fields.at(Field::Ret).is_none()
-            && self.fields.at(Field::Return).is_some_and(|node| !node.is_null())
-            && self.rank(extra, Field::Ret).is_some()
+    /// Returns the word with which a field states an outcome.
+    fn outcome_word<'e>(&self, extra: &ExtraField<'e>) -> Option<&'e str> {
+        let word = self.rank(extra, Field::Outcome).and(extra.node.text())?;
+        matches!(self.outcome_hint(extra)?, OutcomeHint::Outcome(_) | OutcomeHint::Found(_)).then_some(word)
+    }
+
+    /// Records a word for an outcome that could instead be the value that a lookup returned, as in `"result":"pending"`.
+    fn record_words(&mut self) {
+        let verb = self.verb.unwrap_or(Verb::Read);
+        let is_unanswered = self.fields.at(Field::Return).is_some_and(Node::is_null);
+        if verb.result_shape() != ResultShape::Value || is_unanswered || self.is_explicit(Field::Ret) {
+            return;
+        }
+        let mut candidates =
+            self.extras.iter().filter(|extra| !extra.is_used && self.rank(extra, Field::Ret).is_some());
+        let Some((name, word)) = candidates.find_map(|extra| Some((extra.name, self.outcome_word(extra)?)))
+        else {
+            return;
+        };
+
+        let is_status = |extra: &ExtraField<'_>| {
+            extra.name != name
+                && self.rank(extra, Field::Outcome).is_some()
+                && self.outcome_hint(extra).is_some_and(|hint| !matches!(hint, OutcomeHint::Found(_)))
+        };
+        let has_status = self.fields.at(Field::Outcome).is_some() || self.extras.iter().any(is_status);
+        let value = self.fields.at(Field::Ret).and_then(|node| node.value().ok()).unwrap_or_default();
+        let Dialect { guesses, names, naming, .. } = &mut *self.dialect;
+        if !is_zero_value(&value) {
+            guesses.observe_value_beside_word();
+        } else if !naming.ignores(names.name(name)) {
+            guesses.observe_word(verb, names.name(name), word, has_status);
+        }
     }
 
     /// Interprets a declared outcome that is not a known word, such as `true`, 404 or `NotFound`.
@@ -589,8 +643,12 @@ impl Line<'_, '_> {
                 }
                 OutcomeHint::Empty | OutcomeHint::Unrecognized => continue,
             };
-            self.dialect.ambiguous_results +=
-                usize::from(self.may_be_stored_value(&self.extras[index], verb));
+            let is_true = word == ReportedOutcome::Ok;
+            if word == ReportedOutcome::NotOk
+                || is_true && node.value().is_ok_and(|value| as_bool(&value).is_some())
+            {
+                self.fields.flag = Some(SuccessFlag { name, at: node.at, is_true });
+            }
             self.dialect.map_name(name, Field::Outcome);
             if let (Some(previous), Some(previous_node)) = (self.fields.implied_outcome, previous_node)
                 && (previous == ReportedOutcome::Ok) != (word == ReportedOutcome::Ok)

@@ -168,7 +168,7 @@ fn is_equivalent(a: &Parsed, b: &Parsed) -> bool {
 pub fn propose_mapping(bytes: &[u8], options: &ReadOptions, unread: &[String]) -> Result<String, ParseError> {
     let options = ReadOptions { strict: false, ..options.clone() };
     let reading = read(bytes, &ReadOptions { rejects_unmatched_rules: true, ..options.clone() })?;
-    let rules = reading.inferred.rules();
+    let rules = reading.inferred_rules();
     let original = reading.parsed;
     let mut paths: Vec<&String> = undeclared(&original).collect();
     paths.extend(unread.iter().filter(|path| !undeclared(&original).any(|known| known == *path)));

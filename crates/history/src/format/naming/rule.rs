@@ -1,6 +1,9 @@
 //! The parsed rules of a mapping.
 
+use std::fmt;
+
 use crate::format::details::ROLES;
+use crate::format::verb::{ResultShape, Verb};
 
 /// The fields that readers can rename: those of an operation, those that only Jepsen's events have, and
 /// `if-version`.
@@ -10,8 +13,8 @@ pub(super) const FIELDS: [&str; 16] = [
 ];
 
 /// The other names that a rule can have on its left side, besides [`ROLES`].
-pub(super) const OTHER_TARGETS: [&str; 8] =
-    ["expected", "new", "id", "duration", "revision", "operations", UNSET, IGNORE];
+pub(super) const OTHER_TARGETS: [&str; 10] =
+    ["expected", "new", "id", "duration", "revision", "operations", UNSET, IGNORE, AS_NUMBER, AS_TEXT];
 
 /// The field that holds the version which a conditional write requires.
 pub(in crate::format) const IF_VERSION: &str = "if-version";
@@ -22,12 +25,73 @@ pub(super) const IGNORE: &str = "ignore";
 /// Declares that a field's zero value stands for `null`.
 pub(super) const UNSET: &str = "zero-is-unset";
 
+/// Declares that the keys in a column of a table are numbers, so that `1` equals `1.0`.
+pub(in crate::format) const AS_NUMBER: &str = "as-number";
+
+/// Declares that the keys in a column of a table are text.
+pub(in crate::format) const AS_TEXT: &str = "as-text";
+
 /// Declares that some records are not operations.
 pub(super) const SKIP: &str = "skip";
 
 pub(super) enum Statement {
     Rule(Rule),
     Table(Vec<Word>),
+    Flag(FlagRule),
+}
+
+/// The name on the left of a [`FlagRule`].
+pub(super) const FALSE_MEANS: &str = "false-means";
+
+/// `[KIND.]false-means = MEANING`, which applies to an inferred boolean such as `ok`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::format) struct FlagRule {
+    pub(in crate::format) verb: Option<Verb>,
+    pub(in crate::format) meaning: FalseMeans,
+}
+
+/// What a response means if a boolean such as `ok` is false.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::format) enum FalseMeans {
+    /// The operation may or may not have taken effect.
+    Unknown,
+    /// The lookup found no value.
+    Absent,
+    /// The operation returned `false`.
+    Result,
+    /// The operation does not set the boolean.
+    Nothing,
+}
+
+impl FalseMeans {
+    pub(in crate::format) const ALL: [Self; 4] = [Self::Unknown, Self::Absent, Self::Result, Self::Nothing];
+
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Unknown => "unknown",
+            Self::Absent => "absent",
+            Self::Result => "result",
+            Self::Nothing => "nothing",
+        }
+    }
+
+    /// Returns whether an operation can have a boolean with this meaning.
+    pub(in crate::format) fn suits(self, verb: Verb) -> bool {
+        let returns_boolean = matches!(verb.result_shape(), ResultShape::Bool | ResultShape::OptionalBool);
+        match self {
+            Self::Unknown => true,
+            Self::Absent => verb.is_lookup(),
+            Self::Result => returns_boolean || verb == Verb::Delete,
+            Self::Nothing => verb.result_shape() != ResultShape::Bool,
+        }
+    }
+}
+
+impl fmt::Display for FlagRule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let kind = self.verb.map_or_else(String::new, |verb| format!("{verb}."));
+        write!(f, "{kind}{FALSE_MEANS}={}", self.meaning.name())
+    }
 }
 
 /// An entry of the table of operations, or of that of outcomes and event types.
@@ -106,6 +170,7 @@ impl Rule {
         };
         let has_position = path.match_indices('[').any(|(at, _)| position(&path[at..]).is_some());
         let is_supported = match self.target {
+            AS_NUMBER | AS_TEXT => true,
             _ if has_position || path.split('.').any(|name| name == "*") => false,
             "event" => path.is_empty(),
             IGNORE => true,

@@ -3,6 +3,7 @@
 //! ```text
 //! [KIND.]FIELD = SOURCE [or SOURCE]… [if TESTS]     SOURCE is a path or a JSON constant
 //! WORD = VALUE [or VALUE]…                          WORD is an operation or an outcome
+//! [KIND.]false-means = MEANING
 //! [KIND.]WORD if TESTS                              or `skip`
 //! TESTS: TEST [and TEST]…                           TEST: [not] PATH, or PATH is [not] VALUE [or VALUE]…
 //! ```
@@ -10,7 +11,8 @@
 //! Paths and values may contain spaces. Backticks quote a path, and double quotes a value.
 
 use super::rule::{
-    FIELDS, IGNORE, OTHER_TARGETS, Part, Rule, SKIP, Source, Statement, Step, Test, UNSET, Word, position,
+    FALSE_MEANS, FIELDS, FalseMeans, FlagRule, IGNORE, OTHER_TARGETS, Part, Rule, SKIP, Source, Statement,
+    Step, Test, UNSET, Word, position,
 };
 use super::suggest::nearest;
 use crate::format::canonical::quote;
@@ -108,6 +110,13 @@ pub(super) fn parse(text: &str, line: Option<usize>) -> Result<Statement, String
                 parse_table(left, right)
             };
         }
+        (Some((left, right)), _) if left.rsplit('.').next() == Some(FALSE_MEANS) => {
+            return if condition.is_some() {
+                Err(format!("`{FALSE_MEANS}` cannot have a condition\nhint: write `{left} = {right}`"))
+            } else {
+                parse_flag_rule(left, right).map(Statement::Flag)
+            };
+        }
         (Some((left, right)), _) => {
             parse_target(left, right, &mut rule)?;
             rule.sources = parse_sources(right, &rule)?;
@@ -139,6 +148,19 @@ pub(super) fn parse(text: &str, line: Option<usize>) -> Result<Statement, String
         ));
     }
     Ok(Statement::Rule(rule))
+}
+
+fn parse_flag_rule(left: &str, right: &str) -> Result<FlagRule, String> {
+    let verb = match left.rsplit_once('.') {
+        Some((kind, _)) => Some(Verb::from_alias(kind).ok_or_else(|| unknown_name(kind, right))?),
+        None => None,
+    };
+    let suitable = FalseMeans::ALL.into_iter().filter(|meaning| verb.is_none_or(|verb| meaning.suits(verb)));
+    let Some(meaning) = suitable.clone().find(|meaning| meaning.name() == right) else {
+        let names: Vec<&str> = suitable.map(FalseMeans::name).collect();
+        return Err(format!("invalid meaning `{right}` for `{left}`\nhint: use `{}`", names.join("` or `")));
+    };
+    Ok(FlagRule { verb, meaning })
 }
 
 fn parse_table(meaning: &str, values: &str) -> Result<Statement, String> {
@@ -208,7 +230,7 @@ fn parse_target(left: &str, right: &str, rule: &mut Rule) -> Result<(), String> 
 }
 
 fn unknown_name(name: &str, right: &str) -> String {
-    let words = || OUTCOMES.into_iter().chain([SKIP]).chain(Verb::names());
+    let words = || OUTCOMES.into_iter().chain([SKIP, FALSE_MEANS]).chain(Verb::names());
     let hint = match nearest(name, targets().chain(words())) {
         Some(known) if known == name && known == SKIP => "write `skip if FIELD is VALUE`".to_owned(),
         Some(known) if known == name && right.is_empty() => format!("write `{name} = FIELD if …`"),

@@ -13,7 +13,7 @@ mod record;
 mod tree;
 mod write;
 
-use super::rule::{FIELDS, IGNORE, Part, Rule, SKIP, Step, UNSET};
+use super::rule::{AS_NUMBER, AS_TEXT, FIELDS, IGNORE, Part, Rule, SKIP, Step, UNSET};
 use super::{Naming, Original};
 use crate::format::Note;
 use crate::format::edn::Pool;
@@ -48,7 +48,8 @@ impl Translator {
         let is_renamed =
             |role: &str| naming.rules.iter().all(|rule| rule.target != role || rule.renames().is_some());
         let stays = |rule: &&Rule| {
-            rule.is_role() && is_renamed(rule.target) || rule.target == IGNORE && rule.renames().is_some()
+            rule.is_role() && is_renamed(rule.target)
+                || matches!(rule.target, IGNORE | AS_NUMBER | AS_TEXT) && rule.renames().is_some()
         };
         let mut rules: Vec<Rule> = naming.rules.iter().filter(|rule| !stays(rule)).cloned().collect();
         for index in 0..rules.len() {
@@ -133,6 +134,7 @@ impl Translator {
         Naming {
             rules: Vec::new(),
             words: self.naming.words.clone(),
+            flags: self.naming.flags.clone(),
             fields,
             original: Some(Box::new(original)),
         }

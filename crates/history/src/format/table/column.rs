@@ -4,6 +4,7 @@ use crate::format::Naming;
 use crate::format::aliases::{is_call_or_return, ranks, timestamp_rank};
 use crate::format::details::{Role, Side};
 use crate::format::json_fields::Field;
+use crate::format::naming::AS_NUMBER;
 
 /// What the cells of a column hold.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -27,6 +28,8 @@ pub(super) struct Column {
     pub(super) content: Content,
     /// Whether only a name with other common meanings, such as `queue` or `token`, suggests the content.
     pub(super) is_weak: bool,
+    /// Whether the mapping declares that the keys in the column are numbers.
+    pub(super) is_numeric: bool,
 }
 
 impl Column {
@@ -38,6 +41,7 @@ impl Column {
             name: name.to_owned(),
             content: declared.unwrap_or_else(|| inferred_content(name, naming)),
             is_weak,
+            is_numeric: naming.field(AS_NUMBER) == Some(name),
         }
     }
 

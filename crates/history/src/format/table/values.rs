@@ -7,8 +7,9 @@
 //! ```
 //!
 //! Arguments and results are compared with each other, so all their columns have one [`ValueType`]. Most cells mean the same
-//! in both types. The table is therefore examined only when a cell needs it, and such a cell fits no template.
+//! in both types. The table is therefore examined only when a cell needs it, and such a cell fits no template before that.
 
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
@@ -172,6 +173,9 @@ impl Table<'_> {
         self.header.for_each_row(self.text, |_, row, next| {
             let arguments = self.header.columns.iter().zip(row);
             for (column, cell) in arguments.filter(|(column, _)| column.content == Content::Argument) {
+                if cell.text.is_empty() || integer_digits(cell).is_some() {
+                    continue;
+                }
                 has_json_strings |= cell.text.starts_with('"');
                 has_listed_strings |= cell.text.starts_with('[')
                     && cell.text.contains('"')
@@ -283,20 +287,41 @@ impl Table<'_> {
     }
 
     fn occurrences(&self) -> ParseResult<Vec<Occurrence>> {
+        let is_json = self.value_type()? == ValueType::Json;
         let mut occurrences = Vec::new();
+        // Most tables have few kinds of operation, and looking one up costs more than the rest of a row.
+        let mut verbs: SortedMap<String, Option<Verb>> = SortedMap::new();
         self.header.for_each_row(self.text, |_, row, _| {
+            let name = self.operation_name(row);
+            let verb = verbs.get(name).copied().unwrap_or_else(|| self.verb(row));
+            if verb.is_some() && !verbs.contains_key(name) {
+                verbs.insert(name.to_owned(), verb);
+            }
+            let writer = match verb {
+                Some(verb) => u64::from(verb.argument_shape() == ArgumentShape::Ignored),
+                None => hash(name.as_bytes()),
+            };
+
             for (column, cell) in
                 self.header.columns.iter().zip(row).filter(|(column, _)| column.holds_values())
             {
-                let node = self.read_typed(cell, row)?;
-                let writer = match self.verb(row) {
-                    Some(verb) => u64::from(verb.argument_shape() == ArgumentShape::Ignored),
-                    None => hash(self.operation_name(row).as_bytes()),
-                };
                 let mut origin = hash(column.name.as_bytes()).rotate_left(1) ^ writer;
+                if is_json && let Some(digits) = integer_digits(cell) {
+                    let [value, spelling] = [digits, cell.spelling()].map(|text| hash(text.as_bytes()));
+                    occurrences.push(Occurrence {
+                        value,
+                        origin,
+                        spelling,
+                        at: cell.at,
+                        may_be_hexadecimal: false,
+                    });
+                    continue;
+                }
+
+                let node = self.read_typed(cell, row)?;
                 // Unless it is written, `null` has several meanings, such as no value and no response.
                 if node.is_null() && (cell.text.is_empty() || !self.writes(column, row)) {
-                    if !self.verb(row).is_some_and(Verb::is_lookup) {
+                    if !verb.is_some_and(Verb::is_lookup) {
                         continue;
                     }
                     origin = cell.at as u64;
@@ -321,6 +346,14 @@ impl Table<'_> {
         })?;
         Ok(occurrences)
     }
+}
+
+/// Returns the digits of an unquoted cell such as `5` or `5.0`, which needs no parsing.
+fn integer_digits<'c>(cell: &'c Cell<'_>) -> Option<&'c str> {
+    const MAX_DIGITS: usize = 18;
+    let digits = cell.text.strip_suffix(".0").unwrap_or(&cell.text);
+    let is_usual = matches!(digits.as_bytes(), [b'0'] | [b'1'..=b'9', ..]) && digits.len() <= MAX_DIGITS;
+    (is_usual && cell.quoted.is_none() && digits.bytes().all(|byte| byte.is_ascii_digit())).then_some(digits)
 }
 
 /// Returns whether a cell shows that values are text: it is no number, or it is quoted although other numbers are not.

@@ -10,6 +10,8 @@ pub(super) enum Class {
     #[default]
     Natural,
     NonZero,
+    /// Like `NonZero`, but followed by `.0`, as pandas writes an integer in a column that has a gap.
+    WholeDecimal,
     /// Digits with a decimal point between them.
     Decimal,
     /// Any digits, whose value does not matter.
@@ -36,6 +38,7 @@ impl Class {
                 let (length, number) = natural(&bytes[sign..]).filter(|&(_, number)| number != 0)?;
                 (sign + length, if sign == 0 { number } else { -number })
             }
+            Self::WholeDecimal => whole_decimal(bytes)?,
             Self::Text => (length_before(bytes, *b"\"\\"), 0),
             Self::Vector => (vector_length(bytes)?, 0),
             Self::Decimal => (decimal_length(bytes)?, 0),
@@ -124,6 +127,15 @@ fn length_before(bytes: &[u8], stops: [u8; 2]) -> usize {
             return length;
         }
     }
+}
+
+#[inline(never)]
+fn whole_decimal(bytes: &[u8]) -> Option<(usize, i64)> {
+    let sign = usize::from(bytes.first() == Some(&b'-'));
+    let (whole, rest) = bytes.split_at(sign + count_digits(&bytes[sign..]));
+    let is_complete = !rest.strip_prefix(b".0")?.first().is_some_and(u8::is_ascii_alphanumeric);
+    let (length, number) = Class::NonZero.read(whole)?;
+    is_complete.then_some((length + ".0".len(), number))
 }
 
 fn vector_length(bytes: &[u8]) -> Option<usize> {
