@@ -10,6 +10,7 @@ use anachron_checker::{CheckOptions, normalize};
 use anachron_history::format::{Successes, propose_mapping};
 use anachron_history::{Note, Parsed, Record};
 
+use super::ambiguity::Readings;
 use super::inference::{infer_model, widen_model};
 use super::{
     ConsistencyLevel, Error, FailedCas, Format, Guarantee, History, Input, IsolationLevel, Limits, Model,
@@ -312,12 +313,13 @@ impl Checker {
     /// Fails if the model cannot be inferred, or does not support the operations, the initial value or the guarantee.
     /// With [`verify`](Self::verify), also fails if the verifier rejects a certificate.
     pub fn check_input(&self, mut input: Input) -> Result<Report, Error> {
+        let readings = Readings::take(&mut input);
         input.0.number_events();
         let event_times = std::mem::take(&mut input.0.event_times);
         let mut report =
             self.in_textbook_terms(&input.0.parsed).as_ref().unwrap_or(self).check_numbered(input)?;
         report.event_times = event_times;
-        Ok(report)
+        readings.compare(self, report)
     }
 
     fn check_numbered(&self, input: Input) -> Result<Report, Error> {

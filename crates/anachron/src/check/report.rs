@@ -22,6 +22,7 @@ use anachron_history::Parsed;
 use anachron_history::format::EventTimes;
 use anachron_report::ReportInput;
 
+use super::ambiguity::Dependence;
 use super::analysis::{Deadline, Levels, Verification, Wording};
 use super::ignored::IgnoredFields;
 use super::pipeline::{Findings, Task};
@@ -75,6 +76,7 @@ pub struct Report {
     name: String,
     pub(super) notes: Vec<String>,
     pub(crate) ignored: IgnoredFields,
+    pub(super) dependence: Dependence,
     elapsed: Duration,
     is_empty: bool,
     /// The totals of a linearizable file that was not held in memory.
@@ -93,6 +95,7 @@ impl Report {
         let (elapsed, interrupted) = (task.deadline.elapsed(), task.deadline.is_interrupted());
         Self {
             ignored: IgnoredFields::from_notes(&task.parsed.notes),
+            dependence: Dependence::default(),
             task,
             findings,
             answers: None,

@@ -44,7 +44,9 @@ impl Report {
             settled.map(|(title, verdict)| (title.to_owned(), verdict == Verdict::Pass)).collect();
         coverage.text = self.to_string();
         coverage.event_times = self.event_times.clone();
-        coverage.note = self.ignored.sentence().unwrap_or_default().replace('`', "");
+        let sentences: Vec<String> =
+            self.dependence.sentence().into_iter().chain(self.ignored.sentence()).collect();
+        coverage.note = sentences.join(" ").replace('`', "");
         coverage
     }
 

@@ -82,6 +82,7 @@ impl Report {
             check_ms: self.elapsed.as_secs_f64() * 1e3,
         });
         self.ignored.add_to(&mut verdict);
+        self.dependence.add_to(&mut verdict);
         records.push(jsonl::line("verdict", verdict));
         records.into_iter().try_for_each(emit)
     }

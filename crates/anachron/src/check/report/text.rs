@@ -23,6 +23,9 @@ impl Report {
     /// Like [`text`](Self::text). Unless `cause` is empty, it replaces the cause that the history alone shows.
     pub(crate) fn text_with_cause(&self, cause: &[CauseLine], style: Style) -> String {
         let mut text = self.text_without_fields(cause, style);
+        if !self.is_empty {
+            text.insert_str(text.find('\n').unwrap_or(text.len()), &self.dependence.qualification(style));
+        }
         text.insert_str(split(&text).0.len(), &self.ignored.text("  ", style));
         text
     }
@@ -91,7 +94,9 @@ impl Report {
                 format_elapsed(self.elapsed)
             );
         }
-        if let Some(answer) = self.main_answer_text(&format!("  {}", self.name), style) {
+        if let Some(answer) =
+            self.main_answer_text(&format!("  {}{}", self.name, self.dependence.qualification(style)), style)
+        {
             let levels = if self.task.checker.all_levels { self.answers_table(style) } else { None };
             return answer + &self.ignored.text("    ", style) + &levels.unwrap_or_default();
         }
@@ -109,7 +114,8 @@ impl Report {
             count(self.history().records.len() as u64, "operation"),
             format_elapsed(self.elapsed)
         );
-        let mut out = text::sanitize(&line, style) + "\n" + &self.ignored.text("    ", style);
+        let line = text::sanitize(&line, style) + &self.dependence.qualification(style);
+        let mut out = line + "\n" + &self.ignored.text("    ", style);
         match (kind, &self.findings.verdict) {
             (VerdictKind::NotLinearizable, Some(verdict)) if explain => {
                 out = out + "\n" + &self.evidence(verdict, true, &[], style);
@@ -161,9 +167,12 @@ impl Report {
             1 => "the only operation did not succeed".to_owned(),
             total => format!("none of the {} succeeded", count(total, "operation")),
         };
+        let qualification = self.dependence.qualification(style);
         paragraph(
             "",
-            &format!("? no successful operations{label}: {reason}, so there is nothing to check."),
+            &format!(
+                "? no successful operations{label}{qualification}: {reason}, so there is nothing to check."
+            ),
             style,
         )
     }
