@@ -23,6 +23,7 @@
 //! - A check takes at most 110% of its budget, plus the time to read its input. See [`Checker::budget`].
 //! - [`verify`] checks a [`Certificate`] without the code that produced it.
 
+mod ambiguity;
 pub mod analysis;
 #[cfg(feature = "html")]
 pub(crate) mod assertion;

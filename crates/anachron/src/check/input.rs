@@ -4,7 +4,7 @@ mod blocks;
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Read as _, Seek as _, SeekFrom};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anachron_experiment::memory::{can_read_history, free_memory};
@@ -25,8 +25,41 @@ const MAX_SOURCE_BYTES: usize = 8 << 20;
 /// A file whose fields may have been misread, and the options that it was read with.
 #[derive(Debug)]
 pub(crate) struct Source {
-    pub(super) bytes: Vec<u8>,
+    contents: Contents,
     pub(super) options: ReadOptions,
+}
+
+#[derive(Debug)]
+enum Contents {
+    /// The bytes of each file of the history.
+    Kept(Vec<Vec<u8>>),
+    /// A file that is too large to keep.
+    OnDisk(PathBuf),
+}
+
+impl Source {
+    fn new(contents: Contents, options: &ReadOptions) -> Arc<Self> {
+        Arc::new(Self { contents, options: options.clone() })
+    }
+
+    /// Returns the bytes of the only file, if it is small enough to test hints with.
+    pub(super) fn small_file(&self) -> Option<&[u8]> {
+        let Contents::Kept(files) = &self.contents else { return None };
+        let [bytes] = &**files else { return None };
+        (bytes.len() <= MAX_SOURCE_BYTES).then_some(bytes)
+    }
+
+    /// Reads the history again with other options. The result has no source of its own.
+    pub(super) fn read(&self, options: &ReadOptions) -> Result<Input, Error> {
+        let reading = match &self.contents {
+            Contents::Kept(files) => {
+                let files: Vec<&[u8]> = files.iter().map(Vec::as_slice).collect();
+                Input::merge(&files, options).map_err(|(_, error)| error)?.0
+            }
+            Contents::OnDisk(path) => Input::read(path, options)?.0,
+        };
+        Ok(Input(reading, None))
+    }
 }
 
 impl Input {
@@ -76,7 +109,7 @@ impl Input {
         let reading = blocks::read(path, options, Some(max_bytes))?;
         // A hint parses the file at once, which may exceed the limit.
         Some(if limit.is_some() {
-            Self(reading, None)
+            Self::with_source_on_disk(reading, path, options)
         } else {
             Self::with_small_source(reading, path, options)
         })
@@ -86,10 +119,15 @@ impl Input {
     fn with_small_source(reading: Reading, path: &Path, options: &ReadOptions) -> Self {
         let is_small = path.metadata().is_ok_and(|metadata| metadata.len() <= MAX_SOURCE_BYTES as u64);
         if is_small && let Ok(bytes) = std::fs::read(path) {
-            Self::with_source(reading, &bytes, options)
+            Self::with_source(reading, &[&bytes], options)
         } else {
-            Self(reading, None)
+            Self::with_source_on_disk(reading, path, options)
         }
+    }
+
+    fn with_source_on_disk(reading: Reading, path: &Path, options: &ReadOptions) -> Self {
+        let is_ambiguous = !reading.ambiguities.open.is_empty();
+        Self(reading, is_ambiguous.then(|| Source::new(Contents::OnDisk(path.to_owned()), options)))
     }
 
     /// Parses the contents of a file.
@@ -97,16 +135,17 @@ impl Input {
     /// # Errors
     /// Fails if the bytes are not a well-formed history, or if there is too little memory to parse them.
     pub fn parse(bytes: &[u8], options: &ReadOptions) -> Result<Self, Error> {
-        let Self(reading, _) = Self::merge(&[bytes], options).map_err(|(_, error)| error)?;
-        Ok(Self::with_source(reading, bytes, options))
+        Self::merge(&[bytes], options).map_err(|(_, error)| error)
     }
 
-    /// Keeps the contents of the file if hints may need them.
-    fn with_source(reading: Reading, bytes: &[u8], options: &ReadOptions) -> Self {
+    /// Keeps the contents of the files if they are ambiguous, or if hints may need them.
+    fn with_source(reading: Reading, files: &[&[u8]], options: &ReadOptions) -> Self {
         let has_guesses = !options.names.is_empty()
             || reading.parsed.notes.iter().any(|note| matches!(note, Note::NotRead(_) | Note::Understood(_)));
-        let is_kept = has_guesses && !options.raw && bytes.len() <= MAX_SOURCE_BYTES;
-        Self(reading, is_kept.then(|| Arc::new(Source { bytes: bytes.to_vec(), options: options.clone() })))
+        let is_small = matches!(files, [bytes] if bytes.len() <= MAX_SOURCE_BYTES);
+        let is_kept = has_guesses && is_small && !options.raw || !reading.ambiguities.open.is_empty();
+        let contents = is_kept.then(|| Contents::Kept(files.iter().map(|bytes| bytes.to_vec()).collect()));
+        Self(reading, contents.map(|contents| Source::new(contents, options)))
     }
 
     /// Parses one history from the contents of one or more files, whose timestamps come from the same clock.
@@ -123,7 +162,8 @@ impl Input {
         {
             return Err((0, Error::TooLarge));
         }
-        Ok(Self(read_merged(files, options).map_err(|(index, error)| (index, error.into()))?, None))
+        let reading = read_merged(files, options).map_err(|(index, error)| (index, error.into()))?;
+        Ok(Self::with_source(reading, files, options))
     }
 
     /// Returns whether the history is a bank's, of which only the total is checked.

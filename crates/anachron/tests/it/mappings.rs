@@ -1,9 +1,12 @@
 //! Tests of mappings, and of how a check accounts for every field of a file.
 
+mod ambiguities;
 mod fields;
 mod harnesses;
+mod languages;
 mod layouts;
 mod rules;
+mod serializers;
 
 use anachron::check::{Checker, Verdict};
 

@@ -3,5 +3,5 @@
 pub(crate) mod examples;
 mod formats;
 mod properties;
-mod stores;
+pub(crate) mod stores;
 mod unfamiliar;

@@ -400,6 +400,10 @@ fn run_checker(path: &Path, args: &CheckArgs, output: &mut Output, input: Input)
         if args.expect.is_some() {
             report.require_more_than_total()?;
         }
+        // The checker refuses only a pass, but an expected violation is a success too.
+        if args.expect.is_some() && args.input.strict {
+            report.require_one_reading()?;
+        }
         if args.expect.is_some_and(|expected| expected.level.is_none()) {
             report.require_linearizability_verdict()?;
         }

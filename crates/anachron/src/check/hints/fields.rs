@@ -21,13 +21,14 @@ impl Hints<'_> {
         source: &Source,
     ) -> Option<String> {
         self.checks.remaining()?;
+        let bytes = source.small_file()?;
         let checker = checker.clone().model(self.options.model);
         let passes = |Alternative { rule, kind, .. }: &Alternative| {
             self.checks.remaining()?;
             (*kind != AlternativeKind::Absence || reads_unwritten_zero(self.history)).then_some(())?;
             let mut options = source.options.clone();
             options.names = options.names.merge(&rule.parse().ok()?);
-            let mut other = parse_with(&source.bytes, &options).ok()?;
+            let mut other = parse_with(bytes, &options).ok()?;
             let options = checker.prepare_keys(&mut other).ok()?;
             let is_plausible = match kind {
                 AlternativeKind::Key => has_objects(&other.history),
@@ -37,9 +38,8 @@ impl Hints<'_> {
             };
             is_plausible.then(|| self.passing_verdict(&other.history, &options))?
         };
-        let Alternative { field, rule, kind } = alternatives(&source.bytes, &source.options, parsed)
-            .into_iter()
-            .find(|other| passes(other).is_some())?;
+        let Alternative { field, rule, kind } =
+            alternatives(bytes, &source.options, parsed).into_iter().find(|other| passes(other).is_some())?;
         let premise = match kind {
             AlternativeKind::Key | AlternativeKind::UnlikelyKey => {
                 format!("the ignored field `{field}` names the object")

@@ -150,10 +150,10 @@ fn a_field_that_cannot_be_checked_is_named_and_can_be_ignored() {
 }
 
 #[test]
-fn a_delete_result_that_may_be_unset_has_a_note_whose_advice_checks_it() {
+fn a_delete_result_that_may_be_unset_has_advice_that_checks_it() {
     let advice = |report: &Report| {
-        let note = report.notes().iter().find(|note| note.contains("read as unset"))?;
-        Some(note.split_once("--names ")?.1.split_once('`')?.0.to_owned())
+        let note = report.notes().iter().find(|note| note.contains("unset"))?;
+        Some(note.rsplit_once("--names ")?.1.split_once('`')?.0.to_owned())
     };
     let absent = "'output':{'value':0,'found':false}";
     // Each delete reports a missing key, which is wrong if the put comes first.
@@ -165,11 +165,11 @@ fn a_delete_result_that_may_be_unset_has_a_note_whose_advice_checks_it() {
         ("put 'arg':5,'output':{'value':0}", "delete 'output':{'value':0}", "get 'output':{'value':null}"),
         (&format!("put 'arg':5,{absent}"), &format!("delete {absent}"), &format!("get {absent}")),
     ] {
+        let broken = [put, delete, get].join("; ");
+        let rule = advice(&check("", &broken).unwrap()).expect(&broken);
         for (operations, expected) in
-            [([delete, get, put], Verdict::Pass), ([put, delete, get], Verdict::Violation)]
+            [([delete, get, put].join("; "), Verdict::Pass), (broken, Verdict::Violation)]
         {
-            let operations = operations.join("; ");
-            let rule = advice(&check("", &operations).unwrap()).expect(&operations);
             let report = check(&rule, &operations).unwrap();
             assert_eq!((report.verdict(), advice(&report)), (expected, None), "{operations}: {report}");
         }

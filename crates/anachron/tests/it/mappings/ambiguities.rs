@@ -1,0 +1,146 @@
+//! Fields whose meaning depends on the entire file, or that remain ambiguous.
+
+use anachron::check::{AnomalyKind, Checker, Error, Input, ReadOptions, Style, Verdict};
+use anachron_history::{LineReader, Note};
+
+use super::languages::offered_rules;
+use super::{checker, twins, verdict};
+use crate::results::examples::text;
+
+/// Expands twins of operations, in which `<1 true>` stands for a Go response with that `Value` and `Ok`.
+fn lines(operations: &str) -> [String; 2] {
+    let outputs = operations.replace(" true>", ",'Ok':true}").replace(" false>", ",'Ok':false}");
+    twins(&outputs.replace('<', "'Output':{'Value':")).map(|twin| text(&twin))
+}
+
+/// Expands twins of rows that are separated by `; `, and adds consecutive times.
+fn table(header: &str, rows: &str) -> [String; 2] {
+    twins(rows).map(|rows| {
+        let rows =
+            rows.split("; ").zip(0..).map(|(row, step)| format!("{row},{},{}\n", 2 * step, 2 * step + 1));
+        format!("{header},start,end\n{}", rows.collect::<String>())
+    })
+}
+
+fn is_qualified(text: &str) -> bool {
+    let report = Checker::new().check_str(text).unwrap_or_else(|error| panic!("{text}{error}"));
+    report.text(Style::default()).lines().next().unwrap().contains(", assuming that")
+}
+
+#[test]
+fn the_entire_file_settles_a_field() {
+    let puts = "put 'arg':1,<0 false>; ".repeat(8);
+    let statuses = |rows| table("op,value,result,status", rows);
+    for files in [
+        lines(&format!("{puts}put 'arg':2,<0 false>; get <«2|1» true>")),
+        lines("put 'arg':1,<0 true>; cas 'arg':[«1|3»,2],<0 true>; get <2 true>"),
+        lines("put 'arg':1; cas 'arg':[«1|3»,2],'Output':{'Swapped':true,'Value':0}"),
+        lines("put 'arg':1,<0 true>; cas 'arg':[«3|1»,2],<0 true>; cas 'arg':[1,4],<1 true>"),
+        lines("incr <0 true>; incr <0 true>; get <«2|1» true>"),
+        lines("get 'result':null,'ok':true; put 'arg':1; get 'result':null,'ok':«false|true»"),
+        lines(
+            "put 'arg':1; cas 'arg':[3,2],'result':false,'ok':true; cas 'arg':[1,2],'result':false,'ok':«false|true»",
+        ),
+        lines("put 'arg':1,'swapped':false; delete 'swapped':false; get 'ret':«null|1»,'swapped':false"),
+        statuses("write,ok,,ok; write,«ok|down»,,ok; read,,ok,ok"),
+        statuses("write,pending,,ok; write,done,,ok; read,,«done|pending»,ok"),
+        table("op,value,result", "write,a,; read,,a; write,ok,; read,,ok; read,,«ok|a»"),
+        twins(
+            r#"{"op":"write","value":1,"invoke":0,"response":«7|5»}
+           {"op":"read","value":null,"invoke":6,"response":9}"#,
+        ),
+        twins(
+            r#"{"op":"write","value":1,"start":0,"responded_at":«null|5»}
+           {"op":"read","value":null,"start":6,"responded_at":9}"#,
+        ),
+        twins(
+            r#"{"op":"write","value":1,"start":1,"end":«0,"error":"timeout"|5»}
+           {"op":"read","value":null,"start":6,"end":9}"#,
+        ),
+    ] {
+        for (text, expected) in files.iter().zip([Verdict::Pass, Verdict::Violation]) {
+            assert_eq!((verdict("", text), is_qualified(text)), (expected, false), "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_verdict_is_qualified_only_if_the_readings_disagree() {
+    for (assumed, [agreeing, differing]) in [
+        (Verdict::Pass, lines("«get <0 false>; put 'arg':1,<0 true>|put 'arg':1,<0 true>; get <0 false>»")),
+        (Verdict::Pass, lines("enqueue 'arg':1,<0 true>; «dequeue <1 true>; |»dequeue <0 false>")),
+        (
+            Verdict::Pass,
+            lines("put 'arg':1,<0 true>; delete <0 true>; «|put 'arg':1,<0 true>; »delete <0 false>"),
+        ),
+        (
+            Verdict::Pass,
+            lines(
+                "put 'arg':1,'ok':false; get 'result':«1,'ok':true|null,'ok':false»; get 'result':1,'ok':true",
+            ),
+        ),
+        (Verdict::Violation, lines("put 'arg':1,<0 false>; put 'arg':2,<0 false>; get <«2|1» true>")),
+        (Verdict::Violation, lines("put 'arg':1; cas 'arg':[«3|1»,2],'result':null,'ok':false")),
+        (Verdict::Pass, lines("put 'arg':'pending'; put 'arg':'«pending|done»'; get 'result':'pending'")),
+        (Verdict::Pass, table("key,op,value", "1,write,5; 1.0,«write,6|read,»")),
+        (Verdict::Violation, table("key,op,value", "1,write,5; «1.0,write,5; |»1.0,read,5")),
+    ] {
+        assert_eq!((verdict("", &agreeing), is_qualified(&agreeing)), (Verdict::Pass, false), "{agreeing}");
+        assert_eq!((verdict("", &differing), is_qualified(&differing)), (assumed, true), "{differing}");
+
+        let report = Checker::new().check_str(&differing).unwrap();
+        let verdicts = offered_rules(&report).into_iter().map(|rules| {
+            let declared = checker(rules).strict(true).check_str(&differing).unwrap();
+            assert!(offered_rules(&declared).is_empty(), "{declared}");
+            declared.verdict() == assumed
+        });
+        assert_eq!(verdicts.collect::<Vec<_>>(), [true, false], "{report}");
+
+        match Checker::new().strict(true).check_str(&differing) {
+            Ok(report) => assert_eq!(report.verdict(), Verdict::Violation, "{report}"),
+            Err(error) => assert!(matches!(error, Error::Unchecked(_)), "{error}"),
+        }
+    }
+}
+
+#[test]
+fn merged_files_and_streams_report_their_ambiguity() {
+    let lost_key = text("put 'arg':1,'ok':true; get 'result':0,'ok':false");
+    let files: Vec<&[u8]> = lost_key.lines().map(str::as_bytes).collect();
+    let merged = Checker::new().check_input(Input::merge(&files, &ReadOptions::default()).unwrap()).unwrap();
+    assert_eq!(offered_rules(&merged), ["read.false-means=unknown", "read.false-means=absent"]);
+
+    for (rules, is_untested) in [("", true), ("false-means=absent", false)] {
+        let mut reader = LineReader::with_options(checker(rules).input_options());
+        for line in &files {
+            reader.read(line).unwrap();
+        }
+        assert_eq!(Note::unchecked_end(&reader.notes()).is_some(), is_untested);
+    }
+}
+
+#[test]
+fn errors_suggest_a_return_time_a_meaning_or_a_custom_model() {
+    for (rules, text, advice) in [
+        ("", r#"{"op":"write","value":1,"start":0,"response":5}"#.to_owned(), "`--names return=response`"),
+        ("", r#"{"op":"write","value":1,"start":3,"end":0}"#.to_owned(), "`--names zero-is-unset=end`"),
+        ("", text("inc :value 4 => :value {4 1}"), "`--model-file`"),
+        ("as-number=key", text("put 'arg':1"), "a table"),
+    ] {
+        let error = checker(rules).check_str(&text).unwrap_err().to_string();
+        assert!(error.contains(advice), "{error}");
+    }
+    let error = "write.false-means=absent".parse::<anachron::check::Naming>().unwrap_err().to_string();
+    assert!(error.contains("`unknown` or `nothing`"), "{error}");
+}
+
+#[test]
+fn a_timed_out_cas_that_cannot_apply_does_not_hide_a_stale_read() {
+    let anomaly = |expected: u8| {
+        let cas = format!("cas 'arg':[{expected},2],'outcome':'unknown'");
+        let operations = format!("put 'arg':3; put 'arg':2; {cas}; put 'arg':1; get 'ret':1; get 'ret':2");
+        Checker::new().check_str(&text(&operations)).unwrap().anomaly()
+    };
+    // No operation writes 4, and 3 has been overwritten, but the CAS may find 1.
+    assert_eq!([4, 3, 1].map(anomaly), [Some(AnomalyKind::StaleRead), Some(AnomalyKind::StaleRead), None]);
+}
