@@ -15,9 +15,9 @@
 //!   checked per object.
 //! - Sequential consistency, the causal levels, PRAM and the session guarantees depend on each client's
 //!   process order, and are checked across all objects.
-//! - Linearizability, sequential consistency and k-atomicity are NP-complete in general and may be undecided.
-//!   The others take polynomial time, and are undecided only if they reach the memory limit or the caller
-//!   stops them. The budget applies to each level separately.
+//! - Linearizability and sequential consistency are NP-complete in general and may be undecided. The others
+//!   take polynomial time. They are undecided only if they reach the memory limit or the caller stops them,
+//!   or if k-atomicity reaches the limit on configurations. The budget applies to each level separately.
 //!
 //! The levels form a hierarchy:
 //!

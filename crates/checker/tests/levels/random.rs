@@ -2,10 +2,10 @@
 //! that the evidence is valid.
 
 use anachron_checker::levels::{Level, LevelResults, StalenessBound, State, classify};
-use anachron_checker::testing::TestRng;
+use anachron_checker::testing::{self, Shape, TestRng};
 use anachron_checker::{Budget, CheckOptions, Model};
 use anachron_history::History;
-use anachron_vocabulary::Outcome;
+use anachron_vocabulary::{Operation, Outcome, Reply};
 
 use crate::evidence;
 use crate::generate::{history_for_model, register_history};
@@ -161,6 +161,58 @@ fn register_levels_match_oracle() {
     assert!(separations.iter().all(|&count| count >= 20), "every pair of levels must be separated often");
     let is_balanced = held.iter().all(|&held| held > ROUNDS / 50 && held < ROUNDS - ROUNDS / 50);
     assert!(is_balanced && links > ROUNDS && high_k > 100, "every level both holds and is violated often");
+}
+
+/// Generates a register whose reads return any value that was being written or had been by then.
+fn lagging_register(operations: usize, concurrency: usize, seed: u64) -> History {
+    let shape = Shape {
+        model: Model::Register,
+        operations,
+        concurrency,
+        values: 0,
+        keys: 1,
+        unknown_permille: 50,
+        seed,
+    };
+    let mut history = testing::linearizable(&shape);
+    let mut rng = TestRng::new(seed);
+    let mut written = vec![testing::initial(Model::Register)];
+    for record in &mut history.records {
+        match &record.operation {
+            Operation::Write(value) => written.push(value.clone()),
+            _ if record.returned().is_some() => {
+                let age = rng.index(written.len().min(20));
+                record.outcome = Outcome::Ok(Reply::Value(written[written.len() - 1 - age].clone()));
+            }
+            _ => {}
+        }
+    }
+    history
+}
+
+#[test]
+fn k_matches_oracle_if_reads_lag_far_behind() {
+    let initial = testing::initial(Model::Register);
+    let options = CheckOptions::new(Model::Register).initial(initial.clone());
+    let mut high_k = 0;
+    for seed in 0..testing::cases(2_000) {
+        let history = lagging_register(10, if seed % 2 == 0 { 2 } else { 3 }, seed);
+        let results = classify(&history, &options, &mut Budget::default()).expect("reads and writes");
+        assert_eq!(results.k_atomicity.value(), Oracle::new(&history, &initial).k_atomicity(), "seed {seed}");
+        evidence::validate(&history, &options, &results);
+        high_k += u64::from(results.k_atomicity.value().is_some_and(|k| k > 2));
+    }
+    assert!(high_k > testing::cases(2_000) / 10, "{high_k} with k > 2");
+}
+
+#[test]
+fn k_of_a_wide_history_takes_a_few_passes() {
+    let options = CheckOptions::new(Model::Register).initial(testing::initial(Model::Register));
+    for seed in 0..3 {
+        let history = lagging_register(400, 20, seed);
+        let results = classify(&history, &options, &mut Budget::default().configurations(20_000)).unwrap();
+        assert!(results.k_atomicity.value() > Some(2), "seed {seed}: {:?}", results.k_atomicity);
+    }
 }
 
 #[test]
