@@ -61,6 +61,11 @@ impl<'a, 'b> Effort<'a, 'b> {
         result
     }
 
+    /// Returns the units that are left under the current limit.
+    pub(super) fn remaining(&self) -> u64 {
+        self.limit.saturating_sub(self.spent)
+    }
+
     /// Returns the number of bytes that search state may occupy.
     pub(super) fn memory(&self) -> usize {
         self.budget.memory

@@ -59,17 +59,27 @@ impl Graph {
         if respects >= Respects::Sessions {
             session_order(observed).for_each(|(earlier, later)| self.add(commit(earlier), start(later)));
         }
-        if respects < Respects::RealTime {
-            return;
+        if respects == Respects::RealTime {
+            self.add_real_time_order(observed, 0..observed.len(), start, commit);
         }
-        let acknowledged = (0..observed.len()).filter(|&txn| observed.is_acknowledged(txn));
+    }
+
+    /// Adds the real-time order among `members`, which must be in ascending order.
+    pub(super) fn add_real_time_order(
+        &mut self,
+        observed: &Observed<'_>,
+        members: impl Iterator<Item = u32> + Clone,
+        start: impl Fn(u32) -> u32,
+        commit: impl Fn(u32) -> u32,
+    ) {
+        let acknowledged = members.clone().filter(|&txn| observed.is_acknowledged(txn));
         let mut returns: Vec<(i64, u32)> =
             acknowledged.map(|txn| (observed.transactions[txn as usize].returned, txn)).collect();
         returns.sort_unstable();
         let mut returns = returns.into_iter().peekable();
         // Everything that has returned so far precedes this node.
         let mut barrier = NONE;
-        for transaction in (0..observed.len()).filter(|&txn| observed.took_effect(txn)) {
+        for transaction in members.filter(|&txn| observed.took_effect(txn)) {
             let has_returned =
                 |&(time, _): &(i64, u32)| time < observed.transactions[transaction as usize].call;
             if returns.peek().is_some_and(has_returned) {

@@ -7,11 +7,13 @@
 //! Cobra, Viper and PolySI encode all constraints on that order up front, which is quadratic in the writes of
 //! a key. This module starts from the order that the timestamps suggest and replays it. Only a constraint
 //! that the replay violates becomes a clause for the [`solver`], which reorders the nearby events. If the
-//! replay stalls, as it may when timestamps are missing or misleading, [`prune`] derives edges that every
-//! valid order contains, and the replay starts over.
+//! replay stalls, [`relax`] holds it to real-time order wherever the history allows. If that fails too, as it may
+//! when timestamps are missing or misleading, [`prune`] derives edges that every valid order contains, and the
+//! replay starts over.
 
 mod order;
 mod prune;
+mod relax;
 mod replay;
 mod solver;
 
@@ -44,6 +46,9 @@ pub(super) fn check(
         Err((Limit::Configurations, transaction)) => transaction,
         result => return result.map_err(|(limit, _)| limit),
     };
+    if let Some(result) = relax::check(observed, level, allowance, effort)? {
+        return Ok(result);
+    }
     if observed.len() > 8 * WINDOW {
         // Anomalies are usually local, and a small subhistory can be pruned even if it has no sessions.
         let window: Vec<u32> =
