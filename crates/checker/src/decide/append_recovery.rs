@@ -64,10 +64,15 @@ pub(crate) struct RecoveredRegister {
     /// The first update to return, if the recovery relied on it to rule out an append to the initial value.
     premise: Option<usize>,
     /// For each append, the operation whose result shows which string it extended.
-    witnesses: Vec<Option<usize>>,
+    pub(crate) witnesses: Vec<Option<usize>>,
 }
 
 impl RecoveredRegister {
+    /// Wraps an object that is a register already.
+    pub(crate) fn without_appends(machine: RegisterMachine, operations: Vec<TimedOperation>) -> Self {
+        Self { machine, witnesses: vec![None; operations.len()], operations, premise: None }
+    }
+
     /// Extends the operations of a contradiction in the register, so that they are also a contradiction in
     /// the original object.
     pub(crate) fn with_premises(&self, indices: &[usize]) -> Vec<usize> {

@@ -13,7 +13,8 @@
 //!    equal timestamps let the linearizations contradict process order.
 //! 2. If reads-from is known, process order and reads-from are closed under both rules of
 //!    [`closure`](super::closure) (saturation: Zennou, Bouajjani, Enea and Erradi, CAV 2019). A cycle is a
-//!    violation. This step finds almost all violations.
+//!    violation. This step finds almost all violations. Unique appends and compare-and-sets are checked as
+//!    transactions instead ([`versions`]).
 //! 3. A depth-first search runs within the budget. A configuration consists of each client's progress and
 //!    each object's state.
 //!
@@ -25,6 +26,8 @@
 //!
 //! An operation of unknown outcome may be placed anywhere after the operations that its client had completed,
 //! or omitted.
+
+mod versions;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -42,6 +45,9 @@ use crate::search::instance::TimedOperation;
 use crate::table::to_u32;
 use crate::{Budget, HistoryVerdict, Limit, Subhistory, Verdict};
 
+/// The number of configurations that the search explores before [`versions`] is tried.
+const SHORT_SEARCH: u64 = 2_000;
+
 /// Checks sequential consistency. `registers` is `None` if the reads-from relation is unknown.
 pub(super) fn check_sequential(
     history: &History,
@@ -54,7 +60,7 @@ pub(super) fn check_sequential(
         return LevelResult::Holds(Evidence::Order(order));
     }
     let Some(registers) = registers else {
-        return Search::new(history, subhistories, None).run(budget);
+        return check_without_reads_from(history, subhistories, budget);
     };
     if let Some(&read) = registers.thin_air.first() {
         return LevelResult::Violated(Evidence::ThinAir { read: registers.id(read) });
@@ -79,6 +85,26 @@ pub(super) fn check_sequential(
         }
         Err(ClosureError::LimitReached(limit)) => LevelResult::Undecided(limit),
         Err(ClosureError::Contradiction(_)) => unreachable!("contradictions were handled above"),
+    }
+}
+
+/// Checks objects other than plain registers. A short search decides most small histories, and the values of a larger
+/// one may reveal the order of its updates.
+fn check_without_reads_from(
+    history: &History,
+    subhistories: &[Subhistory<'_>],
+    budget: &mut Budget<'_>,
+) -> LevelResult {
+    let search = |budget: &mut Budget<'_>| Search::new(history, subhistories, None).run(budget);
+    if budget.configurations <= SHORT_SEARCH {
+        return search(budget);
+    }
+
+    match budget.limited(SHORT_SEARCH, search) {
+        LevelResult::Undecided(Limit::Configurations) => {
+            versions::check(history, subhistories, budget).unwrap_or_else(|| search(budget))
+        }
+        result => result,
     }
 }
 

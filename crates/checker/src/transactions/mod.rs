@@ -27,6 +27,7 @@
 //! 3. `minimize` reduces a violation to a few transactions, and `prove` derives a cycle that the level forbids.
 //! 4. `certificate` turns a counterexample into a certificate for `anachron verify`.
 
+pub(crate) mod accesses;
 mod anomaly;
 mod attribution;
 mod certificate;
