@@ -11,14 +11,18 @@
 //! increment, move that to the front. Otherwise all of its operations are enabled, and they form a move of the
 //! second kind. Equal increments are taken in return order (*earliest of each class*, see `rules`).
 //!
-//! If no increment is negative, the count can never exceed what a remaining observation needs.
+//! If no increment is negative, the count can never exceed what a remaining observation needs. Otherwise
+//! almost any count is within reach of some increments, and a second search ranks them by [`likelihood`].
+
+mod likelihood;
 
 use anachron_history::History;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
-use super::{Domain, Node, Successors};
-use crate::ObjectState;
+use super::{Domain, Node, Successors, run};
+use crate::search::SearchResult;
 use crate::search::instance::Instance;
+use crate::{Budget, Limit, ObjectState};
 
 /// The limit on overlapping operations and on the pending classes in one move, which bounds the recursion.
 const MAX_DEPTH: u32 = 1_000;
@@ -56,6 +60,16 @@ pub(super) struct Counter<'a> {
     pending: Vec<(i128, usize)>,
     /// If no increment is negative, the lowest count that each suffix of `by_enabled_at` needs.
     ceilings: Option<Vec<i64>>,
+    preference: Preference,
+}
+
+/// Which configurations a search keeps if they do not all fit in its beam.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Preference {
+    /// Those that have used the fewest pending increments. This is best if the amounts are few, so that they are scarce.
+    Frugal,
+    /// Those that a real system would most likely have gone through. The beam's width is doubled `scale` times.
+    Likely { scale: u32 },
 }
 
 impl<'a> Counter<'a> {
@@ -84,7 +98,71 @@ impl<'a> Counter<'a> {
             }
             ceilings
         });
-        Some(Self { instance, initial, effects, pending, ceilings })
+        Some(Self { instance, initial, effects, pending, ceilings, preference: Preference::Frugal })
+    }
+
+    /// Runs beam searches until one decides. Returns its result, or else that of the one which got furthest.
+    pub(super) fn search(mut self, max_effort: u32, budget: &mut Budget<'_>) -> (SearchResult, u64) {
+        let total = budget.configurations;
+        let mut explored = 0;
+        let mut furthest: Option<(u32, SearchResult)> = None;
+        for (preference, effort) in self.attempts(max_effort) {
+            // The frugal search is the only one that can refute a long history, so half of the budget is kept for it.
+            let share = if preference == Preference::Frugal { total } else { total / 2 };
+            if furthest.is_some() && explored >= share {
+                continue;
+            }
+
+            self.preference = preference;
+            let (result, cost) =
+                budget.limited(share - explored, |budget| run(&self, self.instance, effort, budget));
+            explored += cost;
+            match result {
+                SearchResult::LimitReached { limit: Limit::Configurations, linearized, .. } => {
+                    if furthest.as_ref().is_none_or(|&(reached, _)| reached < linearized) {
+                        furthest = Some((linearized, result));
+                    }
+                }
+                SearchResult::LimitReached { limit: Limit::Memory, .. }
+                    if preference != Preference::Frugal => {}
+                _ => return (result, explored),
+            }
+        }
+        (furthest.expect("the frugal search has run").1, explored)
+    }
+
+    /// Lists the searches to try, each with its maximum effort.
+    fn attempts(&self, max_effort: u32) -> Vec<(Preference, u32)> {
+        let frugal = (Preference::Frugal, max_effort);
+        if self.ceilings.is_some() {
+            return vec![frugal];
+        }
+        if max_effort <= likelihood::MAX_EFFORT {
+            return vec![frugal, (Preference::Likely { scale: likelihood::MIN_SCALE }, max_effort)];
+        }
+
+        // A wrong turn may lie far before the obstacle, so starting again with a wider beam beats more effort there.
+        let scales = likelihood::MIN_SCALE + 1..=likelihood::MAX_SCALE;
+        scales.map(|scale| (Preference::Likely { scale }, likelihood::MAX_EFFORT)).chain([frugal]).collect()
+    }
+
+    /// Returns the pending increments that a move from `node` may use.
+    fn stock(&self, node: &Node<i64>, successors: &mut Successors<'_, '_, i64>) -> Vec<Stock> {
+        let mut stock = Vec::new();
+        for &(amount, class) in &self.pending {
+            let unused = node.unused(self.instance, class, node.level());
+            if unused == 0 {
+                continue;
+            }
+            if self.preference != Preference::Frugal
+                && self.is_overdue(class, node.level(), successors.effort)
+            {
+                successors.is_truncated = true;
+            } else {
+                stock.push(Stock { amount, class, unused });
+            }
+        }
+        stock
     }
 
     fn observes(&self, count: i64, index: u32) -> bool {
@@ -134,14 +212,11 @@ impl Domain for Counter<'_> {
             .filter(|(effect, _)| first.before.is_some() || effect.amount != first.amount)
             .map(|(effect, index)| (effect.amount.into(), index))
             .collect();
-        let stock: Vec<Stock> = (self.pending.iter())
-            .map(|&(amount, class)| Stock {
-                amount,
-                class,
-                unused: node.unused(self.instance, class, node.level()),
-            })
-            .filter(|stock| stock.unused > 0)
-            .collect();
+        let stock = self.stock(node, successors);
+        let max_size = match self.preference {
+            Preference::Frugal => usize::MAX,
+            Preference::Likely { .. } => likelihood::max_move_size(successors.effort),
+        };
         for (count, _, target) in targets {
             let mut sums = SubsetSums {
                 counter: self,
@@ -149,6 +224,7 @@ impl Domain for Counter<'_> {
                 target: (count, target),
                 blind: &blind,
                 stock: &stock,
+                max_size,
                 chosen: Vec::new(),
                 skipped: Vec::new(),
                 chosen_pending: Vec::new(),
@@ -166,6 +242,20 @@ impl Domain for Counter<'_> {
     fn burden(&self, node: &Node<i64>) -> i64 {
         let weight = |&index: &u32| if self.effects[index as usize].before.is_some() { 8 } else { -1 };
         node.open.iter().map(weight).sum()
+    }
+
+    fn rank(&self, node: &Node<i64>) -> (u64, i64) {
+        match self.preference {
+            Preference::Frugal => (node.cost, self.burden(node)),
+            Preference::Likely { .. } => (0, self.surprise(node)),
+        }
+    }
+
+    fn min_scale(&self) -> u32 {
+        match self.preference {
+            Preference::Frugal => 0,
+            Preference::Likely { scale } => scale,
+        }
     }
 
     fn summary(&self, count: &i64) -> u64 {
@@ -190,6 +280,8 @@ struct SubsetSums<'a, 's, 'b> {
     blind: &'a [(i128, u32)],
     /// Sorted by descending amount.
     stock: &'a [Stock],
+    /// The number of increments beyond which no blind one is added.
+    max_size: usize,
     chosen: Vec<u32>,
     /// The amounts of the blind increments that were passed over.
     skipped: Vec<i128>,
@@ -210,13 +302,18 @@ impl SubsetSums<'_, '_, '_> {
             self.stock.iter().flat_map(|stock| std::iter::repeat_n(stock.amount, stock.unused as usize));
         let (mut largest, mut smallest) = (amounts.clone(), amounts.rev());
         let (mut range, mut pending) = ([low, high], 0);
-        let mut sizes_left = 3 + 2 * self.successors.effort;
+        let effort = self.successors.effort;
+        // How many sizes to try in all, and how many after the first that has a result.
+        let (mut sizes_left, further_sizes) = match self.counter.preference {
+            Preference::Frugal => (3 + 2 * effort, effort),
+            Preference::Likely { .. } => (2 + effort / 2, 1 + effort),
+        };
         loop {
             if (range[0]..=range[1]).contains(&sum) {
                 sizes_left = sizes_left.checked_sub(1)?;
                 self.choose_blind(0, sum, range, pending)?;
                 if self.results_left < self.successors.width() {
-                    sizes_left = sizes_left.min(self.successors.effort);
+                    sizes_left = sizes_left.min(further_sizes);
                 }
             }
             let (Some(least), Some(most)) = (smallest.next(), largest.next()) else { return Some(()) };
@@ -243,6 +340,10 @@ impl SubsetSums<'_, '_, '_> {
         let Some(&(amount, index)) = self.blind.get(from) else {
             return self.choose_pending(0, sum, pending);
         };
+        if self.chosen.len() + pending as usize >= self.max_size {
+            self.successors.is_truncated = true;
+            return self.choose_pending(0, sum, pending);
+        }
         let range = [low - amount.min(0), high - amount.max(0)];
         if !self.skipped.contains(&amount) {
             self.chosen.push(index);

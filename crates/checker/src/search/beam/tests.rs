@@ -91,6 +91,59 @@ fn agrees_with_the_naive_search() {
     }
 }
 
+/// Generates the history of an account with deposits and withdrawals of up to 100, whose updates return no result.
+fn account(shape: &Shape) -> History {
+    let mut history = generate(shape, 1000);
+    let mut rng = TestRng::new(shape.seed);
+    let order =
+        crate::check(&history, &CheckOptions::new(Model::Counter)).expect("a counter").parts.remove(0);
+    let crate::Verdict::Linearizable(Linearization(order)) = order.verdict else { panic!("{shape:?}") };
+
+    let mut balance = 0;
+    for id in order {
+        let record = &mut history.records[id.index()];
+        if let Operation::Increment(amount) = &mut record.operation {
+            *amount = rng.choose(&[-1, 1]) * (1 + rng.below_i64(100));
+            balance += *amount;
+        } else if record.returned().is_some() {
+            record.outcome = Outcome::Ok(Reply::Value(Value::Integer(balance)));
+        }
+    }
+    history
+}
+
+#[test]
+fn accounts_agree_with_the_naive_search() {
+    let mut verdicts = [0; 2];
+    for seed in 0..testing::cases(3_000) {
+        let shape = Shape {
+            model: Model::Counter,
+            operations: 14,
+            concurrency: 8,
+            values: 5,
+            keys: 1,
+            unknown_permille: 150,
+            seed,
+        };
+        let mut history = account(&shape);
+        let mut counts = history.records.iter_mut().filter_map(|record| match &mut record.outcome {
+            Outcome::Ok(Reply::Value(Value::Integer(count))) => Some(count),
+            _ => None,
+        });
+        if let Some(count) = counts.next_back() {
+            *count += i64::from(seed % 2 == 0);
+        }
+
+        let result =
+            run(&history, Model::Counter, &mut Budget::default()).expect("the count cannot overflow");
+        let passes = naive::linearization(&history, &CheckOptions::new(Model::Counter)).is_some();
+        assert_eq!(matches!(result, SearchResult::NotLinearizable { .. }), !passes, "{shape:?}");
+        assert_eq!(matches!(result, SearchResult::Linearizable(_)), passes, "{shape:?}");
+        verdicts[usize::from(passes)] += 1;
+    }
+    assert!(verdicts.iter().all(|&count| count > 20), "{verdicts:?}");
+}
+
 /// These histories are wide enough to overflow the beam, so a pass that discards the only linearization must
 /// not count as exact.
 #[test]
