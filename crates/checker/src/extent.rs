@@ -70,8 +70,8 @@ pub fn extent_of(history: &History, options: &CheckOptions, verdict: &HistoryVer
     extent_within(history, options, verdict, &mut Budget::default())
 }
 
-/// Like [`extent_of`], but stops when the budget's callback requests it. The result is then not
-/// [complete](Extent::complete).
+/// Like [`extent_of`], but stops when the budget's callback requests it, or after about as many steps as the budget
+/// allows configurations. The result is then not [complete](Extent::complete).
 pub fn extent_within(
     history: &History,
     options: &CheckOptions,
@@ -120,9 +120,16 @@ pub fn first_anomalies(
     }
     let (mut anomalies, mut complete) = (Vec::new(), true);
     let objects = partition(history, options).unwrap_or_default();
-    for result in &verdict.parts {
+    // A step examines one operation or explores one configuration.
+    let mut steps_left = budget.configurations;
+    // A count that is cut short should include the violation that the report shows.
+    let first = verdict.first_violation(history).map(|(result, _)| result);
+    let others = verdict.parts.iter().filter(|result| first.is_none_or(|first| first.key != result.key));
+    for result in first.into_iter().chain(others) {
         match result.verdict.kind() {
-            VerdictKind::NotLinearizable if anomalies.len() >= limit || budget.stopped() => {
+            VerdictKind::NotLinearizable
+                if anomalies.len() >= limit || steps_left == 0 || budget.stopped() =>
+            {
                 return (anomalies, false);
             }
             VerdictKind::NotLinearizable => {
@@ -135,13 +142,16 @@ pub fn first_anomalies(
                 if let Some(reads) = zones::anomalous_reads(&objects[index], initial, wanted) {
                     complete &= reads.len() < wanted;
                     anomalies.extend(reads);
+                    steps_left = steps_left.saturating_sub(objects[index].len() as u64);
                     continue;
                 }
-                let finder = AnomalyFinder::new(
+                let mut finder = AnomalyFinder::new(
                     &objects[index],
                     CheckOptions::new(options.model).initial(initial.clone()),
+                    steps_left,
                 );
                 complete &= finder.run(&mut anomalies, limit, budget);
+                steps_left = finder.steps_left;
             }
             VerdictKind::Undecided => complete = false,
             VerdictKind::Linearizable => {}
@@ -161,7 +171,10 @@ fn count_stale_reads(history: &History, options: &CheckOptions, anomalies: &[Ope
     let mut anomalies = anomalies.to_vec();
     anachron_sorted::ascending(&mut anomalies);
     let is_anomalous = |id: OperationId| anomalies.binary_search(&id).is_ok();
-    let relevant = history.iter().filter(|(id, record)| !record.operation.is_read() || is_anomalous(*id));
+    let keys: SortedSet<Key> = anomalies.iter().map(|&id| history.record(id).key).collect();
+    let relevant = history.iter().filter(|(id, record)| {
+        keys.contains(&record.key) && (!record.operation.is_read() || is_anomalous(*id))
+    });
     let records: Vec<Record> = relevant.map(|(_, record)| record.clone()).collect();
     let lag = staleness::measure_reads(&records, |key| options.initial_of(key));
     lag.into_iter().filter(|lag| lag.versions > 0).count()
@@ -220,10 +233,12 @@ struct AnomalyFinder {
     explored: u64,
     /// The relative cost of a configuration.
     cost: u64,
+    /// The number of operations that may still be fed, or configurations explored.
+    steps_left: u64,
 }
 
 impl AnomalyFinder {
-    fn new(object: &Subhistory<'_>, options: CheckOptions) -> Self {
+    fn new(object: &Subhistory<'_>, options: CheckOptions, steps_left: u64) -> Self {
         let mut records: Vec<_> = object.ids.iter().map(|&id| (id, object.history.record(id))).collect();
         drop_unobserved_writes(&mut records, options.model);
         anachron_sorted::by_key(&mut records, |(id, record)| (record.call, *id));
@@ -252,11 +267,12 @@ impl AnomalyFinder {
             checked: 0,
             explored: 0,
             cost,
+            steps_left,
         }
     }
 
     /// Appends the anomalous operations to `anomalies`, and returns whether it found all of them.
-    fn run(mut self, anomalies: &mut Vec<OperationId>, limit: usize, budget: &mut Budget<'_>) -> bool {
+    fn run(&mut self, anomalies: &mut Vec<OperationId>, limit: usize, budget: &mut Budget<'_>) -> bool {
         let total = self.operations.len();
         let mut work_left = WORK_LIMIT.0 * total + WORK_LIMIT.1;
         let is_register = matches!(self.options.model, Model::Register | Model::CasRegister);
@@ -269,6 +285,7 @@ impl AnomalyFinder {
             // A large checker is expensive to clone, so checkpoint it less often.
             let to = total.min(from + CHECKPOINT_INTERVAL.max(checker.bytes() / 256));
             if work_left < to - from
+                || self.steps_left == 0
                 || anomalies.len() >= limit
                 || max_explored.is_some_and(|max| self.explored > max)
                 || budget.stopped()
@@ -319,14 +336,16 @@ impl AnomalyFinder {
         budget: &mut Budget<'_>,
     ) -> Vec<Finding> {
         let mut stop = || budget.stopped();
-        let budget = &mut Budget::with_stop(&mut stop).configurations(match self.options.model {
+        let max_configurations = match self.options.model {
             Model::Queue | Model::Stack | Model::Deque | Model::PriorityQueue => {
                 MAX_COLLECTION_CONFIGURATIONS
             }
             Model::Set => MAX_CONFIGURATIONS
                 .min(MAX_CONFIGURATIONS / self.cost + CONFIGURATIONS_PER_OPERATION * (to - from) as u64),
             _ => MAX_CONFIGURATIONS,
-        });
+        };
+        let budget =
+            &mut Budget::with_stop(&mut stop).configurations(max_configurations.min(self.steps_left));
         for operation in &self.operations[from..to] {
             checker
                 .record_operation(self.key, operation.clone())
@@ -337,6 +356,7 @@ impl AnomalyFinder {
             None => checker.finish(budget),
         };
         self.explored += budget.explored_in_windows;
+        self.steps_left = self.steps_left.saturating_sub(budget.explored_in_windows + (to - from) as u64);
         findings
     }
 

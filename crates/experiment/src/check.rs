@@ -4,7 +4,7 @@
 //! and when a search stops. Verdicts are combined in key order, regardless of which thread finishes first.
 
 use std::num::NonZeroUsize;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
 use std::sync::{LazyLock, Mutex};
 use std::thread;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use anachron_checker::{
     Algorithm, Budget, CheckOptions, HistoryVerdict, InvalidOperation, Limit, Progress, Subhistory,
     SubhistoryVerdict, Verdict, VerdictKind, combine, partition,
 };
-use anachron_history::History;
+use anachron_history::{History, Timestamp};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::Key;
 
@@ -87,6 +87,29 @@ pub fn check_history(
     limits: Limits,
     interrupted: &AtomicBool,
 ) -> Result<HistoryVerdict, InvalidOperation> {
+    check_objects(history, options, limits, interrupted, Minimize::Every)
+}
+
+/// The counterexamples that a check minimizes.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Minimize {
+    /// That of every object with a violation.
+    Every,
+    /// At least that of [`HistoryVerdict::first_violation`]. Any other may consist of its entire object.
+    Earliest,
+}
+
+/// Like [`check_history`], with a choice of counterexamples. The verdict on each object does not depend on it.
+#[doc(hidden)]
+pub fn check_objects(
+    history: &History,
+    options: &CheckOptions,
+    limits: Limits,
+    interrupted: &AtomicBool,
+    minimize: Minimize,
+) -> Result<HistoryVerdict, InvalidOperation> {
     if lacks_memory(history) {
         return unchecked(history, options, Limit::Memory);
     }
@@ -99,15 +122,24 @@ pub fn check_history(
     // Reserve memory for the process itself, but at most a quarter of the limit.
     let memory = limits.memory - PROCESS_OVERHEAD_BYTES.min(limits.memory / 4);
     let found_violation = AtomicBool::new(false);
+    let earliest_violation = AtomicI64::new(i64::MAX);
     let check = |subhistory: &Subhistory<'_>, configurations: u64| -> SubhistoryVerdict {
         if !is_small && stop() {
             return unchecked_object(subhistory, Limit::Stopped);
         }
         let mut stop =
             || stop() || configurations > FIRST_PASS_BUDGET && found_violation.load(Ordering::Relaxed);
-        let budget = Budget::with_stop(&mut stop).memory(memory / threads);
-        let verdict = subhistory.check(&mut budget.configurations(configurations));
-        found_violation.fetch_or(verdict.verdict.kind() == VerdictKind::NotLinearizable, Ordering::Relaxed);
+        let budget =
+            &mut Budget::with_stop(&mut stop).memory(memory / threads).configurations(configurations);
+        let verdict = match (minimize, earliest_violation.load(Ordering::Relaxed)) {
+            (Minimize::Every, _) | (_, i64::MAX) => subhistory.check(budget),
+            (Minimize::Earliest, time) => subhistory.check_given_violation(Timestamp(time), budget),
+        };
+        if let Verdict::NotLinearizable(counterexample) = &verdict.verdict {
+            found_violation.store(true, Ordering::Relaxed);
+            let time = counterexample.certain_at(history).map_or(i64::MAX, |time| time.0);
+            earliest_violation.fetch_min(time, Ordering::Relaxed);
+        }
         verdict
     };
     if let [subhistory] = &subhistories[..] {

@@ -55,6 +55,15 @@ const MAX_MINIMIZED_WITH_COPIES: usize = 48;
 /// Checks the object with its model's algorithms, and reports the earliest violation if there are several.
 pub(super) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> SubhistoryVerdict {
     let result = check_unminimized(subhistory, budget);
+    explain(subhistory, result, budget)
+}
+
+/// Replaces the evidence of a violation, if there is one, with the counterexample of the earliest.
+fn explain(
+    subhistory: &Subhistory<'_>,
+    result: SubhistoryVerdict,
+    budget: &mut Budget<'_>,
+) -> SubhistoryVerdict {
     let Verdict::NotLinearizable(evidence) = &result.verdict else { return result };
     if !budget.minimize {
         return result;
@@ -97,18 +106,46 @@ pub(super) fn has_many_copies(subhistory: &Subhistory<'_>) -> bool {
 
 /// Returns whether a violation is certain at `time`.
 pub(super) fn is_violated_by(subhistory: &Subhistory<'_>, time: Timestamp, budget: &mut Budget<'_>) -> bool {
+    matches!(verdict_at(subhistory, time, budget), Verdict::NotLinearizable(_))
+}
+
+/// Checks the object, but minimizes its counterexample only if a violation may be certain at `time`.
+pub(super) fn check_given_violation(
+    subhistory: &Subhistory<'_>,
+    time: Timestamp,
+    budget: &mut Budget<'_>,
+) -> SubhistoryVerdict {
+    let result = without_minimizing(budget, |budget| subhistory.check(budget));
+    if !matches!(result.verdict, Verdict::NotLinearizable(_)) {
+        return result;
+    }
+    if !matches!(verdict_at(subhistory, time, budget), Verdict::Linearizable(_)) {
+        return explain(subhistory, result, budget);
+    }
+
+    let entries = (subhistory.ids.iter())
+        .map(|&id| CounterexampleOperation { id, kept: form_at(subhistory, id, Timestamp(i64::MAX)) });
+    let counterexample = Counterexample { operations: entries.collect(), ..Counterexample::default() };
+    SubhistoryVerdict { verdict: Verdict::NotLinearizable(counterexample), ..result }
+}
+
+/// Returns the verdict on the results up to `time`, without a usable counterexample.
+fn verdict_at(subhistory: &Subhistory<'_>, time: Timestamp, budget: &mut Budget<'_>) -> Verdict {
+    without_minimizing(budget, |budget| {
+        Prefix::new(subhistory, time).subhistory(subhistory).check(budget).verdict
+    })
+}
+
+fn without_minimizing<'b, T>(budget: &mut Budget<'b>, work: impl FnOnce(&mut Budget<'b>) -> T) -> T {
     let minimize = std::mem::replace(&mut budget.minimize, false);
-    let result = Prefix::new(subhistory, time).subhistory(subhistory).check(budget);
+    let result = work(budget);
     budget.minimize = minimize;
-    matches!(result.verdict, Verdict::NotLinearizable(_))
+    result
 }
 
 /// Checks the object without minimizing its counterexample.
 fn check_unminimized(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> SubhistoryVerdict {
-    let minimize = std::mem::replace(&mut budget.minimize, false);
-    let result = subhistory.check_by_model(budget);
-    budget.minimize = minimize;
-    result
+    without_minimizing(budget, |budget| subhistory.check_by_model(budget))
 }
 
 /// Like [`earliest_violation_time`], without checking prefixes, for a register whose written values are unique.

@@ -1,7 +1,7 @@
-//! Compares the anomalous reads of registers with their definition.
+//! Compares the anomalous reads of registers with their definition, and shortened work with the full work.
 
-use anachron_checker::testing::{TestRng, format_history};
-use anachron_checker::{Budget, CheckOptions, Model, VerdictKind, check, first_anomalies};
+use anachron_checker::testing::{self, Shape, TestRng, format_history};
+use anachron_checker::{Budget, CheckOptions, Model, VerdictKind, check, first_anomalies, partition};
 use anachron_history::{History, Record, Timestamp};
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
 
@@ -52,4 +52,63 @@ fn a_read_is_anomalous_if_it_contradicts_the_earlier_reads_that_are_not() {
         assert_eq!(found, (expected, true), "{}", format_history(&history));
     }
     assert!(total > 1_000, "{total} anomalies");
+}
+
+/// Returns a history of four objects with several violations.
+fn faulty_history(model: Model, seed: u64) -> History {
+    let values = if seed.is_multiple_of(2) { 0 } else { 4 };
+    let shape = Shape { model, operations: 120, concurrency: 4, values, keys: 4, unknown_permille: 30, seed };
+    let mut history = testing::linearizable(&shape);
+    for number in 0..8 {
+        testing::inject_violation(&mut history, 8 * seed + number);
+    }
+    history
+}
+
+#[test]
+fn a_count_that_is_cut_short_is_a_prefix_and_says_so() {
+    let mut shortened = 0;
+    for model in [Model::Register, Model::KeyValue] {
+        let options = CheckOptions::new(model).initial(testing::initial(model));
+        for seed in 0..40 {
+            let history = faulty_history(model, seed);
+            let verdict = check(&history, &options).unwrap();
+            let (all, _) = first_anomalies(&history, &options, &verdict, usize::MAX, &mut Budget::default());
+
+            let budget = &mut Budget::default().configurations(10 * seed);
+            let (some, is_complete) = first_anomalies(&history, &options, &verdict, usize::MAX, budget);
+            assert!(all.starts_with(&some) && (!is_complete || some == all), "{model}, seed {seed}");
+            shortened += usize::from(some.len() < all.len());
+        }
+    }
+    assert!((10..70).contains(&shortened), "{shortened} of 80 counts were cut short");
+}
+
+#[test]
+fn only_later_violations_lose_their_minimal_counterexample() {
+    let (mut kept, mut lost) = (0, 0);
+    for model in [Model::Register, Model::CasRegister, Model::KeyValue] {
+        let options = CheckOptions::new(model).initial(testing::initial(model));
+        for seed in 0..30 {
+            let history = faulty_history(model, seed);
+            let verdict = check(&history, &options).unwrap();
+            let Some((_, first)) = verdict.first_violation(&history) else { continue };
+            let time = first.certain_at(&history).unwrap();
+
+            let mut brief = verdict.clone();
+            for (part, object) in brief.parts.iter_mut().zip(partition(&history, &options).unwrap()) {
+                let result = object.check_given_violation(time, &mut Budget::default());
+                assert_eq!(result.verdict.kind(), part.verdict.kind(), "{model}, seed {seed}");
+                kept += usize::from(result == *part && result.verdict.kind() == VerdictKind::NotLinearizable);
+                lost += usize::from(result != *part);
+                *part = result;
+            }
+            assert_eq!(
+                brief.first_violation(&history),
+                verdict.first_violation(&history),
+                "{model}, seed {seed}"
+            );
+        }
+    }
+    assert!(kept > 60 && lost > 60, "{kept} kept and {lost} lost");
 }
