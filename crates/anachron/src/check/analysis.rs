@@ -37,7 +37,7 @@ pub use evidence::Evidence;
 pub(crate) use evidence::first_undecided;
 pub use isolation::{Isolation, IsolationOptions};
 pub use levels::{Levels, check_levels};
-pub(crate) use levels::{check_levels_without_search, orders};
+pub(crate) use levels::{check_levels_within, check_levels_without_search, orders};
 
 /// Options for rendering a result as text.
 #[derive(Clone, Copy, Debug, Default)]

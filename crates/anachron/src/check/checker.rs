@@ -40,6 +40,7 @@ pub struct Checker {
     pub(crate) certify: bool,
     pub(crate) verify: bool,
     pub(crate) detail: Detail,
+    pub(crate) pace: Pace,
     pub(crate) syntax: Syntax,
     pub(crate) model_file: Option<std::path::PathBuf>,
     observer: Option<Observer>,
@@ -64,6 +65,20 @@ pub enum Detail {
     Verdict,
     /// Also the number of anomalous results, which the JSON and HTML reports show.
     Full,
+}
+
+/// How much work may follow the verdict.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Pace {
+    /// Anomalies are counted and weaker levels are searched for until the time limit.
+    Exhaustive,
+    /// Both get a number of steps that is proportional to the verdict's, and only the counterexample that the text shows is
+    /// minimized. The report is then fit only for text.
+    Brief,
+    /// Like `Brief`, and the weaker levels of a large history wait for [`Report::finish_levels`].
+    VerdictFirst,
 }
 
 /// A phase of a check, for progress displays.
@@ -100,6 +115,7 @@ impl Default for Checker {
             certify: false,
             verify: false,
             detail: Detail::default(),
+            pace: Pace::Exhaustive,
             syntax: Syntax::default(),
             model_file: None,
             observer: None,
@@ -254,6 +270,12 @@ impl Checker {
     /// Sets the level of detail of the analysis of transactions.
     pub fn detail(self, detail: Detail) -> Self {
         Self { detail, ..self }
+    }
+
+    /// Sets how much work may follow the verdict.
+    #[doc(hidden)]
+    pub fn pace(self, pace: Pace) -> Self {
+        Self { pace, ..self }
     }
 
     /// Sets how hints and errors refer to settings, for example as command-line flags or as method calls.

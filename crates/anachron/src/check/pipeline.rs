@@ -11,18 +11,18 @@ use std::thread;
 use anachron_checker::explain::{Explanation, explain_first_within};
 use anachron_checker::levels::{LevelResults, State};
 use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit};
-use anachron_experiment::check::{check_history, unchecked};
+use anachron_experiment::check::{Minimize, check_objects, unchecked};
 use anachron_history::{Note, Parsed};
 
 use super::analysis::{
-    Deadline, Isolation, IsolationOptions, Verification, check_levels, check_levels_without_search,
+    Deadline, Isolation, IsolationOptions, Verification, check_levels_within, check_levels_without_search,
     verify_objects,
 };
 use super::hints::{Assumptions, Hints};
 use super::input::{Source, is_trivial};
 use super::{
-    AnomalyKind, Checker, Detail, Error, Guarantee, History, Input, IsolationLevel, Model, Phase, Report,
-    VerdictKind, caveats, equal_timestamps, readings,
+    AnomalyKind, Checker, Detail, Error, Guarantee, History, Input, IsolationLevel, Model, Pace, Phase,
+    Report, VerdictKind, caveats, equal_timestamps, readings,
 };
 
 /// The stack size of the checking thread. Some searches recurse, so it matches that of a main thread on Linux and macOS.
@@ -30,6 +30,15 @@ const STACK_BYTES: usize = 8 << 20;
 
 /// Up to this many operations, checking the levels without a search takes no noticeable time.
 const SMALL_HISTORY: usize = 200;
+
+/// The steps that a [brief](Pace::Brief) check may spend on counting anomalies: a constant, plus one for this many steps
+/// of the verdict.
+const MIN_COUNTING_STEPS: u64 = 4_000;
+const VERDICT_STEPS_PER_COUNTING_STEP: u64 = 8;
+
+/// The steps that it may spend on the search for a weaker level: a constant, plus this many for each step of the verdict.
+const MIN_LEVEL_STEPS: u64 = 100_000;
+const LEVEL_STEPS_PER_VERDICT_STEP: u64 = 20;
 
 /// A normalized history and the settings to check it with.
 pub(super) struct Task {
@@ -62,6 +71,8 @@ pub(super) struct Findings {
     pub(super) is_classified: bool,
     pub(super) hints: Vec<String>,
     pub(super) levels: Option<LevelResults>,
+    /// Whether the levels are left for [`Report::finish_levels`].
+    pub(super) are_levels_deferred: bool,
     /// The phase in progress after the verdict. Completes the phrase "time ran out while".
     phase: Option<&'static str>,
 }
@@ -203,7 +214,12 @@ impl Task {
             match Isolation::check(history, options, self.isolation_options(), deadline, publish) {
                 Ok((verdict, isolation)) => (verdict, Some(Arc::new(isolation)), None),
                 Err(reason) => {
-                    (Some(check_history(history, options, limits, checker.interrupt)?), None, reason)
+                    let minimize = if self.is_brief() { Minimize::Earliest } else { Minimize::Every };
+                    (
+                        Some(check_objects(history, options, limits, checker.interrupt, minimize)?),
+                        None,
+                        reason,
+                    )
                 }
             };
         let verdict = verdict.map(Arc::new);
@@ -255,7 +271,8 @@ impl Task {
         if let Some(explanation) = explanation.filter(|_| !self.is_excerpt) {
             if isolation.is_none() || checker.detail >= Detail::Full {
                 begin("counting the anomalous results");
-                let explanation = deadline.add_extent(explanation, history, options, &verdict);
+                let steps = self.counting_steps(&verdict);
+                let explanation = deadline.add_extent(explanation, history, options, &verdict, steps);
                 findings.lock().explanation = Some(explanation);
             }
             // Any setting that explains a duplicate ID hides the one bug that such a workload can find.
@@ -276,12 +293,52 @@ impl Task {
                 // If the search is abandoned, each level still has a result and a reason.
                 let levels = check_levels_without_search(history, options, &verdict);
                 findings.lock().levels = Some(levels);
+            } else if checker.pace == Pace::VerdictFirst {
+                findings.lock().are_levels_deferred = true;
+                return Ok(());
             }
-            let on_level = |level| checker.notify_phase(Phase::Level(level));
-            let levels = check_levels(history, options, &verdict, deadline, on_level);
+            let levels = self.check_levels(&verdict);
             findings.lock().levels = Some(levels);
         }
         Ok(())
+    }
+
+    /// Returns whether the work after the verdict is limited in steps. A guarantee may use every object's counterexample.
+    fn is_brief(&self) -> bool {
+        self.checker.pace != Pace::Exhaustive && self.guarantee().is_none()
+    }
+
+    /// Returns the work that the verdict took: one step for each operation and each configuration.
+    fn verdict_steps(&self, verdict: &HistoryVerdict) -> u64 {
+        self.parsed.history.records.len() as u64 + verdict.configurations()
+    }
+
+    fn counting_steps(&self, verdict: &HistoryVerdict) -> u64 {
+        if !self.is_brief() {
+            return u64::MAX;
+        }
+        MIN_COUNTING_STEPS + self.verdict_steps(verdict) / VERDICT_STEPS_PER_COUNTING_STEP
+    }
+
+    fn check_levels(&self, verdict: &HistoryVerdict) -> LevelResults {
+        let Self { checker, parsed, options, deadline, .. } = self;
+        let steps = if self.is_brief() {
+            MIN_LEVEL_STEPS + self.verdict_steps(verdict) * LEVEL_STEPS_PER_VERDICT_STEP
+        } else {
+            u64::MAX
+        };
+        check_levels_within(&parsed.history, options, verdict, deadline, steps, |level| {
+            checker.notify_phase(Phase::Level(level));
+        })
+    }
+
+    /// Checks the levels that were deferred. Returns `None` if that overruns the budget.
+    pub(super) fn check_deferred_levels(
+        self: &Arc<Self>,
+        verdict: &Arc<HistoryVerdict>,
+    ) -> Option<LevelResults> {
+        let (task, verdict) = (Arc::clone(self), Arc::clone(verdict));
+        supervise(&self.deadline, move || task.check_levels(&verdict))
     }
 
     fn hints(&self, verdict: &HistoryVerdict) -> Vec<String> {

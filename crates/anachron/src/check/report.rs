@@ -128,6 +128,7 @@ impl Report {
         }
         if self.has_constant_total() {
             self.findings.levels = None;
+            self.findings.are_levels_deferred = false;
         }
         self
     }

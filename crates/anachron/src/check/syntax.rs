@@ -25,6 +25,8 @@ pub enum Setting {
     Certify,
     /// The number of lines by which an operation in a [`stream`](crate::stream) may be out of order.
     Lag,
+    /// Lifts the command's limits on the work that follows the verdict. The library has none by default.
+    Exhaustive,
 }
 
 impl Setting {
@@ -41,6 +43,7 @@ impl Setting {
             Self::FailedCas => "--failed-cas",
             Self::Certify => "--certificate",
             Self::Lag => "--lag",
+            Self::Exhaustive => "--exhaustive",
         }
     }
 }
@@ -92,6 +95,7 @@ fn method_call(setting: Setting, value: &str) -> String {
         (Setting::Budget, time) => format!(".budget(Duration::from_mins({}))", time.trim_end_matches("min")),
         (Setting::Certify, _) => ".certify(true)".to_owned(),
         (Setting::Lag, _) => ".lag(..)".to_owned(),
+        (Setting::Exhaustive, _) => ".pace(Pace::Exhaustive)".to_owned(),
         (Setting::Memory, _) => ".memory(..)".to_owned(),
         (Setting::FailedCas, _) => ".failed_cas(FailedCas::Observed)".to_owned(),
     }

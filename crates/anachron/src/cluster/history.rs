@@ -30,6 +30,7 @@ const SYNTAX: Syntax = Syntax::new(|setting, value| {
         (Setting::Budget, time) => format!("--budget {time}"),
         (Setting::Memory, size) => format!("--memory {size}"),
         (Setting::AllLevels, _) => "anachron check --levels".to_owned(),
+        (Setting::Exhaustive, _) => "anachron check --exhaustive".to_owned(),
         (Setting::FailedCas, choice) => format!("anachron check --failed-cas {choice}"),
         (Setting::Certify, file) => format!("anachron check --certificate {file}"),
         (Setting::Lag, lines) => format!("anachron check --lag {lines}"),

@@ -206,20 +206,23 @@ impl<'a> Deadline<'a> {
         (explanation, is_unclassified)
     }
 
-    /// Adds the violation's extent (the number of anomalous results) to an explanation.
+    /// Adds the violation's extent (the number of anomalous results) to an explanation, in at most about `steps` steps.
     pub(crate) fn add_extent(
         &self,
         explanation: Explanation,
         history: &History,
         options: &CheckOptions,
         verdict: &HistoryVerdict,
+        steps: u64,
     ) -> Explanation {
         // Counting takes about as much memory as the history.
         if !can_copy(history, self.memory()) {
             return explanation;
         }
-        let count = |budget: &mut Budget<'_>| extent_within(history, options, verdict, budget);
-        let (extent, _) = self.run("counting the anomalous results", self.remaining() / 2, count);
+        let (extent, _) = self.run("counting the anomalous results", self.remaining() / 2, |budget| {
+            budget.configurations = steps;
+            extent_within(history, options, verdict, budget)
+        });
         Explanation { extent, ..explanation }
     }
 
@@ -227,7 +230,13 @@ impl<'a> Deadline<'a> {
     #[cfg(feature = "simulation")]
     pub fn explain_run(&self, experiment: &Experiment, result: &RunResult) -> Option<Explanation> {
         let (explanation, _) = self.explain(|budget| experiment.explain_within(result, budget));
-        Some(self.add_extent(explanation?, &result.run.history, &experiment.options, result.verdict()))
+        Some(self.add_extent(
+            explanation?,
+            &result.run.history,
+            &experiment.options,
+            result.verdict(),
+            u64::MAX,
+        ))
     }
 
     /// Allots half of the remaining time, up to [`OPTIONAL_CHECKS_TIME`], to a group of optional checks. `phase`

@@ -17,6 +17,7 @@ use anachron_report::number::count;
 use anachron_vocabulary::{OperationId, VirtualDuration};
 
 use super::{Deadline, Wording, level_status};
+use crate::check::Setting;
 
 /// The maximum length of an order that is listed in full. Longer ones are summarized.
 const MAX_ORDER_LEN: usize = 12;
@@ -30,6 +31,18 @@ pub fn check_levels(
     options: &CheckOptions,
     verdict: &HistoryVerdict,
     deadline: &Deadline<'_>,
+    on_level: impl FnMut(Level),
+) -> LevelResults {
+    check_levels_within(history, options, verdict, deadline, u64::MAX, on_level)
+}
+
+/// Like [`check_levels`], but the search for each level explores at most `steps` configurations.
+pub(crate) fn check_levels_within(
+    history: &History,
+    options: &CheckOptions,
+    verdict: &HistoryVerdict,
+    deadline: &Deadline<'_>,
+    steps: u64,
     mut on_level: impl FnMut(Level),
 ) -> LevelResults {
     let reserved = Cell::new(Duration::ZERO);
@@ -38,7 +51,7 @@ pub fn check_levels(
         reserved.set(if level == Level::Sequential { Duration::ZERO } else { deadline.remaining() / 2 });
         on_level(level);
     };
-    let mut budget = Budget::with_stop(&mut stop).memory(deadline.memory());
+    let mut budget = Budget::with_stop(&mut stop).memory(deadline.memory()).configurations(steps);
     classify_with_verdict(history, options, verdict.clone(), &mut budget, &mut begin)
         .expect("the model has already accepted this history")
 }
@@ -152,7 +165,7 @@ impl Levels<'_> {
             }
             StalenessBound::Never(_) => "no bound holds".to_owned(),
             StalenessBound::Undecided { at_least, limit } => {
-                format!("at least {}; {}", format_bound(*at_least), wording.stopped_by(*limit))
+                format!("at least {}; {}", format_bound(*at_least), stopped_by(*limit, wording))
             }
             StalenessBound::NotDefined(undefined) => undefined.to_string(),
         }
@@ -166,7 +179,7 @@ impl Levels<'_> {
         }
         match self.results.result(level)? {
             LevelResult::NotDefined(undefined) => Some(undefined.to_string()),
-            LevelResult::Undecided(limit) => Some(wording.stopped_by(*limit)),
+            LevelResult::Undecided(limit) => Some(stopped_by(*limit, wording)),
             LevelResult::Violated(Evidence::Judgement(_)) => Some("see above".to_owned()),
             LevelResult::Violated(_) => None,
             LevelResult::Holds(evidence) => Some(self.summarize_evidence(evidence)),
@@ -223,6 +236,16 @@ impl Levels<'_> {
             })
         };
         Level::ALL.into_iter().map(record).collect()
+    }
+}
+
+/// Names the limit that left a level undecided, and how to raise it.
+fn stopped_by(limit: Limit, wording: Wording) -> String {
+    match limit {
+        Limit::Configurations => {
+            format!("stopped by the step limit; try {}", wording.syntax.quote(Setting::Exhaustive, ""))
+        }
+        _ => wording.stopped_by(limit),
     }
 }
 

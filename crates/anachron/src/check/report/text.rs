@@ -69,11 +69,28 @@ impl Report {
         ];
         out += &footer(&details, style);
         out += &footer(&[algorithms(verdict), time], style);
+        if self.findings.are_levels_deferred { out } else { out + &self.levels_text(style) }
+    }
+
+    /// Renders the end of the text: the levels, or the reason that they are missing.
+    fn levels_text(&self, style: Style) -> String {
         let levels = self.levels_table(style).or_else(|| self.answers_table(style));
-        match levels.or_else(|| Some(paragraph("", &self.missing_levels_note()?, style))) {
-            Some(levels) => out + "\n" + &levels,
-            None => out,
-        }
+        let levels = levels.or_else(|| Some(paragraph("", &self.missing_levels_note()?, style)));
+        levels.map_or_else(String::new, |levels| format!("\n{levels}"))
+    }
+
+    /// Checks the levels that [`Pace::VerdictFirst`](crate::check::Pace::VerdictFirst) has deferred, if any, and returns
+    /// what they add to the [`text`](Self::text).
+    #[doc(hidden)]
+    pub fn finish_levels(&mut self, style: Style) -> String {
+        let is_deferred = std::mem::take(&mut self.findings.are_levels_deferred);
+        let Some(verdict) = self.findings.verdict.as_ref().filter(|_| is_deferred) else {
+            return String::new();
+        };
+
+        self.findings.levels = self.task.check_deferred_levels(verdict);
+        self.interrupted = self.task.deadline.is_interrupted();
+        self.levels_text(style)
     }
 
     /// Renders one entry in a list of histories: a line with the verdict, then its reason and the levels.
