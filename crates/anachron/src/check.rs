@@ -57,7 +57,7 @@ pub use anachron_report::Style;
 pub use anachron_report::certificate::{Certificate, FORMAT as CERTIFICATE_FORMAT};
 pub use anachron_vocabulary::{OperationId, Value};
 pub use certificate::verify;
-pub use checker::{Checker, Detail, Phase};
+pub use checker::{Checker, Detail, Pace, Phase};
 pub use error::Error;
 pub use input::Input;
 pub use report::{Report, Verdict};

@@ -85,7 +85,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
         &[
             (Input, "FILE --mapping"),
             (Output, "--certificate --report --junit"),
-            (Value, "--model --initial --lag --expect --levels --small --explain --verify"),
+            (Value, "--model --initial --lag --expect --levels --small --explain --exhaustive --verify"),
             (
                 Value,
                 "--input-format --keys --names --strict --print-mapping --merge --failed-cas --negative-balances",

@@ -94,6 +94,12 @@ pub(crate) struct CheckArgs {
     /// Explain each violation, even when checking many files
     #[arg(long, help_heading = "Evidence")]
     pub explain: bool,
+    /// Count anomalies and search for weaker levels until the time limit
+    ///
+    /// By default, both take time in proportion to the verdict, and a count that is cut short says "at least". JSON, reports and
+    /// certificates always get the full work.
+    #[arg(long, help_heading = "Evidence")]
+    pub exhaustive: bool,
     /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,

@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use anachron::check::analysis::{Verification, Wording};
 use anachron::check::{
-    Checker, Detail, Error, Guarantee, Input, Model, Naming, Phase, Report, Syntax, Verdict, VerdictKind,
+    Checker, Detail, Error, Guarantee, Input, Model, Naming, Pace, Phase, Report, Syntax, Verdict,
+    VerdictKind,
 };
 use anachron::stream::Summary;
 use anachron::studies::Severity;
@@ -105,10 +106,12 @@ fn check_files(args: &CheckArgs, tally: &mut Tally, output: &mut Output) -> Resu
             "note: a certificate proves only the verdict on linearizability, not the one on `{guarantee}`"
         ));
     }
+    // Building a checker asks the system for its free memory, which takes as long as checking a small file.
+    let checker = checker(args, output.format);
     let mut buffered_stdin = None;
     if args.files.len() == 1 && is_stdin(&args.files[0]) && args.can_stream() {
         let path = &args.files[0];
-        let (checker, progress) = checker_with_progress(path, args, output);
+        let (checker, progress) = with_progress(&checker, path, output);
         match stream::follow(&checker, args.lag, output)?.into_buffered() {
             Ok(bytes) => buffered_stdin = Some(bytes),
             Err(stream) => {
@@ -119,14 +122,17 @@ fn check_files(args: &CheckArgs, tally: &mut Tally, output: &mut Output) -> Resu
         }
     }
     for path in args.files[..args.histories()].iter().take_while(|_| !interrupted()) {
-        if buffered_stdin.is_none() && !args.merge && large_file::check_if_large(path, args, tally, output)? {
+        if buffered_stdin.is_none()
+            && !args.merge
+            && large_file::check_if_large(&checker, path, args, tally, output)?
+        {
             output.flush()?;
             continue;
         }
         if interrupted() {
             break;
         }
-        let result = check_file(path, buffered_stdin.take(), args, tally, output);
+        let result = check_file(&checker, path, buffered_stdin.take(), args, tally, output);
         // Show each verdict before starting on the next file.
         output.flush()?;
         match result {
@@ -187,6 +193,21 @@ fn validate(args: &CheckArgs) -> Result<(), CliError> {
     Ok(())
 }
 
+/// Limits the work after the verdict, unless an output other than the text needs its results.
+fn pace(args: &CheckArgs, format: args::Format) -> Pace {
+    let needs_evidence = args.verify || args.certificate.is_some() || args.report.is_some();
+    match format {
+        args::Format::Human if !args.exhaustive && !needs_evidence => {
+            if args.histories() == 1 {
+                Pace::VerdictFirst
+            } else {
+                Pace::Brief
+            }
+        }
+        _ => Pace::Exhaustive,
+    }
+}
+
 /// Builds a checker from the arguments.
 fn checker(args: &CheckArgs, format: args::Format) -> Checker {
     let detail = match format {
@@ -202,6 +223,7 @@ fn checker(args: &CheckArgs, format: args::Format) -> Checker {
         .certify(args.certificate.is_some() || args.report.is_some())
         .verify(args.verify)
         .detail(detail)
+        .pace(pace(args, format))
         .syntax(FLAGS);
     if let Some(model) = args.model.as_deref().and_then(Model::from_name) {
         checker = checker.model(model);
@@ -326,13 +348,13 @@ fn tally_and_print(
 ///
 /// `buffered_stdin` holds the input if standard input has already been read.
 fn check_file(
+    reader: &Checker,
     path: &Path,
     buffered_stdin: Option<Vec<u8>>,
     args: &CheckArgs,
     tally: &mut Tally,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let reader = checker(args, output.format);
     let input = if args.merge && args.files.len() > 1 {
         input::read_merged(&args.files, reader.input_options(), output)?
     } else if is_stdin(path) || args.merge {
@@ -348,18 +370,18 @@ fn check_file(
     }
     let printed_notes = input.notes().len();
     // Open the outputs first, so that a bad path does not waste a long check.
-    let mut outputs = Outputs::new(&args.inputs());
+    // Only a single history has outputs, so many files need not each look up all the others.
+    let mut outputs = Outputs::new(&if args.histories() == 1 { args.inputs() } else { Vec::new() });
     let writes_files = !input.history().is_vacuous();
     let [certificate, html] =
         [&args.certificate, &args.report].map(|path| path.as_deref().filter(|_| writes_files));
     let certificate = certificate.map(|path| outputs.open(path)).transpose()?;
     let html = ReportTarget::open(html, &mut outputs)?;
 
-    let report = run_checker(path, args, output, input)?;
+    let mut report = run_checker(reader, path, args, output, input)?;
+    let printed = print_in_stages(path, &mut report, printed_notes, args, output);
     tally.add(path, &report, args);
-    print_report(path, &report, printed_notes, args, output)?;
-    // Flush the verdict first, so that it survives a failure to write a file.
-    output.flush()?;
+    printed?;
     let saved = save(path, &report, certificate, html, args, output);
     if args.histories() == 1 {
         // The process is about to exit, and freeing a large history would take a tenth of its run time.
@@ -368,13 +390,33 @@ fn check_file(
     saved
 }
 
-/// Returns a checker and a guard. The checker displays its progress until the guard is dropped.
-fn checker_with_progress(path: &Path, args: &CheckArgs, output: &Output) -> (Checker, impl Sized + use<>) {
+/// Prints a report, and then checks and prints any levels that it has deferred.
+fn print_in_stages(
+    path: &Path,
+    report: &mut Report,
+    printed_notes: usize,
+    args: &CheckArgs,
+    output: &mut Output,
+) -> Result<(), CliError> {
+    print_report(path, report, printed_notes, args, output)?;
+    // Flush the verdict first, so that it neither waits for the levels nor is lost if a file cannot be written.
+    output.flush()?;
+    if args.levels {
+        let progress = Progress::start("checking the weaker levels", output.style);
+        let levels = report.finish_levels(output.style);
+        drop(progress);
+        output.text(&levels)?;
+    }
+    Ok(())
+}
+
+/// Returns a copy of a checker, and a guard. The copy displays its progress until the guard is dropped.
+fn with_progress(checker: &Checker, path: &Path, output: &Output) -> (Checker, impl Sized + use<>) {
     let (style, name) = (output.style, quote_path(path, output.style));
     let progress = Arc::new(Mutex::new(None));
     // The reference is weak because an abandoned check can outlive the display.
     let (display, label) = (Arc::downgrade(&progress), format!("checking {name}"));
-    let checker = checker(args, output.format).on_phase(move |phase| {
+    let checker = checker.clone().on_phase(move |phase| {
         let Some(display) = display.upgrade() else { return };
         let mut display = display.lock().unwrap_or_else(PoisonError::into_inner);
         *display = None;
@@ -388,9 +430,15 @@ fn checker_with_progress(path: &Path, args: &CheckArgs, output: &Output) -> (Che
 }
 
 /// Runs a check with a progress display, and converts any error to a [`CliError`].
-fn run_checker(path: &Path, args: &CheckArgs, output: &mut Output, input: Input) -> Result<Report, CliError> {
+fn run_checker(
+    checker: &Checker,
+    path: &Path,
+    args: &CheckArgs,
+    output: &mut Output,
+    input: Input,
+) -> Result<Report, CliError> {
     let name = history_name(path, args, output.style);
-    let (checker, progress) = checker_with_progress(path, args, output);
+    let (checker, progress) = with_progress(checker, path, output);
     // Without its guard, the checker starts no thread for the display.
     let needs_progress = !input.is_trivial() || args.model_file.is_some();
     let progress = needs_progress.then_some(progress);

@@ -471,3 +471,49 @@ fn library_matches_binary_on_repository_histories() {
     let (passes, violations) = compare_with_library(&directories.map(|directory| root.join(directory)));
     assert!(passes >= 20 && violations >= 20, "{passes} passes, {violations} violations");
 }
+
+/// Returns a history in which each of `keys` registers has one stale read.
+fn stale_keys(keys: usize) -> String {
+    let mut out = String::new();
+    for key in 0..keys {
+        // Later keys fail earlier, except for the last few.
+        let start = 10 * ((2 * keys - key - 5) % keys);
+        for (step, (f, field, value)) in
+            [("write", "arg", 1), ("write", "arg", 2), ("read", "ret", 1)].into_iter().enumerate()
+        {
+            let call = start + 3 * step;
+            let line = json!({ "client": key % 3, "key": key, "f": f, field: value, "call": call, "return": call + 1 });
+            writeln!(out, "{line}").expect("writing to a String cannot fail");
+        }
+    }
+    out
+}
+
+#[test]
+fn only_the_text_limits_the_count_of_anomalies() {
+    let dir = TestDir::new();
+    dir.write("h.jsonl", stale_keys(1_800));
+    let [brief, exhaustive, json] = ["", " --exhaustive", " --output jsonl"]
+        .map(|flags| dir.anachron(&format!("check h.jsonl{flags}")).run().assert_code(1).stdout);
+
+    let (counterexample, count) = brief.split_once("  At least ").expect("the count is cut short");
+    assert!(
+        count.contains("of 1,800 reads were anomalous") && count.contains("1,799 other objects"),
+        "{brief}"
+    );
+    assert!(exhaustive.starts_with(&format!("{counterexample}  1,800 of 1,800 reads")), "{exhaustive}");
+    assert!(json.contains(r#""wrong":1800"#), "{json}");
+}
+
+#[test]
+fn levels_that_follow_the_verdict_are_the_same() {
+    let dir = TestDir::new();
+    dir.write("h.jsonl", stale_keys(80));
+    let [staged, exhaustive] = ["", " --exhaustive"]
+        .map(|flags| dir.anachron(&format!("check h.jsonl --levels{flags}")).run().assert_code(1).stdout);
+
+    let [staged, exhaustive] =
+        [&staged, &exhaustive].map(|text| text.split_once("\n\nConsistency levels:").expect("a table").1);
+    assert!(staged.contains("k = 2"), "{staged}");
+    assert_eq!(staged, exhaustive);
+}

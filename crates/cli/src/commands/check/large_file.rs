@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use anachron::check::{History, Input, ReadOptions, Report};
+use anachron::check::{Checker, History, Input, ReadOptions, Report};
 use anachron::memory::{Fit, estimate_check_fit, estimate_fit, may_be_json_lines};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
 
 use super::input::show_progress;
-use super::{Tally, checker_with_progress, is_stdin, print_note, read_history, tally_and_print};
+use super::{Tally, is_stdin, print_note, read_history, tally_and_print, with_progress};
 use crate::args::CheckArgs;
 use crate::exit::CliError;
 use crate::interrupt::exit_on_signal;
@@ -18,12 +18,13 @@ use crate::source::quote_path;
 /// Checks a large file and prints the result. Returns `false` if the file is small, or must be loaded into memory
 /// for another reason.
 pub(super) fn check_if_large(
+    checker: &Checker,
     path: &Path,
     args: &CheckArgs,
     tally: &mut Tally,
     output: &mut Output,
 ) -> Result<bool, CliError> {
-    let (checker, progress) = checker_with_progress(path, args, output);
+    let (checker, progress) = with_progress(checker, path, output);
     // The HTML report of a large file does not show a linearization, so only `--certificate` needs one.
     let checker = checker.certify(args.certificate.is_some());
     let Some(file) = checker.check_large_file(path) else { return Ok(false) };
