@@ -7,7 +7,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::history::{Line, Workload};
+use crate::history::{Fault, Line, STALE_PERCENT, Workload};
 use crate::{Measurement, Result, measure};
 
 const CHECK: [&str; 3] = ["check", "--threads", "1"];
@@ -150,6 +150,38 @@ fn jepsen_test(anachron: &Path, registers: &Workload, file: &Path) -> Result<Str
         measure_pass(anachron, &CHECK, file)?,
         measure_pass(&std::env::current_exe()?, &["--peer", "jepsen"], file)?
     ))
+}
+
+/// Times a history with stale reads on most keys, in each format that the peer reads. Returns a section of the report.
+pub fn benchmark_failures(anachron: &Path, registers: &Workload, file: &Path) -> Result<String> {
+    let workload = Workload { operations: 2_000_000, keys: 2_000, fault: Fault::Lag, ..*registers };
+    let mut json = Vec::new();
+    workload.write(1, true, &mut json)?;
+    let json = String::from_utf8(json)?;
+    let accesses: Vec<Access<'_>> =
+        json.lines().map(serde_json::from_str).collect::<serde_json::Result<_>>()?;
+    let lines: Vec<Line<'_>> = json.lines().map(serde_json::from_str).collect::<serde_json::Result<_>>()?;
+
+    let mut section = format!(
+        "\n## Failures by format\n\n{} operations on {} registers, where {STALE_PERCENT}% of the reads miss the last update.\n\n\
+         | format | anachron | porcupine-rs |\n|---|---|---|\n",
+        workload.operations, workload.keys
+    );
+    for (name, reader, text) in [
+        ("JSON Lines", "register", &json),
+        ("CSV", "csv", &to_csv(&accesses, |time| time.to_string())?),
+        ("EDN", "jepsen", &to_events(&lines, jepsen_test_event)),
+    ] {
+        fs::write(file, text)?;
+        let ours = measure(anachron, &CHECK, file, 20)?;
+        let peer = measure(&std::env::current_exe()?, &["--peer", reader], file, 20)?;
+        if ours.passes == Some(true) || peer.passes == Some(true) {
+            return Err(format!("`{}` passed", file.display()).into());
+        }
+        writeln!(section, "| {name} | {ours} | {peer} |")?;
+    }
+    fs::remove_file(file)?;
+    Ok(section)
 }
 
 /// Returns a section of the report. `file` is for temporary use.

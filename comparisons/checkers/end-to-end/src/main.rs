@@ -233,6 +233,7 @@ fn benchmark(anachron: &Path, filter: &str, first_seed: u64) -> Result<String> {
             && "formats".contains(filter)
         {
             by_format = formats::benchmark(anachron, &workload, &file)?;
+            by_format += &formats::benchmark_failures(anachron, &workload, &file)?;
             println!("{by_format}");
         }
         for (is_faulty, verdict) in [(false, "passes"), (true, "fails")] {
@@ -287,6 +288,7 @@ fn run(arguments: &[&str]) -> Result<ExitCode> {
             let text = fs::read_to_string(file)?;
             let passes = match model {
                 "jepsen" => peer::is_jepsen_linearizable(&text).ok_or("the peer cannot read this layout")?,
+                "csv" => peer::is_csv_linearizable(&text).ok_or("the peer cannot read this layout")?,
                 _ => peer::is_linearizable(model, &text)?,
             };
             println!("{}", if passes { "linearizable" } else { "not linearizable" });
