@@ -31,6 +31,9 @@ impl StepFact {
                 "script steps",
                 Datum::Value(starts.iter().map(|at| Value::Integer(at.0.cast_signed())).collect()),
             ),
+            Self::ScriptClients(names) => {
+                ("script clients", Datum::Value(names.iter().map(|name| Value::from(&**name)).collect()))
+            }
             Self::Ballots(proposers) => ("ballots", Datum::Number(proposers)),
         };
         (name.into(), datum)
@@ -55,6 +58,11 @@ impl StepFact {
                     _ => None,
                 };
                 Self::ScriptSteps(starts.iter().map(time).collect::<Option<_>>()?)
+            }
+            ("script clients", Datum::Value(Value::List(names))) => {
+                let text =
+                    |name: &Value| if let Value::Text(text) = name { Some(text.to_string()) } else { None };
+                Self::ScriptClients(names.iter().map(text).collect::<Option<_>>()?)
             }
             ("ballots", Datum::Number(proposers)) => Self::Ballots(*proposers),
             (_, Datum::Value(Value::List(pair))) => match (*name, &**pair) {
@@ -92,6 +100,7 @@ mod tests {
             StepFact::TermName("view".to_owned()),
             StepFact::Ballots(5),
             StepFact::ScriptSteps(vec![VirtualTime(1), VirtualTime(5)]),
+            StepFact::ScriptClients(vec!["A".to_owned(), "client-A".to_owned()]),
             StepFact::CommandIgnored("the node is not a voter".to_owned()),
             StepFact::VoteRefused("its log is newer".to_owned()),
         ] {

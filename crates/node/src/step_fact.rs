@@ -30,6 +30,9 @@ pub enum StepFact {
     /// The run follows a script, whose steps start at these times. The simulator states this when the first node boots.
     #[doc(hidden)]
     ScriptSteps(Vec<VirtualTime>),
+    /// What a script calls its clients, in order of ID. The simulator states this if the history has another name for one.
+    #[doc(hidden)]
+    ScriptClients(Vec<String>),
     /// The node ignores a script's command. The simulator states this, and the text says why.
     #[doc(hidden)]
     CommandIgnored(String),

@@ -21,6 +21,10 @@ pub struct Script {
     pub expectations: Vec<Expectation>,
     /// The names of the nodes.
     pub nodes: Vec<String>,
+    /// The names of the clients. In the history, a client that shares its name with a node has a prefix.
+    pub clients: Vec<String>,
+    /// The indices of the lines that end all network faults.
+    pub heal_lines: Vec<usize>,
     /// Whether the order of a list matters. It does not for siblings, or for the elements of a set.
     pub has_ordered_lists: bool,
 }

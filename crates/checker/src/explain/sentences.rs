@@ -452,6 +452,10 @@ impl Renderer<'_> {
                 if until.is_some() { "had started to write" } else { "wrote" },
                 self.assignment(value)
             ),
+            // A literal may be a word such as `nothing`, which would read as a double negative.
+            (true, []) if matches!(value, Value::Literal(_)) => {
+                format!("Initially {object} is {value}, and no operation restored that value{by_then}.")
+            }
             (true, []) => format!("Initially {object} is {value}, and no operation wrote {value}{by_then}."),
             (false, [writer]) if is_write(writer) && until.is_none() => {
                 let wrote = if self.subject.is_ok(*writer) { "wrote" } else { "could have written" };

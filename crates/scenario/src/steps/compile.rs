@@ -85,6 +85,7 @@ impl<'n> Compiler<'n> {
         compiler.finish_initial();
         compiler.script.start = std::mem::take(&mut compiler.logs).finish(nodes.len());
         compiler.script.nodes = nodes.to_vec();
+        compiler.script.clients = compiler.clients.iter().map(|client| client.typed.clone()).collect();
         compiler.script.has_ordered_lists = compiler.kinds.iter().any(|kind| {
             matches!(kind, OperationKind::Append | OperationKind::Enqueue | OperationKind::Transaction)
         });

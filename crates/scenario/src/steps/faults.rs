@@ -27,6 +27,7 @@ impl Compiler<'_> {
                 for keyword in ["partition", "isolate", "cut"] {
                     while self.end_fault(keyword, None, VirtualDuration::ZERO).is_some() {}
                 }
+                self.script.heal_lines.push(self.line);
                 return Ok(keyword.to_owned());
             }
             "partition" | "isolate" => self.read_partition(keyword, first, words)?,

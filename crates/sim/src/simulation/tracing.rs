@@ -44,15 +44,14 @@ struct ReportedStatus {
 }
 
 /// Returns the names of the keys and clients, with those of the final probes, if the trace has any text.
-fn names(env: &Environment, level: TraceLevel) -> Names {
+fn names<'a>(env: &Environment, level: TraceLevel, clients: impl Iterator<Item = &'a str>) -> Names {
     if level < TraceLevel::Nodes {
         return Names::default();
     }
     // One further key is for the probe during the faults, and one for that of each client.
     let further: Vec<String> = (2..env.clients.len() + 3).map(|number| format!("probe{number}")).collect();
     let probe_keys = ["probe"].into_iter().chain(further.iter().map(String::as_str));
-    let clients = env.clients.iter().map(|plan| &*plan.name).chain(["probe"]);
-    Names::new(env.keys.iter().map(|key| &**key).chain(probe_keys), clients)
+    Names::new(env.keys.iter().map(|key| &**key).chain(probe_keys), clients.chain(["probe"]))
 }
 
 impl TraceState {
@@ -61,13 +60,18 @@ impl TraceState {
         self.names.rename_last_client(name);
     }
 
+    /// Gives the clients the names that a script uses.
+    pub(super) fn name_clients(&mut self, env: &Environment, level: TraceLevel, clients: &[String]) {
+        self.names = names(env, level, clients.iter().map(String::as_str));
+    }
+
     pub(super) fn new(env: &Environment, level: TraceLevel, wants_labels: bool) -> Self {
         let nodes = usize::from(env.nodes);
         Self {
             statuses: vec![ReportedStatus::default(); nodes],
             latest_leader_term: 0,
             states: vec![State::default(); nodes],
-            names: names(env, level),
+            names: names(env, level, env.clients.iter().map(|plan| &*plan.name)),
             wants_labels,
             operations: BTreeMap::new(),
         }
@@ -442,8 +446,10 @@ impl Simulation<'_> {
     #[cold]
     fn trace_state_changes(&mut self, replicas: &mut dyn Replicas, node: NodeId) {
         let Some(replica) = replicas.get(node) else { return };
+        let mut contents = replica.contents();
+        self.restore_initial_contents(&mut contents);
         let changed = self.trace_state.states[node.index()].update(|state| {
-            for (key, value) in replica.contents() {
+            for (key, value) in contents {
                 state.set(Property::Value(key), value);
             }
             for (name, fact) in replica.view().facts {
