@@ -268,6 +268,11 @@ impl Replica for SingleLeader {
     fn state(&self, state: &mut anachron_node::State) {
         state.set_optional(Property::Follows, self.leader.filter(|_| !self.is_leader()));
         state.set_optional(Property::FIRST_DELAYED_ENTRY, self.first_delayed().map(|entry| entry.index.0));
+        state.set_optional("vote", self.voted_for);
+        state.set_optional(
+            "followed epoch",
+            (self.epoch.number != self.latest_epoch).then_some(self.epoch.number),
+        );
         state.log(0, self.log.display_entries());
         self.state.show(state);
     }
