@@ -19,6 +19,7 @@ mod investigation;
 mod observer;
 mod recorder;
 mod renamed;
+mod rule;
 
 #[doc(hidden)]
 pub use activity::{Activity, Idle, Limitation, StepFinding, StepProblem};
@@ -33,6 +34,8 @@ pub use investigation::{Clue, Investigation, TracedCall};
 pub use observer::{Audit, NoopObserver, Observer, TraceLevel};
 pub use recorder::{BoundedRecorder, MAX_EVENTS, Recorder, Trace, TraceLimits};
 pub use renamed::root::*;
+#[doc(hidden)]
+pub use rule::Rule;
 
 /// The name of the invariant that a replica violates by panicking.
 pub const PANIC_INVARIANT: &str = "No Panics";

@@ -74,14 +74,46 @@ pub struct InvariantViolation {
 /// violations)`.
 impl fmt::Display for InvariantViolation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { invariant, at, text, times } = self;
-        write!(f, "Invariant violated at {at}: {text} ({}", invariant_title(invariant))?;
-        if *times > 1 {
-            write!(f, ", {times} violations")?;
-        }
-        f.write_str(")")
+        f.write_str(&self.describe(&format!("at {}", self.at)))
     }
 }
+
+impl InvariantViolation {
+    /// Describes the violation with a phrase for its time, such as `in step 3`.
+    #[doc(hidden)]
+    pub fn describe(&self, when: &str) -> String {
+        let Self { invariant, text, times, .. } = self;
+        let count = if *times > 1 { format!(", {times} violations") } else { String::new() };
+        format!("Invariant violated {when}: {text} ({}{count})", invariant_title(invariant))
+    }
+}
+
+/// Says what has happened when the invariant called `name` is violated: `Election Safety violated`, or `a node exited`.
+#[doc(hidden)]
+pub fn violation_label(name: &str) -> String {
+    match SENTENCE_RULES.iter().find(|(candidate, _)| *candidate == name) {
+        Some((_, label)) => (*label).to_owned(),
+        None => format!("{} violated", invariant_title(name)),
+    }
+}
+
+/// The rules whose names are sentences, each with what violates it. Node programs and clusters report them.
+const SENTENCE_RULES: &[(&str, &str)] = &[
+    ("a node starts", "a node did not start"),
+    ("a node stays up", "a node exited"),
+    ("a node comes to rest", "a node did not come to rest"),
+    ("a node answers `init`", "a node did not answer `init`"),
+    ("a node answers `topology`", "a node did not answer `topology`"),
+    ("a node has few threads", "a node started too many threads"),
+    ("standard output is for messages", "a node printed something that is not a message"),
+    ("messages have a receiver", "a message had no valid receiver"),
+    ("messages have a sender", "a message had a wrong sender"),
+    ("no message storm", "the nodes caused a message storm"),
+    ("nodes talk by messages", "a node opened a network connection"),
+    ("nodes use no services", "a node used a service that is not available"),
+    ("a command keeps running", "a command exited"),
+    ("no process crashes", "a process crashed"),
+];
 
 /// Returns the title to display for the invariant called `name`.
 ///

@@ -34,7 +34,7 @@ use anachron_node::Claim;
 use anachron_trace::{Audit, Clue, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
-pub use invariant::{INVARIANTS, Invariant, InvariantViolation, invariant_title};
+pub use invariant::{INVARIANTS, Invariant, InvariantViolation, invariant_title, violation_label};
 #[doc(hidden)]
 pub use investigator::Investigator;
 pub use promises::is_promise;

@@ -102,6 +102,9 @@ pub(super) struct NodeState {
     /// The highest term in which the node has made a promise, and the highest such term before its latest crash.
     promised_term: u64,
     pub(super) promised_before_crash: u64,
+    /// The highest number of updates that the node has applied, and the highest such number before its latest crash.
+    applied: u64,
+    pub(super) applied_before_crash: u64,
 }
 
 /// The last entry that is known to be committed.
@@ -234,6 +237,8 @@ impl ClusterState {
             }
             Observation::Applied { node, update_count: count, digest } => {
                 self.applied.entry(count).or_insert((digest, node));
+                let state = self.node_mut(node);
+                state.applied = state.applied.max(count);
             }
             Observation::Truncated { .. }
             | Observation::Snapshot { .. }
@@ -325,6 +330,8 @@ impl NodeState {
             acknowledged: SortedMap::new(),
             promised_term: 0,
             promised_before_crash: 0,
+            applied: 0,
+            applied_before_crash: 0,
         }
     }
 
@@ -334,6 +341,7 @@ impl NodeState {
         self.clear_match_indices();
         self.log.needs_full_scan = true;
         self.promised_before_crash = self.promised_term;
+        self.applied_before_crash = self.applied;
     }
 
     /// Clears the match indices, which a leader rebuilds in each term.

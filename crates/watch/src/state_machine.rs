@@ -42,8 +42,15 @@ fn check_state_machine_safety(cluster: &ClusterState, observation: &Observation<
     let Observation::Applied { node, update_count: count, digest } = *observation else { return None };
     let (first_digest, first) = *cluster.applied.get(&count)?;
     (first_digest != digest).then(|| {
+        let is_same_node = first == node;
+        let when =
+            if count <= cluster.node(node).applied_before_crash { "before a restart" } else { "earlier" };
         let [first, node] = [first, node].map(|node| cluster.name(node));
         match count {
+            1 if is_same_node => format!("{node} has applied another first update than it did {when}"),
+            _ if is_same_node => {
+                format!("{node} has applied another sequence of {count} updates than it did {when}")
+            }
             1 => format!("{first} and {node} have applied different first updates"),
             _ => format!("{first} and {node} have applied different sequences of {count} updates"),
         }

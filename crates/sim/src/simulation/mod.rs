@@ -40,6 +40,7 @@ mod leader_faults;
 mod leases;
 mod messages;
 mod obligations;
+mod rules;
 mod script;
 mod steps;
 mod stream_pools;
@@ -54,7 +55,7 @@ pub(crate) use busy::BusyState;
 pub(crate) use client_pauses::ClientPause;
 pub use leases::is_expiry;
 use leases::{Lease, Leases};
-pub use obligations::OBLIGATIONS;
+pub use rules::{OBLIGATION_RULES, OBLIGATIONS};
 use tracing::TraceState;
 
 /// An event in the queue. Large, rare payloads are boxed to keep this type small.

@@ -6,11 +6,12 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use anachron_node::{Answer, Position, Quorums, Request, RequestId};
-use anachron_trace::TraceLevel;
+use anachron_trace::{Rule, TraceLevel};
 use anachron_vocabulary::{NodeId, OperatorCommand, Reply, VirtualTime};
 
 use super::Simulation;
-use super::versions::{self, Step, VersionAudit};
+use super::rules::{PROMISE_KEEPING, READ_CONFIRMATION, SUCCESSOR_COMPLETENESS, UPDATE_DURABILITY};
+use super::versions::{Step, VersionAudit};
 use crate::Environment;
 use crate::process::AfterSync;
 use crate::replicas::{Input, MessageHandle, Replicas, Response};
@@ -18,26 +19,8 @@ use crate::replicas::{Input, MessageHandle, Replicas, Response};
 /// The number of a node's latest promises that are checked.
 const MAX_PROMISES: usize = 32;
 
-const READ_CONFIRMATION: &str = "Read Confirmation";
-const UPDATE_DURABILITY: &str = "Update Durability";
-const PROMISE_KEEPING: &str = "Promise Keeping";
-const SUCCESSOR_COMPLETENESS: &str = "Successor Completeness";
-
-/// The invariants that are checked only with [`SimulationSettings::check_obligations`](crate::SimulationSettings::check_obligations).
-pub const OBLIGATIONS: &[&str] = &[
-    READ_CONFIRMATION,
-    UPDATE_DURABILITY,
-    PROMISE_KEEPING,
-    SUCCESSOR_COMPLETENESS,
-    versions::WRITE_QUORUM,
-    versions::VERSION_RETENTION,
-    versions::TOMBSTONE_PURGE,
-    versions::VERSION_DURABILITY,
-    versions::READ_QUORUM,
-    versions::READ_REPAIR,
-    versions::CLOCK_CONDITION,
-    versions::CAUSAL_SUPERSESSION,
-];
+/// The number of characters of a broken promise that are quoted.
+const MAX_QUOTE_LENGTH: usize = 200;
 
 /// What the nodes have promised, heard and committed so far.
 pub(super) struct Obligations {
@@ -145,7 +128,8 @@ impl Obligations {
             ("claims", self.used.claims),
             ("applied", self.used.applied),
             ("audited_log", self.used.audited_log),
-            ("may_promote", self.used.may_promote),
+            // Most protocols elect their leaders, so only one that reports `log_length` is expected to name successors.
+            ("may_promote", self.used.may_promote || self.committed.is_none()),
         ];
         hooks.into_iter().filter(|&(_, is_used)| !is_used).map(|(name, _)| name).collect()
     }
@@ -214,6 +198,12 @@ impl Obligations {
             replicas.discard(oldest.message, None);
         }
     }
+}
+
+fn excerpt(text: &str) -> String {
+    text.char_indices()
+        .nth(MAX_QUOTE_LENGTH)
+        .map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }
 
 impl Simulation<'_> {
@@ -341,7 +331,9 @@ impl Simulation<'_> {
         };
         if let Some(&Promise { message, to, sent, step, broken_since }) = broken {
             let kind = replicas.summary(message).kind;
-            let text = format!("{verb} the state that it promised in its {kind} to {to} at {sent}");
+            let contents = excerpt(&format!("{:?}", replicas.message(message)));
+            let text =
+                format!("{verb} the state that it promised in its {kind} to {to} at {sent}, `{contents}`");
             self.report_obligation(node, PROMISE_KEEPING, &text);
             self.observer.on_broken_promise(node, step, broken_since.unwrap_or(self.step));
         }
@@ -406,8 +398,8 @@ impl Simulation<'_> {
     }
 
     /// Reports a violation and ends the checks, because most later steps would repeat it.
-    fn report_obligation(&mut self, node: NodeId, invariant: &'static str, text: &str) {
-        self.trace_violation(node, invariant, text);
+    fn report_obligation(&mut self, node: NodeId, rule: Rule, text: &str) {
+        self.trace_violation(node, rule.name, text);
         self.obligations = None;
     }
 }

@@ -82,6 +82,7 @@ impl Simulation<'_> {
                 break;
             }
             let before = driver.baseline(step);
+            driver.remember_states(script, step);
             driver.perform(step);
             if driver.simulation.ending != Ending::TimeUp {
                 break;
@@ -101,8 +102,7 @@ impl Driver<'_, '_> {
         for node in self.nodes() {
             self.simulation.try_boot(self.replicas, node);
             if node == NodeId(0) {
-                let starts = || StepFact::ScriptSteps(script.steps.iter().map(|step| step.at).collect());
-                self.simulation.observe_at(TraceLevel::State, || EventKind::step_fact(node, starts()));
+                self.describe_script(node, script);
             }
         }
         self.simulation.find_workers(self.replicas);
@@ -111,6 +111,20 @@ impl Driver<'_, '_> {
         if script.start.is_none() && self.simulation.leader(self.replicas).is_none() {
             self.time_out(NodeId(0));
             self.settle();
+        }
+    }
+
+    /// Records in the trace what its explanations need from the script.
+    fn describe_script(&mut self, node: NodeId, script: &Script) {
+        let mut facts = vec![StepFact::ScriptSteps(script.steps.iter().map(|step| step.at).collect())];
+        if self.simulation.env.clients.iter().zip(&script.clients).any(|(plan, name)| *plan.name != **name) {
+            facts.push(StepFact::ScriptClients(script.clients.clone()));
+            let Simulation { trace_state, env, trace_level, .. } = &mut *self.simulation;
+            trace_state.name_clients(env, *trace_level, &script.clients);
+        }
+
+        for fact in facts {
+            self.simulation.observe_at(TraceLevel::State, || EventKind::step_fact(node, fact));
         }
     }
 

@@ -2,9 +2,11 @@
 //!
 //! This inspects the replicas and the history, so it needs no trace and never changes the run.
 
-use anachron_node::{Clock, Datum, Property, State, Writer};
+use std::collections::BTreeMap;
+
+use anachron_node::{Clock, Command, Datum, Property, Request, State, Writer};
 use anachron_trace::{Endpoint, StepFinding, StepProblem};
-use anachron_vocabulary::{ClientId, Key, NodeId, Outcome, Reply, Value};
+use anachron_vocabulary::{ClientId, Key, NodeId, Operation, Outcome, Reply, Value};
 use anachron_world::script::{
     Claim, Expectation, Script, ScriptStep, StepAction, StepOutcome, StoredVersion, VersionClock,
 };
@@ -36,6 +38,8 @@ pub(super) struct Outcomes {
     /// The indices of the elections that have produced no leader yet.
     undecided: Vec<usize>,
     findings: Vec<StepFinding>,
+    /// What each node published before the last fault that found it running.
+    states_before_fault: BTreeMap<NodeId, State>,
 }
 
 impl Driver<'_, '_> {
@@ -197,9 +201,23 @@ impl Driver<'_, '_> {
         })
     }
 
-    /// Returns what a node publishes, unless it is down.
+    /// Keeps the nodes' states before a step that may crash one.
+    pub(super) fn remember_states(&mut self, script: &Script, step: &ScriptStep) {
+        if step.action != StepAction::Fault || script.expectations.is_empty() {
+            return;
+        }
+        for node in self.nodes() {
+            if let Some(state) = self.state_of(node) {
+                self.outcomes.states_before_fault.insert(node, state);
+            }
+        }
+    }
+
+    /// Returns what a node publishes or, as `show` does for a node that is down, what it had when it crashed.
     fn state_of(&self, node: NodeId) -> Option<State> {
-        let replica = self.replicas.get(node)?;
+        let Some(replica) = self.replicas.get(node) else {
+            return self.outcomes.states_before_fault.get(&node).cloned();
+        };
         let mut state = State::default();
         state.update(|state| {
             for (key, value) in replica.contents() {
@@ -234,7 +252,39 @@ impl Driver<'_, '_> {
             return None;
         }
         let texts: Vec<String> = stored.iter().map(|version| version.format(name, &script.nodes)).collect();
-        Some(format!("{node_name} has {}", texts.join(" and ")))
+        let reason = key.and_then(|key| self.why_unapplied(node, &state, key, stated)).unwrap_or_default();
+        Some(format!("{node_name} has {}{reason}", texts.join(" and ")))
+    }
+
+    /// Returns the end of a sentence that says why a running node has not applied a stated value that is in its log.
+    fn why_unapplied(
+        &self,
+        node: NodeId,
+        state: &State,
+        key: Key,
+        stated: &[StoredVersion],
+    ) -> Option<&'static str> {
+        let [StoredVersion { value, .. }] = stated else { return None };
+        let commit_index = self.replicas.get(node)?.view().commit;
+        let entries = state.entries().map(|(index, entry)| (Property::Entry(index), entry));
+        let (logged_at, request) = entries.chain(state.facts()).find_map(|(place, datum)| {
+            let (Property::Entry(index) | Property::Accepted(index)) = place else { return None };
+            let request = request_in(datum)?;
+            let is_write = request.key == key && request.operation == Operation::Write(value.clone());
+            (is_write && index > commit_index).then_some((index, request))
+        })?;
+
+        let has_committed = |other| {
+            self.replicas.get(other).is_some_and(|replica| replica.view().commit >= logged_at)
+                && self.state_of(other).is_some_and(|state| {
+                    state.get(Property::Entry(logged_at)).and_then(request_in) == Some(request)
+                })
+        };
+        Some(if self.nodes().any(has_committed) {
+            ": it has logged the write, but has not learned of its commit, which a `wait` lets the leader announce"
+        } else {
+            ": it has logged the write, but has not applied it"
+        })
     }
 
     fn versions(&self, state: &State, key: Key) -> Vec<StoredVersion> {
@@ -333,6 +383,12 @@ impl Driver<'_, '_> {
             StepProblem::Unstated { found: outcome.to_string(), statement, hint: result.hint.clone() };
         Some(StepFinding { step: index + 1, line: step.line, problem })
     }
+}
+
+/// Returns the client's request in a log entry.
+fn request_in(datum: &Datum) -> Option<&Request> {
+    let Datum::Entry(entry) = datum else { return None };
+    if let Command::Request(request) = &entry.command { Some(request) } else { None }
 }
 
 fn difference(expectation: &Expectation, found: String) -> StepFinding {
