@@ -74,7 +74,7 @@ pub use run::{
 };
 pub use simulation::is_expiry;
 #[doc(hidden)]
-pub use simulation::{AMBUSH_CUES, OBLIGATIONS};
+pub use simulation::{AMBUSH_CUES, OBLIGATION_RULES, OBLIGATIONS};
 
 /// The engine version, which covers the simulator, the strategies and the translation of a scenario into an
 /// environment. The same engine version, scenario, variant and seed always produce the same run.

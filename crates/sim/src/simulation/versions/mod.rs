@@ -1,15 +1,4 @@
-//! Checks what a leaderless or multi-leader configuration promises, in the step that breaks a promise.
-//!
-//! | Invariant | Promise |
-//! |---|---|
-//! | Write Quorum | `w` distinct nodes have synced a write, or one that supersedes it, when it is acknowledged. |
-//! | Version Retention | A node keeps a version until it is superseded, handed off or purged, also across restarts. |
-//! | Tombstone Purge | A tombstone is purged only after every replica has synced it. |
-//! | Version Durability | A new version leaves its coordinator only once it is durable there, so that it is never reused. |
-//! | Read Quorum | The result of a read includes the replies of `r` distinct nodes. |
-//! | Read Repair | A read repairs the nodes that its option names. |
-//! | Clock Condition | A logical timestamp exceeds all that its node has seen (Lamport 1978). |
-//! | Causal Supersession | A version supersedes its causal past. By Version Retention, it supersedes nothing else. |
+//! Checks what a leaderless or multi-leader configuration promises, in the step that breaks one of the `rules`.
 //!
 //! Replicas only identify their versions, in [`VersionFact`]s. The order of versions comes from `lineage`.
 
@@ -23,23 +12,19 @@ use anachron_node::{
     AuditedVersion, CausalContext, Clock, Names, Position, Precision, Request, RequestId, Supersession,
     VersionFact, VersionRules,
 };
+use anachron_trace::Rule;
 use anachron_vocabulary::{ClientId, Key, NodeId};
 
+use super::rules::{
+    CAUSAL_SUPERSESSION, CLOCK_CONDITION, READ_QUORUM, READ_REPAIR, TOMBSTONE_PURGE, VERSION_DURABILITY,
+    VERSION_RETENTION, WRITE_QUORUM,
+};
 use lineage::{Lineage, Origin, VersionIndex};
 use reads::OpenRead;
 use storage::Storage;
 
-pub(super) const WRITE_QUORUM: &str = "Write Quorum";
-pub(super) const VERSION_RETENTION: &str = "Version Retention";
-pub(super) const TOMBSTONE_PURGE: &str = "Tombstone Purge";
-pub(super) const VERSION_DURABILITY: &str = "Version Durability";
-pub(super) const READ_QUORUM: &str = "Read Quorum";
-pub(super) const READ_REPAIR: &str = "Read Repair";
-pub(super) const CLOCK_CONDITION: &str = "Clock Condition";
-pub(super) const CAUSAL_SUPERSESSION: &str = "Causal Supersession";
-
-/// The name of a violated invariant, and what the node did.
-pub(super) type Breach = (&'static str, String);
+/// A violated rule, and what the node did.
+pub(super) type Breach = (Rule, String);
 
 /// The versions in a cluster, and the operations on them.
 pub(super) struct VersionAudit {
