@@ -184,6 +184,30 @@ def clock(text):
     return {f"{node}:{n + 1}" for node, count in counts for n in range(int(count))} | ({dot} - {""})
 
 
+@rule(r"<N> acknowledged <OP><ROLE> when it was in no other node's log")
+def _(run, node, operation, role, term):
+    call = run.operation(operation)
+    run.responds(node, call, role, term)
+    assert not any(any(run.has(other, call["arg"], since=0)) for other in run.nodes - {node})
+
+
+@rule(r"<OP> was not in <N>'s log")
+def _(run, operation, node):
+    assert not any(run.has(node, run.operation(operation)["arg"], since=0))
+
+
+@rule(r"<N> last changed \w+ here, from \S+ to (\S+)")
+def _(run, node, value):
+    assert run.find("facts", node=node, at_ns=run.now)
+    assert value == "nothing" or any(int(value) in stored for stored in run.stored(node, run.now))
+
+
+@rule(r"<N> restarted, which changed its copy from .+ to (.+)")
+def _(run, node, value):
+    assert run.find("booted", node=node, at_ns=run.now)
+    assert not value.isdigit() or any(int(value) in stored for stored in run.stored(node, run.now))
+
+
 @rule(r"<N> acknowledged <OP><ROLE>(?: before it had reached another node| after it had reached <NS>)")
 def _(run, node, operation, role, term, reached):
     call = run.operation(operation)

@@ -20,6 +20,7 @@ use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use crate::contradiction::written_value;
 use crate::describe::format_relative_time;
+use crate::phrases::script_value;
 use crate::text::{escape, format_value, truncate};
 use crate::timeline::is_violation_in_large_history;
 use crate::{ReportInput, Style, Window};
@@ -116,7 +117,10 @@ impl<'a> ReportInput<'a> {
         }
 
         let name = |text: &str| truncate(&escape(text, style), MAX_COLUMNS, style);
-        let value = |read: &Read<'_>| truncate(&format_value(read.value, style), MAX_COLUMNS, style);
+        let value = |read: &Read<'_>| {
+            let value = if self.has_script() { &script_value(read.value) } else { read.value };
+            truncate(&format_value(value, style), MAX_COLUMNS, style)
+        };
         let (first, results) = match &regression {
             Regression::Older([newer, older]) => {
                 (newer.record, format!("{}, then the older value {}", value(newer), value(older)))
@@ -129,11 +133,13 @@ impl<'a> ReportInput<'a> {
         let [from, to] = [first, regression.last()]
             .map(|read| format_relative_time(self.history, self.origin(), read.call, style));
         let (client, key) =
-            (name(self.history.client_name(first.client)), name(self.history.key_name(first.key)));
+            (name(self.worded_history().client_name(first.client)), name(self.history.key_name(first.key)));
         let client =
             if client.chars().all(|c| c.is_ascii_digit()) { format!("client {client}") } else { client };
         let object = if key.is_empty() { "the register" } else { &key };
-        Some(format!("Non-monotonic reads of {object}: {client} read {results} ({from} to {to})."))
+        // The times of a script's run mean nothing to its author.
+        let times = if self.has_script() { String::new() } else { format!(" ({from} to {to})") };
+        Some(format!("Non-monotonic reads of {object}: {client} read {results}{times}."))
     }
 
     /// Describes reads that go back in time, unless the anomalous read does, which the headline has already said.

@@ -9,6 +9,7 @@ use anachron_vocabulary::Outcome;
 
 use crate::contradiction::Tone;
 use crate::text::{format_value, truncate};
+use crate::verdict::Headline;
 use crate::walkthrough::{Walkthrough, build_walkthrough};
 use crate::{CauseLine, ReportInput, Style};
 
@@ -96,7 +97,7 @@ fn headline(input: &ReportInput<'_>, style: Style) -> Vec<Span> {
 /// Shortens a headline by removing the anomaly's name and a leading "client" (unless the client's name starts
 /// with a digit), then highlights `values` in it: `C read X=5 after X=10 had been written`.
 fn violation_headline(headline: &str, values: &[(String, Tone); 2]) -> Vec<Span> {
-    let sentence = headline.split_once(": ").map_or(headline, |(_title, summary)| summary);
+    let sentence = Headline::new(headline).summary;
     let sentence = sentence
         .strip_prefix("client ")
         .filter(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()))

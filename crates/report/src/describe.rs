@@ -38,7 +38,11 @@ pub(crate) fn label(history: &History, record: &Record, style: Style) -> String 
 
 /// Describes an operation for use in a sentence: `write x=1`, `read x=1`, `CAS x 1→2`.
 pub(crate) fn phrase(history: &History, id: OperationId, style: Style) -> String {
-    let record = history.record(id);
+    record_phrase(history, history.record(id), style)
+}
+
+/// Like [`phrase`], for a record that may be a reworded copy.
+pub(crate) fn record_phrase(history: &History, record: &Record, style: Style) -> String {
     describe(record, history.key_name(record.key), SENTENCE_VALUE_WIDTH, style)
 }
 
@@ -155,15 +159,21 @@ pub(crate) struct Names<'a, N> {
     node: N,
     /// Whether the keys and the client after the history's are those of a simulation's final probes.
     has_probe_key: bool,
+    /// Names that replace those of the history's first clients.
+    clients: &'a [String],
 }
 
 impl<'a, N: Fn(NodeId) -> Option<&'a str>> Names<'a, N> {
     pub(crate) fn new(history: &'a History, node: N) -> Self {
-        Self { history, node, has_probe_key: false }
+        Self { history, node, has_probe_key: false, clients: &[] }
     }
 
     pub(crate) fn with_probe_key(self) -> Self {
         Self { has_probe_key: true, ..self }
+    }
+
+    pub(crate) fn with_clients(self, clients: &'a [String]) -> Self {
+        Self { clients, ..self }
     }
 }
 
@@ -173,6 +183,9 @@ impl<'a, N: Fn(NodeId) -> Option<&'a str>> Naming for Names<'a, N> {
     }
 
     fn client(&self, client: ClientId) -> Cow<'_, str> {
+        if let Some(name) = self.clients.get(client.index()) {
+            return name.into();
+        }
         if self.has_probe_key && client.index() == self.history.clients.len() {
             return "probe".into();
         }

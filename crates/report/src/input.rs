@@ -19,7 +19,7 @@ use crate::caption::fill_caption;
 use crate::cause::{Detail, cause_lines};
 use crate::describe::{format_relative_time, origin};
 use crate::number::{count, thousands};
-use crate::verdict::ObjectLinearization;
+use crate::verdict::{Headline, ObjectLinearization, quote_leading_name};
 use crate::{Cause, CauseLine, Contradiction, Marks, NodeName, ReportContent, Style, TimelineInput, Window};
 
 /// The maximum length of a linearization whose operations are numbered.
@@ -186,8 +186,21 @@ impl<'a> ReportInput<'a> {
 
     /// Returns the sentences of the explanation. For a run, a last sentence may add that a client's reads went back in time.
     pub fn sentences(&self) -> Vec<String> {
-        let sentences = self.explanation.map(|explanation| explanation.sentences.iter());
-        let sentences = sentences.into_iter().flatten().map(ToString::to_string);
+        let explanation = self.worded_explanation();
+        let sentences =
+            explanation.iter().flat_map(|explanation| &explanation.sentences).map(ToString::to_string);
         sentences.chain(self.back_in_time(Style::default())).collect()
+    }
+
+    /// Like [`headline`](Self::headline), in the words of the run's script if it has one.
+    pub(crate) fn worded_headline(&self) -> String {
+        self.worded_explanation()
+            .map_or_else(|| self.headline().to_owned(), |explanation| explanation.headline.clone())
+    }
+
+    /// Returns the sentence that follows the title of a violation, such as `Client B read X=5 after the write of X=10 had completed.`
+    #[doc(hidden)]
+    pub fn violation_sentence(&self) -> String {
+        Headline::new(&quote_leading_name(&self.worded_headline(), &self.worded_history())).sentence()
     }
 }

@@ -37,9 +37,8 @@ impl ReportInput<'_> {
             [] => counterexample.operations.iter().map(|operation| operation.id).collect(),
             numbered => numbered.to_vec(),
         };
-        let rephrase = |text: &str| self.in_script_words(text);
-        let sentences: Vec<String> = sentences.iter().map(|sentence| rephrase(sentence)).collect();
-        let steps = format_steps(&sentences, style);
+        let history = &self.worded_history();
+        let steps = format_steps(sentences, style);
         let words: SortedSet<&str> =
             steps.iter().flat_map(|line| line.split(|c: char| !c.is_alphanumeric())).collect();
         let is_named = |number: &usize| words.contains(style.mark(*number).as_str());
@@ -49,17 +48,15 @@ impl ReportInput<'_> {
         let (hidden, shown) =
             missing.split_at(if missing.len() > MAX_ROWS { missing.len() - TAIL_ROWS } else { 0 });
         let origin = self.origin();
-        let row = |&number: &usize| {
-            linearization_row(self.history, origin, number, operations[number - 1], &rephrase, style)
-        };
+        let row = |&number: &usize| linearization_row(history, origin, number, operations[number - 1], style);
         let listing = Listing {
             rows: shown.iter().map(row).collect(),
             unlisted: hidden.iter().filter(|number| !is_named(number)).count(),
             object: self.counted_object(),
         };
         let violation = Violation {
-            headline: &quote_leading_name(self.headline(), self.history),
-            sentences: &sentences,
+            headline: &quote_leading_name(&self.worded_headline(), history),
+            sentences,
             core: operations.len() - listing.unlisted,
             operations: subhistory.operations,
             minimal: counterexample.minimal,

@@ -76,7 +76,7 @@ fn messages(phrases: &Phrases<'_>, interval: &RangeInclusive<VirtualTime>, is_ov
         }
         listed += 1;
         let time = format!("{:>10}  ", phrases.time(message.sent));
-        text += &paragraph(&time, &phrases.in_script_words(&describe(phrases, message, blocker)), style);
+        text += &paragraph(&time, &describe(phrases, message, blocker), style);
     }
     if omitted > 0 {
         let note =
@@ -126,7 +126,7 @@ fn log(phrases: &Phrases<'_>, node: NodeId, at: VirtualTime, is_overview: bool) 
     let mut term = 0;
     for (&index, &datum) in entries.iter().skip(skipped) {
         let mark = if index > status.commit_index { "*" } else { "" };
-        let mut part = format!("#{index}{mark} {}", phrases.in_script_words(&phrases.entry(datum)));
+        let mut part = format!("#{index}{mark} {}", phrases.entry(datum));
         if let Datum::Entry(entry) = datum
             && entry.term != term
         {

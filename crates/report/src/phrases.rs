@@ -6,6 +6,7 @@
 mod faults;
 mod messages;
 mod operations;
+mod script;
 mod state;
 mod steps;
 
@@ -14,6 +15,7 @@ use anachron_node::{Datum, Naming as _};
 use anachron_trace::Endpoint;
 use anachron_vocabulary::{ClientId, Key, NodeId, OperationId, Value, VirtualTime};
 
+pub(crate) use script::{script_record, script_value};
 pub(crate) use state::is_essential;
 
 use crate::content::capitalize_word;
@@ -102,7 +104,7 @@ impl<'a> Phrases<'a> {
                 "a liveness probe".to_owned()
             }
             Endpoint::Client(client) if self.is_exact => {
-                format!("client {}", self.shorten(self.history.client_name(client)))
+                format!("client {}", self.shorten(&self.trace.names().client(client)))
             }
             Endpoint::Client(client) => self.client(client),
         }
@@ -124,13 +126,12 @@ impl<'a> Phrases<'a> {
         list(&nodes.iter().map(|&node| self.node(node)).collect::<Vec<_>>())
     }
 
-    /// Returns a client's name, prefixed with `client` if it is a number.
+    /// Returns a client's name, prefixed with `client` if it is a number or also a node's name.
     pub(crate) fn client(&self, client: ClientId) -> String {
-        let name = self.history.client_name(client);
-        // A script's client has this prefix if it has the name of a node.
-        if let Some(typed) = name.strip_prefix("client-").filter(|_| !self.trace.script_steps.is_empty()) {
-            return format!("client {}", self.shorten(typed));
+        if let Some(name) = self.namesake(client) {
+            return name;
         }
+        let name = self.history.client_name(client);
         if name.chars().all(|c| c.is_ascii_digit()) { format!("client {name}") } else { self.shorten(name) }
     }
 
@@ -143,7 +144,7 @@ impl<'a> Phrases<'a> {
     pub(crate) fn value(&self, raw: &Value) -> String {
         match raw {
             Value::Null => "nothing".to_owned(),
-            raw => truncate(&format_value(raw, self.style), MAX_VALUE_WIDTH, self.style),
+            raw => truncate(&format_value(&self.worded(raw), self.style), MAX_VALUE_WIDTH, self.style),
         }
     }
 

@@ -14,6 +14,7 @@ mod log;
 mod messages;
 mod missing_write;
 mod observation;
+mod reach;
 mod status;
 mod steps;
 mod terms;
@@ -22,7 +23,7 @@ mod writes;
 use std::collections::BTreeMap;
 
 use anachron_history::History;
-use anachron_node::{Datum, Naming, Property, RequestId};
+use anachron_node::{Datum, Naming, Property, RequestId, StepFact};
 use anachron_sorted::SortedSet;
 use anachron_trace::{Endpoint, Event, EventKind};
 use anachron_vocabulary::{Key, NodeId, OperationId, VirtualTime};
@@ -33,7 +34,7 @@ pub(crate) use fate::Fate;
 pub(crate) use log::Log;
 pub(crate) use messages::{Delivery, Message, Messages, ServedBy};
 pub use missing_write::{MissingReason, ResultSource};
-pub(crate) use observation::Observation;
+pub(crate) use observation::{Basis, Observation};
 pub(crate) use status::{Status, statuses, subject};
 pub(crate) use steps::{Change, Step};
 pub use terms::Terms;
@@ -85,6 +86,7 @@ pub(crate) struct FaultSpan<'a> {
 ///
 /// The lists of leaders, candidates, faults, restarts and operator commands contain only events at or before
 /// `until`. Queries about a node's state cover the entire run.
+#[allow(clippy::struct_excessive_bools)] // a protocol can report any subset of these
 pub(crate) struct TraceIndex<'a> {
     pub(crate) history: &'a History,
     pub(crate) events: &'a [Event],
@@ -111,19 +113,38 @@ pub(crate) struct TraceIndex<'a> {
     pub(crate) has_log: bool,
     /// Whether messages between nodes show the values or log entries that they carry.
     pub(crate) has_payloads: bool,
+    /// Whether any node reports a commit index.
+    pub(crate) has_commit_index: bool,
+    /// Whether a summary that describes its message is taken to list all that the message carries.
+    pub(crate) trusts_summaries: bool,
     pub(crate) terms: Terms,
     /// The times at which the steps of a script start. Empty for a timed run.
     pub(crate) script_steps: Vec<VirtualTime>,
+    /// The script's names for the clients. Empty if they are those of the history.
+    pub(crate) script_clients: Vec<String>,
+    /// The value that each key has at a node that stores none, if a script gives one.
+    pub(crate) initial_values: BTreeMap<Key, Datum>,
     stamps: Vec<Stamp<'a>>,
 }
 
 pub(crate) fn script_steps(events: &[Event]) -> Vec<VirtualTime> {
-    let mut facts = events.iter().take_while(|event| event.time.0 == 0).filter_map(step_fact);
-    let starts = facts.find_map(|fact| match fact {
-        anachron_node::StepFact::ScriptSteps(starts) => Some(starts),
+    let starts = first_facts(events).find_map(|fact| match fact {
+        StepFact::ScriptSteps(starts) => Some(starts),
         _ => None,
     });
     starts.unwrap_or_default()
+}
+
+pub(crate) fn script_clients(events: &[Event]) -> Vec<String> {
+    let names = first_facts(events).find_map(|fact| match fact {
+        StepFact::ScriptClients(names) => Some(names),
+        _ => None,
+    });
+    names.unwrap_or_default()
+}
+
+fn first_facts(events: &[Event]) -> impl Iterator<Item = StepFact> {
+    events.iter().take_while(|event| event.time.0 == 0).filter_map(step_fact)
 }
 
 /// Converts a timestamp of a simulated history to virtual time.
@@ -157,8 +178,12 @@ impl<'a> TraceIndex<'a> {
             replicas: SortedSet::new(),
             has_log: false,
             has_payloads: false,
+            has_commit_index: false,
+            trusts_summaries: true,
             terms: Terms::new(events),
             script_steps: script_steps(events),
+            script_clients: script_clients(events),
+            initial_values: BTreeMap::new(),
             stamps: Vec::new(),
             has_state: events.iter().any(|event| matches!(event.what, EventKind::Facts { .. })),
         };
@@ -171,6 +196,7 @@ impl<'a> TraceIndex<'a> {
         }
         let is_entry = |property| matches!(property, Property::Entry(_));
         trace.has_log = trace.steps.iter().any(|step| step.changes(is_entry));
+        trace.has_commit_index = trace.steps.iter().any(|step| step.after.commit_index > 0);
         let with_data = trace.messages.all.iter().filter(|message| message.carries_data());
         trace.replicas = with_data.filter_map(Message::receiving_peer).collect();
         trace.has_payloads = !trace.replicas.is_empty();
@@ -253,10 +279,11 @@ impl<'a> TraceIndex<'a> {
         (0..self.nodes.len()).map(NodeId::from_index)
     }
 
-    pub(crate) fn names(&self) -> impl Naming + use<'a> {
+    pub(crate) fn names(&self) -> impl Naming + use<'_, 'a> {
         let names = self.names;
         Names::new(self.history, move |node: NodeId| names.get(node.index()).map(|node| &*node.name))
             .with_probe_key()
+            .with_clients(&self.script_clients)
     }
 
     pub(crate) fn status(&self, node: NodeId, at: VirtualTime) -> Status {
@@ -283,6 +310,16 @@ impl<'a> TraceIndex<'a> {
     /// Returns each node's log.
     pub(crate) fn logs(&self) -> impl Iterator<Item = (NodeId, &Log)> {
         self.nodes().zip(self.nodes.iter().map(|state| &state.log))
+    }
+
+    /// Returns whether the logs show where an update is. A protocol may report no log, or entries that name no request.
+    pub(crate) fn is_ever_logged(&self, id: OperationId) -> bool {
+        self.nodes.iter().any(|state| state.log.ever_contained(id))
+    }
+
+    /// Returns whether a node's commit index is a position in a log. With versions, it only counts updates.
+    pub(crate) fn commits_entries(&self) -> bool {
+        self.has_log || self.stamps.is_empty()
     }
 
     /// Returns whether a node stores client writes, as opposed to forwarding or observing them.

@@ -55,6 +55,26 @@ pub struct Violation<'a> {
     pub cause: &'a [CauseLine],
 }
 
+/// The two parts of a headline. The released `Explanation` and [`Violation`] hold them in one string, which only this type splits.
+pub(crate) struct Headline<'a> {
+    /// The name of the anomaly, such as `Stale read`.
+    title: Option<&'a str>,
+    pub(crate) summary: &'a str,
+}
+
+impl<'a> Headline<'a> {
+    pub(crate) fn new(headline: &'a str) -> Self {
+        match headline.split_once(": ") {
+            Some((title, summary)) => Self { title: Some(title), summary },
+            None => Self { title: None, summary: headline },
+        }
+    }
+
+    pub(crate) fn sentence(&self) -> String {
+        format!("{}.", capitalize_word(self.summary.trim_end_matches('.')))
+    }
+}
+
 /// Splits the text of a verdict into the verdict itself and its evidence, which may be empty.
 pub fn split(text: &str) -> (&str, &str) {
     text.find("\n\n").map_or((text, ""), |at| (&text[..=at], &text[at + 2..]))
@@ -63,7 +83,8 @@ pub fn split(text: &str) -> (&str, &str) {
 /// Puts backticks around the name that opens a headline's summary if it could be mistaken for a word, so that
 /// [`violation`] does not capitalize it. A `client` before such a name is dropped.
 pub fn quote_leading_name(headline: &str, history: &History) -> String {
-    let (title, summary) = headline.split_at(headline.find(": ").map_or(0, |colon| colon + 2));
+    let Headline { title, summary } = Headline::new(headline);
+    let title = title.map(|title| format!("{title}: ")).unwrap_or_default();
     let quote = |sentence: &str| {
         let (word, rest) = sentence.split_at(sentence.find([' ', '\''])?);
         let is_word = word.len() > 1 && word.chars().all(|c| c.is_ascii_lowercase());
@@ -92,17 +113,10 @@ pub(crate) fn violation_with_listing(details: &Violation<'_>, listing: &Listing,
     let glyphs = style.glyphs();
     let badge = style.paint(Ink::Violation, &format!("{} NOT LINEARIZABLE", glyphs.fail));
     let headline = truncate(&sanitize(details.headline, style), MAX_SENTENCE_WIDTH, style);
-    let (title, summary) = match headline.split_once(": ") {
-        Some((anomaly, summary)) => (format!("{badge}: {}", uncapitalized(anomaly)), summary),
-        None => (badge, headline.as_str()),
-    };
-    let mut out = vec![title];
-    push_paragraph(
-        &mut out,
-        &format!("{}.", capitalize_word(summary.trim_end_matches('.'))),
-        Ink::Plain,
-        style,
-    );
+    let headline = Headline::new(&headline);
+    let anomaly = headline.title.map(|title| format!(": {}", uncapitalized(title)));
+    let mut out = vec![badge + &anomaly.unwrap_or_default()];
+    push_paragraph(&mut out, &headline.sentence(), Ink::Plain, style);
     out.push(String::new());
     out.extend(counterexample_heading(
         details.core,
@@ -270,16 +284,15 @@ pub fn linearizable_since(
     linearizations: &[ObjectLinearization<'_>],
     style: Style,
 ) -> String {
-    with_pass_badge(&format_linearizations(origin, history, linearizations, &str::to_owned, style), style)
+    with_pass_badge(&format_linearizations(origin, history, linearizations, style), style)
 }
 
 impl ReportInput<'_> {
     /// Like [`linearizable_since`], in the words of the run's script if it has one.
     #[doc(hidden)]
     pub fn linearization_text(&self, style: Style) -> String {
-        let rephrase = |cell: &str| self.in_script_words(cell);
         let table =
-            format_linearizations(self.origin(), self.history, &self.linearizations(), &rephrase, style);
+            format_linearizations(self.origin(), &self.worded_history(), &self.linearizations(), style);
         with_pass_badge(&table, style)
     }
 }
@@ -311,7 +324,6 @@ fn format_linearizations(
     origin: Timestamp,
     history: &History,
     linearizations: &[ObjectLinearization<'_>],
-    rephrase: &dyn Fn(&str) -> String,
     style: Style,
 ) -> String {
     let glyphs = style.glyphs();
@@ -342,7 +354,7 @@ fn format_linearizations(
             .iter()
             .take(remaining)
             .enumerate()
-            .map(|(index, &id)| linearization_row(history, origin, index + 1, id, rephrase, style))
+            .map(|(index, &id)| linearization_row(history, origin, index + 1, id, style))
             .collect();
         remaining -= lines.len();
         out.extend(align_rows(&lines, style));
@@ -391,21 +403,15 @@ pub fn unavailable(
         Ink::Plain,
         style,
     );
-    format!(
-        "{}\n{}",
-        join_lines(&out),
-        format_linearizations(Timestamp(0), history, linearizations, &str::to_owned, style)
-    )
+    format!("{}\n{}", join_lines(&out), format_linearizations(Timestamp(0), history, linearizations, style))
 }
 
-/// Returns the cells of one row of a linearization: number, client, operation and interval. `rephrase` is applied to the
-/// client and the operation.
+/// Returns the cells of one row of a linearization: number, client, operation and interval.
 pub(crate) fn linearization_row(
     history: &History,
     origin: Timestamp,
     number: usize,
     id: OperationId,
-    rephrase: &dyn Fn(&str) -> String,
     style: Style,
 ) -> [String; 4] {
     let record = history.record(id);
@@ -421,8 +427,8 @@ pub(crate) fn linearization_row(
     };
     [
         style.mark(number),
-        truncate(&escape(&rephrase(history.client_name(record.client)), style), 20, style),
-        rephrase(&phrase(history, id, style)),
+        truncate(&escape(history.client_name(record.client), style), 20, style),
+        phrase(history, id, style),
         interval,
     ]
 }

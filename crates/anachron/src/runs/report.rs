@@ -4,8 +4,8 @@ use std::io::{self, Write};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
-use anachron_experiment::assess::{AssessedRun, Assessment, Expectation, Policy, Severity};
-use anachron_experiment::run_failure::Unanswered;
+use anachron_experiment::assess::{AssessedRun, Assessment, Expectation, Kind, Policy, Severity};
+use anachron_experiment::run_failure::{RunFailure, Unanswered};
 use anachron_experiment::{Coverage, Experiment};
 use anachron_history::write_json_lines;
 use anachron_page::{ScenarioRun, node_names};
@@ -174,6 +174,22 @@ impl<'a> Report<'a> {
             .invariant_violations()
             .skip(result.expected_breaches.len())
             .map(|violation| violation.invariant)
+    }
+
+    /// Returns the titles of the unexpectedly violated rules that `anachron explain` describes.
+    #[doc(hidden)]
+    pub fn explained_rules(&self) -> Vec<&'static str> {
+        let guarantee = self.assessment.find(Kind::Consistency).map(|finding| finding.rule);
+        let failures = self.run.trial.failures().iter().map(RunFailure::name);
+
+        let mut titles = Vec::new();
+        for name in self.violated_invariants().chain(guarantee).chain(failures) {
+            let title = super::invariant_title(name);
+            if super::is_documented_invariant(name) && !titles.contains(&title) {
+                titles.push(title);
+            }
+        }
+        titles
     }
 
     /// Returns the number of steps, if the simulation stopped at its step limit. The verdict then covers only that prefix.

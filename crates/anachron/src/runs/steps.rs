@@ -1,8 +1,9 @@
 //! Renders the run of a script of steps.
 
+use anachron_experiment::run_failure::RunFailure;
 use anachron_report::script::{StepAccount, add_findings, events_text, qualification, steps_text};
 use anachron_report::text::paragraph;
-use anachron_report::{Cause, Failure, FailureTrace, ReportContent, Style};
+use anachron_report::{Cause, FailureTrace, ReportContent, Style};
 use anachron_scenario::{Script, Variant};
 use anachron_trace::StepProblem;
 
@@ -23,19 +24,15 @@ impl Report<'_> {
         let (input, style) = (self.report_input(), wording.style);
         let failure = self.leading_failure();
         let (verdict, evidence) = match &failure {
-            Some(failure) => (failure_verdict(failure, script, style), String::new()),
+            Some(failure) => (failure.clone().in_script(script).verdict_text(style), String::new()),
             None if input.history.records.is_empty() => {
                 (format!("{} NO INVARIANT VIOLATED\n", style.verdict(true)), String::new())
             }
             None => {
                 let (mut verdict, evidence) = self.verdict_and_evidence(content, layout.verbose, wording);
-                verdict = input.verdict_in_script_words(&verdict, style);
-                // The sentence ends with its times, in parentheses.
-                if let Some(sentence) = input.later_back_in_time(style)
-                    && let Some((reads, _)) = sentence.rsplit_once(" (")
-                {
-                    verdict += &paragraph("  ", &format!("{reads}."), style);
-                }
+                verdict.extend(
+                    input.later_back_in_time(style).map(|sentence| paragraph("  ", &sentence, style)),
+                );
                 (verdict + &self.caveat(false, style) + &self.isolation_summary(style), evidence)
             }
         };
@@ -84,13 +81,19 @@ impl Report<'_> {
         self.traced_interval.is_none() && self.stopped_after_steps().is_none()
     }
 
-    /// Replaces the time of a violated invariant with its step, if the run has steps.
-    pub(super) fn citing_step(&self, line: &str) -> String {
-        let Some(script) = &self.experiment().simulation_settings().script else { return line.to_owned() };
-        self.run.trial.invariant_violations().fold(line.to_owned(), |line, violation| {
+    /// Describes the violated invariants and the other failures of the run. A script's violation names its step instead of a time.
+    pub(super) fn failure_descriptions(&self) -> Vec<String> {
+        let result = &self.run.trial;
+        let Some(script) = &self.experiment().simulation_settings().script else {
+            return self.report_input().run_failures().to_vec();
+        };
+
+        let violations = result.invariant_violations().map(|violation| {
             let number = script.steps.partition_point(|step| step.at <= violation.at);
-            line.replacen(&format!(" at {}:", violation.at), &format!(" in step {number}:"), 1)
-        })
+            violation.describe(&format!("in step {number}"))
+        });
+        let others = result.failures().iter().filter(|failure| !matches!(failure, RunFailure::Broken(_)));
+        violations.chain(others.map(ToString::to_string)).collect()
     }
 
     /// Compares the run with that under the script's own strategy, unless this is that run.
@@ -111,15 +114,4 @@ impl Report<'_> {
         let original = (&original.scenario_run(), original.experiment());
         Some(self.scenario_run().comparison_text(self.experiment(), original, script, style))
     }
-}
-
-/// Renders the verdict of a failure, with its step in place of the time that starts its sentence.
-fn failure_verdict(failure: &Failure, script: &Script, style: Style) -> String {
-    let text = failure.verdict_text(style);
-    let in_steps = failure.time().and_then(|time| {
-        let (headline, sentence) = text.split_once("\n  At ")?;
-        let number = script.steps.partition_point(|step| step.at <= time);
-        Some(format!("{headline}\n  In step {number}, {}", sentence.split_once(", ")?.1))
-    });
-    in_steps.unwrap_or(text)
 }

@@ -13,7 +13,7 @@ use anachron_report::{
     walkthrough,
 };
 use anachron_trace::EventKind;
-use anachron_vocabulary::Outcome;
+use anachron_vocabulary::{Outcome, VirtualTime};
 
 use super::Report;
 use crate::check::analysis::{Evidence, Wording};
@@ -137,16 +137,9 @@ impl Report<'_> {
 
     /// Removes the replays that confirm the cited faults, and the events after the counterexample that cite nothing.
     fn shorten(&self, cause: &mut Cause) {
-        if !cause.faults.is_empty() {
-            let starts = ["Replayed without `", "Replayed without the other"];
-            cause.replays.retain(|sentence| !starts.iter().any(|start| sentence.starts_with(start)));
-        }
-
         let input = self.report_input();
         let end = input.marks().numbered.iter().filter_map(|&id| input.history.record(id).end).max();
-        if let Some(end) = end {
-            cause.lines.retain(|line| line.at.0.cast_signed() <= end.0 || line.text.ends_with(']'));
-        }
+        cause.shorten(end.map_or(VirtualTime::MAX, |end| VirtualTime(end.0.unsigned_abs())));
     }
 
     fn retells_counterexample(&self, cause: &Cause) -> bool {
@@ -354,9 +347,8 @@ impl Report<'_> {
     /// the headline.
     pub(super) fn failures(&self, leading: Option<&Failure>, style: Style) -> String {
         let result = &self.run.trial;
-        let lines = self.report_input().run_failures().iter();
-        let lines = lines.filter(|line| leading.is_none_or(|failure| !failure.is_quoted_in(line)));
-        let lines: Vec<String> = lines.map(|line| self.citing_step(line)).collect();
+        let mut lines = self.failure_descriptions();
+        lines.retain(|line| leading.is_none_or(|failure| !failure.is_quoted_in(line)));
         let mut failures: Vec<&str> = lines.iter().map(String::as_str).collect();
         let excused = self.assessment.excused();
         if let Some(state) = result.run.rest.as_ref().filter(|_| excused.is_empty()) {

@@ -2,6 +2,9 @@
 
 #![cfg(feature = "simulation")]
 
+mod ground_truth;
+mod relay;
+
 use std::sync::atomic::AtomicBool;
 
 use anachron::runs::Runner;

@@ -3,6 +3,7 @@
 mod clauses;
 mod oracle;
 mod partial;
+mod rules;
 mod trace;
 
 use std::path::Path;
@@ -133,6 +134,24 @@ fn the_start_of_a_partial_trace_is_not_an_event() {
     let output = anachron("run full-single-leader-synchronous-0+sl-old-primary-not-fenced --seed 0 --set duration=400s --width 500").run();
     let output = output.assert_stdout_has("are not traced").assert_stdout_has("the full trace starts");
     assert!(!output.stdout.contains("appends entries 1 to"), "{}", output.stdout);
+}
+
+#[test]
+fn a_divergence_is_traced_to_the_update_that_was_applied_again() {
+    let explained =
+        Explained::of("chaos3-raft-read-index-4+raft-snapshot-without-sessions --seed 4 --engine 4").unwrap();
+    explained.check().unwrap();
+
+    let record = explained.failure.to_string();
+    assert!(record.contains("(c1's 18th request), term 2`; the same operation was also entry"), "{record}");
+    assert!(record.contains(r#""at_ns":1767927695"#), "{record}");
+    for (statement, forgery) in
+        [("They agreed at commit index 2", "They agreed at commit index 9"), ("also entry ", "also entry 1")]
+    {
+        assert!(record.contains(statement), "{statement}: {record}");
+        let forged = serde_json::from_str(&record.replace(statement, forgery)).unwrap();
+        assert!(oracle::check(&forged, &explained.trace).is_err(), "{forgery}");
+    }
 }
 
 #[test]

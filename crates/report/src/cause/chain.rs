@@ -7,7 +7,7 @@ use anachron_world::Environment;
 use super::faults::Faults;
 use super::settings::Setting;
 use super::{CauseLine, Detail, Priority};
-use crate::describe::phrase;
+use crate::describe::record_phrase;
 use crate::phrases::Phrases;
 use crate::text::{format_value, truncate};
 use crate::timeline::TimelineInput;
@@ -19,27 +19,36 @@ pub(super) const MAX_VALUE_WIDTH: usize = 40;
 /// Background lines are kept only up to this total.
 pub(super) const USUAL_LINES: usize = 6;
 
-/// A statement, and the faults that brought it about.
+/// One or more statements that semicolons join, and the faults that brought them about.
 #[derive(Default)]
 pub(super) struct Clause {
-    pub(super) text: String,
+    /// Each statement, with its own faults.
+    parts: Vec<(String, Faults)>,
     pub(super) faults: Faults,
-    /// The appended clauses that faults brought about.
-    additions: Vec<(String, Faults)>,
+    /// The names of the cited faults, settings or bugs, each in brackets.
+    pub(super) citations: Vec<String>,
 }
 
 impl Clause {
     pub(super) fn new(text: String, faults: Faults) -> Self {
-        Self { text, faults, additions: Vec::new() }
+        Self { parts: vec![(text, faults.clone())], faults, citations: Vec::new() }
+    }
+
+    pub(super) fn text(&self) -> String {
+        let parts: Vec<&str> = self.parts.iter().map(|(text, _)| text.as_str()).collect();
+        self.citations.iter().fold(parts.join("; "), |text, citation| format!("{text} [{citation}]"))
+    }
+
+    /// Returns whether this has every statement of another clause.
+    pub(super) fn includes(&self, other: &Self) -> bool {
+        other.parts.iter().all(|part| self.parts.contains(part))
     }
 
     /// Appends another clause, if there is one.
     pub(super) fn and(mut self, other: Option<impl Into<Self>>) -> Self {
         if let Some(other) = other.map(Into::into) {
-            self.text = format!("{}; {}", self.text, other.text);
-            self.faults.extend(&other.faults);
-            self.additions.extend((!other.faults.is_empty()).then_some((other.text, other.faults)));
-            self.additions.extend(other.additions);
+            self.faults.extend(other.faults);
+            self.parts.extend(other.parts);
         }
         self
     }
@@ -49,9 +58,10 @@ impl Clause {
         if self.faults.is_disjoint(cited) {
             return;
         }
-        for (text, _) in self.additions.iter().filter(|(_, faults)| faults.is_disjoint(cited)) {
-            self.text = self.text.replacen(&format!("; {text}"), "", 1);
-        }
+        let additions = self.parts.split_off(1);
+        self.parts.extend(
+            additions.into_iter().filter(|(_, faults)| faults.is_empty() || !faults.is_disjoint(cited)),
+        );
     }
 }
 
@@ -111,7 +121,7 @@ impl<'a> Chain<'a> {
     }
 
     fn insert(&mut self, line: Line) {
-        if !self.lines.iter().any(|other| other.at == line.at && other.clause.text == line.clause.text) {
+        if !self.lines.iter().any(|other| other.at == line.at && other.clause.text() == line.clause.text()) {
             self.lines.push(line);
         }
     }
@@ -143,7 +153,12 @@ impl<'a> Chain<'a> {
             };
             (line.at, line.step, rank)
         });
-        self.lines.drain(..).map(|line| CauseLine { at: line.at, text: line.clause.text }).collect()
+        self.lines.drain(..).map(|line| CauseLine { at: line.at, text: line.clause.text() }).collect()
+    }
+
+    /// Returns the times of the lines that cite a fault, a setting or a bug.
+    pub(super) fn citing_times(&self) -> Vec<VirtualTime> {
+        self.lines.iter().filter(|line| !line.clause.citations.is_empty()).map(|line| line.at).collect()
     }
 
     /// Describes each numbered operation where it is first mentioned, other than as the source of a value that is shown.
@@ -177,15 +192,17 @@ impl<'a> Chain<'a> {
     /// identified by its client and its description instead.
     pub(super) fn operation(&self, id: OperationId) -> String {
         let history = self.input.history;
-        let phrase = phrase(history, id, self.input.style);
+        let phrase = record_phrase(history, &self.phrases.record(id), self.input.style);
         match self.label(id) {
             Some(label) if self.detail == Detail::Brief => label,
             Some(label) => format!("{label} ({phrase})"),
             None => {
-                format!(
-                    "{}'s `{phrase}`",
-                    self.phrases.shorten(history.client_name(history.record(id).client))
-                )
+                let client = history.record(id).client;
+                let name = self
+                    .phrases
+                    .namesake(client)
+                    .unwrap_or_else(|| self.phrases.shorten(history.client_name(client)));
+                format!("{name}'s `{phrase}`")
             }
         }
     }
@@ -212,7 +229,11 @@ impl<'a> Chain<'a> {
 
     /// Formats a stored value.
     pub(super) fn value(&self, value: &Value) -> String {
-        truncate(&format_value(value, self.input.style), MAX_VALUE_WIDTH, self.input.style)
+        truncate(
+            &format_value(&self.phrases.worded(value), self.input.style),
+            MAX_VALUE_WIDTH,
+            self.input.style,
+        )
     }
 
     /// Formats a duration in nanoseconds.

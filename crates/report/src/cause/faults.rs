@@ -325,16 +325,19 @@ impl<'a> Chain<'a> {
         let mut lines = std::mem::take(&mut self.lines);
         for clause in lines.iter_mut().map(|line| &mut line.clause) {
             clause.restrict_to(cited);
-            let Clause { text, faults, .. } = clause;
+            let Clause { citations, faults, .. } = clause;
             faults.retain(|fault| cited.contains(fault));
             let names: Vec<String> =
                 faults.range(..self.trace.faults.len()).map(|&fault| self.fault_name(fault)).collect();
             if !names.is_empty() {
-                *text =
-                    format!("{text} [fault{} {}]", if names.len() > 1 { "s" } else { "" }, names.join(", "));
+                citations.push(format!(
+                    "fault{} {}",
+                    if names.len() > 1 { "s" } else { "" },
+                    names.join(", ")
+                ));
             }
             for setting in faults.iter().filter_map(|&index| self.setting(index)) {
-                *text = format!("{text} [{}]", self.setting_name(setting));
+                citations.push(self.setting_name(setting));
             }
         }
         self.lines = lines;
@@ -350,7 +353,7 @@ impl<'a> Chain<'a> {
         let effect = effect
             .or_else(|| self.obstruction(first, last, |message| self.faults_on(message).contains(&fault)));
         match effect {
-            Some(effect) => Clause::new(effect.text, Faults::from([fault])),
+            Some(effect) => Clause::new(effect.text(), Faults::from([fault])),
             None => self.phrases.fault_line(span).into(),
         }
     }
@@ -365,7 +368,7 @@ impl<'a> Chain<'a> {
                 .find(|(_, step)| step.after.down);
             if let Some((step, crash)) =
                 stop.and_then(|(step, _)| Some((step, self.outage(node, step, step)?)))
-                && !self.lines.iter().any(|line| line.clause.text.contains(&crash.text))
+                && !self.lines.iter().any(|line| line.clause.includes(&crash))
             {
                 self.add(Priority::Fault, step, crash);
             }

@@ -90,7 +90,8 @@ impl<'a> Chain<'a> {
                     Fate::Held | Fate::Unknown | Fate::Unapplied { .. } | Fate::Overwritten { .. }
                 )
             };
-            let is_missing = trace.has_payloads && lacks(second.0.node);
+            let is_shown = trace.has_payloads && (trace.trusts_summaries || trace.is_ever_logged(update));
+            let is_missing = is_shown && lacks(second.0.node);
             let is_waiting = matches!(trace.update(update).fate(node, last), Fate::Unapplied { .. });
             if is_missing || is_leader || is_waiting {
                 self.add_election(

@@ -186,7 +186,11 @@ impl<'a> Chain<'a> {
                 self.restart_without(resource, boot, "its highest token", read),
             );
         }
-        self.add(Priority::Background, observation.step, self.responded(observation));
+        self.add(
+            Priority::Background,
+            observation.step,
+            self.response(observation.id, observation.node, observation.step),
+        );
         Some(())
     }
 
@@ -489,7 +493,7 @@ impl<'a> Chain<'a> {
             };
             let text = format!(
                 "{}{reason}, so {} still holds the lock in the history",
-                self.responded(&response),
+                self.response(response.id, response.node, response.step),
                 self.phrases.client(acquire.client)
             );
             self.add(Priority::Rejection, response.step, Clause::from(text).and(overrun));

@@ -3,7 +3,7 @@
 //! A counterexample shows that no linearization exists, using only what clients saw. This module adds what the nodes did.
 //! For a [`violation`], it follows the data: where a result came from, and what became of the [`update`] that it should have
 //! reflected. Each line has the [`faults`] that acted on its messages or nodes, and [`replay`] decides which of those are cited.
-//! For a correct run, the module lists the [`rejections`].
+//! A [`statement`] about where data was can be made only from its proof in the trace. For a correct run, the module lists the [`rejections`].
 //!
 //! `python/tests/cause_oracle.py` checks each form of sentence against the trace, and rejects any form that it does not know.
 
@@ -17,6 +17,7 @@ mod ranking;
 mod rejections;
 mod replay;
 mod settings;
+mod statement;
 mod transactions;
 mod update;
 mod violation;
@@ -32,6 +33,7 @@ use crate::{ReportInput, Style, Window, verdict};
 use chain::Chain;
 pub use decisions::decisions;
 use mechanism::Mechanism;
+use replay::Topic;
 
 /// The maximum number of lines in a cause.
 pub const MAX_CAUSE_LINES: usize = 10;
@@ -82,20 +84,52 @@ pub struct Cause {
     pub fault_numbers: Vec<usize>,
     /// Sentences that report what happened when the run was repeated without some faults, settings or injected bugs.
     pub replays: Vec<String>,
+    /// The topic of each of the first `replays`. A caller may add further sentences.
+    topics: Vec<Topic>,
+    /// The times of the lines that cite a fault, a setting or a bug.
+    citing_times: Vec<VirtualTime>,
     mechanism: Mechanism,
 }
 
 impl Cause {
     /// Derives the cause of a run's violation, and tests it with `rerun`. `environment` has the faults as they were applied.
+    /// Only a built-in strategy is known to list in its summaries all that its messages carry.
     #[doc(hidden)]
     pub fn tested(
         input: &ReportInput<'_>,
         environment: &Environment,
         rerun: Rerun<'_>,
         bugs: &[BugReplay],
+        is_built_in: bool,
         style: Style,
     ) -> Self {
-        Self::derive(&input.timeline_input(Window::Auto, style), Some((environment, rerun)), bugs)
+        Self::derive(
+            &input.timeline_input(Window::Auto, style),
+            Some((environment, rerun)),
+            bugs,
+            is_built_in,
+        )
+    }
+
+    /// Removes the replays that confirm the cited faults, and the events after `end` that cite nothing.
+    #[doc(hidden)]
+    pub fn shorten(&mut self, end: VirtualTime) {
+        if !self.faults.is_empty() {
+            self.retain_replays(|topic| topic != Topic::Fault);
+        }
+        self.lines.retain(|line| line.at <= end || self.citing_times.contains(&line.at));
+    }
+
+    /// Removes all replays but those without an injected bug.
+    #[doc(hidden)]
+    pub fn retain_bug_replays(&mut self) {
+        self.retain_replays(|topic| topic == Topic::Bug);
+    }
+
+    fn retain_replays(&mut self, is_kept: impl Fn(Topic) -> bool) {
+        let mut topics = self.topics.iter();
+        self.replays.retain(|_| topics.next().is_none_or(|&topic| is_kept(topic)));
+        self.topics.retain(|&topic| is_kept(topic));
     }
 
     /// Summarizes the cause, as in `an expired lease, due to a pause`. Empty if nothing is known.
@@ -120,8 +154,11 @@ impl Cause {
         input: &TimelineInput<'_>,
         simulation: Option<(&Environment, Rerun<'_>)>,
         bugs: &[BugReplay],
+        trusts_summaries: bool,
     ) -> Self {
-        let Some(trace) = &violation::index(input) else { return Self::default() };
+        let Some(mut trace) = violation::index(input) else { return Self::default() };
+        trace.trusts_summaries = trusts_summaries;
+        let trace = &trace;
         let mut chain = Chain::new(input, trace, Detail::Full);
         chain.environment = simulation.as_ref().map(|(environment, _)| *environment);
         chain.settings = chain.environment.map(settings::Setting::all_in).unwrap_or_default();
@@ -138,9 +175,11 @@ impl Cause {
         let fault_numbers = cited.iter().filter_map(|&fault| trace.faults.get(fault)?.number).collect();
         let mechanism = Mechanism::new(&chain, &cited);
         chain.cite(&cited);
+        let citing_times = chain.citing_times();
         let mut lines = chain.finish(MAX_CAUSE_LINES);
         chain.introduce_operations(&mut lines);
-        Self { lines, faults, fault_numbers, replays, mechanism }
+        let (topics, replays) = replays.into_iter().unzip();
+        Self { lines, faults, fault_numbers, replays, topics, citing_times, mechanism }
     }
 
     /// Renders the cause for a terminal. Empty if it has no lines.
@@ -196,7 +235,8 @@ pub fn involved(input: &TimelineInput<'_>) -> Option<Involved> {
 /// Returns the events that led to the anomalous result, in order of time. Empty if the trace does not show which node
 /// responded.
 pub fn cause(input: &TimelineInput<'_>) -> Vec<CauseLine> {
-    Cause::derive(input, None, &[]).lines
+    // The strategy is unknown here, so its summaries may be incomplete.
+    Cause::derive(input, None, &[], false).lines
 }
 
 /// Returns the cause of a violation, or what the nodes did to keep a run linearizable, in order of time.

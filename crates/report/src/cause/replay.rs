@@ -10,7 +10,7 @@ use anachron_sorted::SortedMap;
 use anachron_vocabulary::{OperationId, Outcome, Reply};
 use anachron_world::{Distribution, Environment, Fault, Link, Workload};
 
-use super::chain::{Chain, MAX_VALUE_WIDTH};
+use super::chain::{Chain, Clause, MAX_VALUE_WIDTH};
 use super::faults::Faults;
 use super::settings::links;
 use super::{BugReplay, Priority, Rerun};
@@ -21,6 +21,16 @@ use crate::timeline::is_violation_in_large_history;
 const MAX_REPLAYS: usize = 32;
 
 const BY_CHANCE: &str = ", possibly only because the timing differs";
+
+/// What a sentence about the replays is about.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Topic {
+    /// A replay without an injected bug.
+    Bug,
+    /// A replay without a cited fault, or without all the others.
+    Fault,
+    Other,
+}
 
 /// What a replay showed.
 #[derive(Clone, PartialEq, Eq)]
@@ -73,7 +83,7 @@ pub(super) fn test(
     environment: &Environment,
     rerun: Rerun<'_>,
     bugs: &[BugReplay],
-) -> (Faults, Vec<String>) {
+) -> (Faults, Vec<(Topic, String)>) {
     let spans = &chain.trace.faults;
     let started: Faults = (0..spans.len()).filter(|&fault| spans[fault].number.is_some()).collect();
     let mut replays = Replays { chain, rerun, total: environment.faults.len(), findings: SortedMap::new() };
@@ -93,14 +103,15 @@ pub(super) fn test(
         } else {
             "No fault is needed: none had been injected."
         };
-        sentences.push(sentence.to_owned());
+        sentences.push((Topic::Other, sentence.to_owned()));
     }
     cited.extend(settings);
     for bug in cited_bugs {
         if let Some((at, node)) = bug.first_effect.filter(|&(at, _)| at <= chain.trace.until) {
-            let text =
-                format!("{} first deviated from the correct protocol [bug `{}`]", chain.name(node), bug.name);
-            chain.add_at(Priority::InjectedBug, at, text);
+            let mut clause =
+                Clause::from(format!("{} first deviated from the correct protocol", chain.name(node)));
+            clause.citations.push(format!("bug `{}`", bug.name));
+            chain.add_at(Priority::InjectedBug, at, clause);
         }
     }
     (cited, sentences)
@@ -108,24 +119,33 @@ pub(super) fn test(
 
 impl Replays<'_, '_> {
     /// Reports the replay without each bug, and returns the bugs that it does not acquit.
-    fn test_bugs<'b>(&self, bugs: &'b [BugReplay], sentences: &mut Vec<String>) -> Vec<&'b BugReplay> {
+    fn test_bugs<'b>(
+        &self,
+        bugs: &'b [BugReplay],
+        sentences: &mut Vec<(Topic, String)>,
+    ) -> Vec<&'b BugReplay> {
         let mut cited = Vec::new();
         for bug in bugs {
             let finding = bug.result.as_ref().and_then(|(history, verdict)| self.compare(history, verdict));
             if finding != Some(Finding::Remains) {
-                sentences.push(format!("Injected bug: {}.", bug.summary.trim_end_matches('.')));
+                sentences
+                    .push((Topic::Other, format!("Injected bug: {}.", bug.summary.trim_end_matches('.'))));
                 cited.push(bug);
             }
-            sentences.extend(
-                finding
-                    .map(|finding| format!("Replayed without the bug `{}`, {}.", bug.name, finding.text())),
-            );
+            sentences.extend(finding.map(|finding| {
+                (Topic::Bug, format!("Replayed without the bug `{}`, {}.", bug.name, finding.text()))
+            }));
         }
         cited
     }
 
     /// Reports the replays without each setting that may matter, and returns the settings to cite.
-    fn test_settings(&mut self, is_rigid: bool, is_unexplained: bool, sentences: &mut Vec<String>) -> Faults {
+    fn test_settings(
+        &mut self,
+        is_rigid: bool,
+        is_unexplained: bool,
+        sentences: &mut Vec<(Topic, String)>,
+    ) -> Faults {
         let path = self.chain.faults_on_path();
         let first = self.chain.trace.faults.len();
         // If nothing else explains the violation, any setting may.
@@ -145,9 +165,9 @@ impl Replays<'_, '_> {
             }
             let name = self.chain.setting_name(setting);
             let doubt = if is_on_path || is_rigid { "" } else { BY_CHANCE };
-            sentences.extend(
-                finding.map(|finding| format!("Replayed without the {name}, {}{doubt}.", finding.text())),
-            );
+            sentences.extend(finding.map(|finding| {
+                (Topic::Other, format!("Replayed without the {name}, {}{doubt}.", finding.text()))
+            }));
         }
         cited
     }
@@ -218,7 +238,7 @@ impl Replays<'_, '_> {
         if cited.is_empty() { path } else { cited }
     }
 
-    fn sentences(&mut self, cited: &Faults, subject: &str) -> Vec<String> {
+    fn sentences(&mut self, cited: &Faults, subject: &str) -> Vec<(Topic, String)> {
         let mut groups: Vec<(Finding, Vec<String>)> = Vec::new();
         let mut is_complete = true;
         for &fault in cited {
@@ -233,15 +253,21 @@ impl Replays<'_, '_> {
         }
         let sentence = |(finding, names): (Finding, Vec<String>)| {
             let reason = if finding == Finding::Remains { ", because the other faults suffice" } else { "" };
-            format!("Replayed without {}, {}{reason}.", names.join(" or without "), finding.text())
+            (
+                Topic::Fault,
+                format!("Replayed without {}, {}{reason}.", names.join(" or without "), finding.text()),
+            )
         };
-        let mut sentences: Vec<String> = groups.into_iter().map(sentence).collect();
+        let mut sentences: Vec<_> = groups.into_iter().map(sentence).collect();
         match (self.with_only(cited), self.total - cited.len()) {
             (_, 0) => {}
             (Some(Finding::Disappears(_)), _) if !cited.is_empty() => {}
             (None, _) => is_complete = false,
             (Some(Finding::Remains), _) if cited.is_empty() => {
-                sentences.push(format!("{subject} is needed: replayed without any, the violation remains."));
+                sentences.push((
+                    Topic::Other,
+                    format!("{subject} is needed: replayed without any, the violation remains."),
+                ));
             }
             (Some(finding), others) => {
                 let others = match others {
@@ -255,12 +281,12 @@ impl Replays<'_, '_> {
                     Finding::Differs(_) => Finding::Differs(None).text(),
                     Finding::Disappears(_) => Finding::Disappears(None).text(),
                 };
-                sentences.push(format!("Replayed without {others}, {result}."));
+                sentences.push((Topic::Fault, format!("Replayed without {others}, {result}.")));
             }
         }
-        sentences.extend(
-            (!is_complete).then(|| "Some replays were skipped, because they would take too long.".to_owned()),
-        );
+        sentences.extend((!is_complete).then(|| {
+            (Topic::Other, "Some replays were skipped, because they would take too long.".to_owned())
+        }));
         sentences
     }
 

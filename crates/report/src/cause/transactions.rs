@@ -54,7 +54,8 @@ impl Chain<'_> {
                 }
             })
         };
-        let snapshot = if self.is_traced(earlier.id) && state(earlier.copies[0]) == state((node, step)) {
+        let snapshot = if self.trace.is_traced(earlier.id) && state(earlier.copies[0]) == state((node, step))
+        {
             "the same snapshot as"
         } else {
             "a snapshot without"
@@ -67,13 +68,21 @@ impl Chain<'_> {
         if earlier.step < step {
             self.follow(earlier.id, earlier, later);
         }
-        self.add(Priority::Acknowledgement, earlier.step, self.responded(earlier));
+        self.add(
+            Priority::Acknowledgement,
+            earlier.step,
+            self.response(earlier.id, earlier.node, earlier.step),
+        );
         let checked = if checks_writes { "only the keys that it wrote" } else { "nothing" };
         let text = format!(
             "{label} had changed {} since the snapshot, but the commit checked {checked}",
             self.phrases.shorten(register)
         );
-        self.add(Priority::Response, later.step, Clause::from(self.responded(later)).and(Some(text)));
+        self.add(
+            Priority::Response,
+            later.step,
+            Clause::from(self.response(later.id, later.node, later.step)).and(Some(text)),
+        );
         true
     }
 }

@@ -7,12 +7,13 @@ use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use super::Priority;
 use super::chain::{Chain, Clause};
 use super::faults::{Faults, loss_reasons};
+use super::statement::{Statement, is_lost_from_disk, proven_copies};
 use crate::trace_index::{Delivery, Fate, Message, Observation, versions, virtual_time};
 
 impl<'a> Chain<'a> {
     /// Explains why `observation` does not reflect an update that `witness` has made visible.
     pub(super) fn follow(&mut self, update: OperationId, witness: &Observation, observation: &Observation) {
-        if !self.is_traced(update) {
+        if !self.trace.is_traced(update) {
             return;
         }
         let is_lacking = self.lacks(observation, update);
@@ -84,24 +85,17 @@ impl<'a> Chain<'a> {
 
     /// Adds the restart that took a node's copy back to an earlier value, unless the update itself was lost in it.
     fn add_rollback(&mut self, update: OperationId, node: NodeId, last: usize) {
-        let (trace, key) = (self.trace, self.trace.history.record(update).key);
-        let change =
-            trace.steps_of(node, ..=last).rfind(|(_, step)| step.change(Property::Value(key)).is_some());
-        let Some((boot, step)) =
-            change.filter(|(_, step)| step.is_boot() && step.after.commit_index < step.before.commit_index)
-        else {
-            return;
-        };
-        if !matches!(trace.update(update).fate(node, last), Fate::LostInCrash { .. }) {
-            let text = format!(
-                "{} restarted, which rolled its copy back from commit index {} to {}",
-                self.name(node),
-                step.before.commit_index,
-                step.after.commit_index
-            );
-            let faults = self.outage(node, boot.saturating_sub(1), boot).unwrap_or_default().faults;
-            self.add(Priority::Replication, boot, Clause::new(text, faults));
+        let Some(rollback) = Statement::rollback(self.trace, update, node, last) else { return };
+        if !matches!(self.trace.update(update).fate(node, last), Fate::LostInCrash { .. }) {
+            self.add_at_restart(node, &rollback);
         }
+    }
+
+    /// Adds a statement about a node's restart, with the faults that took the node down.
+    fn add_at_restart(&mut self, node: NodeId, statement: &Statement<'_>) {
+        let boot = statement.step();
+        let faults = self.outage(node, boot.saturating_sub(1), boot).unwrap_or_default().faults;
+        self.add(Priority::Replication, boot, Clause::new(self.say(statement), faults));
     }
 
     /// Adds the reason why the nodes that had an update were not part of a read's quorum.
@@ -151,6 +145,9 @@ impl<'a> Chain<'a> {
             );
             return self.add(Priority::Replication, step, text);
         }
+        if !self.trace.trusts_summaries && proven_copies(self.trace, observation).is_none() {
+            return;
+        }
         let text = format!(
             "{} consulted no node that had {}",
             self.short_label(observation.id),
@@ -174,7 +171,7 @@ impl<'a> Chain<'a> {
     /// Adds what had happened to an update at a node by the step at index `last`.
     pub(super) fn add_fate(&mut self, id: OperationId, node: NodeId, last: usize) {
         let fate = self.trace.update(id).fate(node, last);
-        if self.followed.contains(&(id, node, fate)) || !self.is_traced(id) {
+        if self.followed.contains(&(id, node, fate)) || !self.trace.is_traced(id) {
             return;
         }
         self.followed.push((id, node, fate));
@@ -183,15 +180,22 @@ impl<'a> Chain<'a> {
             Fate::Held | Fate::Unknown => {}
             Fate::Absent => self.add_absence(id, node, last),
             Fate::Outranked { step } => self.add_outranked(id, node, step),
-            Fate::Overwritten { step } => self.add_overwrite(id, node, step, last),
+            Fate::Overwritten { step }
+                if trace.trusts_summaries || self.is_seen_overwritten(id, node, step) =>
+            {
+                self.add_overwrite(id, node, step, last);
+            }
+            // A protocol may apply an entry some time after it has committed or recovered it.
+            Fate::Overwritten { step } if trace.steps[step].is_boot() => self.add_unrecovered(id, node, step),
+            Fate::Overwritten { .. } => {
+                if let Some(statement) = Statement::not_held(trace, id, node, last) {
+                    self.add(Priority::Replication, last, self.say(&statement));
+                }
+            }
             Fate::Unstored { step } => self.add_unstored(id, node, step, last),
             Fate::Unapplied { step, index } => {
+                let Some(waiting) = Statement::waiting(trace, id, node, last) else { return };
                 let commit = trace.status_after(node, last).commit_index;
-                let progress = if commit < index {
-                    format!("its commit index was only {commit}")
-                } else {
-                    "had not applied it".to_owned()
-                };
                 let sender = trace.delivered_in(&trace.steps[step]).and_then(Message::sender);
                 let reason = match trace.steps_of(node, step..=last).rfind(|(_, step)| step.is_boot()) {
                     Some((boot, _)) => self.outage(node, boot.saturating_sub(1), boot).map(|outage| {
@@ -210,18 +214,23 @@ impl<'a> Chain<'a> {
                 let mut received =
                     trace.steps_of(node, step..=last).filter_map(|(_, step)| trace.delivered_in(step));
                 let is_uninformed = commit < index
+                    && trace.trusts_summaries
                     && trace.status_after(node, last).role == "follower"
                     && !received.any(|message| message.summary.carries.iter().any(announces));
                 let rule =
                     is_uninformed.then(|| format!("no message had announced the commit to {name} yet"));
-                let text = format!("{name} had {label} at index {index} of its log, but {progress}");
-                self.add(Priority::Replication, last, Clause::from(text).and(rule).and(reason));
+                self.add(Priority::Replication, last, Clause::from(self.say(&waiting)).and(rule).and(reason));
             }
             Fate::Truncated { step, index } => {
                 self.add(Priority::Replication, step, self.truncation(id, node, step, index));
                 if let Some(sender) = trace.delivered_in(&trace.steps[step]).and_then(Message::sender) {
                     self.add_fate(id, sender, step);
                 }
+            }
+            Fate::LostInCrash { step }
+                if !trace.trusts_summaries && !is_lost_from_disk(trace, id, node, step) =>
+            {
+                self.add_unrecovered(id, node, step);
             }
             Fate::LostInCrash { step } => {
                 let clause = self.restart_without(node, step, &label, self.called(id));
@@ -233,6 +242,19 @@ impl<'a> Chain<'a> {
                 };
                 self.add(Priority::Replication, step, clause.and(self.obstruction(step, last, is_resend)));
             }
+        }
+    }
+
+    /// Returns whether a running node's copy held an update until the step at index `step` changed it.
+    fn is_seen_overwritten(&self, id: OperationId, node: NodeId, step: usize) -> bool {
+        !self.trace.steps[step].is_boot()
+            && self.trace.update(id).fate(node, step.saturating_sub(1)) == Fate::Held
+    }
+
+    /// Adds that a node's state lacked an update after a restart, without saying what was on its disk.
+    fn add_unrecovered(&mut self, id: OperationId, node: NodeId, boot: usize) {
+        if let Some(statement) = Statement::missing_at_restart(self.trace, id, node, boot) {
+            self.add_at_restart(node, &statement);
         }
     }
 
@@ -264,6 +286,7 @@ impl<'a> Chain<'a> {
                 _ => None,
             });
         let is_held_back = current.change("updates held back".into()).is_some();
+        let until = self.phrases.time(trace.steps[last].at);
         let outcome = match old_term {
             Some(term) => format!(
                 "rejected it as a message of {}, having moved on to {}",
@@ -274,7 +297,9 @@ impl<'a> Chain<'a> {
                 "kept it only as a hint for another node".to_owned()
             }
             None if is_held_back => "held it back until the updates before it had arrived".to_owned(),
-            None => format!("had not applied it by {}", self.phrases.time(trace.steps[last].at)),
+            None if trace.trusts_summaries => format!("had not applied it by {until}"),
+            // The node may have applied and replaced it within one step.
+            None => format!("had not shown it in its state by {until}"),
         };
         let (first, last) = if old_term.is_some() { (self.called(id), step) } else { (step, last) };
         let is_earlier = |other: &Message<'_>| {
@@ -288,7 +313,6 @@ impl<'a> Chain<'a> {
             format!("{name} received {label} but {outcome}")
         } else {
             // The message may not have carried the update, and the node may have replaced it within one step.
-            let until = self.phrases.time(trace.steps[last].at);
             format!("{name} received a message about {label}, but had not shown its value by {until}")
         };
         self.add(Priority::Replication, step, Clause::from(text).and(reason));
@@ -394,8 +418,9 @@ impl<'a> Chain<'a> {
             ),
         };
         let text = format!(
-            "{} sent {} to {}, but {fate}",
+            "{} sent {}{} to {}, but {fate}",
             self.phrases.endpoint(first.from),
+            if trace.has_payloads { "" } else { "a message about " },
             self.short_label(id),
             self.name(node)
         );
@@ -412,14 +437,16 @@ impl<'a> Chain<'a> {
             .collect();
         let spans = faults.iter().filter_map(|&fault| trace.faults.get(fault));
         let has_healed = spans.clone().all(|span| span.until.is_some_and(|end| end < until));
-        let no_retry = (has_healed && losses == carriers.len()).then(|| match &carriers[..] {
-            [_, .., latest] => format!(
-                "the last was sent by {} at {}",
-                self.phrases.endpoint(latest.from),
-                self.phrases.time(latest.sent)
-            ),
-            _ => format!("it had not been sent again by {}", self.phrases.time(until)),
-        });
+        let is_only_attempt = trace.trusts_summaries || !trace.possibly_informed(id, last).contains(&node);
+        let no_retry =
+            (has_healed && is_only_attempt && losses == carriers.len()).then(|| match &carriers[..] {
+                [_, .., latest] => format!(
+                    "the last was sent by {} at {}",
+                    self.phrases.endpoint(latest.from),
+                    self.phrases.time(latest.sent)
+                ),
+                _ => format!("it had not been sent again by {}", self.phrases.time(until)),
+            });
         let sent = trace.step_index(first.position);
         let relay = carriers
             .iter()
@@ -524,7 +551,7 @@ impl<'a> Chain<'a> {
         } else {
             None
         };
-        let holders = self.reached(id, last).unwrap_or_default();
+        let holders = self.trace.reached(id, last).unwrap_or_default();
         let server = trace.messages.served_by(trace.history, id).map(|served| served.node);
         if carriers.is_empty()
             && let Some((step, clause)) = server.and_then(|server| self.replication_delay(id, server, last))
@@ -535,26 +562,28 @@ impl<'a> Chain<'a> {
             leader.into_iter().chain(server).filter(|source| !trace.has_payloads || holders.contains(source));
         let mut sources = sources.chain(holders.iter().copied()).filter(|&source| source != node);
         let reason = sources.find_map(|source| {
-            self.backlog(source, node, first, last).or_else(|| self.silence(source, node, first, last))
+            // Not every protocol waits for one acknowledgement before it sends more.
+            let backlog = trace.trusts_summaries.then(|| self.backlog(source, node, first, last));
+            backlog.flatten().or_else(|| self.silence(source, node, first, last))
         });
         let (name, label) = (self.name(node), self.short_label(id));
-        let text = match (trace.has_payloads, trace.has_state && trace.written(id).is_some()) {
-            (true, _) if reason.is_none() && carriers.is_empty() => {
-                let age = trace.steps[last].at.since(trace.steps[first].at);
-                format!("{label} had not reached {name} yet, {} after it was called", self.duration(age.0))
+        let text = match Statement::absence(trace, id, node, last) {
+            Some(absence) if absence.is_unreached() && (reason.is_some() || !carriers.is_empty()) => {
+                format!("no node had sent {label} to {name}")
             }
-            (true, _) => format!("no node had sent {label} to {name}"),
-            // The node may know of it through a log or a message that it does not report.
-            (false, true) => format!("{name}'s copy had not held the value of {label}"),
-            (false, false) => {
+            Some(absence) => self.say(&absence),
+            None => {
                 let on_link = |message: &Message<'_>| {
                     (message.sender(), message.receiving_peer()) == (server, Some(node))
                 };
-                if let Some(Clause { text, faults, .. }) = self.obstruction(first, last, on_link) {
+                if let Some(obstruction) = self.obstruction(first, last, on_link) {
                     self.add(
                         Priority::Replication,
                         last,
-                        Clause::new(format!("since {label} was called, {text}"), faults),
+                        Clause::new(
+                            format!("since {label} was called, {}", obstruction.text()),
+                            obstruction.faults,
+                        ),
                     );
                 }
                 return;

@@ -4,6 +4,7 @@ use anachron_node::{Property, StepFact};
 use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 
 use super::chain::{Chain, Clause};
+use super::statement::{Statement, proven_copies};
 use super::{Involved, Priority};
 use crate::phrases::list;
 use crate::timeline::TimelineInput;
@@ -203,6 +204,13 @@ impl Chain<'_> {
             }
             self.add_response(earlier);
         }
+        // If nothing else explains the result, the step that last changed the copy is the place to look.
+        if chosen.is_empty()
+            && self.lines.is_empty()
+            && let Some(change) = Statement::last_change(trace, last)
+        {
+            self.add(Priority::Replication, change.step(), self.say(&change));
+        }
         for (rank, (observation, Miss { update, witness })) in chosen.into_iter().enumerate() {
             self.add_response(observation);
             // An earlier update may have built on the same gap, and so have made this result possible.
@@ -288,8 +296,8 @@ impl Chain<'_> {
     }
 
     /// Describes a response without its source: `n1 served op3 (read x=5) as leader in term 2`.
-    pub(super) fn responded(&self, observation: &Observation) -> String {
-        let record = self.input.history.record(observation.id);
+    pub(super) fn response(&self, id: OperationId, node: NodeId, step: usize) -> String {
+        let record = self.input.history.record(id);
         let verb = match (&record.operation, &record.outcome) {
             (_, Outcome::Failed) => "rejected",
             (operation, _) if operation.is_read() => "served",
@@ -298,33 +306,12 @@ impl Chain<'_> {
             (Operation::Transaction(_), _) => "committed",
             _ => "acknowledged",
         };
-        let role = self.role(self.trace.steps[observation.step].after);
-        format!("{} {verb} {}{role}", self.name(observation.node), self.short_label(observation.id))
-    }
-
-    /// Returns the nodes that an update had reached by a step, or `None` if the trace cannot show that.
-    pub(super) fn reached(&self, update: OperationId, step: usize) -> Option<Vec<NodeId>> {
-        let (trace, followed) = (self.trace, self.trace.update(update));
-        let nodes = trace.nodes().filter(|&node| followed.fate(node, step) != Fate::Absent);
-        (trace.has_payloads && self.is_traced(update)).then(|| nodes.collect())
-    }
-
-    /// Returns whether the trace covers an operation from its first request. That of a long run may begin later.
-    pub(super) fn is_traced(&self, id: OperationId) -> bool {
-        let called = virtual_time(self.trace.history.record(id).call.0);
-        self.trace.messages.all.first().is_some_and(|first| first.sent <= called)
+        let role = self.role(self.trace.steps[step].after);
+        format!("{} {verb} {}{role}", self.name(node), self.short_label(id))
     }
 
     fn add_acknowledgement(&mut self, priority: Priority, response: &Observation) {
-        let mut text = self.responded(response);
-        if let Some(mut others) = self.reached(response.id, response.step) {
-            others.retain(|&node| node != response.node);
-            let reach = match &*others {
-                [] => " before it had reached another node".to_owned(),
-                others => format!(" after it had reached {}", self.phrases.nodes(others)),
-            };
-            text += &reach;
-        }
+        let text = self.say(&Statement::acknowledgement(self.trace, response));
         self.add(
             priority,
             response.step,
@@ -337,45 +324,42 @@ impl Chain<'_> {
 
     /// Adds a response, and where its value came from.
     pub(super) fn add_response(&mut self, observation: &Observation) {
-        let (trace, &Observation { id, node, step, ref copies }) = (self.trace, observation);
-        let mut text = self.responded(observation);
-        let mut unacknowledged = None;
-        if trace.history.record(id).operation.is_read() && trace.has_state {
-            let nodes: Vec<NodeId> = copies.iter().map(|&(node, _)| node).collect();
-            // Without a log, a response that a peer's message triggers may be based on that message rather than on the local copy.
-            let follows_peer =
-                trace.delivered_in(&trace.steps[step]).is_some_and(|message| message.sender().is_some());
-            let is_source_unknown = follows_peer && !trace.has_log && copies[..] == [(node, step)];
-            let source = match nodes[..] {
-                _ if is_source_unknown => String::new(),
-                [only] if only == node => " from its own copy".to_owned(),
-                [only] => format!(" from the copy on {}", self.name(only)),
-                _ => format!(" from the copies on {}", self.phrases.nodes(&nodes)),
-            };
-            text += &source;
-            let is_plain = trace.history.record(id).operation == Operation::Read;
-            if let Some(origin) = trace.origin(observation) {
-                text = format!("{text}, with the value from {}", self.short_label(origin));
-                let is_acknowledged = self.took_effect(origin)
-                    && trace.observation(origin).is_none_or(|response| response.step <= step);
-                let is_pending = !is_acknowledged && trace.history.record(origin).outcome != Outcome::Failed;
-                unacknowledged = is_pending.then(|| "that update had not completed".to_owned());
-            } else if is_plain && trace.stored(observation).all(|stored| stored.is_none()) {
-                text += if is_source_unknown {
-                    "; its own copy held no written value"
-                } else {
-                    ", which held no written value"
-                };
-            }
+        let (trace, &Observation { id, node, step, .. }) = (self.trace, observation);
+        let text = self.say(&Statement::response(trace, observation));
+        let is_pending = |&origin: &OperationId| {
+            let is_acknowledged = self.took_effect(origin)
+                && trace.observation(origin).is_none_or(|response| response.step <= step);
+            !is_acknowledged && trace.history.record(origin).outcome != Outcome::Failed
+        };
+        let origin = trace
+            .origin(observation)
+            .filter(|_| trace.has_state && trace.history.record(id).operation.is_read());
+        let unacknowledged = origin.filter(is_pending).map(|_| "that update had not completed".to_owned());
+
+        // If the source is unknown, the copies that might be it are evidence for or against that.
+        let mut own_copy = None;
+        if proven_copies(trace, observation).is_none() {
+            own_copy = Statement::own_copy(trace, id, node, step).map(|copy| self.say(&copy));
+            self.add_answer(observation);
         }
+
         let successor = self.newer_leader(observation);
         let configuration = successor.as_ref().and_then(|_| self.configuration(observation));
         let clause = Clause::from(text)
             .and(unacknowledged)
+            .and(own_copy)
             .and(successor)
             .and(configuration)
             .and(self.lease(observation));
         self.add(Priority::Response, step, clause);
+    }
+
+    /// Adds the message from the peer that may have supplied a read's result.
+    fn add_answer(&mut self, read: &Observation) {
+        let Some(answer) = Statement::answer(self.trace, read) else { return };
+        let copy = Statement::own_copy(self.trace, read.id, read.copies[0].0, answer.step());
+        let clause = Clause::from(self.say(&answer)).and(copy.map(|copy| self.say(&copy)));
+        self.add(Priority::Replication, answer.step(), clause);
     }
 
     /// Says that a deposed leader relied on its lease, if it did.
@@ -410,7 +394,7 @@ impl Chain<'_> {
         let Some(origin) = origin else { return false };
         for (node, reply) in trace.messages.replies(trace.history.record(origin).client, origin) {
             let step = trace.step_index(reply.position);
-            let Some(nodes) = self.reached(origin, step).filter(|nodes| nodes.contains(&node)) else {
+            let Some(nodes) = trace.reached(origin, step).filter(|nodes| nodes.contains(&node)) else {
                 continue;
             };
             let (name, nodes) = (self.name(node), self.phrases.nodes(&nodes));

@@ -3,7 +3,7 @@
 use anachron_node::Property;
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Clue, Endpoint, EventKind, Investigation};
-use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
+use anachron_vocabulary::{NodeId, OperationId, Outcome, Reply, VirtualTime};
 
 use super::difference::LogAt;
 use super::slice::{INDIRECT, Slice};
@@ -17,6 +17,8 @@ use crate::walkthrough::DrawnMessage;
 const MAX_EVENTS: usize = 15;
 /// The number of those that are kept for faults.
 const MAX_FAULTS: usize = 3;
+/// The number of them that are kept for the responses of a counterexample.
+const MAX_RESULTS: usize = 6;
 
 /// One event of an explanation.
 #[derive(Clone, Debug)]
@@ -145,7 +147,9 @@ impl<'a> Derivation<'a> {
         if let [first, second] = applied[..] {
             // A node that has restarted can contradict itself.
             let last = trace.last_step(second.node, steps.len(), |step| step.at == at && step.has_effect());
-            self.explain_conflict([first, LogAt { step: last.unwrap_or(second.step), ..second }]);
+            if !self.explain_conflict([first, LogAt { step: last.unwrap_or(second.step), ..second }]) {
+                self.explain_first_difference([first.node, second.node]);
+            }
         }
         // A replica that detects a violation itself names no evidence, so follow what its step has replaced.
         if let [Clue::Step(node, number)] = clues[..]
@@ -154,20 +158,6 @@ impl<'a> Derivation<'a> {
             for &(property, ..) in steps[index].changes.iter().filter(|change| change.1.is_some()).take(2) {
                 self.slice.add_writer(node, property, index + 1, 0);
             }
-        }
-    }
-
-    /// Adds and marks the steps with these numbers, in which a node made a promise and broke it.
-    fn add_broken_promise(&mut self, node: NodeId, made: u64, broken: u64) {
-        let trace = self.trace;
-        let find = |number| trace.last_step(node, trace.steps.len(), |step| step.number == number);
-        for (number, remark) in
-            [(made, "this step makes the promise"), (broken, "this step breaks the promise")]
-        {
-            let Some(index) = find(number) else { continue };
-            self.chosen.insert(index);
-            self.slice.add_step([index], 0);
-            self.remarks.insert(index, remark.to_owned());
         }
     }
 
@@ -207,11 +197,19 @@ impl<'a> Derivation<'a> {
                 continue;
             };
             let Some(step) = self.slice.sender_of(reply) else { continue };
+            // Each read creates an edge of the contradiction, such as one of a causal cycle.
+            let has_result = !matches!(record.outcome, Outcome::Ok(Reply::Done));
+            if has_result && self.chosen.len() < MAX_RESULTS {
+                self.chosen.insert(step);
+            }
             if !conflict.is_empty() && !conflict.contains(&id) {
                 self.slice.add_step([step], INDIRECT);
                 continue;
             }
             self.slice.add_rounds(node, step);
+            if has_result {
+                self.slice.add_answers(id, node, step);
+            }
             self.slice.add_state(node, Property::Value(record.key), step + 1);
             self.focus.push(Property::Value(record.key));
         }

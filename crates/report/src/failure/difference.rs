@@ -99,6 +99,7 @@ impl<'a> Derivation<'a> {
         if self.explain_conflict([other, ahead].map(|node| LogAt { node, step: end - 1 })) {
             return;
         }
+        self.explain_first_difference([other, ahead]);
         let [behind, reached] = [other, ahead].map(|node| trace.status(node, self.end).commit_index);
         if trace.has_log && behind < reached {
             self.slice.add_state(other, Property::Entry(behind + 1), end);

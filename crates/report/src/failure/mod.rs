@@ -10,8 +10,10 @@
 
 mod derivation;
 mod difference;
+mod first_difference;
 mod obstacles;
 mod program;
+mod promise;
 mod slice;
 pub(crate) mod sources;
 mod stall;
@@ -21,6 +23,7 @@ use std::sync::Arc;
 
 use anachron_trace::Investigation;
 use anachron_vocabulary::{Key, NodeId, OperationId, Value, VirtualTime};
+use anachron_world::script::Script;
 
 use crate::Style;
 use crate::style::Ink;
@@ -45,6 +48,8 @@ pub struct Failure {
     cites_sources: bool,
     /// Whether the nodes are processes of a program.
     is_of_program: bool,
+    /// The step of a script in which an invariant is violated.
+    script_step: Option<usize>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -116,6 +121,7 @@ impl Failure {
             investigation: Arc::default(),
             cites_sources: false,
             is_of_program: false,
+            script_step: None,
         }
     }
 
@@ -137,6 +143,16 @@ impl Failure {
     #[must_use]
     pub fn of_program(self, is_of_program: bool) -> Self {
         Self { is_of_program, ..self }
+    }
+
+    /// Makes the sentence name the step of a script instead of a time.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_script(self, script: &Script) -> Self {
+        Self {
+            script_step: self.time().map(|time| script.steps.partition_point(|step| step.at <= time)),
+            ..self
+        }
     }
 
     /// Returns the time of an invariant violation. Other failures have no single time.
@@ -186,6 +202,9 @@ impl Failure {
         let text = self.text.trim_end().trim_end_matches('.');
         let period = if text.ends_with(':') { "" } else { "." };
         match self.kind {
+            Kind::Invariant(_) if let Some(step) = self.script_step => {
+                format!("In step {step}, {text}{period}")
+            }
             Kind::Invariant(at) => format!("At {at}, {text}{period}"),
             _ if text.starts_with(char::is_uppercase) => format!("{text}{period}"),
             _ => format!("In this run, {text}{period}"),

@@ -10,7 +10,7 @@ use std::panic::Location;
 use anachron_node::Property;
 use anachron_sorted::SortedSet;
 use anachron_trace::{Clue, EventKind, Investigation};
-use anachron_vocabulary::NodeId;
+use anachron_vocabulary::{NodeId, OperationId};
 
 use crate::phrases::is_essential;
 use crate::trace_index::{Message, Step, TraceIndex};
@@ -28,6 +28,8 @@ pub(super) const INDIRECT: Distance = 4;
 const MAX_DISTANCE: Distance = 9;
 /// The number of round trips before a response that are followed.
 const MAX_ROUNDS: usize = 2;
+/// The number of types of message before a response that are followed.
+const MAX_ANSWER_TYPES: usize = 3;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Visit {
@@ -98,6 +100,27 @@ impl<'a> Slice<'a> {
             let distance = if index == response { 0 } else { IRREGULAR };
             self.add_step([index], distance);
             self.add_silent_votes(node, index, IRREGULAR);
+        }
+    }
+
+    /// Follows a result back from the step `response`: through the last message of each type that may have carried it, to the step
+    /// that sent that message, and to the step that last changed the key on the sender.
+    pub(super) fn add_answers(&mut self, id: OperationId, node: NodeId, response: usize) {
+        let trace = self.trace;
+        let property = Property::Value(trace.history.record(id).key);
+        let mut kinds = SortedSet::new();
+        for (received, message) in trace.possible_answers(id, node, response).into_iter().rev() {
+            if kinds.len() == MAX_ANSWER_TYPES || !kinds.insert(&message.summary.kind) {
+                continue;
+            }
+
+            // A message that names no request may well be about something else.
+            let distance = if message.operations.is_empty() { IRREGULAR } else { 0 };
+            self.add_step([received], distance);
+            if let Some((peer, sent)) = message.sender().zip(self.sender_of(message)) {
+                self.add_step([sent], distance);
+                self.add_writer(peer, property, sent + 1, distance + IRREGULAR);
+            }
         }
     }
 

@@ -42,7 +42,7 @@ impl Phrases<'_> {
         let names = self.trace.names();
         let record = entry.command.request().and_then(|request| self.trace.requests.get(&request));
         self.text(&match (&entry.command, record.map(|&id| self.history.record(id))) {
-            (_, Some(record)) => names.operation(record.key, &record.operation),
+            (_, Some(record)) => names.operation(record.key, &self.worded_record(record).operation),
             // The arguments of an internal request mean nothing to the user.
             (Command::Request(request), None) => request.operation.name().to_owned(),
             (Command::Named(request), None) => names.request(*request),
@@ -72,7 +72,8 @@ impl Phrases<'_> {
         }];
         parts.extend(status.paused.then(|| "paused".to_owned()));
         parts.extend((status.term > 0).then(|| self.term(status.term)));
-        parts.extend((status.commit_index > 0).then(|| format!("commit index {}", status.commit_index)));
+        let has_commit_index = status.commit_index > 0 && self.trace.commits_entries();
+        parts.extend(has_commit_index.then(|| format!("commit index {}", status.commit_index)));
         let mut parts = vec![parts.join(", ")];
         let fact = |(property, datum)| format!("{} = {}", self.property(property), self.datum(datum));
         let focus: SortedSet<Property> = focus.iter().copied().collect();

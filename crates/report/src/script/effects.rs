@@ -113,7 +113,7 @@ impl<'a> Interval<'a> {
                 Some(format!("the sides cannot talk{exception}"))
             }
             None if !has_ended => None,
-            None if self.step.text.starts_with("heal") => {
+            None if self.script.heal_lines.contains(&self.step.line) => {
                 Some("all links work; `wait` lets nodes resend".to_owned())
             }
             None => Some("the client runs again".to_owned()),

@@ -10,16 +10,18 @@
 #[doc(hidden)]
 pub mod diagram;
 mod effects;
+mod explanation;
 mod findings;
+mod holders;
 mod leases;
-mod names;
 mod operations;
 mod rejections;
 mod states;
 mod votes;
 
+use anachron_node::Datum;
 use anachron_trace::EventKind;
-use anachron_vocabulary::{NodeId, VirtualTime};
+use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
 use anachron_world::script::{Script, ScriptStep, StepAction};
 
 use crate::phrases::{Phrases, list};
@@ -91,6 +93,11 @@ impl<'a> Interval<'a> {
     fn inputs(&self) -> &'a [Step<'a>] {
         let index = |time| self.trace.steps.partition_point(|step| step.at < time);
         &self.trace.steps[index(self.step.at)..index(self.step.end)]
+    }
+
+    /// Returns the index in the trace of the last input up to the end of the step.
+    fn last_input(&self) -> usize {
+        self.trace.steps.partition_point(|step| step.at < self.step.end).saturating_sub(1)
     }
 
     fn sent(&self) -> &'a [Message<'a>] {
@@ -178,7 +185,16 @@ fn group<T: PartialEq>(items: impl IntoIterator<Item = (NodeId, T)>) -> Vec<(T, 
 impl ReportInput<'_> {
     fn whole_trace(&self) -> TraceIndex<'_> {
         let operations = self.history.iter().map(|(id, _)| id).collect();
-        TraceIndex::new(self.history, self.events, self.nodes, operations, VirtualTime::MAX)
+        let mut trace = TraceIndex::new(self.history, self.events, self.nodes, operations, VirtualTime::MAX);
+
+        // A node reports a key only once it has stored a value for it.
+        for key in (0..self.history.keys.len()).map(Key::from_index) {
+            let initial = self.options.initial_of(key);
+            if matches!(initial, Value::Integer(_) | Value::Text(_)) {
+                trace.initial_values.insert(key, Datum::Value(initial.clone()));
+            }
+        }
+        trace
     }
 
     /// Describes each step of the script that this run has followed.
@@ -187,11 +203,7 @@ impl ReportInput<'_> {
         let trace = &self.whole_trace();
         let phrases = Phrases::new(trace, style);
         let account = |step| Interval { phrases, trace, script, step, traits }.account(self);
-        let mut accounts: Vec<StepAccount> = script.steps.iter().map(account).collect();
-        for clause in accounts.iter_mut().flat_map(|account| &mut account.clauses) {
-            *clause = self.in_script_words(clause);
-        }
-        accounts
+        script.steps.iter().map(account).collect()
     }
 
     /// Renders the state in which the nodes end.

@@ -66,12 +66,10 @@ impl Interval<'_> {
 
     /// Describes a success, as `returns 5` or `is acknowledged`.
     fn result(&self, record: &Record, reply: &Reply) -> String {
-        match (&record.operation, reply) {
-            (Operation::Acquire, Reply::Value(token)) => format!("is granted with token {token}"),
-            (Operation::Acquire, _) => "is granted".to_owned(),
-            (_, Reply::Done) => "is acknowledged".to_owned(),
-            (_, Reply::Value(value)) => format!("returns {}", states::whole_value(&self.phrases, value)),
-            (_, Reply::Answer(answer)) => format!("returns {answer}"),
+        match (participle(record, reply), reply) {
+            (None, Reply::Value(value)) => format!("returns {}", states::whole_value(&self.phrases, value)),
+            (None, Reply::Answer(answer)) => format!("returns {answer}"),
+            (participle, _) => format!("is {}", participle.unwrap_or_default()),
         }
     }
 
@@ -101,7 +99,7 @@ impl Interval<'_> {
 
         let clause = if let (Outcome::Ok(reply), true) = (&record.outcome, self.has_ended_here(record)) {
             account.result = self.result(record, reply);
-            match account.result.strip_prefix("is ") {
+            match participle(record, reply) {
                 Some(participle) => format!("{participle} by {server}"),
                 None => format!("{server} {}", account.result),
             }
@@ -115,7 +113,7 @@ impl Interval<'_> {
             )
         } else {
             account.result = self.later_result(record).unwrap_or_else(|| "stays open".to_owned());
-            let obstacle = self.obstacle(receiver, request, reply);
+            let obstacle = self.obstacle(id, receiver, request, reply);
             format!("stays open: {}", account.obstacle.insert(obstacle))
         };
 
@@ -123,40 +121,49 @@ impl Interval<'_> {
         let version = stamp.map(|stamp| states::version(&self.phrases, &stamp.version.clock));
         account.clauses.push(clause);
 
-        let holders: Vec<NodeId> =
-            self.trace.nodes().filter(|&node| self.has_stored(node, id, record)).collect();
         let is_update = !record.operation.is_read()
             && !matches!(record.outcome, Outcome::Failed | Outcome::Ok(Reply::Answer(false)));
-        if is_update && !holders.is_empty() {
-            let version = version.map(|version| format!(" with {version}")).unwrap_or_default();
-            account.clauses.push(format!("stored on {}{version}", self.nodes(&holders)));
-        } else if is_update {
-            account.clauses.extend(version.map(|version| format!("has {version}, and no node stores it")));
-        } else {
-            account.clauses.extend(version);
+        if !is_update {
+            return account.clauses.extend(version);
         }
+
+        let mut holders = self.holders(id, record);
+        match (holders.first_mut(), version) {
+            (Some(first), Some(version)) => *first = format!("{first} with {version}"),
+            (None, Some(version)) => holders.push(format!("has {version}, and no node stores it")),
+            (_, None) => {}
+        }
+        account.clauses.extend(holders);
     }
 
-    /// Returns whether a node has put an update in its log or, without logs, applied it in this step.
-    fn has_stored(&self, node: NodeId, id: OperationId, record: &Record) -> bool {
-        if let Some((_, log)) = self.trace.logs().nth(node.index()).filter(|_| self.trace.has_log) {
-            let last = log.changes(id).take_while(|&(at, _)| at < self.step.end).last();
-            // A node may apply an update and forget its entry in one step.
-            let has_value = matches!(&record.operation, Operation::Write(value)
-                if self.trace.value(node, record.key, self.after()).is_some_and(|stored| stored.values() == [value])
-                    && self.trace.value(node, record.key, self.before()).is_none_or(|stored| stored.values() != [value]));
-            let inputs = self.inputs().iter().filter(|input| input.node() == Some(node));
-            let has_accepted = inputs.flat_map(|input| &input.changes).any(|change| {
-                matches!(change, (Property::Accepted(_), _, Some(entry)) if states::record_in(&self.phrases, entry) == Some(record))
-            });
-            return has_value || has_accepted || last.is_some_and(|(_, indices)| !indices.is_empty());
-        }
-        let is_object = |property| property == Property::Value(record.key);
-        self.inputs().iter().any(|input| input.node() == Some(node) && input.changes(is_object))
+    /// Returns the number of the step whose open update a node must commit before the operation `id`.
+    fn earlier_update(&self, node: NodeId, id: OperationId) -> Option<usize> {
+        let (trace, at) = (self.trace, self.after());
+        let status = trace.status(node, at);
+        let own_index = trace.log_index(node, id, at);
+        // A leader's log may show no entry that follows a gap.
+        let takes_next_index = status.is_leader && !trace.history.record(id).operation.is_read();
+        let is_ahead = |other: OperationId| match trace.log_index(node, other, at) {
+            Some(index) => {
+                index > status.commit_index && own_index.map_or(takes_next_index, |own| index < own)
+            }
+            // A total order broadcast shows no message until it delivers it.
+            None => trace.logs_deliveries(node) && trace.has_on_disk(node, other, self.last_input()),
+        };
+
+        let mut earlier = trace.history.iter().take(id.index());
+        let (_, record) = earlier.find(|&(other, record)| !record.operation.is_read() && is_ahead(other))?;
+        Some(self.script.steps.partition_point(|step| step.at <= virtual_time(record.call.0)))
     }
 
     /// Returns why a request has no result.
-    fn obstacle(&self, receiver: NodeId, request: &Message<'_>, reply: Option<&Message<'_>>) -> String {
+    fn obstacle(
+        &self,
+        id: OperationId,
+        receiver: NodeId,
+        request: &Message<'_>,
+        reply: Option<&Message<'_>>,
+    ) -> String {
         let name = self.phrases.node(receiver);
         if let Some(outage) = self.outage(receiver) {
             return outage;
@@ -178,15 +185,28 @@ impl Interval<'_> {
             self.sent().iter().filter(|message| is_stuck(message)).filter_map(Message::receiving_peer);
         let unreached: Vec<NodeId> =
             self.trace.nodes().filter(|&node| stuck.clone().any(|other| other == node)).collect();
-        if unreached.is_empty() || reached == total {
+        let has_majority = 2 * reached > total;
+        if has_majority && let Some(number) = self.earlier_update(receiver, id) {
+            format!("{name} has yet to commit the update of step {number}")
+        } else if unreached.is_empty() || reached == total || self.traits.needs_majority && has_majority {
             format!("{name} needs an earlier message or a `wait`")
-        } else if self.traits.needs_majority && 2 * reached <= total {
+        } else if self.traits.needs_majority {
             format!("{name} lacks a majority ({reached} of {total} nodes)")
         } else if self.trace.has_log {
             format!("it has not reached {}", self.nodes(&unreached))
         } else {
             format!("{name} reaches only {reached} of {total} nodes")
         }
+    }
+}
+
+/// Describes a success that returns nothing to the client but a grant or an acknowledgement.
+fn participle(record: &Record, reply: &Reply) -> Option<String> {
+    match (&record.operation, reply) {
+        (Operation::Acquire, Reply::Value(token)) => Some(format!("granted with token {token}")),
+        (Operation::Acquire, _) => Some("granted".to_owned()),
+        (_, Reply::Done) => Some("acknowledged".to_owned()),
+        _ => None,
     }
 }
 

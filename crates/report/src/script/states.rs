@@ -19,6 +19,9 @@ const MIN_DATA_WIDTH: usize = 20;
 /// The label of the line of log indices.
 const HEADING: &str = "index";
 
+/// The roles of nodes that only coordinate the replicas.
+const ROLES_WITHOUT_DATA: [&str; 4] = ["controller", "master", "instance", "worker"];
+
 type Facts<'a> = BTreeMap<Property, &'a Datum>;
 
 /// Formats a clock with its noun: `timestamp 2@B` or `vector [3, 1]`.
@@ -53,7 +56,7 @@ pub(super) fn whole_value(phrases: &Phrases<'_>, value: &Value) -> String {
     if *value == Value::Null {
         phrases.value(value)
     } else {
-        phrases.text(&format_value(value, phrases.style))
+        phrases.text(&format_value(&phrases.worded(value), phrases.style))
     }
 }
 
@@ -89,9 +92,9 @@ pub(super) fn copy(phrases: &Phrases<'_>, datum: &Datum) -> String {
 fn siblings(phrases: &Phrases<'_>, prefix: &str, versions: &[Version]) -> String {
     let described = versions.iter().map(|Version { value, clock }| {
         let value = value.as_ref().map_or_else(|| "deleted".to_owned(), |value| whole_value(phrases, value));
-        match phrases.reading(clock) {
-            vector if vector.starts_with('[') => format!("{prefix}{value} {vector}"),
-            timestamp => format!("{prefix}{value} ({timestamp})"),
+        match without_dot(clock) {
+            Clock::Vector(_) => format!("{prefix}{value} {}", phrases.reading(clock)),
+            _ => format!("{prefix}{value} ({})", phrases.reading(clock)),
         }
     });
     let noun = if versions.len() > 1 { "siblings " } else { "" };
@@ -107,11 +110,11 @@ pub(super) fn record_in<'a>(phrases: &Phrases<'a>, entry: &Datum) -> Option<&'a 
 /// Names an operation in a log: `X=5`, `acquire L`.
 pub(super) fn command(phrases: &Phrases<'_>, record: &Record) -> String {
     let names = phrases.trace.names();
-    match &record.operation {
+    match &phrases.worded_record(record).operation {
         Operation::Write(value) => {
             format!("{}={}", phrases.shorten(&names.key(record.key)), phrases.value(value))
         }
-        operation => phrases.shorten(&phrases.in_script_words(&names.operation(record.key, operation))),
+        operation => phrases.shorten(&names.operation(record.key, operation)),
     }
 }
 
@@ -126,6 +129,15 @@ fn facts_at<'a>(phrases: &Phrases<'a>, node: NodeId, at: VirtualTime) -> Facts<'
         };
     }
     facts
+}
+
+/// Returns the initial values that a node still has, because it stores no other.
+fn initial_values<'a>(phrases: &Phrases<'a>, node: NodeId, facts: &Facts<'_>, at: VirtualTime) -> Facts<'a> {
+    if ROLES_WITHOUT_DATA.contains(&phrases.trace.status(node, at).role) {
+        return Facts::new();
+    }
+    let initial = phrases.trace.initial_values.iter().map(|(&key, value)| (Property::Value(key), value));
+    initial.filter(|(property, _)| !facts.contains_key(property)).collect()
 }
 
 /// Returns the term and the index of the entry that a node had last put in its log by a time, and still had.
@@ -213,9 +225,12 @@ impl StateTable {
             if phrases.trace.has_log && !status.down && status.term.max(status.commit_index) > 0 {
                 role = format!("{role}, commit {}", status.commit_index);
             }
-            // A log implies the values only if it starts at the first index.
-            let values =
-                if facts.contains_key(&Property::Entry(1)) { String::new() } else { values(phrases, facts) };
+            // A log implies the stored values only if it starts at the first index, and never implies the initial ones.
+            let mut shown = initial_values(phrases, node, facts, at);
+            if !facts.contains_key(&Property::Entry(1)) {
+                shown.extend(facts);
+            }
+            let values = values(phrases, &shown);
             let cells = indices.iter().map(|&index| Cell::at(phrases, facts, index)).collect();
             NodeState { name: phrases.node(node), role, cells, values }
         });

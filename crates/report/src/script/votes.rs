@@ -13,6 +13,9 @@ use crate::trace_index::{Message, Step, grants_vote};
 /// The reason that a replica states if it leads, follows a leader, or has only just stopped doing so.
 const HAS_LEADER: &str = "it still has a leader";
 
+/// The result of an election that does not start.
+const IMPOSSIBLE: &str = "cannot happen";
+
 /// What a candidate asks for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Phase {
@@ -87,34 +90,28 @@ impl<'a> Interval<'a> {
         });
         let has_started = has_timer || self.has_event(|event| matches!(event, EventKind::Operator { .. }));
         let mut advice = String::new();
-        let obstacle = if let Some(outage) = self.outage(node) {
-            format!("cannot happen: {outage}")
+        let (result, reason) = if let Some(outage) = self.outage(node) {
+            (IMPOSSIBLE.to_owned(), Some(outage))
         } else if before.is_leader && after.is_leader {
-            format!("{name} is already a {}", after.role)
+            (format!("{name} is already a {}", after.role), None)
         } else if self.trace.leaders.is_empty()
             && self.script.start.is_none()
             && (ignored.is_some() || !has_started)
         {
-            "cannot happen: this strategy has no leader".to_owned()
+            (IMPOSSIBLE.to_owned(), Some("this strategy has no leader".to_owned()))
         } else if self.traits.has_manual_failover && !has_started {
             advice = format!("; use `promote {name}`, or the option `failover=automatic`");
-            "cannot happen: failover is manual".to_owned()
+            (IMPOSSIBLE.to_owned(), Some("failover is manual".to_owned()))
         } else if ignored.is_some() || !has_started {
             "; timers detect failures during a `wait`".clone_into(&mut advice);
-            format!(
-                "cannot happen: {}",
-                ignored.unwrap_or_else(|| format!("{name} has no election timer running"))
-            )
+            (IMPOSSIBLE.to_owned(), ignored.or_else(|| Some(format!("{name} has no election timer running"))))
         } else {
-            let reason = self.reason_for_defeat(node).map(|reason| format!(": {reason}"));
-            format!("{name} is not elected{}", reason.unwrap_or_default())
+            (format!("{name} is not elected"), self.reason_for_defeat(node))
         };
 
-        account.obstacle = match obstacle.split_once(": ") {
-            Some((_, reason)) => Some(reason.to_owned()),
-            None => before.is_leader.then(|| obstacle.clone()),
-        };
-        account.clauses.push(obstacle + &advice);
+        let explanation = reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
+        account.clauses.push(format!("{result}{explanation}{advice}"));
+        account.obstacle = reason.or(before.is_leader.then_some(result));
     }
 
     /// Says how far a candidate has come, or whose turn it is.

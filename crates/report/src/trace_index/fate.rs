@@ -163,16 +163,24 @@ impl Update<'_, '_> {
             {
                 position.index = dropped.take();
             }
+            // Without a commit index, only the value shows that an entry has been applied.
+            let was_applied = !trace.has_commit_index
+                && !current.is_boot()
+                && matches!(fate, Fate::Held | Fate::Overwritten { .. });
             let next = match (fate, position.index, dropped) {
                 _ if is_stored && is_recognized => Fate::Held,
                 // It has just left the log.
                 (_, _, Some(_)) if current.is_boot() => Fate::LostInCrash { step },
                 (_, _, Some(index)) => Fate::Truncated { step, index },
                 // It is in the log, where it waits, or has been applied and perhaps overwritten.
-                (_, Some(index), _) if applied.unwrap_or(current.after.commit_index) < index => match fate {
-                    Fate::Unapplied { step, .. } => Fate::Unapplied { step, index },
-                    _ => Fate::Unapplied { step, index },
-                },
+                (_, Some(index), _)
+                    if !was_applied && applied.unwrap_or(current.after.commit_index) < index =>
+                {
+                    match fate {
+                        Fate::Unapplied { step, .. } => Fate::Unapplied { step, index },
+                        _ => Fate::Unapplied { step, index },
+                    }
+                }
                 (_, Some(_), _) if is_stored || !self.replaces_value() => Fate::Held,
                 (Fate::Overwritten { .. }, ..) => fate,
                 (_, Some(_), _) if new_value.is_none() && stored.is_none() => Fate::Unknown,

@@ -97,10 +97,14 @@ impl TraceIndex<'_> {
             Fate::Unstored { .. } if self.has_write_later(node, id, at) => MissingReason::NotApplied,
             Fate::Unstored { .. } | Fate::Outranked { .. } => MissingReason::NotKept,
             // The node may have received it in a message whose summary does not say so.
-            Fate::Absent if !self.has_payloads => MissingReason::TooLate,
+            Fate::Absent if !self.has_payloads || self.possibly_informed(id, last).contains(&node) => {
+                MissingReason::TooLate
+            }
             Fate::Absent => match update.fate(node, usize::MAX) {
-                Fate::Absent => MissingReason::Never,
-                Fate::Unstored { .. } | Fate::Outranked { .. } => MissingReason::TooLate,
+                Fate::Absent if !self.possibly_informed(id, usize::MAX).contains(&node) => {
+                    MissingReason::Never
+                }
+                Fate::Absent | Fate::Unstored { .. } | Fate::Outranked { .. } => MissingReason::TooLate,
                 _ => MissingReason::NotYet,
             },
         })

@@ -14,6 +14,16 @@ pub(crate) struct Observation {
     pub(crate) step: usize,
     /// The nodes whose copies were consulted, each with the step in which it was. Never empty.
     pub(crate) copies: Vec<(NodeId, usize)>,
+    pub(crate) basis: Basis,
+}
+
+/// How the copies behind a result are known.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Basis {
+    /// The protocol has named them.
+    Stated,
+    /// They follow from the values and the messages, if the summaries are complete.
+    Inferred,
 }
 
 impl<'a> TraceIndex<'a> {
@@ -34,21 +44,23 @@ impl<'a> TraceIndex<'a> {
             replies.find(|(node, reply)| *node == served.node && Some(reply.sent) == served.responded_at)?;
         let step = self.step_index(reply.position);
         let is_snapshot = |message: &Message<'_>| message.summary.kind == "snapshot";
-        let copies = if self.messages.for_operation(id).any(is_snapshot) {
+        let (copies, basis) = if self.messages.for_operation(id).any(is_snapshot) {
             let replies = self.messages.replies(record.client, id).filter(|(_, other)| {
                 other.is_result() && other.carries_data() && other.is_delivered_by(reply.step)
             });
-            replies.last().map(|(node, reply)| (node, self.step_index(reply.position))).into_iter().collect()
+            let copy = replies.last().map(|(node, reply)| (node, self.step_index(reply.position)));
+            (Vec::from_iter(copy), Basis::Stated)
         } else if record.operation.is_read() {
             self.copies_read(id, node, step)
         } else {
-            Vec::new()
+            (Vec::new(), Basis::Inferred)
         };
         Some(Observation {
             id,
             node,
             step,
             copies: if copies.is_empty() { vec![(node, step)] } else { copies },
+            basis,
         })
     }
 
@@ -65,7 +77,7 @@ impl<'a> TraceIndex<'a> {
     }
 
     /// Returns the copies behind a read to which `node` responded in `step`. Empty if it read its own copy in that step.
-    fn copies_read(&self, id: OperationId, node: NodeId, step: usize) -> Vec<(NodeId, usize)> {
+    fn copies_read(&self, id: OperationId, node: NodeId, step: usize) -> (Vec<(NodeId, usize)>, Basis) {
         let boot =
             self.steps_of(node, ..=step).rfind(|(_, step)| step.is_boot()).map_or(0, |(index, _)| index);
         let receipts = || self.receipts(id, node, step).filter(|&(index, _)| index >= boot);
@@ -87,16 +99,16 @@ impl<'a> TraceIndex<'a> {
         if let Some(mut nodes) = quorum {
             anachron_sorted::ascending(&mut nodes);
             let answer = |other| attempt().find(|(_, message)| message.sender() == Some(other));
-            return nodes
+            let copies = nodes
                 .into_iter()
-                .filter_map(|other| if other == node { own } else { remote(answer(other)?.1) })
-                .collect();
+                .filter_map(|other| if other == node { own } else { remote(answer(other)?.1) });
+            return (copies.collect(), Basis::Stated);
         }
-        let Some(result) = self.result(id) else { return Vec::new() };
+        let Some(result) = self.result(id) else { return (Vec::new(), Basis::Inferred) };
         let stored = |step| self.fact(node, Property::Value(self.history.record(id).key), step);
         let has_result = |step| stored(step).is_some_and(|datum| datum.values().contains(&result));
         if has_result(step) {
-            return Vec::new();
+            return (Vec::new(), Basis::Inferred);
         }
         let forwarded = receipts()
             .filter(|(_, message)| message.carries(result))
@@ -104,7 +116,39 @@ impl<'a> TraceIndex<'a> {
         // A node may read its copy when the request arrives, and respond after a sync.
         let earlier =
             own.filter(|&(_, index)| has_result(index) || stored(index).is_none() && stored(step).is_some());
-        forwarded.or(earlier).into_iter().collect()
+        let copy = forwarded.or(earlier).or_else(|| self.answering_copy(id, node, step));
+        (Vec::from_iter(copy), Basis::Inferred)
+    }
+
+    /// Returns the copy of the only peer that can have supplied a result, if the responding node's own copy cannot have.
+    fn answering_copy(&self, id: OperationId, node: NodeId, step: usize) -> Option<(NodeId, usize)> {
+        if self.trusts_summaries || self.agrees_with_result(id, node, step) {
+            return None;
+        }
+
+        let answers = self.possible_answers(id, node, step).into_iter();
+        let mut copies: Vec<(NodeId, usize)> = answers
+            .filter_map(|(_, answer)| Some((answer.sender()?, self.step_index(answer.position))))
+            .collect();
+        if copies.iter().any(|&(peer, sent)| self.agrees_with_result(id, peer, sent)) {
+            copies.retain(|&(peer, sent)| self.agrees_with_result(id, peer, sent));
+        }
+
+        let &(peer, sent) = copies.first()?;
+        copies.iter().all(|&(other, _)| other == peer).then_some((peer, sent))
+    }
+
+    /// Returns whether a node's copy after a step can have given an operation its result.
+    pub(crate) fn agrees_with_result(&self, id: OperationId, node: NodeId, step: usize) -> bool {
+        let (Some(result), key) = (self.result(id), self.history.record(id).key) else { return true };
+        match self.fact(node, Property::Value(key), step) {
+            Some(stored) => stored.values().contains(&result),
+            // A node that stores nothing has the initial value, which the trace does not show.
+            None => !self
+                .history
+                .iter()
+                .any(|(other, record)| record.key == key && self.written(other) == Some(result)),
+        }
     }
 
     /// Returns what the consulted copies stored.

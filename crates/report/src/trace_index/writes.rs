@@ -29,7 +29,8 @@ impl<'a> TraceIndex<'a> {
         self.includes(self.value(node, self.history.record(id).key, at), id)
     }
 
-    fn includes(&self, stored: Option<&Datum>, id: OperationId) -> bool {
+    /// Returns whether a stored value includes a write.
+    pub(crate) fn includes(&self, stored: Option<&Datum>, id: OperationId) -> bool {
         let (Some(stored), Some(written)) = (stored, self.written(id)) else { return false };
         let includes = |value: &Value| {
             value == written || matches!(value, Value::List(elements) if elements.contains(written))

@@ -1,9 +1,7 @@
 //! The argument-dependent parts of the output of `anachron run`: the header, notes and suggested commands.
 
 use anachron::check::VerdictKind;
-use anachron::runs::{
-    Advice, MAX_OTHER_VARIANTS, Report, Status, invariant_title, is_documented_invariant, strategy_line,
-};
+use anachron::runs::{Advice, MAX_OTHER_VARIANTS, Report, Status, strategy_line};
 use anachron::scenarios::{quote, quote_path};
 use anachron::{Scenario, Value, Variant, VirtualTime};
 use anachron_report::number::count;
@@ -85,8 +83,7 @@ pub(super) fn limit_notes(
 pub(super) fn next_steps(report: &Report<'_>, args: &RunArgs, style: Style) -> String {
     let (executable, options) = (&report.source().executable, &report.experiment().options);
     let anomaly = report.anomaly().filter(|_| args.verbose).map(anachron::check::AnomalyKind::name);
-    let invariants = report.violated_invariants().filter(|name| is_documented_invariant(name));
-    let topics = anomaly.into_iter().chain(invariants.map(invariant_title));
+    let topics = anomaly.into_iter().chain(report.explained_rules());
     let mut lines: Vec<String> = topics
         .map(|topic| format!("Explain: {executable} explain {}", quote(topic.as_ref(), style)))
         .collect();

@@ -8,7 +8,7 @@ use anachron_report::number::thousands;
 use serde_json::Value as Json;
 
 use super::clauses::{self, CUT, count_clauses, counted, label, list};
-use super::trace::{Trace, number, text};
+use super::trace::{NodeState, Trace, number, text};
 
 const INPUTS: [&str; 12] = [
     "delivered",
@@ -48,7 +48,12 @@ pub(super) fn check(failure: &Json, trace: &Trace) -> Result<usize, String> {
     // The sentences of a guarantee are the checker's, which has its own tests.
     if !text(&failure["headline"]).starts_with("Guarantee") {
         for sentence in failure["sentences"].as_array().unwrap().iter().skip(1).map(text) {
-            confirm(sentence, vec![of_evidence(trace, sentence)])?;
+            let readings = vec![
+                of_evidence(trace, sentence),
+                of_checkpoints(trace, sentence),
+                of_broken_promise(trace, events),
+            ];
+            confirm(sentence, readings)?;
         }
     }
     Ok(statements)
@@ -132,6 +137,120 @@ fn of_step(trace: &Trace, step: Range<usize>, prose: &str) -> Vec<String> {
         all.extend(until_broken.any(is_promise).then(|| "this step makes the promise".to_owned()));
     }
     all.extend(of_repetitions(trace, step.start, prose));
+    if prose.contains("the update is entry") {
+        all.extend(of_committed_entries(trace, node, step.start, [&before, &after]));
+    }
+    all
+}
+
+/// Names the entries that a step has committed, and the earlier entries with the same command.
+fn of_committed_entries(
+    trace: &Trace,
+    node: &str,
+    position: usize,
+    [before, after]: [&NodeState; 2],
+) -> Vec<String> {
+    let command = |entry: &str| entry.split(", term ").next().unwrap().to_owned();
+    let changes = (0..position)
+        .filter(|&earlier| trace.events[earlier]["node"] == node && trace.events[earlier]["what"] == "facts");
+    let history: Vec<NodeState> = changes.map(|earlier| trace.state(node, earlier + 1)).collect();
+
+    let mut all = Vec::new();
+    for index in before.commit + 1..=after.commit {
+        let name = format!("entry {index}");
+        let Some(entry) = after.facts.get(&name).or(before.facts.get(&name)) else { continue };
+        all.push(format!("the update is {name}: `{entry}{CUT}`"));
+
+        let facts = history.iter().flat_map(|state| &state.facts);
+        let twins = facts.filter(|&(other, value)| *other != name && command(value) == command(entry));
+        all.extend(twins.map(|(other, _)| format!("the same operation was also {other}")));
+    }
+    all
+}
+
+/// Compares two nodes' last states with each commit index that a sentence names.
+fn of_checkpoints(trace: &Trace, prose: &str) -> Vec<String> {
+    let indices =
+        prose.split("commit index ").skip(1).map(|rest| rest.split([',', '.']).next()?.parse::<u64>().ok());
+    let indices: Vec<u64> = indices.flatten().collect();
+    let Some((&index, &agreed)) = indices.first().zip(indices.last()) else { return Vec::new() };
+    let nodes: Vec<&str> = prose.split([' ', ',']).filter(|word| trace.is_node(word)).collect();
+    let values = |node: &str, index: u64| {
+        let is_own = |&position: &usize| trace.events[position]["node"] == node;
+        let roles = (0..trace.events.len())
+            .filter(is_own)
+            .filter(|&position| trace.events[position]["what"] == "role");
+        let last = roles.filter(|&position| trace.events[position]["commit"] == index).next_back()?;
+        let step = &trace.events[last]["step"];
+        let end = (last..trace.events.len()).find(|&position| trace.events[position]["step"] != *step);
+        let mut facts = trace.state(node, end.unwrap_or(trace.events.len())).facts;
+
+        let changes = trace.all("facts").flat_map(|facts| facts["state"].as_array().unwrap());
+        let keys: BTreeSet<&str> = changes
+            .filter(|change| change["property"] == "value")
+            .map(|change| text(&change["key"]))
+            .collect();
+        facts.retain(|name, _| keys.contains(name.as_str()));
+        Some(facts)
+    };
+
+    let mut all = vec![format!("At commit index {index}")];
+    if let [first, second] = nodes[..] {
+        let agrees = values(first, agreed).is_some() && values(first, agreed) == values(second, agreed);
+        all.extend(agrees.then(|| format!("They agreed at commit index {agreed}")));
+        all.push(format!("{first} and {second} have applied different updates"));
+    }
+    for node in nodes {
+        let facts = values(node, index).unwrap_or_default();
+        let absent =
+            prose.split(&format!("{node} has no ")).nth(1).and_then(|rest| rest.split([',', '.']).next());
+        let absent = absent.filter(|key| !facts.contains_key(*key)).map(|key| format!("{node} has no {key}"));
+        let stored = facts.iter().map(|(key, value)| format!("{node} has {key} = {value}{CUT}"));
+        all.extend(stored.chain(absent).flat_map(|clause| [format!("but {clause}"), clause]));
+    }
+    all
+}
+
+/// Lists the changes of the step that is marked as breaking a promise.
+fn of_broken_promise(trace: &Trace, lines: &[Json]) -> Vec<String> {
+    let Some(line) = lines.iter().find(|line| text(&line["text"]).contains("this step breaks the promise"))
+    else {
+        return Vec::new();
+    };
+    let node = text(&line["node"]);
+    let is_in_step = |event: &Json| event["step"] == line["step"] && event["node"] == node;
+    let start = trace.events.iter().position(is_in_step).unwrap();
+    let end = trace.events.iter().rposition(is_in_step).unwrap() + 1;
+    let (before, after) = (trace.state(node, start), trace.state(node, end));
+
+    let mut changes = Vec::new();
+    changes.extend(
+        (before.term != after.term)
+            .then(|| format!("{} (was {})", trace.term(after.term), trace.term(before.term))),
+    );
+    for name in before
+        .facts
+        .keys()
+        .chain(after.facts.keys())
+        .filter(|&name| before.facts.get(name) != after.facts.get(name))
+    {
+        let old = before.facts.get(name).map(|old| format!(" (was {old}{CUT})")).unwrap_or_default();
+        changes.push(match after.facts.get(name) {
+            Some(new) => format!("{} = {new}{CUT}{old}", label(name)),
+            None => format!("no {}{old}", label(name)),
+        });
+    }
+
+    let opening = if trace.events[start]["what"] == "booted" {
+        format!("What {node} recovers differs from what it had")
+    } else {
+        format!("The step that breaks the promise changes {node}")
+    };
+    let mut all: Vec<String> = changes.iter().map(|change| format!("{opening}: {change}")).collect();
+    let is_unchanged =
+        changes.iter().all(|change| change.contains("leader") || change.contains("match index"));
+    all.extend(is_unchanged.then(|| format!("The promise rests on state that {node} does not report")));
+    all.extend(changes);
     all
 }
 

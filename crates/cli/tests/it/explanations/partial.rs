@@ -63,7 +63,7 @@ fn explanations_agree_with_the_trace_if_optional_methods_say_little() {
             let explained = Explained { failure, trace };
             statements += explained.check().unwrap_or_else(|error| panic!("{name}: {error}"));
 
-            let causes = records.iter().filter_map(|record| record["cause"].as_array());
+            let causes = records.iter().filter_map(|record| record["story"].as_array());
             for line in causes.flatten() {
                 let sentence = text(&line["text"]);
                 assert!(DENIALS.iter().all(|denial| !sentence.contains(denial)), "{name}: {sentence}");

@@ -56,16 +56,18 @@ fn one_thing_has_one_name() {
 fn the_details_use_the_names_of_the_script() {
     let stale = "Eve reads X\nSanFranciscoWest writes X=1 reaching nobody\nEve reads X";
     for (strategy, steps, expected) in [
-        ("lamport", stale, "but client Eve read nothing."),
-        ("abd", stale, "client Eve read X=nothing"),
-        ("lamport", "SanFranciscoWest writes X=1", "op1 client SanFrancisco"),
+        ("lamport", stale, "but Eve read nothing."),
+        ("abd", stale, "Eve read X=nothing"),
+        ("lamport", "SanFranciscoWest writes X=1", "op1 SanFrancisco"),
         ("raft", "SanFranciscoWest changes X from nothing to 1", "CAS X nothing→1"),
         ("transactions", "SanFranciscoWest transacts read X, write Y=1", "read X=nothing"),
     ] {
         let output = run(format!("strategy {strategy}\nnodes SanFranciscoWest Eve Fred\n{steps}"), "-v");
         assert_has(&output, expected);
+        // A protocol's own message is quoted as it is.
+        let prose: String = output.stdout.split('`').step_by(2).collect();
         assert!(
-            ["client-", "null", "`-v`"].iter().all(|other| !output.stdout.contains(other)),
+            ["client-", "`-v`"].iter().all(|other| !output.stdout.contains(other)) && !prose.contains("null"),
             "{}",
             output.stdout
         );
@@ -77,12 +79,14 @@ fn a_word_that_the_script_uses_for_something_else_is_not_replaced() {
     for (steps, expected) in [
         (
             "Dave writes X=\"nothing\" reaching nobody\nEve reads X",
-            "must be nothing at op2, but client Eve read null",
+            "must be \"nothing\" at op2, but Eve read nothing",
         ),
         ("Dave writes X=\"a null b\" reaching nobody\nEve reads X", "wrote X=\"a null b\""),
         ("Dave writes null=1 reaching nobody\nEve reads null", "So null must be 1"),
         ("Dave writes X=\"client-Dave\" reaching nobody\nEve reads X", "wrote X=client-Dave"),
         ("client-B writes X=1 at Dave reaching nobody\nEve reads X", "op1: client-B wrote"),
+        ("Dave writes X=1 reaching Dave\nclient-Eva reads X at Eve", "Client client-Eva read"),
+        ("Dave writes X=1 reaching Dave\nclient-Fred reads X at Eve", "Client client-Fred read"),
     ] {
         assert_has(
             &run(format!("strategy lamport\nnodes Dave Eve Fred\n{steps}"), "-v").assert_code(1),

@@ -1,5 +1,7 @@
 //! Runs seeded random scripts under every kind of strategy.
 
+mod agreement;
+
 use std::fmt::Write as _;
 use std::sync::atomic::AtomicBool;
 

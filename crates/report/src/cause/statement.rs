@@ -1,0 +1,330 @@
+//! Statements about where an update was and where a result came from, each with the step of the trace that proves it.
+//!
+//! The fields are private, so only the constructors here can make a statement. Each returns the strongest claim that the trace
+//! supports, or `None`. For an update that a node lacks, that is the first of these that is proven:
+//!
+//! ```text
+//! op2 had not reached n2 yet                 no message that can have carried it leads to n2
+//! op2 was not in n2's log                    the logs name their requests
+//! n2's copy had not held the value of op2    the nodes report their values
+//! ```
+//!
+//! `wording` turns a statement into a clause.
+
+mod wording;
+
+use anachron_node::{Datum, Property};
+use anachron_trace::EventKind;
+use anachron_vocabulary::{NodeId, Operation, OperationId};
+
+use crate::trace_index::{Basis, Fate, Message, Observation, TraceIndex, virtual_time};
+
+/// A claim about a node and an operation.
+pub(super) struct Statement<'a> {
+    node: NodeId,
+    operation: OperationId,
+    /// The index of the step after which the claim holds.
+    step: usize,
+    claim: Claim<'a>,
+}
+
+enum Claim<'a> {
+    /// The node responded to the update when it had spread this far.
+    Acknowledged(Spread),
+    /// The node responded to the operation.
+    Responded {
+        /// The nodes whose copies a read's result was taken from. Empty if the trace does not prove them.
+        copies: Vec<NodeId>,
+        /// The update that wrote the result.
+        origin: Option<OperationId>,
+        /// Whether those copies held no written value.
+        is_unwritten: bool,
+    },
+    /// The node's copy of the operation's key held this.
+    OwnCopy(Option<&'a Datum>),
+    /// The node sent this message, which names the operation.
+    Answered(&'a Message<'a>),
+    /// The node's copy of the operation's key changed from the first value to the second, for the last time before the operation read it.
+    LastChange(Option<&'a Datum>, Option<&'a Datum>),
+    /// The node cannot have heard of the update.
+    Unreached,
+    /// The update had never been in the node's log.
+    Unlogged,
+    /// The node's copy had never held the update's value.
+    NeverHeld,
+    /// The node's copy did not hold the update's value.
+    NotHeld,
+    /// The update was at this index of the node's log.
+    Logged(u64, Progress),
+    /// The node restarted, and the update was no longer in its log.
+    UnloggedAtRestart,
+    /// The node restarted, and its copy did not hold the update's value.
+    NotHeldAtRestart,
+    /// The node restarted with a lower commit index.
+    CommitRolledBack,
+    /// The node restarted, and its copy of the operation's key changed from the first value to the second.
+    CopyRolledBack(Option<&'a Datum>, Option<&'a Datum>),
+}
+
+/// What is known about an update at the other nodes.
+enum Spread {
+    Reached(Vec<NodeId>),
+    Nowhere,
+    InNoLog,
+    Unknown,
+}
+
+/// What is known about how far a node is from applying an entry of its log.
+enum Progress {
+    /// The node's commit index, which is below the entry's.
+    Uncommitted(u64),
+    Unapplied,
+    NotHeld,
+    Unknown,
+}
+
+/// Returns the nodes whose copies a read's result was taken from, if the trace proves them.
+pub(super) fn proven_copies(trace: &TraceIndex<'_>, observation: &Observation) -> Option<Vec<NodeId>> {
+    let &Observation { id, node, step, ref copies, basis } = observation;
+    let is_proven = if basis == Basis::Stated {
+        true
+    } else if trace.trusts_summaries {
+        // Without a log, a response that a peer's message triggers may be based on that message rather than on the local copy.
+        let follows_peer =
+            trace.delivered_in(&trace.steps[step]).is_some_and(|message| message.sender().is_some());
+        !follows_peer || trace.has_log || copies[..] != [(node, step)]
+    } else {
+        // Any message may have carried the result, and the node may have state that it does not report, such as a cache.
+        let (source, read_in) = copies[0];
+        source == node
+            && trace.agrees_with_result(id, node, read_in)
+            && trace.possible_answers(id, node, step).is_empty()
+    };
+    is_proven.then(|| copies.iter().map(|&(node, _)| node).collect())
+}
+
+/// Returns whether the trace proves that a node which restarted in the step `boot` had no record of an update on its disk.
+pub(super) fn is_lost_from_disk(trace: &TraceIndex<'_>, id: OperationId, node: NodeId, boot: usize) -> bool {
+    let called = virtual_time(trace.history.record(id).call.0);
+    let steps = trace.steps_of(node, ..boot).filter(|(_, step)| step.at >= called);
+
+    // A record does not say what it holds, so every record since the call must be gone.
+    let mut records: u64 = 0;
+    for event in steps.flat_map(|(_, step)| step.events) {
+        match event.what {
+            EventKind::Appended { .. } => records += 1,
+            EventKind::Crashed { lost_records, .. } => records = records.saturating_sub(lost_records),
+            _ => {}
+        }
+    }
+    records == 0
+}
+
+fn value_of(trace: &TraceIndex<'_>, id: OperationId) -> Property {
+    Property::Value(trace.history.record(id).key)
+}
+
+/// Returns whether a node's copy after a step shows that it lacks the value of an update.
+fn lacks_value(trace: &TraceIndex<'_>, id: OperationId, node: NodeId, step: usize) -> bool {
+    trace.has_state
+        && trace.written(id).is_some()
+        && !trace.includes(trace.fact(node, value_of(trace, id), step), id)
+}
+
+/// Returns the last step up to `last` that changed a node's copy of an operation's key, with the values before and after it.
+fn last_change<'a>(
+    trace: &TraceIndex<'a>,
+    id: OperationId,
+    node: NodeId,
+    last: usize,
+) -> Option<(usize, [Option<&'a Datum>; 2])> {
+    let property = value_of(trace, id);
+    trace.steps_of(node, ..=last).rev().find_map(|(index, step)| {
+        let &(_, before, after) = step.changes.iter().find(|change| change.0 == property)?;
+        Some((index, [before, after]))
+    })
+}
+
+impl<'a> Statement<'a> {
+    /// Returns the index of the step after which the claim holds.
+    pub(super) fn step(&self) -> usize {
+        self.step
+    }
+
+    /// Returns whether this says that a node cannot have heard of an update.
+    pub(super) fn is_unreached(&self) -> bool {
+        matches!(self.claim, Claim::Unreached)
+    }
+
+    /// States the response to an update, and how far the update had spread.
+    pub(super) fn acknowledgement(trace: &TraceIndex<'a>, response: &Observation) -> Self {
+        let &Observation { id, node, step, .. } = response;
+        let spread = match trace.reached(id, step) {
+            None => Spread::Unknown,
+            Some(mut others) => {
+                others.retain(|&other| other != node);
+                if !others.is_empty() {
+                    Spread::Reached(others)
+                } else if trace.possibly_informed(id, step).iter().all(|&other| other == node) {
+                    Spread::Nowhere
+                } else if trace.is_ever_logged(id) {
+                    Spread::InNoLog
+                } else {
+                    Spread::Unknown
+                }
+            }
+        };
+        Self { node, operation: id, step, claim: Claim::Acknowledged(spread) }
+    }
+
+    /// States a response and, for a read, where its value came from.
+    pub(super) fn response(trace: &TraceIndex<'a>, observation: &Observation) -> Self {
+        let &Observation { id, node, step, .. } = observation;
+        let operation = &trace.history.record(id).operation;
+        let claim = if operation.is_read() && trace.has_state {
+            let copies = proven_copies(trace, observation).unwrap_or_default();
+            let origin = trace.origin(observation);
+            let is_unwritten = *operation == Operation::Read
+                && origin.is_none()
+                && !copies.is_empty()
+                && trace.stored(observation).all(|stored| stored.is_none());
+            Claim::Responded { copies, origin, is_unwritten }
+        } else {
+            Claim::Responded { copies: Vec::new(), origin: None, is_unwritten: false }
+        };
+        Self { node, operation: id, step, claim }
+    }
+
+    /// States what a node's copy held after a step, unless that is the result of the read `id`.
+    pub(super) fn own_copy(
+        trace: &TraceIndex<'a>,
+        id: OperationId,
+        node: NodeId,
+        step: usize,
+    ) -> Option<Self> {
+        let stored = trace.fact(node, value_of(trace, id), step);
+        let is_other = match stored {
+            Some(Datum::Value(value)) => Some(value) != trace.result(id),
+            Some(_) => false,
+            None => trace.has_state,
+        };
+        let is_plain = trace.history.record(id).operation == Operation::Read;
+        (is_plain && is_other).then_some(Self { node, operation: id, step, claim: Claim::OwnCopy(stored) })
+    }
+
+    /// States that the peer whose copy may be behind a read sent the responding node a message about it.
+    pub(super) fn answer(trace: &'a TraceIndex<'a>, read: &Observation) -> Option<Self> {
+        let &(peer, _) = read.copies.first().filter(|&&(peer, _)| peer != read.node)?;
+        let mut receipts = trace.receipts(read.id, read.node, read.step).map(|(_, message)| message);
+        let message = receipts.find(|message| message.sender() == Some(peer))?;
+        Some(Self {
+            node: peer,
+            operation: read.id,
+            step: trace.step_index(message.position),
+            claim: Claim::Answered(message),
+        })
+    }
+
+    /// States the last change to the copy that an operation may have read.
+    pub(super) fn last_change(trace: &TraceIndex<'a>, observation: &Observation) -> Option<Self> {
+        let [(node, last)] = observation.copies[..] else { return None };
+        let (step, [before, after]) = last_change(trace, observation.id, node, last)?;
+        let is_read = trace.history.record(observation.id).operation.is_read();
+        (is_read && trace.is_traced(observation.id) && trace.steps[step].delivered().is_some()).then_some(
+            Self { node, operation: observation.id, step, claim: Claim::LastChange(before, after) },
+        )
+    }
+
+    /// States that a node had shown no sign of an update by a step.
+    pub(super) fn absence(
+        trace: &TraceIndex<'a>,
+        id: OperationId,
+        node: NodeId,
+        step: usize,
+    ) -> Option<Self> {
+        if trace.update(id).fate(node, step) != Fate::Absent {
+            return None;
+        }
+        let claim = if trace.has_payloads && !trace.possibly_informed(id, step).contains(&node) {
+            Claim::Unreached
+        } else if trace.is_ever_logged(id) {
+            Claim::Unlogged
+        } else {
+            let mut steps = trace.steps_of(node, ..=step).map(|(_, step)| step);
+            let has_held = steps.any(|step| trace.includes(step.change(value_of(trace, id)).flatten(), id));
+            (!has_held && lacks_value(trace, id, node, step)).then_some(Claim::NeverHeld)?
+        };
+        Some(Self { node, operation: id, step, claim })
+    }
+
+    /// States that a node's copy lacked the value of an update after a step.
+    pub(super) fn not_held(
+        trace: &TraceIndex<'a>,
+        id: OperationId,
+        node: NodeId,
+        step: usize,
+    ) -> Option<Self> {
+        let claim = if trace.steps[step].is_boot() { Claim::NotHeldAtRestart } else { Claim::NotHeld };
+        lacks_value(trace, id, node, step).then_some(Self { node, operation: id, step, claim })
+    }
+
+    /// States that an update was waiting in a node's log after a step.
+    pub(super) fn waiting(
+        trace: &TraceIndex<'a>,
+        id: OperationId,
+        node: NodeId,
+        step: usize,
+    ) -> Option<Self> {
+        let Fate::Unapplied { index, .. } = trace.update(id).fate(node, step) else { return None };
+        let commit_index = trace.status_after(node, step).commit_index;
+        let progress = if commit_index < index && (trace.has_commit_index || trace.trusts_summaries) {
+            Progress::Uncommitted(commit_index)
+        } else if trace.fact(node, "applied".into(), step).is_some() {
+            Progress::Unapplied
+        } else if lacks_value(trace, id, node, step) {
+            Progress::NotHeld
+        } else {
+            Progress::Unknown
+        };
+        Some(Self { node, operation: id, step, claim: Claim::Logged(index, progress) })
+    }
+
+    /// States what a node's state showed of an update after its restart in the step `boot`. The update may still be on its disk.
+    pub(super) fn missing_at_restart(
+        trace: &TraceIndex<'a>,
+        id: OperationId,
+        node: NodeId,
+        boot: usize,
+    ) -> Option<Self> {
+        let fates = trace.update(id).fates(node, boot);
+        match fates[..] {
+            [
+                ..,
+                (_, Fate::Held | Fate::Unapplied { .. } | Fate::Overwritten { .. }),
+                (_, Fate::LostInCrash { .. }),
+            ] if trace.is_ever_logged(id) => {
+                Some(Self { node, operation: id, step: boot, claim: Claim::UnloggedAtRestart })
+            }
+            _ => Self::not_held(trace, id, node, boot),
+        }
+    }
+
+    /// States that the last change to a node's copy of an update's key, up to the step `last`, was a restart that took it back.
+    pub(super) fn rollback(
+        trace: &TraceIndex<'a>,
+        id: OperationId,
+        node: NodeId,
+        last: usize,
+    ) -> Option<Self> {
+        let (step, [before, after]) = last_change(trace, id, node, last)?;
+        let boot = &trace.steps[step];
+        let claim =
+            if trace.has_log { Claim::CommitRolledBack } else { Claim::CopyRolledBack(before, after) };
+        (boot.is_boot() && boot.after.commit_index < boot.before.commit_index).then_some(Self {
+            node,
+            operation: id,
+            step,
+            claim,
+        })
+    }
+}
