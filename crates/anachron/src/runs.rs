@@ -31,6 +31,7 @@ mod nearby;
 mod notes;
 mod promise;
 mod report;
+pub(crate) mod rules;
 mod script;
 mod shrink;
 mod steps;
@@ -41,7 +42,6 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::assess::{Assessor, Recording, Variants};
 use anachron_experiment::shrink::{Settings, Shrinker};
-use anachron_experiment::watch::INVARIANTS;
 use anachron_experiment::{Ending, Experiment, RunResult};
 use anachron_scenario::{Scenario, Variant};
 use anachron_trace::{MAX_EVENTS, TraceLimits};
@@ -223,9 +223,9 @@ impl<'a> Runner<'a> {
     }
 }
 
-/// Returns whether `name` is one of the invariant monitor's built-in invariants, which `anachron explain` describes.
+/// Returns whether `name` is one of the built-in rules, which `anachron explain` describes.
 pub fn is_documented_invariant(name: &str) -> bool {
-    INVARIANTS.iter().copied().flatten().any(|invariant| invariant.name == name)
+    rules::rules().any(|rule| rule.name == name)
 }
 
 /// Returns whether a caption has a placeholder that may refer to any event of the run.

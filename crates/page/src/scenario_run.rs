@@ -189,10 +189,11 @@ impl<'a> ScenarioRun<'a> {
                 result: control.rerunner(self.trial, end)(&|_| {}),
             })
             .collect();
-        let mut cause = Cause::tested(input, &environment, rerun, &bugs, style);
+        let is_built_in = experiment.strategy.declared().built_in_name().is_some();
+        let mut cause = Cause::tested(input, &environment, rerun, &bugs, is_built_in, style);
         if self.scenario.has_steps() {
             // A replay without faults would mislead, because the other steps hold messages back too.
-            cause.replays.retain(|sentence| bugs.iter().any(|bug| sentence.contains(bug.name)));
+            cause.retain_bug_replays();
         }
         cause.replays.extend(
             end.filter(|_| has_replayed || !bugs.is_empty())

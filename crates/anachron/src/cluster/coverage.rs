@@ -212,7 +212,10 @@ impl Coverage {
             let (damages, corruptions) = (thousands(self.count(DAMAGES)), thousands(corruptions));
             lines.push(format!("Corruptions that damaged a file: {damages} of {corruptions}"));
         }
-        lines.push(format!("Successful operations: {}", list(OPERATION)));
+        // A `test` client records no operations, and a workload without a successful one is reported as empty.
+        if !self.group(OPERATION).is_empty() {
+            lines.push(format!("Successful operations: {}", list(OPERATION)));
+        }
         if let total @ 1.. = self.group(ASSERTION).len() {
             let unreached = self.unreached();
             lines.push(format!("Assertions reached: {} of {total}", total - unreached.len()));

@@ -2,12 +2,14 @@
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::metrics::{MetricDoc, built_in_metrics, distribution_name};
-use anachron_experiment::watch::{INVARIANTS, Invariant, invariant_title};
+use anachron_experiment::watch::invariant_title;
 use anachron_report::text::{self, paragraph};
 use anachron_report::{Style, jsonl};
+use anachron_trace::Rule;
 use serde_json::json;
 
 use super::glossary::{self, Entry, normalize};
+use crate::runs::rules::rules;
 use crate::studies::Render;
 use crate::studies::list::Anomalies;
 
@@ -27,19 +29,15 @@ pub struct Topic(Kind);
 enum Kind {
     Anomaly(AnomalyKind),
     Term(Entry),
-    Invariant(&'static Invariant),
+    Invariant(Rule),
     Metric(&'static MetricDoc),
 }
 
 /// The list of all topics.
 pub struct TopicIndex;
 
-fn invariants() -> impl Iterator<Item = &'static Invariant> {
-    INVARIANTS.iter().copied().flatten()
-}
-
 fn invariant_titles() -> impl Iterator<Item = &'static str> {
-    invariants().map(|invariant| invariant_title(invariant.name))
+    rules().map(|rule| invariant_title(rule.name))
 }
 
 /// Finds the metric of a statistic, such as `latency` for `clients:latency.read.ok.p99`.
@@ -52,13 +50,13 @@ fn find_metric(statistic: &str) -> Option<&'static MetricDoc> {
 impl Topic {
     /// Finds a topic by name. For terms and invariants, case is ignored, and hyphens and underscores match spaces.
     pub fn find(name: &str) -> Option<Self> {
-        let is_named = |invariant: &&Invariant| {
+        let is_named = |invariant: &Rule| {
             [invariant.name, invariant_title(invariant.name)].map(normalize).contains(&normalize(name))
         };
         let anomaly = AnomalyKind::from_name(name).map(Kind::Anomaly);
         anomaly
             .or_else(|| glossary::find(name).map(Kind::Term))
-            .or_else(|| invariants().find(is_named).map(Kind::Invariant))
+            .or_else(|| rules().find(is_named).map(Kind::Invariant))
             .or_else(|| anachron_experiment::find_anomaly(name).map(Kind::Anomaly))
             .or_else(|| find_metric(name).map(Kind::Metric))
             .map(Self)
@@ -106,7 +104,7 @@ impl Render for Topic {
                     json!({ "words": terms, "text": meaning, "chapter": chapter, "story": scenario }),
                 )
             }
-            Kind::Invariant(Invariant { name, says, .. }) | Kind::Metric(MetricDoc { name, says, .. }) => {
+            Kind::Invariant(Rule { name, says, .. }) | Kind::Metric(MetricDoc { name, says, .. }) => {
                 jsonl::line("word", json!({ "words": [name], "text": says, "chapter": null, "story": null }))
             }
         }]

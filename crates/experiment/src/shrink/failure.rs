@@ -7,7 +7,7 @@ use anachron_sim::PANIC_INVARIANT;
 
 use super::describe::capitalize;
 use crate::assess::{Assessment, Finding, Kind};
-use crate::watch::{INVARIANTS, invariant_title};
+use crate::watch::{INVARIANTS, invariant_title, violation_label};
 use crate::{Experiment, RunResult};
 
 /// How a run fails.
@@ -75,7 +75,7 @@ impl Failure {
             return "Panic".to_owned();
         }
         let other = || capitalize(describe_run_failure(self.trouble.unwrap_or_default()));
-        let invariant = || self.breaks.map(|name| format!("{} violated", capitalize(invariant_title(name))));
+        let invariant = || self.breaks.map(|name| capitalize(&violation_label(name)));
         self.anomaly.map(|kind| kind.title().to_owned()).or_else(invariant).unwrap_or_else(other)
     }
 
@@ -126,7 +126,7 @@ impl fmt::Display for Failure {
             return f.write_str("panic");
         }
         let anomaly = self.anomaly.map(|kind| kind.title().to_lowercase());
-        let invariant = self.breaks.map(|name| format!("{} violated", invariant_title(name)));
+        let invariant = self.breaks.map(violation_label);
         let other = self.trouble.map(|name| describe_run_failure(name).to_owned());
         let parts: Vec<String> = anomaly.into_iter().chain(invariant).chain(other).collect();
         f.write_str(&parts.join(", "))

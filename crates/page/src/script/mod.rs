@@ -34,15 +34,8 @@ impl ScenarioRun<'_> {
     #[doc(hidden)]
     pub fn cause_text(&self, script: &Script, cause: Option<&Cause>, style: Style) -> String {
         let Some(cause) = cause.filter(|cause| !cause.lines.is_empty()) else { return String::new() };
-        let nodes = node_names(&self.scenario.cluster);
-        let input = self.report_input(&nodes);
-        let mut lines = cause.lines.clone();
-        for line in &mut lines {
-            line.text = input.in_script_words(&line.text);
-        }
-        let replays =
-            cause.replays.iter().map(|sentence| paragraph("  ", &input.in_script_words(sentence), style));
-        format!("\n{}{}", events_text("Cause:", &lines, script, style), replays.collect::<String>())
+        let replays = cause.replays.iter().map(|sentence| paragraph("  ", sentence, style));
+        format!("\n{}{}", events_text("Cause:", &cause.lines, script, style), replays.collect::<String>())
     }
 
     /// Returns the figure of this run of a script, whose steps have the given accounts.

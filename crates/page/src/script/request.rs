@@ -148,19 +148,11 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
 fn verdict(run: &ScenarioRun<'_>, view: &View<'_>, script: &Script) -> (String, String) {
     let history = &run.trial.run.history;
     if let Some(explanation) = run.explanation {
-        let headline = view.telling.headline();
-        let finding = headline.split_once(": ").map_or(headline, |(_, finding)| finding);
-        let nodes = node_names(&run.scenario.cluster);
-        let finding = run.report_input(&nodes).sentence_in_script_words(finding.trim_end_matches('.')) + ".";
+        let finding = view.telling.violation_sentence();
         return (format!("✗ Not linearizable: {}", explanation.kind.title().to_lowercase()), finding);
     }
     if let Some(failure) = run.failure() {
-        // The sentence starts with the time, if there is one.
-        let sentence = failure.sentence();
-        let in_step = failure.time().zip(sentence.split_once(", ")).map(|(time, (_, rest))| {
-            format!("In step {}, {rest}", script.steps.partition_point(|step| step.at <= time))
-        });
-        return (format!("✗ {}", failure.headline()), in_step.unwrap_or(sentence));
+        return (format!("✗ {}", failure.headline()), failure.in_script(script).sentence());
     }
 
     let verdict = match run.trial.verdict_kind() {

@@ -404,8 +404,23 @@ impl<'a> StepChecker<'a> {
         if statement.ends_with(", and no node stores it") {
             return Some(holders.is_empty());
         }
-        let [list] = parts(statement, "stored on *")?;
-        Some(self.nodes(list.split(" with ").next()?)? == holders)
+        let [stage, list] = parts(statement, "* on *").or_else(|| parts(statement, "* by *"))?;
+        let is_at_stage = |&node: &usize| {
+            let facts = self.states(node)[1].facts.iter();
+            facts.filter(|(_, datum)| self.replay.has_value(datum, &value)).any(|(place, datum)| {
+                match (stage, place) {
+                    ("accepted", Property::Accepted(_)) | ("logged", Property::Entry(_)) => true,
+                    ("stored", Property::Value(_)) => datum.values().len() == 1,
+                    ("a sibling", Property::Value(_)) => datum.values().len() > 1,
+                    _ => false,
+                }
+            })
+        };
+        // A node may keep a proposal that it knows to be chosen.
+        let mut expected: Vec<usize> = holders.iter().copied().filter(is_at_stage).collect();
+        let listed = self.nodes(list.split(" with ").next()?)?;
+        expected.retain(|node| stage != "accepted" || listed.contains(node));
+        Some(listed == expected)
     }
 
     /// Checks the reason for which an operation stays open.
@@ -426,6 +441,11 @@ impl<'a> StepChecker<'a> {
                 })
             };
             return Some(self.nodes(list)?.into_iter().all(is_stuck));
+        }
+        if let Some([_, number]) = parts(reason, "* has yet to commit the update of step *") {
+            let number: usize = number.parse().ok()?;
+            let (earlier, _) = self.operation(number - 1)?;
+            return Some(number <= self.index && !earlier.is_read());
         }
         let (name, predicate) = reason.split_once(' ')?;
         let node = index_of(name)?;
