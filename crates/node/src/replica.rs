@@ -56,6 +56,10 @@ pub trait Replica: Sized {
     #[doc(hidden)]
     const USES_CLIENT_CONTEXTS: bool = false;
 
+    /// The timer that a script fires to make a leader start a new election, if the protocol allows that.
+    #[doc(hidden)]
+    const REELECTION_TIMER: Option<Self::Timer> = None;
+
     /// Starts the node. The disk is empty the first time, and holds the surviving records after a crash. The
     /// monotonic clock has an arbitrary origin at each boot.
     fn boot(config: &Self::Config, disk: Disk<'_, Self::Record>, cx: &mut Context<'_, Self>) -> Self;

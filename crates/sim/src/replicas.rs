@@ -120,6 +120,9 @@ pub(crate) trait Replicas {
     /// Returns the names of the leader roles. At most one node may have such a role in a term.
     fn leader_roles(&self) -> &'static [&'static str];
 
+    /// Returns the slot of a node's [`Replica::REELECTION_TIMER`], if the strategy has one.
+    fn reelection_timer(&mut self, node: NodeId, timers: &mut Timers) -> Option<Slot>;
+
     /// Calls [`Replica::workers`].
     fn workers(&self) -> Vec<NodeId>;
 
@@ -573,6 +576,10 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
 
     fn leader_roles(&self) -> &'static [&'static str] {
         R::LEADING_ROLES
+    }
+
+    fn reelection_timer(&mut self, node: NodeId, timers: &mut Timers) -> Option<Slot> {
+        Some(self.nodes[node.index()].find_or_allocate_slot(R::REELECTION_TIMER?, timers))
     }
 
     fn workers(&self) -> Vec<NodeId> {

@@ -143,7 +143,9 @@ impl Driver<'_, '_> {
             StepAction::Promote(node) => self.promote(*node),
             StepAction::Timeout(node) => {
                 self.origins.push(*node);
-                self.time_out(*node);
+                if !self.seek_reelection(*node) {
+                    self.time_out(*node);
+                }
             }
             StepAction::Deliver(links) => self.deliver(links),
             StepAction::Drop(links) => self.drop_messages(links),
@@ -398,12 +400,35 @@ impl Driver<'_, '_> {
     /// Lets the operator's command arrive. If the strategy has no such command, the node starts an election instead.
     fn promote(&mut self, node: NodeId) {
         let sent = self.simulation.statistics.sent;
+        let has_led = self.leader_term(node).is_some();
         self.origins.push(node);
         self.settle();
 
-        if self.simulation.statistics.sent == sent && self.leader_term(node).is_none() {
+        if has_led {
+            self.seek_reelection(node);
+        } else if self.simulation.statistics.sent == sent && self.leader_term(node).is_none() {
             self.time_out(node);
         }
+    }
+
+    /// Makes a leader start a new election, and returns whether its strategy allows that.
+    fn seek_reelection(&mut self, node: NodeId) -> bool {
+        if !self.is_running(node) || self.leader_term(node).is_none() {
+            return false;
+        }
+        let timers = &mut self.simulation.processes[node.index()].timers;
+        let Some(slot) = self.replicas.reelection_timer(node, timers) else { return false };
+
+        self.fire(node, slot);
+        let candidacy = self.replicas.get(node).map(|replica| replica.view().role);
+        self.settle();
+
+        // A deposed leader learns of its successor's ballot only by being rejected, and then exceeds it.
+        let role = self.replicas.get(node).map(|replica| replica.view().role);
+        if role != candidacy && self.leader_term(node).is_none() {
+            self.time_out(node);
+        }
+        true
     }
 
     /// Fires a node's failure timer, until the node sends a message or changes its role.
