@@ -74,7 +74,7 @@ impl<'a> Interval<'a> {
     pub(super) fn describe_election(&self, node: NodeId, account: &mut StepAccount) {
         let name = self.phrases.node(node);
         let [before, after] = [self.before(), self.after()].map(|at| self.trace.status(node, at));
-        if after.is_leader && !before.is_leader {
+        if after.is_leader && (!before.is_leader || after.term > before.term) {
             account.result = format!("makes {name} the leader");
             return;
         }

@@ -14,6 +14,8 @@ use crate::{ReportInput, Style};
 
 /// The number of most recent log entries that are shown.
 const MAX_LOG_ENTRIES: usize = 8;
+/// The same for a script, whose logs may be what it is about.
+const MAX_SCRIPT_LOG_ENTRIES: usize = 16;
 /// The maximum number of objects that are shown for a node.
 const MAX_OBJECTS: usize = 3;
 
@@ -209,7 +211,9 @@ impl SnapshotBuilder<'_> {
             },
         };
         snapshot.state.holds = keys.iter().filter_map(stored).collect();
-        let mut log: Vec<(u64, &Datum)> = state.entries().rev().take(MAX_LOG_ENTRIES).collect();
+        let limit =
+            if phrases.trace.script_steps.is_empty() { MAX_LOG_ENTRIES } else { MAX_SCRIPT_LOG_ENTRIES };
+        let mut log: Vec<(u64, &Datum)> = state.entries().rev().take(limit).collect();
         log.reverse();
         let term = |entry: &Datum| if let Datum::Entry(entry) = entry { entry.term } else { 0 };
         snapshot.terms = log.iter().map(|(_, entry)| term(entry)).collect();
