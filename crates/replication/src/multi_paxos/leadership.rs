@@ -25,8 +25,9 @@ impl MultiPaxos {
 
     /// Handles an election timeout: no leader has been heard from, or the last election failed.
     pub(super) fn on_election_timeout(&mut self, cx: &mut Context<'_, Self>) {
+        // A leader's timer is not set, but a script may fire it: a proposer can start a higher ballot at any time.
         if matches!(self.role, Role::Leader(_)) {
-            return;
+            return self.start_phase_1(cx);
         }
         // The initial leader can skip the pre-vote for the first ballot, because there is no leader to
         // disrupt.

@@ -162,6 +162,7 @@ impl Replica for MultiPaxos {
 
     /// Each record is self-contained, and no message depends on a record that is not yet durable.
     const RECORDS_STAND_ALONE: bool = true;
+    const REELECTION_TIMER: Option<Timer> = Some(Timer::Election);
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
         let proposers = cx.nodes() as u64;
