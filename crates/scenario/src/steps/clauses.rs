@@ -3,7 +3,7 @@
 use anachron_world::script::{Attempt, Reach, StepAction};
 
 use super::compile::Compiler;
-use super::words::{LineError, Mark, Word, Words};
+use super::words::{LineError, Mark, Word, Words, quote};
 use crate::suggest::join_or;
 
 /// The words that may stand for `at`.
@@ -144,6 +144,10 @@ fn unexpected(word: Word<'_>, allowed: &[&str], call: CallContext, words: &Words
         repairs.push(format!("{without} reaching nobody"));
     }
 
+    if word.is_any(&["locally", "local", "alone"]) {
+        repairs.push(words.replaced(word, word, "reaching nobody"));
+    }
+
     let clauses = if allowed.is_empty() {
         String::new()
     } else {
@@ -152,7 +156,28 @@ fn unexpected(word: Word<'_>, allowed: &[&str], call: CallContext, words: &Words
             join_or(allowed.iter().copied())
         )
     };
-    word.error(format!("unexpected `{}`{clauses}", word.excerpt())).with_repairs(repairs)
+    let quotes = quoting_hint(word, words).unwrap_or_default();
+    word.error(format!("unexpected `{}`{quotes}{clauses}", word.excerpt())).with_repairs(repairs)
+}
+
+/// Returns a hint if `word` follows a value that is one bare word, as `A` does in `X=Node A`.
+fn quoting_hint(word: Word<'_>, words: &Words<'_>) -> Option<String> {
+    let (target, value) = words.before(word).rsplit_once('=')?;
+    let key = target.split_whitespace().next_back()?;
+    let value = Word::new(value.trim());
+    if !value.is_plain() {
+        return None;
+    }
+
+    let rest = words.rest().iter().skip_while(|other| other.offset < word.offset);
+    let mut parts = vec![value.text];
+    for part in rest.take_while(|other| !other.is_any(&["at", "reaching", "without"])) {
+        parts.push(part.typed);
+        if part.mark == Mark::Colon {
+            break;
+        }
+    }
+    Some(format!("\nhint: a value with spaces needs quotes, as in `{key}={}`", quote(&parts.join(" "))))
 }
 
 /// Rewrites a line such as `B reads X -> 5` with an outcome. `word` is the first that cannot be read.

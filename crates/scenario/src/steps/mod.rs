@@ -15,6 +15,7 @@ mod clauses;
 mod compile;
 mod expectations;
 mod faults;
+mod hints;
 mod keys;
 mod logs;
 mod names;
@@ -331,6 +332,26 @@ impl Scenario {
     pub fn script(&self) -> Option<Script> {
         let lines = Extension::of(self).steps?;
         Some(Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes).script)
+    }
+
+    /// Returns the lines of a script, and the indices of those that choose its strategy or inject its bugs.
+    #[doc(hidden)]
+    pub fn script_lines(&self) -> (Vec<String>, Vec<usize>) {
+        let lines = Extension::of(self).steps.unwrap_or_default();
+        let indices = (0..lines.len()).filter(|&index| {
+            let keyword = Words::new(&lines[index]).map(|mut words| sentence::read_setup_keyword(&mut words));
+            matches!(keyword, Ok(Some("strategy" | "inject")))
+        });
+        let indices = indices.collect();
+        (lines, indices)
+    }
+
+    /// Returns the names by which a script's lines refer to its clients.
+    #[doc(hidden)]
+    pub fn script_clients(&self) -> Vec<String> {
+        let lines = Extension::of(self).steps.unwrap_or_default();
+        let compiler = Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes);
+        compiler.clients.into_iter().map(|client| client.typed).collect()
     }
 
     /// Checks that nothing has been added to or removed from what the steps schedule, as a generator or a shrinker would.

@@ -183,7 +183,10 @@ impl Compiler<'_> {
     /// Reads the nodes after `reaching`, with any exceptions.
     pub(super) fn read_reached_nodes(&self, words: &mut Words<'_>) -> Result<Vec<NodeId>, LineError> {
         let (first, unread) = (words.peek(0), words.rest().len());
-        let mut nodes = self.read_nodes(words)?;
+        let mut nodes = self.read_nodes(words).map_err(|mut error| {
+            error.message += "\nhint: list the nodes by name, or write `reaching nobody`, `reaching all` or `reaching all except …`";
+            error
+        })?;
         if let (Some(word), [node]) = (first, &nodes[..])
             && unread - words.rest().len() == 1
             && word.text.parse::<usize>().is_ok_and(|number| number > 1)

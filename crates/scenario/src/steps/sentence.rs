@@ -225,11 +225,7 @@ fn read_caller<'l>(words: &mut Words<'l>, length: usize, nodes: &[String]) -> Re
 /// Returns the error for a line that has neither a keyword nor a verb.
 fn unknown_step(words: &Words<'_>, nodes: &[String]) -> LineError {
     let first = words.rest()[0];
-    let steps: Vec<&str> = KEYWORDS[3..].iter().map(|(keyword, _)| *keyword).collect();
-    let overview = format!(
-        "hint: an operation looks like `A writes X=5` or `B reads X`\nhint: the other steps are {}",
-        steps.join(", ")
-    );
+    let overview = super::hints::for_unknown_step(words.rest());
     let is_keyword = |word: Word<'_>| super::repairs::nearest_keyword(word).is_some();
 
     let culprit = words.rest().iter().copied().take(3).find(|&word| is_keyword(word));
