@@ -243,6 +243,9 @@ impl<'a> ViewData<'a> {
         {
             last.sentence = vec![Span::plain(format!("{}.", unanswered_headline(view)))];
         }
+        if let Some(script) = &coverage.script {
+            script.replace_steps(&mut content.moments, input.explanation.is_some());
+        }
         let (steps, failure_trace) = (&content.moments, failure.as_ref());
         let trace =
             TraceData::new(input, timebase, &contradiction, steps, numbered(view), coverage, failure_trace);
@@ -340,7 +343,7 @@ impl<'a> ViewData<'a> {
             reword_without_times(&mut data);
         }
         if let Some(script) = script {
-            data["script"] = script.json(&data);
+            script.add_to(&mut data);
         }
         data
     }

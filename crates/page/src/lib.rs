@@ -164,7 +164,7 @@ pub struct Coverage {
     /// The times of a recorded history's events, if its timestamps are event numbers.
     #[doc(hidden)]
     pub event_times: anachron_history::format::EventTimes,
-    /// The figure of a script's steps, which replaces the timeline and its walkthrough.
+    /// The figure of a script's steps, which replaces the timeline.
     #[doc(hidden)]
     pub script: Option<ScriptFigure>,
     /// The scenario's captions for this run.
@@ -233,6 +233,15 @@ impl Page<'_> {
     /// Returns an error if writing to `out` fails.
     pub fn write_with(&self, coverage: &[Coverage], out: &mut impl Write) -> io::Result<()> {
         html::write(self, coverage, out)
+    }
+
+    /// Draws the slides of the open view as SVG documents. Empty unless it shows a script.
+    #[doc(hidden)]
+    pub fn slides(&self, coverage: &[Coverage]) -> Vec<String> {
+        let script = coverage.get(self.open).and_then(|coverage| coverage.script.as_ref());
+        script
+            .map(|script| script.slides(&data::report(self, coverage)["views"][self.open]))
+            .unwrap_or_default()
     }
 
     /// Writes the report as an HTML fragment, for a site page that loads [`ASSETS`].

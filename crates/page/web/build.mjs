@@ -1,7 +1,7 @@
 // Bundles the scripts and styles into dist/. The output is committed so that building Anachron does not
 // require Node.js.
 import { createHash } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { build } from "esbuild";
 
@@ -21,9 +21,18 @@ const worker = await build({
   target: BROWSERS,
   charset: "utf8",
 });
+// The Script page offers the shipped scripts.
+const steps = resolve(absWorkingDir, "../../../scenarios/steps");
+const scripts = readdirSync(steps)
+  .filter((name) => name.endsWith(".steps"))
+  .sort()
+  .map((name) => [name.replace(".steps", ""), readFileSync(resolve(steps, name), "utf8")]);
 await build({
   absWorkingDir,
-  define: { WORKER: JSON.stringify(worker.outputFiles[0].text) },
+  define: {
+    WORKER: JSON.stringify(worker.outputFiles[0].text),
+    SCRIPTS: JSON.stringify(JSON.stringify(Object.fromEntries(scripts))),
+  },
   entryPoints: [
     { in: "src/main.ts", out: "page" },
     { in: "src/loader.ts", out: "loader" },

@@ -203,6 +203,14 @@ impl Canvas {
         ));
     }
 
+    /// Draws a hatched vertical bar.
+    pub(super) fn wall(&mut self, x: f64, [top, bottom]: [f64; 2]) {
+        self.rectangle([x - 4.0, x + 4.0], [top, bottom], SHADE);
+        self.shapes.push(format!(
+            r#"<path class="wall" d="M{x:.1} {top:.1}V{bottom:.1}" stroke="{DIM}" stroke-width="8" stroke-dasharray="3 3"/>"#
+        ));
+    }
+
     pub(super) fn row_name(&mut self, top: f64, name: &str) {
         self.text(MARGIN, top + 16.0, Text::bold(&fit(name, (LEFT - MARGIN - 4.0) / BOLD_FACTOR), INK));
     }
@@ -256,8 +264,13 @@ impl Canvas {
     }
 
     pub(super) fn finish_with_width(self, title: &str, width: f64, height: f64) -> String {
+        self.finish_zoomed(title, [width, height], 1.0)
+    }
+
+    pub(super) fn finish_zoomed(self, title: &str, [width, height]: [f64; 2], zoom: f64) -> String {
+        let [outer_width, outer_height] = [width * zoom, height * zoom];
         format!(
-            "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width:.0}\" height=\"{height:.0}\" viewBox=\"0 0 {width:.0} {height:.0}\" \
+            "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{outer_width:.0}\" height=\"{outer_height:.0}\" viewBox=\"0 0 {width:.0} {height:.0}\" \
              role=\"img\" font-family=\"Helvetica, Arial, 'Liberation Sans', sans-serif\" stroke-width=\"1.25\">\n\
              <title>{}</title>\n<rect width=\"100%\" height=\"100%\" fill=\"{PAPER}\"/>\n{}\n{}\n</svg>\n",
             escape_xml(title),

@@ -1,28 +1,30 @@
 //! Draws a script's run as a sequence diagram, with the steps on its vertical axis.
 //!
-//! Each step is drawn as a block. A report gets the blocks in one column, in a wide and a narrow size, and each block alone for
-//! its walkthrough. The SVG file gets them in as many columns as fill a slide best.
+//! Each step is drawn as a block. A report gets the blocks in one column, in a wide and a narrow size. The SVG file gets them in
+//! as many columns as fill a slide best, and `slides` gives each step a slide of its own.
 
 mod block;
+mod slides;
 mod table;
+mod walls;
 
-use anachron_report::script::diagram::Diagram;
+use anachron_report::script::diagram::{Diagram, Frame};
+use anachron_report::walkthrough::{Walkthrough, WalkthroughStep};
 use serde_json::{Value as Json, json};
 
 use super::canvas::{Canvas, DIM, INK, MARGIN, Text, tone_colour};
 use crate::result_text::explanation;
-use block::{Block, Layout};
+use block::{Block, Layout, scalar};
+use slides::Slide;
 
 /// The widths of a column whose steps are written beside the lanes, and of that text.
-const WIDE: f64 = 980.0;
-const GUTTER: f64 = 350.0;
+const WIDE: f64 = 820.0;
+const GUTTER: f64 = 300.0;
 /// The width of a column on a phone, and on a slide with several columns.
 const NARROW: f64 = 340.0;
-const COLUMN: f64 = 500.0;
-/// The width of a frame of the walkthrough.
-const FRAME: f64 = 720.0;
+const COLUMN: f64 = 400.0;
 
-const MAX_COLUMNS: u32 = 4;
+const MAX_COLUMNS: usize = 4;
 const COLUMN_GAP: f64 = 28.0;
 const SLIDE_RATIO: f64 = 16.0 / 9.0;
 
@@ -34,44 +36,83 @@ pub struct ScriptFigure {
     /// The strategy, with its options and injected bugs.
     pub(crate) strategy: String,
     pub(crate) diagram: Diagram,
+    /// What the browser needs to edit the script.
+    pub(crate) source: Json,
 }
 
 impl ScriptFigure {
-    /// Returns the drawings and their texts. `view` is the data of the run's view, which has the verdict.
-    pub(crate) fn json(&self, view: &Json) -> Json {
+    /// Replaces the steps of a generated walkthrough with those of the script, followed by one for the verdict.
+    pub(crate) fn replace_steps(&self, generated: &mut Walkthrough, is_violation: bool) {
+        let Walkthrough { all, drawn, operations, keepers, .. } = self.diagram.walkthrough.clone();
+        let has_orders = generated.all.last().is_some_and(|step| step.kind == "orders")
+            && (is_violation || !generated.orders.rows.is_empty());
+        let verdict = all.last().map(|last| WalkthroughStep {
+            kind: if has_orders { "orders" } else { "event" },
+            from: last.to,
+            messages: Vec::new(),
+            ..last.clone()
+        });
+
+        generated.all = all.into_iter().chain(verdict).collect();
+        generated.drawn = drawn;
+        generated.operations = operations;
+        generated.keepers = keepers;
+    }
+
+    /// Adds the drawings and their texts to the data of the run's view, and the verdict to its walkthrough.
+    pub(crate) fn add_to(&self, view: &mut Json) {
         let diagram = &self.diagram;
         let wide = Columns::new(diagram, Layout::new(diagram, WIDE, GUTTER), 1);
         let narrow = Columns::new(diagram, Layout::new(diagram, NARROW, 0.0), 1);
-        let steps = diagram.frames.iter().enumerate().skip(1).map(|(number, frame)| {
-            json!({
-                "line": frame.line,
-                "account": frame.account,
-                "wide": self.frame(number, FRAME),
-                "narrow": self.frame(number, NARROW),
-            })
-        });
-
         let explanation = explanation(view);
-        json!({
+
+        let status = view["status"].clone();
+        if let Some(verdict) = view["stage"]["moments"].as_array_mut().and_then(|steps| steps.last_mut()) {
+            verdict["say"] = json!([{ "text": status, "tone": "" }]);
+        }
+
+        let mut accounts: Vec<Json> = diagram.frames.iter().map(|frame| json!(frame.account)).collect();
+        accounts[0] = json!([self.title, format!("Strategy: {}", self.strategy)]);
+        accounts.push(json!([explanation]));
+
+        view["script"] = json!({
             "strategy": self.strategy,
             "slide": self.slide(view, &explanation),
             "explanation": explanation,
             "wide": wide.alone("The steps and their messages"),
             "narrow": narrow.alone("The steps and their messages"),
-            "steps": steps.collect::<Vec<_>>(),
-        })
+            "accounts": accounts,
+            "proposals": diagram.frames.iter().map(proposals).collect::<Vec<_>>(),
+            "source": self.source,
+        });
     }
 
-    /// Draws the messages of one step, and the state after it.
-    fn frame(&self, number: usize, width: f64) -> String {
-        let layout = Layout::new(&self.diagram, width, 0.0);
-        let columns =
-            Columns { layout, header: layout.header(), blocks: vec![layout.frame(number)], starts: vec![0] };
-        columns.alone(&format!("The messages of step {number}, and the state after it"))
+    /// Draws a slide for the start, for each step and for the verdict. `view` is the data of the run's view.
+    pub(crate) fn slides(&self, view: &Json) -> Vec<String> {
+        let frames = &self.diagram.frames;
+        let strategy = format!("Strategy: {}", self.strategy);
+        let explanation = explanation(view);
+        let status = view["status"].as_str().unwrap_or_default();
+        let remarks = view["remarks"].as_array().into_iter().flatten().filter_map(Json::as_str);
+
+        let mut all = vec![Slide {
+            title: frames[0].line.clone(),
+            sentences: vec![&self.title, &strategy],
+            ..Slide::of_step(0, &frames[0])
+        }];
+        all.extend(frames.iter().enumerate().skip(1).map(|(number, frame)| Slide::of_step(number, frame)));
+        all.push(Slide {
+            title: status.to_owned(),
+            sentences: std::iter::once(&*explanation).chain(remarks).collect(),
+            is_failure: view["verdict"] == "not-linearizable",
+            frame: frames.len() - 1,
+            shows_messages: false,
+        });
+        slides::draw(&self.diagram, &all)
     }
 
-    /// Draws the whole run below its title and verdict.
-    fn slide(&self, view: &Json, explanation: &str) -> String {
+    /// Returns the steps in the columns that need the smallest slide, widened to fill it.
+    fn best_columns(&self) -> Columns<'_> {
         let diagram = &self.diagram;
         let mut best = Columns::new(diagram, Layout::new(diagram, WIDE, GUTTER), 1);
         for count in 2..=MAX_COLUMNS {
@@ -81,6 +122,15 @@ impl ScriptFigure {
             }
         }
 
+        let count = best.starts.len();
+        let width = (best.slide_width() + COLUMN_GAP) / scalar(count) - COLUMN_GAP;
+        let gutter = if count == 1 { width * GUTTER / WIDE } else { 0.0 };
+        Columns::new(diagram, Layout::new(diagram, width, gutter), count)
+    }
+
+    /// Draws the whole run below its title and verdict.
+    fn slide(&self, view: &Json, explanation: &str) -> String {
+        let best = self.best_columns();
         let status = view["status"].as_str().unwrap_or_default();
         let colour = if status.starts_with('✗') { tone_colour("got") } else { INK };
         let area = [MARGIN, MARGIN + best.width()];
@@ -100,6 +150,15 @@ impl ScriptFigure {
     }
 }
 
+/// Returns what each node has accepted and does not know to be chosen, which its log does not show.
+fn proposals(frame: &Frame) -> Json {
+    let nodes = frame.table.nodes.iter().map(|node| {
+        let accepted = node.cells.iter().flatten().filter(|cell| cell.is_proposal);
+        accepted.map(|cell| &*cell.text).collect::<Json>()
+    });
+    nodes.collect()
+}
+
 /// Blocks in columns, each of which starts with the names of the lanes.
 struct Columns<'a> {
     layout: Layout<'a>,
@@ -111,12 +170,12 @@ struct Columns<'a> {
 
 impl<'a> Columns<'a> {
     /// Distributes the steps over at most `count` columns, which are as short as possible.
-    fn new(diagram: &Diagram, layout: Layout<'a>, count: u32) -> Self {
+    fn new(diagram: &Diagram, layout: Layout<'a>, count: usize) -> Self {
         let blocks: Vec<Block> = (0..diagram.frames.len()).map(|number| layout.step(number)).collect();
-        let mut limit = blocks.iter().map(|block| block.height).sum::<f64>() / f64::from(count);
+        let mut limit = blocks.iter().map(|block| block.height).sum::<f64>() / scalar(count);
         let starts = loop {
             let starts = column_starts(&blocks, limit);
-            if starts.len() <= count as usize {
+            if starts.len() <= count {
                 break starts;
             }
             limit += 10.0;

@@ -2,6 +2,7 @@
 
 mod comparison;
 pub(crate) mod request;
+mod source;
 
 use anachron_experiment::Experiment;
 use anachron_experiment::strategy::Rules;
@@ -52,6 +53,7 @@ impl ScenarioRun<'_> {
             title: self.scenario.title.clone(),
             strategy: strategy_line(&self.variant.strategy),
             diagram: self.report_input(&node_names(&self.scenario.cluster)).diagram(script, accounts),
+            source: source::json(self.scenario, script, &self.variant.strategy),
         }
     }
 }

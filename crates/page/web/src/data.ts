@@ -392,7 +392,7 @@ export interface View {
   traced?: [number, number];
   /** The walkthrough. `null` if there is no trace, and absent in data from older versions. */
   stage?: Walkthrough | null;
-  /** Present if the run has followed a script. It replaces the timeline and `stage`. */
+  /** Present if the run has followed a script. It replaces the timeline. */
   script?: ScriptRun;
 }
 
@@ -402,11 +402,21 @@ export interface Drawing {
   narrow: string;
 }
 
-/** A step of a script, with a drawing of its messages and of the state after it. */
-export interface ScriptStep extends Drawing {
-  line: string;
-  /** The sentences that say what the step did. */
-  account: string[];
+/** The lines of a script. Indices count only the lines that are not blank. */
+export interface ScriptSource {
+  lines: string[];
+  /** The index of each step's line. */
+  steps: number[];
+  /** The index at which to add a step at the start, and after each step. */
+  insertions: number[];
+  /** The indices of the lines that choose the strategy or inject bugs. */
+  strategyLines: number[];
+  /** The lines that give this run's strategy, unless `lines` already does. */
+  replacement: string[];
+  /** The name by which a line refers to each client. */
+  clients: string[];
+  /** The names of the built-in strategies. */
+  strategies: string[];
 }
 
 /** The run of a script, with a drawing of all its steps. */
@@ -416,7 +426,11 @@ export interface ScriptRun extends Drawing {
   explanation: string;
   /** The drawing with its title and verdict, as `--report FILE.svg` writes it. */
   slide: string;
-  steps: ScriptStep[];
+  /** The sentences below each step of `View.stage`: the start, the steps of the script, and the verdict. */
+  accounts: string[][];
+  /** What each node has accepted but does not know to be chosen, at the start and after each step. */
+  proposals: string[][][];
+  source: ScriptSource;
 }
 
 /** The values of each option that has a fixed set of them, by strategy and option. */

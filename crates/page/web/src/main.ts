@@ -21,7 +21,7 @@ function initSiteRuns(): void {
         if (!isIntersecting || data === null || !(target instanceof HTMLElement)) continue;
         observer.unobserve(target);
         void loadReport(data).then((report) => {
-          if (isScriptReport(report)) new ScriptReport(report, target, false);
+          if (isScriptReport(report)) new ScriptReport(report, target, wasm, false);
           else if (target.dataset.stage === undefined)
             new ReportPage(report, target, wasm, runs.length === 1);
           else void embedWalkthrough(report, target, examplePlayground(report, wasm));
@@ -53,7 +53,7 @@ async function main(): Promise<void> {
     return;
   }
   const wasm = report.source === null ? undefined : new WasmClient(loadEmbeddedModule);
-  if (isScriptReport(report)) new ScriptReport(report, root, true);
+  if (isScriptReport(report)) new ScriptReport(report, root, wasm, true);
   else if (report.views.length > 0) new ReportPage(report, root, wasm, true);
 }
 

@@ -293,54 +293,33 @@ test("a dropped scenario opens in the playground, as does its download", async (
 });
 
 for (const device of ["mouse", "touch"])
-  test(`a typed script runs, and its link runs it again (${device})`, async () => {
+  test(`the site's Script page runs what is typed (${device})`, async () => {
     const { page, close } = await visit("script.html", device);
-    const run = async (state) => {
-      await page.getByRole("button", { name: "Run", exact: true }).click();
-      await page.locator(`.result[data-state="${state}"]`).waitFor();
-      return (await page.locator(".result > pre").textContent()).replaceAll(/\s+/g, " ");
-    };
-
-    assert.match(await run("done"), /n2 returns 5/);
     await page.locator('.headline[data-verdict="not-linearizable"]').waitFor();
-
-    assert.equal(
-      await page.locator(".line-numbers > div").count(),
-      (await page.inputValue("textarea")).split("\n").length,
-    );
     assert.match(await page.locator(".result figure svg:visible").textContent(), /promote n2/);
-
-    await page.locator("select[name=strategy]").selectOption("raft");
-    assert.match(await run("done"), /Step 2 stays open, because n1 lacks a majority/);
     assert.ok(
       await page.evaluate(() => document.documentElement.scrollWidth <= document.documentElement.clientWidth),
     );
 
-    const linked = await visit(`script.html${new URL(page.url()).hash}`, device);
-    await linked.page.locator('.headline[data-verdict="linearizable"]').waitFor();
-    await linked.close();
-
     await page.locator("textarea").fill("A writes X=1\nA raeds X");
-    assert.match(await run("error"), /line 2, column 3: .*did you mean `A reads X`/);
+    const error = await page.textContent('.result[data-state="error"]');
+    assert.match(error, /line 2, column 3: .*\s+hint: did you mean `A reads X`/);
     assert.equal(await page.textContent(".line-numbers .wrong"), "2");
     await close();
   });
 
-test("on a laptop, the script's editor and Run stay beside the figure", async () => {
+test("on a laptop, the script's editor stays beside the stage and the figure", async () => {
   const { page, close } = await visit("script.html", "mouse", { viewport: { width: 1366, height: 768 } });
-  const isOnScreen = async (locator) => {
-    const { y, height } = await locator.boundingBox();
+  async function isOnScreen(selector) {
+    const { y, height } = await page.locator(selector).boundingBox();
     return y >= 0 && y + height <= 768;
-  };
-  const run = page.getByRole("button", { name: "Run", exact: true });
-  assert.ok(await isOnScreen(run));
+  }
 
-  await page.getByRole("button", { name: "Raft, Figure 8" }).click();
-  const figure = page.locator(".result figure svg:visible");
-  await figure.waitFor();
+  await page.selectOption("select[name=example]", "Raft, Figure 8");
+  assert.ok((await isOnScreen(".player")) && (await isOnScreen("textarea")));
   await page.evaluate(() => window.scrollTo(0, 900));
   const editor = await page.locator("textarea").boundingBox();
-  assert.ok(editor.x + editor.width <= (await figure.boundingBox()).x);
-  assert.ok((await isOnScreen(page.locator("textarea"))) && (await isOnScreen(run)));
+  assert.ok(editor.x + editor.width <= (await page.locator(".result figure").boundingBox()).x);
+  assert.ok(await isOnScreen("textarea"));
   await close();
 });

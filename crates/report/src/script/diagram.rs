@@ -7,9 +7,11 @@
 //!                               │    [logs X=10]
 //! ```
 
+mod stage;
+
 use anachron_node::{Datum, Property};
 use anachron_trace::{Endpoint, Loss};
-use anachron_vocabulary::{ClientId, OperationId, VirtualTime};
+use anachron_vocabulary::{ClientId, OperationId, Value, VirtualTime};
 use anachron_world::script::{Script, StepAction};
 
 use super::rejections::term_of;
@@ -17,6 +19,7 @@ pub use super::states::{Cell, NodeState, StateTable};
 use super::{Interval, StepAccount, StrategyTraits, states};
 use crate::phrases::{Phrases, list};
 use crate::trace_index::{Delivery, Message, grants_vote};
+use crate::walkthrough::Walkthrough;
 use crate::{ReportInput, Style};
 
 /// The number of arrows above which a step only counts its messages. A wait has fewer, because it can have thousands.
@@ -36,6 +39,8 @@ pub struct Diagram {
     pub clients: usize,
     /// The state before the first step, followed by a frame for each step.
     pub frames: Vec<Frame>,
+    /// The same frames as the steps of an animation.
+    pub walkthrough: Walkthrough,
 }
 
 /// One step, and the state after it.
@@ -60,6 +65,8 @@ pub struct Frame {
     pub updated: Vec<usize>,
     /// The condition of each lane after the step.
     pub conditions: Vec<Condition>,
+    /// The directed links between nodes that are down after the step, as pairs of lanes.
+    pub down_links: Vec<(usize, usize)>,
     /// The nodes' state after the step.
     pub table: StateTable,
     /// Whether the script asks to see that state.
@@ -134,34 +141,76 @@ impl ReportInput<'_> {
         let lanes = client_names.chain(trace.nodes().map(|node| phrases.node(node))).collect();
 
         let start = VirtualTime(script.steps.first().map_or(0, |step| step.at.0 - 1));
-        let mut first = Frame { line: "At the start".to_owned(), ..state(&phrases, start) };
-        first.shows_table =
-            script.start.is_some() || first.table.nodes.iter().any(|node| !node.values.is_empty());
-        for (changes, node) in first.changes[clients..].iter_mut().zip(trace.nodes()) {
-            if !first.shows_table {
-                changes.push(states::role(&phrases, node, start));
-            }
+        let traits = StrategyTraits::default();
+        let intervals: Vec<Interval<'_>> =
+            script.steps.iter().map(|step| Interval { phrases, trace, script, step, traits }).collect();
+
+        let wrong = self.marks().wrong;
+        let mut frames = vec![self.first_frame(&phrases, script, start)];
+        frames
+            .extend(intervals.iter().zip(accounts).map(|(interval, account)| interval.frame(account, wrong)));
+
+        let walkthrough = stage::walkthrough(trace, start, &intervals, &frames);
+        Diagram { lanes, clients, frames, walkthrough }
+    }
+
+    /// Returns the frame of the start. It has only what the script has given, and what tells the nodes apart.
+    fn first_frame(&self, phrases: &Phrases<'_>, script: &Script, start: VirtualTime) -> Frame {
+        let mut frame = Frame { line: "At the start".to_owned(), ..state(phrases, start) };
+        frame.shows_table = script.start.is_some();
+        if frame.shows_table {
+            return frame;
         }
 
-        let traits = StrategyTraits::default();
-        let wrong = self.marks().wrong;
-        let steps = script.steps.iter().zip(accounts);
-        let steps = steps
-            .map(|(step, account)| Interval { phrases, trace, script, step, traits }.frame(account, wrong));
-        Diagram { lanes, clients, frames: std::iter::once(first).chain(steps).collect() }
+        let roles: Vec<String> =
+            phrases.trace.nodes().map(|node| states::role(phrases, node, start)).collect();
+        let has_roles = roles.iter().any(|role| *role != roles[0]);
+        let has_values = self.options.initial != Value::Null || !self.options.own_initial.is_empty();
+
+        let changes = &mut frame.changes[self.history.clients.len()..];
+        for ((changes, role), node) in changes.iter_mut().zip(roles).zip(&frame.table.nodes) {
+            if has_roles {
+                changes.push(role);
+            }
+            if has_values && !node.values.is_empty() {
+                changes.push(node.values.clone());
+            }
+        }
+        frame
     }
 }
 
 /// Returns a frame with only the state at a time.
 fn state(phrases: &Phrases<'_>, at: VirtualTime) -> Frame {
-    let mut conditions = vec![Condition::Running; phrases.history.clients.len()];
+    let clients = phrases.history.clients.len();
+    let mut conditions = vec![Condition::Running; clients];
     conditions.extend(phrases.trace.nodes().map(|node| match phrases.trace.status(node, at) {
         status if status.down || status.paused => Condition::Stopped,
         status if status.is_leader => Condition::Leading,
         _ => Condition::Running,
     }));
+
+    let faults = phrases.trace.faults.iter();
+    let active = faults.filter(|fault| fault.at <= at && fault.until.is_none_or(|until| at < until));
+    let links = active.flat_map(|fault| fault.down_links);
+    let mut down_links: Vec<_> =
+        links.map(|(from, to)| (clients + from.index(), clients + to.index())).collect();
+    anachron_sorted::ascending(&mut down_links);
+    down_links.dedup();
+
+    // Without terms, a role that every node has says nothing.
+    let mut table = StateTable::new(phrases, at, MAX_INDICES);
+    let is_uniform = table.nodes.iter().all(|node| node.role == table.nodes[0].role)
+        && conditions.iter().all(|&condition| condition == Condition::Running)
+        && phrases.trace.nodes().all(|node| phrases.trace.status(node, at).term == 0);
+    if is_uniform {
+        for node in &mut table.nodes {
+            node.role.clear();
+        }
+    }
+
     let changes = vec![Vec::new(); conditions.len()];
-    Frame { changes, conditions, table: StateTable::new(phrases, at, MAX_INDICES), ..Frame::default() }
+    Frame { changes, conditions, down_links, table, ..Frame::default() }
 }
 
 impl<'a> Interval<'a> {

@@ -3,6 +3,7 @@
 use anachron_report::script::diagram::{Arrow, Condition, Diagram, Fate, Frame};
 
 use super::table;
+use super::walls::Walls;
 use crate::figure::canvas::{
     Canvas, DIM, FAINT, INK, PAPER, ROW_HEIGHT, SHADE, TINT, Text, Tiers, fit, text_width, tone_colour, wrap,
 };
@@ -80,6 +81,9 @@ impl<'a> Layout<'a> {
     pub(super) fn step(&self, number: usize) -> Block {
         let frame = &self.diagram.frames[number];
         let mut block = Block::default();
+        if number == 0 && !frame.shows_table && frame.changes.iter().all(Vec::is_empty) {
+            return block;
+        }
         let text_bottom = self.text(&mut block.canvas, number, frame);
 
         let top = if self.gutter > 0.0 { 0.0 } else { text_bottom };
@@ -92,13 +96,40 @@ impl<'a> Layout<'a> {
         block
     }
 
-    /// Draws a step without its text, and always with the nodes' state.
-    pub(super) fn frame(&self, number: usize) -> Block {
+    /// Draws the lanes of a slide as they are after a step. The arrows that do not fit in `height` are counted.
+    pub(super) fn slide(&self, number: usize, shows_messages: bool, height: f64) -> Canvas {
+        let frame = &self.diagram.frames[number];
+        let walls = Walls::new(self.diagram, frame);
         let mut canvas = Canvas::default();
-        let bottom = self.lanes(&mut canvas, number, 0.0, 24.0);
-        canvas.line([0.0, bottom], [self.width, bottom], SHADE, false);
-        let height =
-            table::draw(&mut canvas, &self.diagram.frames[number].table, [0.0, self.width], bottom + 6.0);
+        self.walls(&mut canvas, &walls, [0.0, height]);
+        for (lane, &condition) in frame.conditions.iter().enumerate() {
+            self.lane(&mut canvas, lane, [0.0, height], condition);
+        }
+
+        let top = self.note(&mut canvas, &walls.others, 2.0) + 2.0;
+        if shows_messages {
+            let mut attempts = (0..=frame.arrows.len()).rev().map(|count| self.messages(frame, count));
+            let fitting = attempts.find(|block| top + block.height <= height);
+            canvas.insert(&fitting.unwrap_or_default().canvas, [0.0, top]);
+        }
+        canvas
+    }
+
+    /// Draws the first `count` arrows of a step, and says what is left out.
+    pub(super) fn messages(&self, frame: &Frame, count: usize) -> Block {
+        let mut canvas = Canvas::default();
+        let walls = Walls::new(self.diagram, frame);
+        let mut y = 0.0;
+        for arrow in &frame.arrows[..count] {
+            y = self.arrow(&mut canvas, arrow, &walls, y);
+        }
+
+        let rest = frame.arrows[count..].iter().map(|arrow| arrow.senders.len() * arrow.receivers.len());
+        let rest: usize = rest.sum();
+        if rest > 0 {
+            y = self.note(&mut canvas, &format!("Later messages that do not fit: {rest}"), y + 2.0);
+        }
+        let height = self.note(&mut canvas, &frame.omitted, y + 2.0);
         Block { canvas, height }
     }
 
@@ -133,17 +164,21 @@ impl<'a> Layout<'a> {
     /// Draws the lanes from `top` to at least `min_bottom`, with a step's messages and changes, and returns their bottom.
     fn lanes(&self, canvas: &mut Canvas, number: usize, top: f64, min_bottom: f64) -> f64 {
         let frame = &self.diagram.frames[number];
+        let messages = self.messages(frame, frame.arrows.len());
         let mut contents = Canvas::default();
-        let mut y = top + 2.0;
-        for arrow in &frame.arrows {
-            y = self.arrow(&mut contents, arrow, y);
+        contents.insert(&messages.canvas, [0.0, top + 2.0]);
+        let mut y = top + 2.0 + messages.height;
+
+        let previous = &self.diagram.frames[number.saturating_sub(1)];
+        let walls = Walls::new(self.diagram, frame);
+        if frame.down_links != previous.down_links {
+            y = self.note(&mut contents, &walls.others, y);
         }
-        y = self.label(&mut contents, &frame.omitted, self.gutter.midpoint(self.width), y + 2.0, DIM);
         let changed_at = y + 10.0;
         let bottom = (self.changes(&mut contents, &frame.changes, y + 2.0) + 3.0).max(min_bottom);
 
-        let before = &self.diagram.frames[number.saturating_sub(1)].conditions;
-        for (lane, (&before, &after)) in before.iter().zip(&frame.conditions).enumerate() {
+        self.walls(canvas, &walls, [top, bottom]);
+        for (lane, (&before, &after)) in previous.conditions.iter().zip(&frame.conditions).enumerate() {
             let middle = if before == after { top } else { changed_at.min(bottom) };
             self.lane(canvas, lane, [top, middle], before);
             self.lane(canvas, lane, [middle, bottom], after);
@@ -162,6 +197,17 @@ impl<'a> Layout<'a> {
         }
     }
 
+    fn walls(&self, canvas: &mut Canvas, walls: &Walls, [top, bottom]: [f64; 2]) {
+        for &lane in &walls.lanes {
+            canvas.wall(self.x(lane) - self.spacing / 2.0, [top, bottom]);
+        }
+    }
+
+    /// Draws a remark in the middle of the lanes, and returns its bottom.
+    fn note(&self, canvas: &mut Canvas, text: &str, top: f64) -> f64 {
+        self.label(canvas, text, self.gutter.midpoint(self.width), top, DIM)
+    }
+
     /// Draws centred text over the lanes, and returns its bottom.
     fn label(&self, canvas: &mut Canvas, label: &str, centre: f64, mut y: f64, colour: &str) -> f64 {
         let style = Text { size: LABEL_SIZE, has_backdrop: true, ..Text::plain(label, colour) };
@@ -174,7 +220,7 @@ impl<'a> Layout<'a> {
     }
 
     /// Draws an arrow below its label, with a dot at each sender and a mark at each receiver, and returns its bottom.
-    fn arrow(&self, canvas: &mut Canvas, arrow: &Arrow, top: f64) -> f64 {
+    fn arrow(&self, canvas: &mut Canvas, arrow: &Arrow, walls: &Walls, top: f64) -> f64 {
         let colour = match arrow.fate {
             Fate::Delivered => INK,
             Fate::InFlight => tone_colour("want"),
@@ -186,9 +232,12 @@ impl<'a> Layout<'a> {
 
         for &sender in &arrow.senders {
             for &receiver in &arrow.receivers {
-                // A message that does not arrive ends short of its lane.
+                // A message that does not arrive ends short of its lane, or of the wall that has stopped it.
                 let [from, to] = [self.x(sender), self.x(receiver)];
-                let short = [to - 9.0_f64.copysign(to - from), y];
+                let is_stopped = arrow.fate == Fate::Lost && sender.min(receiver) >= self.diagram.clients;
+                let wall = walls.first_between(sender, receiver).filter(|_| is_stopped);
+                let end = wall.map_or(to, |lane| self.x(lane) - self.spacing / 2.0);
+                let short = [end - 9.0_f64.copysign(to - from), y];
                 match arrow.fate {
                     Fate::Delivered | Fate::Rejected => canvas.arrow([from, y], [to, y], colour),
                     Fate::InFlight => canvas.pending_arrow([from, y], short, colour),

@@ -17,7 +17,7 @@ const TEXT_SIZE: f64 = 12.0;
 /// Draws the table between two horizontal positions, and returns its bottom.
 pub(super) fn draw(canvas: &mut Canvas, table: &StateTable, [left, right]: [f64; 2], mut y: f64) -> f64 {
     let names = table.nodes.iter().map(|node| text_width(&node.name) * BOLD_FACTOR);
-    let start = left + names.fold(30.0, f64::max).min((right - left) / 3.0) + 8.0;
+    let start = left + names.fold(34.0, f64::max).min((right - left) / 3.0) + 8.0;
     let widths: Vec<f64> =
         (0..table.indices.len()).map(|column| column_width(table, column).min(right - start)).collect();
 
@@ -29,14 +29,14 @@ pub(super) fn draw(canvas: &mut Canvas, table: &StateTable, [left, right]: [f64;
         }
         if !columns.is_empty() {
             y += 14.0;
-            canvas.text(left, y - 3.0, Text { size: 11.0, ..Text::plain("index", DIM) });
+            canvas.text(left, y - 3.0, Text { size: TEXT_SIZE, ..Text::plain("index", DIM) });
         }
         for (index, edges) in table.indices[columns.clone()].iter().zip(edges.windows(2)) {
             let index = index.to_string();
             canvas.centred(
                 edges[0].midpoint(edges[1]),
                 y - 3.0,
-                Text { size: 11.0, ..Text::plain(&index, DIM) },
+                Text { size: TEXT_SIZE, ..Text::plain(&index, DIM) },
             );
         }
 
@@ -99,7 +99,8 @@ fn draw_cells(canvas: &mut Canvas, node: &NodeState, columns: Range<usize>, edge
 /// Draws a node's values and its role, in one line if they fit, and returns their bottom.
 fn draw_text(canvas: &mut Canvas, node: &NodeState, [left, right]: [f64; 2], top: f64) -> f64 {
     let values = Text::bold(&node.values, INK);
-    let role = Text { size: TEXT_SIZE, ..Text::plain(&node.role, DIM) };
+    let is_blank = node.role.is_empty() && node.values.is_empty() && node.cells.is_empty();
+    let role = Text { size: TEXT_SIZE, ..Text::plain(if is_blank { "no data" } else { &node.role }, DIM) };
     let bottom = canvas.paragraph([left, right], top, values);
     let beside = left + values.width() + if node.values.is_empty() { 0.0 } else { 8.0 };
     if beside + role.width() <= right {

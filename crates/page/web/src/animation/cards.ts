@@ -113,7 +113,7 @@ export function drawNodeCard(
   narrow: boolean,
 ): Group {
   const { x, y, width, height } = box;
-  const size = narrow ? (height > 80 ? 14 : 11) : height > 140 ? 21 : height > 90 ? 17 : 15;
+  const size = box.textSize ?? (narrow ? (height > 80 ? 14 : 11) : height > 140 ? 21 : height > 90 ? 17 : 15);
   const [down, leader] = [isDown(state), isLeader(state)];
   const className = down ? "down" : leader ? "lead" : state[1].endsWith("candidate") ? "candidate" : "";
   const group = svgEl(
@@ -157,14 +157,16 @@ export function drawNodeCard(
     election?.nodes[0] === index && election.votes.length > 1
       ? [`${election.votes.length} of ${run.view.nodes.length} votes`]
       : [];
-  // In the playground, a term that does not fit in the header moves to the annotations.
-  const movedTerm = run.isLive && !down && !label.includes(termName) ? [termName] : [];
+  const isDetailed = run.isLive || run.isScript;
+  // In the playground and in a script, a term that does not fit in the header moves to the annotations.
+  const movedTerm = isDetailed && !down && !label.includes(termName) ? [termName] : [];
   const annotationSize = Math.max(
     size * (run.isLive && state[5].length === 0 ? 0.95 : 0.78),
-    narrow ? (run.isLive ? 12 : 10) : 13,
+    narrow ? (isDetailed ? 12 : 10) : 13,
   );
+  const facts = run.isScript ? [...annotations, ...movedTerm] : [...movedTerm, ...votes, ...annotations];
   const annotationLine = drawAnnotations(
-    run.hasState ? [...movedTerm, ...votes, ...annotations] : ["state not reported"],
+    run.hasState ? facts : ["state not reported"],
     left,
     bottom - annotationSize * 0.3,
     innerWidth,
@@ -174,7 +176,7 @@ export function drawNodeCard(
     group.append(...annotationLine);
     bottom -= annotationSize * 1.3;
   }
-  const logSize = narrow ? (run.isLive ? 12 : 10) : size * (run.showsTerms && run.showsDisks ? 0.72 : 0.8);
+  const logSize = narrow ? (isDetailed ? 12 : 10) : size * (run.showsTerms && run.showsDisks ? 0.72 : 0.8);
   if (state[5].length > 0 && height > 90) {
     bottom -= logHeight(run, logSize);
     group.append(drawLog(state, run, { left, top: bottom, maxWidth: innerWidth }, logSize));

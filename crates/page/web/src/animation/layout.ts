@@ -4,6 +4,7 @@
 import { at, type Fault } from "../data";
 import { segmentIntersectsBox } from "../timeline/message-lines";
 import { nodeIndex, type Run } from "./run";
+import { scriptLayout } from "./script-layout";
 import { measureText } from "./shapes";
 
 /** A box whose `x` and `y` are its centre. */
@@ -12,6 +13,8 @@ export interface CenteredBox {
   y: number;
   width: number;
   height: number;
+  /** For a node's card, the size of its text, unless that follows from its height. */
+  textSize?: number;
 }
 
 export interface Layout {
@@ -177,6 +180,7 @@ function compactLayout(run: Run): Layout | undefined {
 }
 
 export function computeLayout(run: Run, narrow: boolean): Layout {
+  if (run.isScript) return scriptLayout(run, narrow);
   const compact = narrow && run.isLive ? compactLayout(run) : undefined;
   if (compact !== undefined) return compact;
   const count = run.nodes.length;

@@ -9,7 +9,7 @@ import { isDown, isPaused, type Message, type Run } from "./run";
 import { drawText, measureText, type Group } from "./shapes";
 
 /** A legend entry: the CSS class of its colour swatch (empty for no swatch) and its description. */
-type Entry = [tone: string, description: string];
+export type Entry = [tone: string, description: string];
 
 const [LEFT, GAP, SWATCH_WIDTH] = [40, 20, 18];
 const [MIN_SIZE, MAX_SIZE] = [12, 14];
@@ -31,6 +31,8 @@ function barrierLegend(run: Run, time: number): string[] {
 
 /** Names a step's last fault or operator command that the scene does not draw, such as a clock jump. */
 function eventLegend(run: Run, stepIndex: number, states: NodeState[]): string[] {
+  // A script's caption already names it.
+  if (run.isScript) return [];
   const step = at(run.steps, stepIndex);
   const isStopped = (node: number): boolean => {
     const state = states[run.nodes.indexOf(node)];
@@ -80,7 +82,8 @@ export function stepEntries(run: Run, stepIndex: number, messages: Message[]): E
     "a | b = siblings: concurrent values, with their vectors below",
   );
   for (const text of timestampLegend(states)) add(true, text);
-  const hasLogs = run.nodes.length <= MAX_NODES_WITH_LOGS && states.some((state) => state[5].length > 0);
+  const hasLogs =
+    (run.isScript || run.nodes.length <= MAX_NODES_WITH_LOGS) && states.some((state) => state[5].length > 0);
   for (const text of logLegend(run)) add(hasLogs, text);
   add(
     run.operations.some(({ text, call }) => call <= time && text.startsWith("cas ")),

@@ -8,6 +8,35 @@ import { drawText, measureText, truncateText, type Group } from "./shapes";
 /** The number of colours that distinguish terms. */
 const TERM_COLOURS = 4;
 const GAP = 3;
+/** The number of terms that always fit in a row. The longest log in Figure 7 of the Raft paper has 12. */
+const MIN_TERMS = 12;
+
+/** Returns whether a script's logs have only the terms of their entries, as in the figures of the Raft paper. */
+const hasOnlyTerms = (run: Run): boolean => run.isScript && run.showsTerms && run.operations.length === 0;
+
+/** Draws a log as a row of terms, with the last ones that fit. */
+function drawTerms(terms: number[], left: number, top: number, maxWidth: number, maxSize: number): Group {
+  const capacity = Math.max(Math.floor(maxWidth / (maxSize * 1.15)), MIN_TERMS);
+  const width = maxWidth / capacity;
+  const size = width / 1.15;
+  const shown = terms.length > capacity ? [0, ...terms.slice(1 - capacity)] : terms;
+  const cells = shown.flatMap((term, position) => {
+    const x = left + position * width;
+    return [
+      svgEl("path", {
+        d: `M${x} ${top}h${width - 1}v${size * 1.6}H${x}Z`,
+        class: `term t${term % TERM_COLOURS}`,
+      }),
+      drawText(x + width / 2, top + size * 1.15, term === 0 ? "…" : String(term), {
+        size,
+        anchor: "middle",
+        bold: true,
+        class: "term",
+      }),
+    ];
+  });
+  return svgEl("g", { class: "log" }, ...cells);
+}
 
 /** Returns the height of a log whose labels have the font size `size`. */
 export const logHeight = (run: Run, size: number): number =>
@@ -20,6 +49,7 @@ export function drawLog(
   { left, top, maxWidth }: { left: number; top: number; maxWidth: number },
   size: number,
 ): Group {
+  if (hasOnlyTerms(run)) return drawTerms(details?.terms ?? [], left, top, maxWidth, size * 1.2);
   const group = svgEl("g", { class: "log" });
   const [termHeight, height] = [run.showsTerms ? size * 0.95 : 0, size * 1.4];
   const cells = entries.map(([index, text], position) => {
@@ -35,8 +65,13 @@ export function drawLog(
   while (cells.length > 1 && cells.reduce((sum, { width }) => sum + width + GAP, -GAP) > maxWidth)
     cells.shift();
   const [first] = cells;
-  // The playground's panel has the whole log.
-  if (run.isLive && first !== undefined && cells.length > 1 && (entries.at(-cells.length)?.[0] ?? 1) > 1)
+  // The playground's panel, and a script's `show`, have the whole log.
+  if (
+    (run.isLive || run.isScript) &&
+    first !== undefined &&
+    cells.length > 1 &&
+    (entries.at(-cells.length)?.[0] ?? 1) > 1
+  )
     [first.label, first.term] = ["…", 0];
   let x = left;
   const y = top + termHeight;
@@ -46,7 +81,7 @@ export function drawLog(
       group.append(
         svgEl("path", { d: `M${x} ${top}h${width}V${y}H${x}Z`, class: `term t${term % TERM_COLOURS}` }),
         drawText(centre, y - size * 0.14, `t${term}`, {
-          size: size * (run.isLive ? 1 : 0.82),
+          size: size * (run.isLive || run.isScript ? 1 : 0.82),
           anchor: "middle",
           bold: true,
           class: "term",
@@ -72,6 +107,7 @@ export function drawLog(
 export function logLegend(run: Run): string[] {
   const logs = run.walkthrough.servers.flat().flatMap((state) => state[5]);
   if (logs.length === 0) return [];
+  if (hasOnlyTerms(run)) return ["log: each number is the term of an entry"];
   const term =
     run.walkthrough.servers
       .flat()

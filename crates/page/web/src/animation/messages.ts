@@ -23,7 +23,10 @@ export interface Barrier {
  */
 export function layOutBarriers(fault: Fault, run: Run, layout: Layout): Barrier[] {
   const { nodes, narrow } = layout;
-  const line = run.isLive && nodes.size > 3 ? dividingLine(fault.side, layout) : undefined;
+  const line =
+    (run.isLive || (run.isScript && fault.side.length > 0)) && nodes.size > 3
+      ? dividingLine(fault.side, layout)
+      : undefined;
   if (line !== undefined) return line;
   const downLinks = (fault.cuts ?? []).filter(([a, b]) => nodes.has(a) && nodes.has(b));
   const links = downLinks.filter(([a, b]) => a < b || !downLinks.some(([c, d]) => c === b && d === a));
@@ -179,7 +182,7 @@ export function animateMessages(
       message,
       route,
       message.lost ? dropFraction(route, barriers, layout.narrow ? 7 : 10) : 1,
-      nextCut(message, run),
+      Math.min(nextCut(message, run), message.replacedAt ?? Infinity),
       layout.labelSize,
       tone(message),
     );
@@ -205,9 +208,9 @@ export function placeMessageLabels(
     Math.abs(a.x - b.x) < (a.width + b.width) / 2 + 2 && Math.abs(a.y - b.y) < (a.height + b.height) / 2 + 2;
   const positions = new Map<number, [number, number]>();
   // Place responses to clients first, because they matter most.
-  const order = [...messages].sort(
-    (a, b) => Number(b.message.to >= 0) - Number(a.message.to >= 0) || a.message.sent - b.message.sent,
-  );
+  const order = messages
+    .filter(({ message }) => message.replacedAt === undefined)
+    .sort((a, b) => Number(b.message.to >= 0) - Number(a.message.to >= 0) || a.message.sent - b.message.sent);
   for (const animated of order) {
     const [width, height] = measureLabel(animated.message.text, layout.labelSize, animated.message.lost);
     const { x1, y1, x2, y2 } = animated.route;

@@ -9,6 +9,7 @@ import { computeLayout, NARROW_BREAKPOINT, needsNarrowLayout, type Layout } from
 import { computePacing, reducedMotion, type Pacing } from "./pacing";
 import { Run } from "./run";
 import { hatchPatterns, Scene } from "./scene";
+import { positionText, renderNotes } from "./script-notes";
 
 /** The fonts that must be loaded before text can be measured. */
 export const FONTS = ["16px Fira", "500 16px Fira"];
@@ -22,6 +23,8 @@ export interface PlayerHost {
   nextVariant?: { name: string; open: () => void };
   /** Opens the playground at `time`. Absent if the run cannot be edited. */
   whatIf?: ((time: number) => void) | undefined;
+  /** Draws a layer above the scene of a script's step. */
+  overlay?: ((run: Run, layout: Layout, stepIndex: number) => SVGSVGElement) | undefined;
 }
 
 export class Player {
@@ -29,11 +32,14 @@ export class Player {
   private readonly caption = htmlEl("h2", { class: "caption", "aria-live": "polite" });
   private readonly canvas = htmlEl("div", { class: "canvas" });
   private readonly progressDots = htmlEl("div", { class: "dots", role: "img" });
+  private readonly position = htmlEl("span", { class: "position dim" });
+  private readonly notes = htmlEl("div", { class: "step-notes", "aria-live": "polite" });
   private readonly buttons: Record<"back" | "next" | "play" | "whatIf" | "variant", HTMLButtonElement>;
   private readonly abortController = new AbortController();
   private readonly run: Run;
   private layout: Layout;
-  private timeline: MiniTimeline;
+  /** Absent for a script, which has no times. */
+  private timeline: MiniTimeline | undefined;
   private scene: Scene | undefined;
   private pacing: Pacing | undefined;
   private stepIndex = 0;
@@ -52,7 +58,7 @@ export class Player {
     this.run = Player.createRun(view);
     const narrow = needsNarrowLayout(width);
     this.layout = computeLayout(this.run, narrow);
-    this.timeline = new MiniTimeline(this.run, narrow);
+    this.timeline = this.createTimeline();
     const button = (symbol: string, name: string, onClick: () => void, className = ""): HTMLButtonElement => {
       const element = htmlEl(
         "button",
@@ -81,7 +87,7 @@ export class Player {
     };
     const fullscreen = button("Full screen", "Full screen (f)", () => this.toggleFullscreen(), "full-screen");
     const saveStep = (): void =>
-      void saveFigure(`step-${this.stepIndex + 1}.svg`, this.caption.textContent, [
+      void saveFigure(`step-${this.stepIndex + (this.run.isScript ? 0 : 1)}.svg`, this.caption.textContent, [
         ...this.canvas.querySelectorAll<SVGSVGElement>(":scope > svg"),
       ]);
     const save = button("Save SVG", "Save SVG of this step", saveStep, "save-step");
@@ -93,6 +99,7 @@ export class Player {
       this.buttons.back,
       this.buttons.next,
       this.progressDots,
+      ...(this.run.isScript ? [this.position] : []),
       this.buttons.play,
       ...(host.whatIf === undefined ? [] : [this.buttons.whatIf]),
       this.buttons.variant,
@@ -107,7 +114,9 @@ export class Player {
       this.caption,
       this.canvas,
       toolbar,
+      ...(this.run.isScript ? [this.notes] : []),
     );
+    this.element.classList.toggle("scripted", this.run.isScript);
     this.canvas.addEventListener("click", () => this.forward());
     this.enableSwipe();
     const observer = new ResizeObserver(() => this.resize());
@@ -130,6 +139,10 @@ export class Player {
   private static createRun(view: View): Run {
     if (view.stage === undefined || view.stage === null) throw new Error("this view has no walkthrough");
     return new Run(view, view.stage);
+  }
+
+  private createTimeline(): MiniTimeline | undefined {
+    return this.run.isScript ? undefined : new MiniTimeline(this.run, this.layout.narrow);
   }
 
   /** Stops playback and removes the player and its event listeners. */
@@ -158,7 +171,7 @@ export class Player {
   private relayout(narrow: boolean): void {
     this.element.classList.toggle("narrow", narrow);
     this.layout = computeLayout(this.run, narrow);
-    this.timeline = new MiniTimeline(this.run, narrow);
+    this.timeline = this.createTimeline();
     this.goTo(this.stepIndex);
   }
 
@@ -169,10 +182,12 @@ export class Player {
     this.stepIndex = Math.min(Math.max(stepIndex, 0), last);
     const shouldAnimate = animate && !reducedMotion.matches;
     // Measure the caption before other DOM changes invalidate the layout.
-    if (!shouldAnimate) this.updateCaption();
+    // A script's line is what causes its step, so it comes first.
+    if (!shouldAnimate || this.run.isScript) this.updateCaption();
     this.scene = new Scene(this.run, this.layout, this.stepIndex, this.scene);
     this.pacing = computePacing(this.run, this.stepIndex);
-    if (this.timeline.svg.parentNode === this.canvas)
+    if (this.timeline === undefined) this.showScriptStep(this.scene);
+    else if (this.timeline.svg.parentNode === this.canvas)
       this.canvas.firstElementChild?.replaceWith(this.scene.svg);
     else this.canvas.replaceChildren(this.scene.svg, this.timeline.svg);
     this.scene.svg.prepend(hatchPatterns());
@@ -182,13 +197,16 @@ export class Player {
     this.progressDots.replaceChildren(
       ...this.run.steps.map((_, index) => htmlEl("i", { class: index <= this.stepIndex ? "on" : "" })),
     );
-    this.progressDots.setAttribute("aria-label", `Step ${this.stepIndex + 1} of ${last + 1}`);
+    this.progressDots.setAttribute(
+      "aria-label",
+      this.run.isScript ? this.position.textContent : `Step ${this.stepIndex + 1} of ${last + 1}`,
+    );
     this.host.onStep(this.stepIndex, last + 1);
     if (!shouldAnimate) {
       this.finishStep();
       return;
     }
-    this.caption.classList.add("past");
+    if (!this.run.isScript) this.caption.classList.add("past");
     const start = performance.now();
     const { durationMs } = this.pacing;
     const onFrame = (now: number): void => {
@@ -201,11 +219,19 @@ export class Player {
     this.frameId = requestAnimationFrame(onFrame);
   }
 
+  private showScriptStep(scene: Scene): void {
+    const { run, stepIndex } = this;
+    const overlay = this.host.overlay?.(run, this.layout, stepIndex);
+    this.canvas.replaceChildren(scene.svg, ...(overlay === undefined ? [] : [overlay]));
+    this.position.textContent = positionText(stepIndex, run.steps.length);
+    this.notes.replaceChildren(...renderNotes(run.view.script?.accounts[stepIndex] ?? [], scene.legend));
+  }
+
   private seek(progress: number): void {
     this.progress = progress;
     const time = this.pacing?.timeAt(progress) ?? 0;
     this.scene?.seek(time, progress);
-    this.timeline.seek(time, this.run.showsAnomaly(this.stepIndex));
+    this.timeline?.seek(time, this.run.showsAnomaly(this.stepIndex));
   }
 
   /** Ends the animation, shows the caption and schedules the next step if autoplay is on. */
@@ -215,7 +241,9 @@ export class Player {
     this.seek(1);
     if (this.stepIndex === this.run.steps.length - 1) this.playing = false;
     this.buttons.play.textContent = this.playing ? "Pause" : "Play";
-    const wordCount = this.caption.textContent.split(/\s+/).length;
+    const wordCount = `${this.caption.textContent} ${this.notes.querySelector("p")?.textContent ?? ""}`
+      .trim()
+      .split(/\s+/).length;
     if (this.playing)
       this.autoplayTimer = setTimeout(() => this.goTo(this.stepIndex + 1, true), 700 + 260 * wordCount);
   }
@@ -240,10 +268,15 @@ export class Player {
       this.goTo(this.stepIndex === this.run.steps.length - 1 ? 0 : this.stepIndex + 1, true);
   }
 
-  /** Pauses at the end of the current step, and lets the user take over from there. */
-  private openPlayground(): void {
+  /** Pauses at the end of the current step. */
+  pause(): void {
     this.playing = false;
     this.finishStep();
+  }
+
+  /** Lets the user take over from the end of the current step. */
+  private openPlayground(): void {
+    this.pause();
     this.host.whatIf?.(this.run.steps[this.stepIndex]?.to ?? 0);
   }
 

@@ -16,6 +16,8 @@ export interface Message {
   ended: number;
   /** The time at which the message reached a paused node, where it waited until `ended`. */
   reached?: number | undefined;
+  /** In a script, the time at which the next message on its link takes its place. */
+  replacedAt?: number | undefined;
   lost: boolean;
   text: string;
   /** The link fault that dropped the message, if any. */
@@ -51,9 +53,26 @@ export const isLeader = (state: NodeState): boolean => (state[3] & 1) !== 0;
 /** Converts a message endpoint to a node index. The result is negative for a client. */
 export const nodeIndex = (endpoint: number): number => -1 - endpoint;
 
+/** Times a script's messages within their step, so that each link shows one after the other. */
+function inTurn(messages: Message[], { from, to }: WalkthroughStep): Message[] {
+  const timed = messages.map((message) => ({
+    ...message,
+    sent: Math.max(message.sent, from),
+    ended: message.ended > to ? Infinity : message.ended,
+  }));
+  return timed.map((message, index) => {
+    const next = timed
+      .slice(index + 1)
+      .find((other) => other.from === message.from && other.to === message.to);
+    return { ...message, replacedAt: next?.sent };
+  });
+}
+
 export class Run {
   /** Whether the user acts on the run in the playground. */
   readonly isLive: boolean = false;
+  /** Whether the run has followed a script, whose steps are those of the walkthrough. */
+  readonly isScript: boolean;
   readonly steps: WalkthroughStep[];
   readonly operations: Operation[];
   readonly clients: number[];
@@ -69,6 +88,7 @@ export class Run {
     readonly view: View,
     readonly walkthrough: Walkthrough,
   ) {
+    this.isScript = view.script !== undefined;
     this.steps = walkthrough.moments;
     this.end = walkthrough.moments.at(-1)?.to ?? 0;
     const states = walkthrough.servers.flat();
@@ -171,8 +191,8 @@ export class Run {
   }
 
   /**
-   * Returns a step's messages, keeping only one on each directed link. The step that shows the
-   * anomalous result repeats the messages of the preceding response, unless it has its own.
+   * Returns a step's messages, keeping only one on each directed link unless the run is a script's. The step that
+   * shows the anomalous result repeats the messages of the preceding response, unless it has its own.
    */
   stepMessages(stepIndex: number): Message[] {
     const step = at(this.steps, stepIndex);
@@ -189,6 +209,11 @@ export class Run {
       );
     const isDrawn = (endpoint: number): boolean =>
       endpoint >= 0 ? this.clients.includes(endpoint) : this.nodes.includes(nodeIndex(endpoint));
+    if (this.isScript)
+      return inTurn(
+        messages.filter(({ from, to }) => from !== to && isDrawn(from) && isDrawn(to)),
+        step,
+      );
     // Prefer a message that has arrived to one that is still in flight.
     const rank = ({ sent, ended }: Message): number => (ended <= step.to ? sent : -1 - sent);
     const outranks = (a: Message, b: Message): boolean => (rank(a) - rank(b) || a.index - b.index) > 0;

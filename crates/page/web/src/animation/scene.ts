@@ -12,7 +12,7 @@ import {
   type AnimatedMessage,
   type Barrier,
 } from "./messages";
-import { drawLegend, orderEntries, stepEntries } from "./legend";
+import { drawLegend, orderEntries, stepEntries, type Entry } from "./legend";
 import { drawSignals } from "./signals";
 import { drawCandidateOrders, drawExplanation } from "./orders";
 import { drawPath, type Group } from "./shapes";
@@ -38,6 +38,7 @@ const ease = (progress: number): number =>
 
 export class Scene {
   readonly svg: SVGSVGElement;
+  readonly legend: Entry[];
   private readonly clusterLayer = svgEl("g");
   private readonly nodeCards: Group;
   private readonly clientCards: Group;
@@ -119,7 +120,7 @@ export class Scene {
     const involvesClient = ({ message: { from, to } }: AnimatedMessage): boolean => from >= 0 || to >= 0;
     const groups = (items: AnimatedMessage[]): Group[] => items.map(({ group }) => group);
     this.clusterLayer.append(
-      ...(narrow && !run.isLive
+      ...(narrow && !run.isLive && !run.isScript
         ? []
         : linkLines.filter((line) => linkLines.length <= MAX_LINKS || line.classList.contains("cut"))),
       ...groups(this.messages.filter((message) => !involvesClient(message))),
@@ -131,7 +132,7 @@ export class Scene {
     this.orderElements = this.showsOrders ? drawCandidateOrders(run, narrow) : [];
     if (this.showsOrders && this.orderElements.length === 0 && showsAnomaly)
       this.orderElements.push({ element: drawExplanation(run, narrow), step: 0 });
-    const legend = this.showsOrders
+    this.legend = this.showsOrders
       ? orderEntries(run)
       : stepEntries(
           run,
@@ -150,7 +151,7 @@ export class Scene {
       this.clientCards,
       drawSignals(run, layout, stepIndex),
       ...this.orderElements.map(({ element }) => element),
-      drawLegend(narrow || run.isLive ? [] : legend, layout),
+      drawLegend(narrow || run.isLive || run.isScript ? [] : this.legend, layout),
     );
   }
 

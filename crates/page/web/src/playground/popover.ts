@@ -8,7 +8,7 @@ const MARGIN = 12;
 
 /** The parts of the playground that a menu should not cover. */
 const OBSTACLES =
-  ".top > *, .server, .link-target, .targets .label, nav > *, .history > *, .live-verdict > b, .side";
+  ".top > *, .server, .link-target, .targets .label, nav > *, .history > *, .live-verdict > b, .side, .verdict, .scripted .caption";
 /** The area that a menu may cover in order to be one pixel closer to its anchor. */
 const AREA_PER_PIXEL = 50;
 

@@ -1,45 +1,60 @@
-// The report of a script. Its figure has steps on the axis, so it has no timeline, editor or event log.
+// The report of a script. Its figure has steps on the axis, so it has no timeline or event log.
 
+import { openWalkthroughDialog } from "../animation/container";
 import { at, type Report, type ScriptRun, type View } from "../data";
 import { htmlEl } from "../dom";
 import { parseFragment } from "../link";
 import { button } from "../playground/controls";
 import { renderBanner, renderTabs } from "../report/header";
 import { renderRemarks, ResultText } from "../report/result";
-import { saveSvg } from "../report/save-figure";
 import { replaceUrl } from "../url";
-import { renderDrawing } from "./drawing";
-import { StepPlayer } from "./step-player";
+import type { WasmClient } from "../wasm-client";
+import { renderDrawing, saveButtons } from "./drawing";
+import { LINK_PREFIX, ScriptEditor } from "./editor";
+import { replaceStrategy } from "./text";
 
 export const isScriptReport = ({ views }: Report): boolean =>
   views.length > 0 && views.every(({ script }) => script !== undefined);
 
 export class ScriptReport {
   private viewIndex: number;
-  private player: StepPlayer | undefined;
+  private walkthrough: ReturnType<typeof openWalkthroughDialog> | undefined;
+  private editor: ScriptEditor | undefined;
 
   constructor(
     private readonly report: Report,
     private readonly root: HTMLElement,
+    private readonly wasm: WasmClient | undefined,
     /** Whether this is a report file, which has its own URL, title and copy of the terminal's text. */
     private readonly standalone: boolean,
   ) {
     this.viewIndex = report.open;
     root.classList.add("live", "script-report");
     if (standalone) addEventListener("hashchange", () => this.restore(location.hash));
+    document.addEventListener("keydown", (event) => this.walkthrough?.player.handleKey(event));
     this.restore(standalone ? location.hash : "");
   }
 
-  close(): void {
-    this.player?.close();
-    this.player = undefined;
+  private close(): void {
+    this.walkthrough?.close();
+    this.editor?.close();
+    [this.walkthrough, this.editor] = [undefined, undefined];
   }
 
   private get view(): View {
     return at(this.report.views, this.viewIndex);
   }
 
+  private get isEditable(): boolean {
+    return this.wasm !== undefined && this.report.source !== null;
+  }
+
   private restore(hash: string): void {
+    if (hash.startsWith(LINK_PREFIX) && this.isEditable) {
+      // An open editor follows the link itself.
+      if (this.editor === undefined) this.openEditor()?.resume();
+      return;
+    }
     const { view, step, warning } = parseFragment(this.report, hash);
     this.close();
     this.viewIndex = view;
@@ -52,14 +67,50 @@ export class ScriptReport {
     if (this.standalone) replaceUrl(`#${encodeURIComponent(this.view.name)}${moment}`);
   }
 
+  /** Opens the stage at the step with a number. The start is 0. */
   private openWalkthrough(number: number): void {
-    const steps = this.view.script?.steps ?? [];
-    if (steps.length === 0) return;
-    const onClose = (): void => {
-      this.close();
-      this.updateUrl();
-    };
-    this.player = new StepPlayer(steps, number, { onStep: (step) => this.updateUrl(step), onClose });
+    let shown = number;
+    this.walkthrough = openWalkthroughDialog(this.view, number, {
+      onStep: (step) => {
+        shown = step;
+        this.updateUrl(step);
+      },
+      close: () => {
+        this.close();
+        this.updateUrl();
+      },
+      whatIf: this.isEditable ? () => this.editAt(shown) : undefined,
+    });
+  }
+
+  /** Returns the script's text, with any strategy and bugs that the command line has set. */
+  private get text(): string {
+    const source = this.view.script?.source;
+    return source === undefined
+      ? ""
+      : `${replaceStrategy(source.lines.join("\n"), source, source.replacement)}\n`;
+  }
+
+  private editAt(step: number): void {
+    this.openEditor()?.open(this.text, step);
+  }
+
+  /** Replaces the report with the editor. */
+  private openEditor(): ScriptEditor | undefined {
+    if (this.wasm === undefined) return undefined;
+    this.close();
+    const back = button("◂ Back to the report", () => this.openTab(this.viewIndex), "box");
+    const note =
+      "The stage runs these lines. Of the command line's options, they have the strategy and its bugs.";
+    this.editor = new ScriptEditor(this.wasm.channel(), {
+      text: this.text,
+      examples: new Map(),
+      name: this.standalone ? "" : (this.view.fingerprint ?? ""),
+      ownsUrl: this.standalone,
+      header: [htmlEl("p", {}, back), htmlEl("p", { class: "dim" }, note)],
+    });
+    this.root.replaceChildren(this.editor.element);
+    return this.editor;
   }
 
   private render(warning: string): void {
@@ -101,20 +152,22 @@ export class ScriptReport {
   }
 
   private openTab(index: number): void {
+    this.close();
     this.viewIndex = index;
     this.render("");
     this.updateUrl();
-    this.root.querySelector<HTMLElement>('[aria-selected="true"]')?.focus();
+    this.root.querySelector<HTMLElement>('[aria-selected="true"], .open-walkthrough')?.focus();
   }
 
-  private renderButtons({ steps, slide }: ScriptRun): HTMLElement {
+  private renderButtons(script: ScriptRun): HTMLElement {
+    const { steps } = script.source;
     const label = `▸ Walkthrough (${steps.length} ${steps.length === 1 ? "step" : "steps"})`;
     return htmlEl(
       "p",
       { class: "buttons" },
-      button(label, () => this.openWalkthrough(1), "box open-walkthrough"),
-      button("Save SVG", () => void saveSvg("steps.svg", slide), "box"),
-      button("Save PNG", () => void saveSvg("steps.png", slide), "box"),
+      button(label, () => this.openWalkthrough(0), "box open-walkthrough"),
+      ...(this.isEditable ? [button("What if…", () => this.editAt(0), "box")] : []),
+      ...saveButtons(script),
     );
   }
 }

@@ -7,7 +7,7 @@ import { ExerciseWidget } from "./exercise-widget";
 import { sharedWasmClient } from "./wasm-loader";
 import { collapseFigure, showVariantTitles } from "./figure";
 import { initExample, updateProgress } from "./home";
-import { ScriptPage } from "./script-page";
+import { initScriptPage } from "./script-page";
 import { initScenarioSearch } from "./search";
 import { initChallenge, initFreePlay } from "./playground";
 import { renderAnswersPage, type Exercise } from "./answers-page";
@@ -89,10 +89,9 @@ if (answersRoot !== undefined && wasm !== undefined) {
 }
 if (wasm !== undefined) initFreePlay(queryAll("[data-preset]"), wasm);
 const checkForm = document.querySelector<HTMLFormElement>("form.check");
-if (checkForm !== null && wasm !== undefined) {
-  if (checkForm.dataset.script === undefined) new CheckPage(checkForm, wasm);
-  else new ScriptPage(checkForm, wasm);
-}
+if (checkForm !== null && wasm !== undefined) new CheckPage(checkForm, wasm);
+const [scriptRoot] = queryAll("[data-script]");
+if (scriptRoot !== undefined && wasm !== undefined) initScriptPage(scriptRoot, wasm);
 const refreshProgress = (): void => {
   updateProgress();
   updateSubmissionLinks();

@@ -1,123 +1,55 @@
 // The page that runs a visitor's script of steps.
-import { loadReport } from "../data";
-import { download, htmlEl, type Content } from "../dom";
-import { button } from "../playground/controls";
-import { ScriptReport } from "../script/script-report";
-import { replaceUrl } from "../url";
+
+import { htmlEl } from "../dom";
+import { ScriptEditor } from "../script/editor";
 import type { WasmClient } from "../wasm-client";
-import { formField, isFormLink, linkToForm, restoreForm, SCRIPT_LINK } from "./check-link";
-import { LineNumbers } from "./line-numbers";
-import { copyToClipboard } from "./share";
-import { downloadBar, preloadModule } from "./wasm-loader";
 
-const TAG = "script";
+/** A JSON object with the text of each script in `scenarios/steps/`, by name. Injected by build.mjs. */
+declare const SCRIPTS: string;
 
-/** The width of a character of the output, and the padding around it, in pixels. */
-const CHARACTER_WIDTH = 7.9;
-const PADDING = 24;
+const FIRST = "lecture-7-failover";
 
-/** The response to a `script` request. See `crates/page/src/script/request.rs`. */
-interface ScriptResult {
-  /** What each step did. */
-  text: string;
-  /** The report as HTML, which starts with the verdict. */
-  figure: string;
+/** The lecture's examples in its order, and then the others. */
+const TITLES = {
+  "lecture-2-lock": "Lock",
+  "lecture-3-leadership": "Leadership",
+  "lecture-4-log": "Replication log",
+  "lecture-4-concurrent-writes": "Concurrent writes",
+  "lecture-5-version-vectors": "Version vectors",
+  "lecture-5-lamport-clocks": "Lamport clocks",
+  "lecture-6-one-five-one": "Reading 1, 5, 1",
+  [FIRST]: "Failover",
+  "lecture-8-total-order": "Total order",
+  quorums: "Quorums",
+  abd: "ABD",
+  chain: "Chain replication",
+  fencing: "Fencing",
+  paxos: "Paxos",
+  "raft-figure-7": "Raft, Figure 7",
+  "raft-figure-8": "Raft, Figure 8",
+};
+
+/** Returns a shipped script without the results that it states, which any What if would contradict. */
+function example(name: string): string {
+  const scripts = JSON.parse(SCRIPTS) as Record<string, string>;
+  return (scripts[name] ?? "").replaceAll(/^expect .*\n|: returns .*$/gm, "");
 }
 
-export class ScriptPage {
-  private readonly result = htmlEl("section", { class: "result", "aria-label": "Result", tabindex: -1 });
-  private readonly lineNumbers: LineNumbers;
-  private report: ScriptReport | undefined;
-
-  constructor(
-    private readonly form: HTMLFormElement,
-    private readonly wasm: WasmClient,
-  ) {
-    preloadModule();
-    form.after(this.result);
-    this.lineNumbers = new LineNumbers(form.elements.namedItem("text") as HTMLTextAreaElement);
-
-    form.addEventListener("submit", (event) => {
-      event.preventDefault();
-      void this.run();
-    });
-    form.addEventListener("keydown", (event) => {
-      if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) form.requestSubmit();
-    });
-    for (const example of form.querySelectorAll<HTMLElement>("[data-example]"))
-      example.addEventListener("click", () => {
-        form.reset();
-        formField(form, "text").value = example.dataset.example ?? "";
-        void this.run();
-      });
-
-    addEventListener("hashchange", () => this.followLink());
-    this.followLink();
-  }
-
-  private followLink(): void {
-    if (!isFormLink(location.hash, SCRIPT_LINK)) return;
-    if (restoreForm(this.form, location.hash, SCRIPT_LINK)) void this.run();
-    else this.show("error", htmlEl("p", { role: "alert" }, "This link is incomplete."));
-  }
-
-  private show(state: string, ...content: Content[]): void {
-    this.report?.close();
-    this.result.dataset.state = state;
-    this.result.replaceChildren(...content);
-    this.reveal(false);
-  }
-
-  /** Brings the result into view. Beside the editor, it does not take the focus from someone who is typing. */
-  private reveal(isComplete: boolean): void {
-    const isBeside = this.result.offsetLeft > this.form.offsetLeft;
-    if (!isBeside) this.result.focus();
-    if (isBeside ? this.result.getBoundingClientRect().top < 0 : isComplete) this.result.scrollIntoView();
-  }
-
-  private async run(): Promise<void> {
-    const text = formField(this.form, "text").value;
-    const strategy = formField(this.form, "strategy").value;
-    const link = linkToForm(this.form, SCRIPT_LINK);
-    replaceUrl(link ?? location.pathname + location.search);
-
-    this.lineNumbers.update();
-    this.wasm.cancel(TAG);
-    this.show("busy", htmlEl("p", { class: "actions" }, "Running…", downloadBar()));
-    const width = Math.max(0, Math.floor((this.result.clientWidth - PADDING) / CHARACTER_WIDTH));
-    try {
-      const response = await this.wasm.request<ScriptResult>(
-        TAG,
-        { do: "script", text, strategy, width },
-        true,
-      );
-      if (response !== undefined) await this.showResult(response, text, link);
-    } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
-      this.lineNumbers.update([...message.matchAll(/^line (\d+)/gm)].map(([, line]) => Number(line)));
-      this.show("error", htmlEl("pre", { role: "alert" }, `error: ${message}`));
-    }
-  }
-
-  private async showResult(response: ScriptResult, script: string, link: string | undefined): Promise<void> {
-    const data = new DOMParser().parseFromString(response.figure, "text/html").querySelector("script");
-    const report = data === null ? undefined : await loadReport(data);
-
-    const copy = button("Copy link", () => void copyToClipboard(copy, link ?? ""), "button");
-    const save = button("Save script", () => download("script.steps", new Blob([script])), "button");
-    const root = htmlEl("div");
-    this.show(
-      "done",
-      root,
-      htmlEl("pre", { class: "output", tabindex: 0 }, response.text),
+export function initScriptPage(root: HTMLElement, wasm: WasmClient): void {
+  const editor = new ScriptEditor(wasm, {
+    text: example(FIRST),
+    examples: new Map(Object.entries(TITLES).map(([name, title]) => [title, example(name)])),
+    name: "",
+    ownsUrl: true,
+    header: [
+      htmlEl("h1", {}, "Run a script"),
       htmlEl(
         "p",
-        { class: "actions" },
-        link === undefined ? "This script is too long for a link." : copy,
-        save,
+        { class: "dim" },
+        "Write one step per line. The script runs as you type, and nothing leaves your browser.",
       ),
-    );
-    if (report !== undefined) this.report = new ScriptReport(report, root, false);
-    this.reveal(true);
-  }
+    ],
+  });
+  root.replaceChildren(editor.element);
+  editor.resume();
 }

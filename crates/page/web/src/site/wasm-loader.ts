@@ -40,13 +40,29 @@ async function download(url: string, bytes: number): Promise<string> {
   return script.split('"')[1] ?? "";
 }
 
+/** Fetches the module itself, as a clone of the repository has it, and encodes it in base64. */
+async function downloadBinary(url: string): Promise<string> {
+  if (!origin.startsWith("http"))
+    throw new Error(
+      "this page needs a web server; run `python3 -m http.server --bind 127.0.0.1` in its directory",
+    );
+  const response = await fetch(url);
+  if (!response.ok) throw new Error(`failed to load ${url}`);
+
+  const reader = new FileReader();
+  reader.readAsDataURL(await response.blob());
+  await new Promise((resolve) => reader.addEventListener("loadend", resolve));
+  return (reader.result as string).split(",")[1] ?? "";
+}
+
 /** Returns a progress bar, which has a value while the module is being downloaded. */
 export const downloadBar = (): HTMLElement =>
   htmlEl("progress", { class: "download", "aria-label": "Progress" });
 
 function loadModule({ content: url, dataset }: HTMLMetaElement): Promise<string> {
   if (loading === undefined) {
-    loading = origin.startsWith("http") ? download(url, Number(dataset.bytes)) : loadScript(url);
+    if (dataset.format === "gzip") loading = downloadBinary(url);
+    else loading = origin.startsWith("http") ? download(url, Number(dataset.bytes)) : loadScript(url);
     // Cache a failure briefly so that the queued requests do not each retry the download.
     loading.catch(() => setTimeout(() => (loading = undefined), RETRY_DELAY_MS));
   }

@@ -7,7 +7,6 @@ export class LineNumbers {
 
   constructor(private readonly text: HTMLTextAreaElement) {
     text.before(this.gutter);
-    text.addEventListener("input", () => this.update());
     text.addEventListener("scroll", () => (this.gutter.scrollTop = text.scrollTop));
     this.update();
   }
@@ -19,5 +18,17 @@ export class LineNumbers {
       ...numbers.map((line) => htmlEl("div", { class: wrong.includes(line) ? "wrong" : "" }, String(line))),
     );
     this.gutter.scrollTop = this.text.scrollTop;
+  }
+
+  /** Marks the line at a zero-based position as the current one, and scrolls to it unless the user is typing. */
+  mark(position: number | undefined): void {
+    const numbers = [...this.gutter.children];
+    numbers.forEach((number, index) => number.classList.toggle("current", index === position));
+
+    const line = numbers[position ?? -1]?.getBoundingClientRect();
+    if (line === undefined || document.activeElement === this.text) return;
+    const { top, bottom } = this.text.getBoundingClientRect();
+    if (line.top < top || line.bottom > bottom - line.height)
+      this.text.scrollTop += line.top - (top + bottom) / 2;
   }
 }
