@@ -28,6 +28,7 @@ mod names;
 mod number;
 mod overrides;
 mod program;
+pub(crate) mod scripts;
 mod shell;
 mod source;
 mod text_cache;

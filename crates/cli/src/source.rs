@@ -38,6 +38,13 @@ fn open_with(name: &OsStr, table: &'static [StrategyEntry], style: Style) -> Res
             source.name = quote(on_one_line(&scenarios::canonical_json(&source.text)).as_ref(), style);
         }
     }
+    let is_built_in_script = source.scenario.has_steps() && !Path::new(name).exists();
+    if let Some(entry) = table.iter().find(|entry| is_built_in_script && name == entry.name) {
+        let name = entry.name;
+        note(&format!(
+            "note: `{name}` is a built-in script\nhint: to test the strategy, pass `--strategy {name}` instead"
+        ));
+    }
     if let Some(warning) = source.engine_warning() {
         note(&format!("warning: {warning}"));
     }

@@ -49,9 +49,7 @@ impl Report<'_> {
                 .run(self.interrupt)
         });
         // The report's WebAssembly module has only the built-in strategies.
-        // Its editor changes times and faults, which a script does not have.
         let is_editable = source.program.is_none()
-            && !source.scenario.has_steps()
             && self.scenario_run().fits_in_browser()
             && variants.iter().all(|variant| strategy::is_built_in(&variant.strategy.name));
         Ok(Html { selected: self, others: others.collect::<Result<_, _>>()?, is_editable, printed: None })
@@ -97,6 +95,12 @@ impl Html<'_> {
     /// Fails if writing fails.
     pub fn write_figure(&self, out: &mut impl Write) -> io::Result<()> {
         self.with_page(false, |page, coverage| page.write_figure_with(coverage, out))
+    }
+
+    /// Draws a slide for the start of a script, for each step and for the verdict. Empty for a timed scenario.
+    #[doc(hidden)]
+    pub fn slides(&self) -> Vec<String> {
+        self.with_page(true, |page, coverage| page.slides(coverage))
     }
 
     fn with_page<T>(&self, has_text: bool, write: impl FnOnce(&Page<'_>, &[Coverage]) -> T) -> T {

@@ -21,8 +21,8 @@ use super::error::format_error;
 use super::flag_lists::FlagLists;
 use super::text_cache::TextCache;
 use super::{
-    Error, PROGRAM_STRATEGY, ProgramInfo, Suggestion, built_in, catalogue_ids, closest, delays, quote,
-    quote_path, related,
+    BuiltIn, Error, PROGRAM_STRATEGY, ProgramInfo, Suggestion, built_in, catalogue_ids, closest, delays,
+    quote, quote_path, related, scripts,
 };
 
 /// The estimated memory that a run and its check need per operation.
@@ -106,6 +106,8 @@ impl Source {
             Self { name: quote(name, Style::default()), ..Self::parse(text)? }
         } else if is_path || path.exists() {
             Self::read(path)?
+        } else if let Some(script) = id.and_then(scripts::find) {
+            Self::of_script(script)?
         } else {
             let name = path.to_string_lossy().into_owned();
             return Err(Error::NotFound { suggestion: suggest(path, &name, strategies), name });
@@ -135,6 +137,13 @@ impl Source {
         let scenario = Scenario::parse(&text).map_err(|errors| invalid("scenario", &errors))?;
         refuse_ignored_lines("scenario", &scenario, &text)?;
         Ok(Self::new(scenario, text))
+    }
+
+    pub(crate) fn of_script(script: &BuiltIn) -> Result<Self, Error> {
+        let scenario =
+            Scenario::parse_named(script.text, script.id).map_err(|errors| invalid(script.id, &errors))?;
+        let file = format!("scenarios/steps/{}.steps", script.id);
+        Ok(Self { file, ..Self::new(scenario, script.text.to_owned()) })
     }
 
     /// Wraps a scenario. If `text` is not its JSON form, error locations are meaningless.
@@ -450,6 +459,7 @@ fn suggest(path: &Path, name: &str, strategies: &[StrategyEntry]) -> Option<Sugg
         })
         .or_else(|| {
             closest(name, &catalogue_ids())
+                .or_else(|| closest(name, &scripts::all().map(|script| script.id).collect::<Vec<_>>()))
                 .or_else(|| related(name).first().copied())
                 .map(Suggestion::Scenario)
         })

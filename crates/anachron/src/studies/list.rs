@@ -23,12 +23,15 @@ use anachron_scenario::{PublishedTable, Scenario};
 use serde_json::json;
 
 use super::{Error, Render};
+use crate::scenarios::scripts::{self, LECTURE_SCRIPTS};
 use crate::scenarios::{CATALOGUE, Source};
 
 pub use faults::Faults;
 pub use strategies::{Modes, Strategies, StrategyDetails};
 
-/// Built-in scenarios, grouped by theme.
+const LECTURE_THEME: &str = "The lecture's scripts, in its order";
+
+/// Built-in scenarios and scripts, grouped by theme.
 pub struct Scenarios(Vec<Scenario>);
 
 /// The anomalies that the checker reports.
@@ -47,9 +50,19 @@ impl Scenarios {
     /// # Errors
     /// Fails only if the library was built with an invalid scenario.
     pub fn matching(words: &[&str]) -> Result<Self, Error> {
-        let mut scenarios = Vec::new();
+        let mut all = Vec::new();
         for built_in in CATALOGUE {
-            let scenario = Source::parse(built_in.text)?.scenario;
+            all.push(Source::parse(built_in.text)?.scenario);
+        }
+        for script in scripts::all() {
+            let mut scenario = Source::of_script(script)?.scenario;
+            scenario.course = LECTURE_SCRIPTS.contains(script);
+            scenario.theme = Some(if scenario.course { LECTURE_THEME } else { "Other scripts" }.to_owned());
+            all.push(scenario);
+        }
+
+        let mut scenarios = Vec::new();
+        for scenario in all {
             let matches = |word: String| {
                 let mut texts = [&scenario.id, &scenario.title].into_iter().chain(&scenario.theme);
                 if word == "course" {
@@ -74,7 +87,9 @@ impl Scenarios {
 impl Render for Scenarios {
     fn text(&self, style: Style) -> String {
         let (course, others): (Vec<_>, Vec<_>) = self.0.iter().partition(|scenario| scenario.course);
-        let course = course.into_iter().map(|scenario| ("Course scenarios", scenario));
+        let course = course.into_iter().map(|scenario| {
+            (if scenario.has_steps() { LECTURE_THEME } else { "Course scenarios" }, scenario)
+        });
         let others = others
             .into_iter()
             .map(|scenario| (scenario.theme.as_deref().unwrap_or("Other scenarios"), scenario));
@@ -93,14 +108,16 @@ impl Render for Scenarios {
     }
 
     fn json_lines(&self) -> Vec<String> {
-        let records = self.0.iter().map(|Scenario { id, title, course, variants, .. }| {
+        let records = self.0.iter().map(|scenario| {
+            let Scenario { id, title, course, variants, .. } = scenario;
+            let kind = if scenario.has_steps() { "script" } else { "story" };
             let variants = variants.iter().map(|variant| {
                 json!({
                     "name": variant.name, "title": variant.title, "strategy": variant.strategy.name,
                     "verdict": variant.expect.verdict.name(), "anomaly": variant.expect.kind,
                 })
             });
-            jsonl::line("story", json!({ "id": id, "title": title, "course": course, "variants": variants.collect::<Vec<_>>() }))
+            jsonl::line(kind, json!({ "id": id, "title": title, "course": course, "variants": variants.collect::<Vec<_>>() }))
         });
         records.collect()
     }

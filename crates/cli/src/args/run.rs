@@ -113,6 +113,9 @@ pub(crate) struct RunArgs {
     /// The report shows this run and its explanation, alongside the scenario's other variants.
     #[arg(long, value_name = "FILE", help_heading = "Files")]
     pub report: Option<PathBuf>,
+    /// Write a 16:9 SVG slide for each step of a script
+    #[arg(long, value_name = "DIR", help_heading = "Files")]
+    pub slides: Option<PathBuf>,
     /// Do not embed the simulator in the HTML report
     ///
     /// This reduces the report to about a twentieth of its size, but you cannot edit the scenario in the report.

@@ -1,5 +1,6 @@
 //! `anachron run`: runs one variant of a scenario with one seed.
 
+mod slides;
 mod text;
 
 use std::path::Path;
@@ -32,7 +33,8 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Runs the scenario, prints the result and writes the requested files.
 pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError> {
     let style = output.style;
-    if args.report.is_some() {
+    let has_figures = args.report.is_some() || args.slides.is_some();
+    if has_figures {
         caveats::start();
     }
     let (Loaded { source, program, variant, .. }, given_seed) = SingleRun::from(args).load(style)?;
@@ -47,7 +49,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
         .limits(args.budget.limits())
         .all_levels(args.levels)
         .full_trace(args.trace.is_some() || args.self_check || args.between.is_some())
-        .trace_labels(args.report.is_some() || args.verbose);
+        .trace_labels(has_figures || args.verbose);
     if let Some(seed) = given_seed {
         runner = runner.seed(seed);
     }
@@ -60,6 +62,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     let mut open = |path: Option<&Path>| path.map(|path| outputs.open(path)).transpose();
     let files = [open(args.history.as_deref())?, open(args.trace.as_deref())?];
     let html = ReportTarget::open(args.report.as_deref(), &mut outputs)?;
+    args.slides.as_deref().map(|directory| slides::check(directory, &source)).transpose()?;
 
     output.json_line(|| {
         let (scenario, variant) = (Some(&**id), Some(&*variant.name));
@@ -83,7 +86,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     if let Some(program) = &program {
         program.ensure_started(&report)?;
     }
-    output.transcript = html.is_some().then(String::new);
+    output.transcript = has_figures.then(String::new);
     print_result(&report, &format_elapsed(start.elapsed()), args, output)?;
     metrics::print_for_run(report.experiment(), &report.run().trial, &metrics, output)?;
     output.flush()?;
@@ -91,7 +94,10 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     program.and_then(|program| program.diagnose(&report)).inspect(|text| note(text));
     print_extra_checks(&report, args, output)?;
     let transcript = output.transcript.take().map(|text| text + &caveats::finish());
-    let written = write_files(&report, files, html.zip(transcript), args);
+    let mut written = write_files(&report, files, html.zip(transcript.clone()), args);
+    if let Some((directory, printed)) = args.slides.as_deref().zip(transcript) {
+        written = written.and(slides::write(directory, &report, printed, &mut outputs));
+    }
     // The advice costs further runs, and is not part of the JSON output.
     if !matches!(output.format, Format::Jsonl) {
         output.text(&text::next_steps(&report, args, style))?;

@@ -112,6 +112,7 @@ pub(super) const SAMPLES: &[(&str, &[&str])] = &[
     ("title", &["--title Results --plot p.svg"]),
     ("report", &["--report r.html"]),
     ("small", &["--small --report r.html"]),
+    ("slides", &["--slides slides"]),
     ("history", &["--history h.jsonl"]),
     ("trace", &["--trace t.jsonl"]),
     ("verbose", &["--verbose"]),

@@ -1,0 +1,47 @@
+//! `anachron run --slides`: writes a slide for each step of a script.
+
+use std::fs;
+use std::io::Write as _;
+use std::path::Path;
+
+use anachron::runs::Report;
+use anachron::scenarios::Source;
+
+use crate::exit::CliError;
+use crate::output_target::{Outputs, check_directory, display_path};
+
+/// Checks before the run that it will have slides, and that they can be written.
+pub(super) fn check(directory: &Path, source: &Source) -> Result<(), CliError> {
+    if !source.scenario.has_steps() {
+        return Err(CliError::usage(format!(
+            "`--slides` needs a script, but {} is a timed scenario",
+            source.name
+        ))
+        .with_hint(
+            "use `--report FILE.svg` for its timeline, or run `anachron list course` to see scripts",
+        ));
+    }
+    check_directory(directory)
+}
+
+/// Writes `step-00.svg` for the start, a file for each step, and `verdict.svg`. `printed` is the command's output.
+pub(super) fn write(
+    directory: &Path,
+    report: &Report<'_>,
+    printed: String,
+    outputs: &mut Outputs,
+) -> Result<(), CliError> {
+    let slides = report.html()?.printed(printed).slides();
+    fs::create_dir_all(directory).map_err(|error| {
+        CliError::internal(format!("cannot create `{}`: {error}", display_path(directory)))
+    })?;
+
+    // The names have one length, so that they sort in the order of the steps.
+    let digits = slides.len().saturating_sub(2).to_string().len().max(2);
+    for (number, slide) in slides.iter().enumerate() {
+        let is_verdict = number + 1 == slides.len();
+        let name = if is_verdict { "verdict.svg".to_owned() } else { format!("step-{number:0digits$}.svg") };
+        outputs.open(&directory.join(name))?.write(|file| file.write_all(slide.as_bytes()))?;
+    }
+    Ok(())
+}
