@@ -40,12 +40,14 @@ fn list_output_matches_golden() {
 
 #[test]
 fn lists_have_one_line_per_entry() {
-    for (args, kind, field) in [("list", "story", "id"), ("list --strategies", "strategy", "name")] {
+    for (args, kinds, field) in
+        [("list", &["story", "script"][..], "id"), ("list --strategies", &["strategy"], "name")]
+    {
         let text = anachron(&format!("{args} --width 160")).run().assert_code(0).stdout;
         let mut listed: Vec<&str> =
             text.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next()).collect();
         let objects = anachron(&format!("{args} --output jsonl")).run().json_objects();
-        let entries = objects.iter().filter(|object| object["kind"] == kind);
+        let entries = objects.iter().filter(|object| kinds.iter().any(|&kind| object["kind"] == kind));
         let mut expected: Vec<&str> = entries.map(|object| object[field].as_str().expect("a name")).collect();
         listed.sort_unstable();
         expected.sort_unstable();

@@ -21,7 +21,8 @@ fn list_scenarios(course_only: bool) -> Vec<(String, Vec<String>)> {
         let variants = scenario["variants"].as_array().expect("variants");
         variants.iter().map(|variant| text(&variant["name"])).collect()
     };
-    let selected = listed.iter().filter(|scenario| !course_only || scenario["course"] == true);
+    let timed = listed.iter().filter(|scenario| scenario["kind"] == "story");
+    let selected = timed.filter(|scenario| !course_only || scenario["course"] == true);
     selected.map(|scenario| (text(&scenario["id"]), variants(scenario))).collect()
 }
 

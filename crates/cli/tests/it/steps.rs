@@ -6,6 +6,7 @@ mod mutations;
 mod notation;
 mod outcomes;
 mod random;
+mod teaching;
 
 use std::fs;
 use std::path::Path;
