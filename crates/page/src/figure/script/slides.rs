@@ -13,9 +13,9 @@
 
 use anachron_report::script::diagram::{Diagram, Frame};
 
-use super::block::{Block, Layout};
+use super::block::{Block, Layout, scalar};
 use super::table;
-use crate::figure::canvas::{Canvas, DIM, INK, SHADE, Text, tone_colour};
+use crate::figure::canvas::{Canvas, DIM, INK, ROW_HEIGHT, SHADE, Text, tone_colour};
 
 /// A slide measures 16 by 9 units, and the smallest unit that fits gives the largest text.
 const MIN_UNIT: f64 = 36.0;
@@ -79,6 +79,8 @@ struct Deck<'a> {
     top: f64,
     /// The height that the lanes need for all messages of any step.
     lanes_height: f64,
+    /// Whether each node's state takes one row on every slide, so that the rows keep their places.
+    has_single_rows: bool,
 }
 
 impl<'a> Deck<'a> {
@@ -109,7 +111,11 @@ impl<'a> Deck<'a> {
         let top = parts.iter().map(|parts| parts.title.height).fold(0.0, f64::max) + MARGIN + 6.0;
         let messages = diagram.frames.iter().map(|frame| lanes.messages(frame, frame.arrows.len()).height);
         let lanes_height = lanes.header().height + messages.fold(0.0, f64::max) + 2.0 * GAP;
-        Self { unit, lanes, parts, top, lanes_height }
+
+        // A table has a row for each node, and a lower one for the indices.
+        let rows = scalar(diagram.lanes.len() - diagram.clients + 1);
+        let has_single_rows = parts.iter().all(|parts| parts.table.height <= rows * (ROW_HEIGHT + 2.0));
+        Self { unit, lanes, parts, top, lanes_height, has_single_rows }
     }
 
     fn bottom(&self) -> f64 {
@@ -123,7 +129,7 @@ impl<'a> Deck<'a> {
     fn fits(&self) -> bool {
         let room = self.table_top() - self.top - GAP / 2.0;
         let has_all_messages = self.top + self.lanes_height <= self.bottom();
-        (has_all_messages || self.unit >= LEGIBLE_UNIT)
+        (has_all_messages && self.has_single_rows || self.unit >= LEGIBLE_UNIT)
             && self.lanes.width <= 8.0 * self.unit - MARGIN
             && self.parts.iter().all(|parts| parts.sentences.height <= room)
     }
