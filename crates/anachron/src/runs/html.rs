@@ -100,6 +100,7 @@ impl Html<'_> {
     /// Draws a slide for the start of a script, for each step and for the verdict. Empty for a timed scenario.
     #[doc(hidden)]
     pub fn slides(&self) -> Vec<String> {
+        #[allow(clippy::redundant_closure_for_method_calls)] // The method's path has a fixed lifetime.
         self.with_page(true, |page, coverage| page.slides(coverage))
     }
 
