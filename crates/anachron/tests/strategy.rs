@@ -378,7 +378,8 @@ fn custom_strategies_get_a_default_campaign() {
             (id, environment_count)
         );
         let replayed = Scenario::parse(&campaigns::scenario_text(&CUSTOM_STRATEGIES, id).unwrap()).unwrap();
-        assert_eq!(replayed, campaign.scenario_for(1).scenario);
+        let stated = campaigns::with_stated_checks(Some(entry), &replayed, &replayed.variants[0]);
+        assert_eq!(*stated, campaign.scenario_for(1).scenario);
         let result = campaign.run_seed(1, Limits::default(), &NEVER_INTERRUPTED);
         assert!(result.is_clean(mode), "{result:?}");
         assert_eq!(run_again(&campaign, &result), None);
