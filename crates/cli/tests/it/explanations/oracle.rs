@@ -177,10 +177,10 @@ fn of_checkpoints(trace: &Trace, prose: &str) -> Vec<String> {
     let nodes: Vec<&str> = prose.split([' ', ',']).filter(|word| trace.is_node(word)).collect();
     let values = |node: &str, index: u64| {
         let is_own = |&position: &usize| trace.events[position]["node"] == node;
-        let roles = (0..trace.events.len())
+        let mut roles = (0..trace.events.len())
             .filter(is_own)
             .filter(|&position| trace.events[position]["what"] == "role");
-        let last = roles.filter(|&position| trace.events[position]["commit"] == index).next_back()?;
+        let last = roles.rfind(|&position| trace.events[position]["commit"] == index)?;
         let step = &trace.events[last]["step"];
         let end = (last..trace.events.len()).find(|&position| trace.events[position]["step"] != *step);
         let mut facts = trace.state(node, end.unwrap_or(trace.events.len())).facts;
@@ -196,8 +196,8 @@ fn of_checkpoints(trace: &Trace, prose: &str) -> Vec<String> {
 
     let mut all = vec![format!("At commit index {index}")];
     if let [first, second] = nodes[..] {
-        let agrees = values(first, agreed).is_some() && values(first, agreed) == values(second, agreed);
-        all.extend(agrees.then(|| format!("They agreed at commit index {agreed}")));
+        let is_same = values(first, agreed).is_some() && values(first, agreed) == values(second, agreed);
+        all.extend(is_same.then(|| format!("They agreed at commit index {agreed}")));
         all.push(format!("{first} and {second} have applied different updates"));
     }
     for node in nodes {
