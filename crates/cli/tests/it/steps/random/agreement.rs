@@ -40,7 +40,7 @@ fn versions(text: &str) -> String {
     let stated =
         text.trim_start_matches("siblings ").split(" and ").map(|version| match version.split_once(" (") {
             Some((value, clock))
-                if !clock.split_once('@').is_some_and(|(counter, _)| counter.parse::<u64>().is_ok()) =>
+                if clock.split_once('@').is_none_or(|(counter, _)| counter.parse::<u64>().is_err()) =>
             {
                 value
             }
