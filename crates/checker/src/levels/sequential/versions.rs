@@ -111,11 +111,11 @@ type Writers = SortedMap<(u32, u32), usize>;
 
 /// Returns `None` if a value has two writers, or if an initial value has one.
 fn index_writers(steps: &[Step]) -> Option<Writers> {
-    let writes =
+    let entries =
         steps.iter().enumerate().filter_map(|(index, step)| Some(((step.register, step.written?), index)));
-    let writers: Writers = writes.clone().collect();
+    let writers: Writers = entries.clone().collect();
     let rewrites_initial = steps.iter().any(|step| step.written == Some(step.initial));
-    (writers.len() == writes.count() && !rewrites_initial).then_some(writers)
+    (writers.len() == entries.count() && !rewrites_initial).then_some(writers)
 }
 
 /// Returns the steps that must take effect: the successful ones, and the writers of what those read. Any valid order
