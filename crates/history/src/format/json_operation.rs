@@ -278,8 +278,8 @@ impl<'r> Completion<'_, 'r> {
                 if dialect.time_format.scale() != scale {
                     rescale(call, dialect.time_format.scale(), row.at)?;
                 }
-                // A program may leave the return time of an operation without a response at 0 or -1.
-                let is_unset = time <= 0 && time < *call;
+                // A program may leave the return time of an operation without a response at 0 or -1. The native format has `null`.
+                let is_unset = time <= 0 && time < *call && node.name != "return";
                 let is_unsuccessful = stated.is_some_and(|outcome| outcome > ReportedOutcome::NotOk);
                 if time < *call && !(is_unset && is_unsuccessful) {
                     // Decimals and dates are stored in units that do not appear in the file.
@@ -289,7 +289,11 @@ impl<'r> Completion<'_, 'r> {
                         node.at,
                         format!("a return time no earlier than the call time{shown}"),
                     );
-                    return Err(if time == 0 { error.note(unset_time_hint(node)) } else { error });
+                    return Err(if is_unset && time == 0 {
+                        error.note(unset_time_hint(node))
+                    } else {
+                        error
+                    });
                 }
                 (!is_unset).then_some(time)
             }
