@@ -145,9 +145,9 @@ impl Given {
         Self {
             scenario,
             named,
+            omits_commands,
             has_short_timeout,
             version,
-            omits_commands,
             declared,
             lock_servers,
             stores_sets,
