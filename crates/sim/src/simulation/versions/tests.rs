@@ -37,7 +37,7 @@ fn violation(
     audit: &mut VersionAudit,
     request: Option<&Request>,
     facts: Vec<VersionFact>,
-) -> Option<&'static str> {
+) -> Option<anachron_trace::Rule> {
     let step = Step {
         node: NODE,
         request: request.map(|request| (request, None)),
