@@ -61,7 +61,12 @@ impl Subject<'_> {
     }
 
     pub(crate) fn load(&self, style: Style) -> Result<Source, CliError> {
-        self.load_with(style, &|_| {})
+        let source = self.load_with(style, &|_| {})?;
+        let lists: Vec<VariedParameter> = self.lists.iter().map(VariedParameter::from).collect();
+        for warning in lists.iter().chain(self.vary).filter_map(describe_mixed_percentages) {
+            note(&warning);
+        }
+        Ok(source)
     }
 
     /// Like [`load`](Self::load), but calls `rename` before any flag or change is applied to a scenario.
@@ -161,6 +166,33 @@ fn describe_difference(source: &Source, flags: &Flags, varied: &VariedParameter)
         paths.join("`, `"),
         source::option(name, &list.join(","))
     ))
+}
+
+/// Shows how a list such as `0,1,5%` is read, because its `1` means 100%.
+fn describe_mixed_percentages(VariedParameter { path, changes }: &VariedParameter) -> Option<String> {
+    let mut has_percentage = false;
+    let mut has_bare_number = false;
+    let mut readings = Vec::new();
+    for Change { value, .. } in changes {
+        let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        has_percentage |= text.ends_with('%');
+        match text.parse::<f64>() {
+            Ok(number) => {
+                has_bare_number |= number > 0.0;
+                // Rounding hides the error of a product such as 0.07 × 100.
+                readings.push(format!("{}%", (number * 1e11).round() / 1e9));
+            }
+            Err(_) => readings.push(text),
+        }
+    }
+
+    (has_percentage && has_bare_number).then(|| {
+        format!(
+            "warning: the values of `{path}` mix percentages with bare numbers, and are read as {}\n\
+             hint: write `%` after each percentage",
+            readings.join(", ")
+        )
+    })
 }
 
 /// Fails if two values of a field are the same number, such as `0.01` and `1/100`. Data files could not tell their rows apart.

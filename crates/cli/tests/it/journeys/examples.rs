@@ -58,6 +58,17 @@ fn list_is_refused_where_it_would_mislead() {
 }
 
 #[test]
+fn list_that_mixes_percentages_with_bare_numbers_shows_how_it_is_read() {
+    let stderr =
+        |list: &str| anachron(&format!("sweep --strategy abd --operations 2 --seed 0 {list}")).run().stderr;
+    assert!(stderr("--loss 0,1,5%").contains("0%, 100%, 5%"));
+    assert!(stderr("--vary loss=0.07,5%").contains("7%, 5%"));
+    for list in ["--loss 0,5%", "--loss 0.01,0.05"] {
+        assert!(!stderr(list).contains("bare numbers"), "{list}");
+    }
+}
+
+#[test]
 fn saved_sweep_is_selected_by_value() {
     let dir = TestDir::new();
     let search = "sweep --strategy lamport,abd --loss 0,5% --operations 4 --seed-count 2 --every-run";
