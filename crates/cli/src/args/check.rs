@@ -249,7 +249,7 @@ pub(crate) struct InputArgs {
     /// File with the rules of `--names`, one per line
     #[arg(long, value_name = "FILE", value_parser = PathBufValueParser::new().try_map(read_mapping), help_heading = "Input")]
     pub mapping: Option<(PathBuf, Naming)>,
-    /// Reject truncated histories, and fields that are neither used nor declared as ignored
+    /// Reject truncated histories, unused fields, and a pass that depends on an ambiguous field
     #[arg(long, help_heading = "Input")]
     pub strict: bool,
     /// Whether Jepsen values are `[key value]` pairs: auto, tuples or none

@@ -29,10 +29,8 @@ fn is_qualified(text: &str) -> bool {
 
 #[test]
 fn the_entire_file_settles_a_field() {
-    let puts = "put 'arg':1,<0 false>; ".repeat(8);
     let statuses = |rows| table("op,value,result,status", rows);
     for files in [
-        lines(&format!("{puts}put 'arg':2,<0 false>; get <«2|1» true>")),
         lines("put 'arg':1,<0 true>; cas 'arg':[«1|3»,2],<0 true>; get <2 true>"),
         lines("put 'arg':1; cas 'arg':[«1|3»,2],'Output':{'Swapped':true,'Value':0}"),
         lines("put 'arg':1,<0 true>; cas 'arg':[«3|1»,2],<0 true>; cas 'arg':[1,4],<1 true>"),
@@ -66,7 +64,9 @@ fn the_entire_file_settles_a_field() {
 
 #[test]
 fn a_verdict_is_qualified_only_if_the_readings_disagree() {
+    let timeouts = "put 'arg':1,'ok':false; ".repeat(8);
     for (assumed, [agreeing, differing]) in [
+        (Verdict::Pass, lines(&format!("{timeouts}put 'arg':2,'ok':false; get 'result':«2|1»,'ok':true"))),
         (Verdict::Pass, lines("«get <0 false>; put 'arg':1,<0 true>|put 'arg':1,<0 true>; get <0 false>»")),
         (Verdict::Pass, lines("enqueue 'arg':1,<0 true>; «dequeue <1 true>; |»dequeue <0 false>")),
         (
@@ -101,6 +101,12 @@ fn a_verdict_is_qualified_only_if_the_readings_disagree() {
             Err(error) => assert!(matches!(error, Error::Unchecked(_)), "{error}"),
         }
     }
+}
+
+#[test]
+fn a_counter_that_returns_only_zeros_does_not_pass() {
+    let increments = text(&["incr 'arg':1,'result':0"; 9].join("; "));
+    assert_eq!((verdict("", &increments), is_qualified(&increments)), (Verdict::Violation, true));
 }
 
 #[test]

@@ -9,7 +9,7 @@ use anachron_vocabulary::{Operation, Value};
 
 use super::{Guesses, Meaning, Sign, is_zero, names_stored_value};
 use crate::format::aliases::parse_outcome_word;
-use crate::format::ambiguity::{Ambiguities, Ambiguity, ENOUGH_ZEROS, Effect, Interpretation};
+use crate::format::ambiguity::{Ambiguities, Ambiguity, Effect, Interpretation};
 use crate::format::error::quoted;
 use crate::format::json_fields::ReportedOutcome;
 use crate::format::json_lines::is_key_value;
@@ -151,10 +151,12 @@ impl Decider<'_> {
         self.history.iter().flat_map(|history| &history.records)
     }
 
-    /// Counts the operations of one kind, up to [`ENOUGH_ZEROS`].
-    fn count(&self, verb: Verb) -> usize {
-        let name = verb.to_string();
-        self.records().filter(|record| record.operation.name() == name).take(ENOUGH_ZEROS).count()
+    /// Returns whether the history has more than one operation of these kinds.
+    fn has_several(&self, verbs: impl Iterator<Item = Verb>) -> bool {
+        let names: Vec<String> = verbs.map(|verb| verb.to_string()).collect();
+        let mut records =
+            self.records().filter(|record| names.iter().any(|name| record.operation.name() == name));
+        records.nth(1).is_some()
     }
 
     fn stores_zero(&self) -> bool {
@@ -183,17 +185,13 @@ impl Decider<'_> {
         }
 
         let is_never_true = |&verb: &Verb| is_update(verb) && !self.has(verb, Sign::FlagIsTrue);
-        let count: usize =
-            self.verbs_with(Sign::FlagIsFalse).filter(is_never_true).map(|verb| self.count(verb)).sum();
+        let is_repeated = self.has_several(self.verbs_with(Sign::FlagIsFalse).filter(is_never_true));
         // If nothing has succeeded and no lookup has a value, the system may just have been down.
         let has_responses =
             self.verbs_with(Sign::FlagIsTrue).chain(self.verbs_with(Sign::ValueBesideFalse)).next().is_some();
-        match count {
-            _ if !has_responses => Support::Possible,
-            ENOUGH_ZEROS.. => Support::Certain,
-            2.. if self.guesses.sign(first, Sign::FlagIsFalse).is_some_and(is_nested) => Support::Likely,
-            _ => Support::Possible,
-        }
+        // The flag is never certain to be unset, because all those updates may have timed out.
+        let is_in_response = self.guesses.sign(first, Sign::FlagIsFalse).is_some_and(is_nested);
+        if has_responses && is_repeated && is_in_response { Support::Likely } else { Support::Possible }
     }
 
     fn flag_of_update(&mut self, verb: Verb, path: &str, updates_leave_flag_unset: Support) {
@@ -204,8 +202,7 @@ impl Decider<'_> {
         if !self.has(verb, Sign::FlagIsTrue) {
             self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Nothing], updates_leave_flag_unset);
         } else if FalseMeans::Result.suits(verb) {
-            let support = updates_leave_flag_unset.min(Support::Likely);
-            self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Result], support);
+            self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Result], updates_leave_flag_unset);
         }
     }
 
@@ -219,7 +216,7 @@ impl Decider<'_> {
                 }
                 (false, _) if self.is_flag_true_for_nothing(verb) => return,
                 // Even if updates do not set the flag, lookups may report their errors in it.
-                (false, _) => (FalseMeans::Absent, updates_leave_flag_unset.min(Support::Likely)),
+                (false, _) => (FalseMeans::Absent, updates_leave_flag_unset),
             };
         self.add_flag(verb, path, [FalseMeans::Unknown, unusual], support);
     }
@@ -290,7 +287,7 @@ impl Decider<'_> {
             {
                 Support::Certain
             }
-            ResultShape::OptionalInteger if self.count(verb) == ENOUGH_ZEROS => Support::Certain,
+            // A broken counter may also return nothing but zeros.
             ResultShape::OptionalInteger => Support::Possible,
             _ => return,
         };
