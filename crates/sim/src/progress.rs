@@ -1,6 +1,6 @@
 //! Publishes the step that each simulation has reached, so that another thread can name a replica that never returns.
 //!
-//! A simulation only writes here, with one store per step, so nothing in this module can change a run.
+//! A simulation only writes here, with two stores per step, so nothing in this module can change a run.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,8 +9,8 @@ use anachron_vocabulary::NodeId;
 
 static RUNS: Mutex<Vec<Arc<Run>>> = Mutex::new(Vec::new());
 
-/// The position of a run before its first step.
-const NOT_STARTED: u64 = u64::MAX;
+/// The position of a run in which no replica is taking a step.
+const BETWEEN_STEPS: u64 = u64::MAX;
 
 struct Run {
     /// Tells two runs of one seed apart.
@@ -20,7 +20,7 @@ struct Run {
     position: AtomicU64,
 }
 
-/// The latest step of a simulation that has not ended.
+/// A step that a replica has not finished.
 #[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RunningStep {
@@ -33,7 +33,7 @@ pub struct RunningStep {
     pub node: NodeId,
 }
 
-/// Returns the latest step of each simulation in this process.
+/// Returns the unfinished steps of all simulations in this process.
 #[doc(hidden)]
 pub fn running_steps() -> Vec<RunningStep> {
     runs().iter().filter_map(|run| run.latest_step()).collect()
@@ -47,7 +47,7 @@ impl Run {
     fn latest_step(&self) -> Option<RunningStep> {
         let position = self.position.load(Ordering::Relaxed);
         let node = NodeId(u16::try_from(position & 0xFFFF).expect("16 bits"));
-        (position != NOT_STARTED).then_some(RunningStep {
+        (position != BETWEEN_STEPS).then_some(RunningStep {
             serial: self.serial,
             seed: self.seed,
             step: position >> 16,
@@ -63,7 +63,7 @@ impl Progress {
     pub(crate) fn start(seed: u64) -> Self {
         static SERIAL: AtomicU64 = AtomicU64::new(0);
         let serial = SERIAL.fetch_add(1, Ordering::Relaxed);
-        let run = Arc::new(Run { serial, seed, position: AtomicU64::new(NOT_STARTED) });
+        let run = Arc::new(Run { serial, seed, position: AtomicU64::new(BETWEEN_STEPS) });
         runs().push(Arc::clone(&run));
         Self(run)
     }
@@ -71,6 +71,11 @@ impl Progress {
     #[inline]
     pub(crate) fn enter(&self, step: u64, node: NodeId) {
         self.0.position.store(step << 16 | u64::from(node.0), Ordering::Relaxed);
+    }
+
+    #[inline]
+    pub(crate) fn leave(&self) {
+        self.0.position.store(BETWEEN_STEPS, Ordering::Relaxed);
     }
 }
 

@@ -410,13 +410,9 @@ impl<R: Replica> TypedReplicas<'_, R> {
         }
         self.effects = effects;
     }
-}
 
-impl<R: Replica> Replicas for TypedReplicas<'_, R> {
-    fn step(&mut self, node: NodeId, input: &Input<'_>, simulation: &mut Simulation<'_>) -> bool {
-        if let Some(progress) = &self.progress {
-            progress.enter(simulation.step, node);
-        }
+    /// Implements [`Replicas::step`], apart from publishing its progress.
+    fn take_step(&mut self, node: NodeId, input: &Input<'_>, simulation: &mut Simulation<'_>) -> bool {
         let (index, wants_notes) = (node.index(), simulation.wants_notes());
         let clock_reads = simulation.is_watching_clocks().then(ClockReads::default);
         if R::USES_CLIENT_CONTEXTS
@@ -506,6 +502,19 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
             simulation.note_clock_reads(node, reads);
         }
         changed
+    }
+}
+
+impl<R: Replica> Replicas for TypedReplicas<'_, R> {
+    fn step(&mut self, node: NodeId, input: &Input<'_>, simulation: &mut Simulation<'_>) -> bool {
+        if let Some(progress) = &self.progress {
+            progress.enter(simulation.step, node);
+        }
+        let has_run = self.take_step(node, input, simulation);
+        if let Some(progress) = &self.progress {
+            progress.leave();
+        }
+        has_run
     }
 
     fn status(&self, node: NodeId) -> Option<(&Status, Option<&dyn AuditedLog>)> {
