@@ -70,7 +70,7 @@ pub struct Message {
     journal_ref: JournalRef,
     /// The message's position in its causal chain. See [`crate::storm`].
     depth: u64,
-    /// The length of the shortest chain that may have led to the message. See [`crate::storm`].
+    /// The number of hops since a timer or a client's request. See [`crate::storm`].
     generation: u8,
 }
 
@@ -134,8 +134,8 @@ pub struct Program {
     inputs: Vec<JournalRef>,
     /// The greatest chain depth among `inputs`.
     depth: u64,
-    /// The lowest generation among the inputs that the program is still handling.
-    generation: Option<u8>,
+    /// The generations of the inputs that the program is still handling. Which of them caused an output is unknown, so they take turns.
+    generations: VecDeque<u8>,
     /// The depths of the inputs that a stalled program has not answered yet, because it writes that output in a
     /// later step. Which input caused that output is a guess, so these are capped at [`MAX_BATCHED_DEPTH`].
     stalled_depths: Vec<u64>,
@@ -182,7 +182,7 @@ impl Program {
         process.write(message.envelope.encode(shared.last_message_id).as_bytes());
         self.inputs.push(message.journal_ref);
         self.depth = self.depth.max(message.depth);
-        self.generation = Some(self.generation.unwrap_or(u8::MAX).min(message.generation));
+        self.generations.push_back(message.generation);
         if self.unfinished_inputs.len() == MAX_BATCH_SIZE {
             self.unfinished_inputs.pop_front();
         }
@@ -247,7 +247,7 @@ impl Program {
             } else {
                 self.stalled_depths.clear();
                 self.unfinished_inputs.clear();
-                self.generation = None;
+                self.generations.clear();
             }
             self.inputs.clear();
             self.depth = 0;
@@ -449,7 +449,7 @@ impl Replica for Program {
             held_requests: Vec::new(),
             inputs: Vec::new(),
             depth: 0,
-            generation: None,
+            generations: VecDeque::new(),
             stalled_depths: Vec::new(),
             unfinished_inputs: VecDeque::new(),
             incarnation: 0,

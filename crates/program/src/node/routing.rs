@@ -113,7 +113,9 @@ impl Program {
         let is_fast = self.config.latency.mean() <= MAX_LOOP_LATENCY_NS;
         let cause_depth = self.depth.max(self.stalled_depths.pop().unwrap_or(0));
         let depth = if is_fast { cause_depth + 1 } else { 0 };
-        let generation = self.generation.unwrap_or(0).saturating_add(1);
+        let cause_generation = self.generations.pop_front();
+        self.generations.extend(cause_generation);
+        let generation = cause_generation.unwrap_or(0).saturating_add(1);
         if !dest.is_client() {
             let mut shared = self.shared.lock();
             if shared.journal.stats.servers.sent < SAMPLED_MESSAGES {
