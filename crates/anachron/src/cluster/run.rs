@@ -364,7 +364,7 @@ impl ClusterRun {
         let mut entry = Entry::new(seed, self.fingerprint(), &self.assess());
         let counterexample = self.report.counterexample().filter(|_| !self.known.has_violation);
         let core = counterexample.map_or(0, |operations| operations.len());
-        entry.record.set_cluster_results(core, self.finding.is_none(), &self.run_failures());
+        entry.record = entry.record.into_cluster_record(core, self.finding.is_none(), &self.run_failures());
         entry.excused =
             self.known.found.iter().map(|(name, _)| format!("the known failure `{name}`")).collect();
         self.coverage().add_to(&mut entry);

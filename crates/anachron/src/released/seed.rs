@@ -1,6 +1,6 @@
 //! What the released sweep files and summaries say about one run.
 //!
-//! Each kind of search has always filled in these fields in its own way, so each has a constructor. None of them decides whether
+//! The meaning of some fields depends on the kind of search, so each kind has a constructor. None of them decides whether
 //! a run passes: that is the severity which a policy gives to the run's assessment.
 
 use anachron_checker::VerdictKind;
@@ -55,31 +55,26 @@ impl SeedRecord {
         Self(outcome)
     }
 
-    /// Turns the record of a drawn scenario into that of a mode, which names each failure after its rule.
-    pub(crate) fn set_mode_results(&mut self, assessment: &Assessment) {
-        let outcome = &mut self.0;
-        let of_mode = Outcome::from_assessment(outcome.seed, outcome.fingerprint, assessment);
-        outcome.converged = of_mode.converged;
-        outcome.progressed = of_mode.progressed;
-        outcome.troubles = of_mode.troubles;
-
+    /// Converts the record of a drawn scenario to that of a mode, which names each failure after its rule.
+    pub(crate) fn into_mode_record(self, assessment: &Assessment) -> Self {
+        let Outcome { converged, progressed, troubles, .. } =
+            Outcome::from_assessment(self.0.seed, self.0.fingerprint, assessment);
         // Only a whole row, not each run, needs a successful operation.
-        outcome.observes_nothing = false;
+        Self(Outcome { converged, progressed, troubles, observes_nothing: false, ..self.0 })
     }
 
-    /// Adds the size of a cluster's counterexample, whether it has recovered, and the failures that its history does not show.
+    /// Converts a record to that of a cluster, whose `failures` are those that its history does not show.
     #[cfg(feature = "clusters")]
-    pub(crate) fn set_cluster_results(
-        &mut self,
-        core: usize,
+    pub(crate) fn into_cluster_record(
+        self,
+        counterexample_size: usize,
         has_recovered: bool,
         failures: &[anachron_experiment::assess::Finding],
-    ) {
-        let outcome = &mut self.0;
-        outcome.core = core;
-        outcome.progressed = outcome.progressed.or(has_recovered.then_some(true));
-        outcome.troubles = failures.iter().map(RunFailure::of).collect();
-        outcome.troubles.dedup_by_key(|failure| failure.name());
+    ) -> Self {
+        let mut troubles: Vec<RunFailure> = failures.iter().map(RunFailure::of).collect();
+        troubles.dedup_by_key(|failure| failure.name());
+        let progressed = self.0.progressed.or(has_recovered.then_some(true));
+        Self(Outcome { core: counterexample_size, progressed, troubles, ..self.0 })
     }
 
     pub(crate) fn seed(&self) -> u64 {

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use anachron_experiment::assess::{AssessedRun, Assessment, Expectation, Kind, Policy, Severity};
-use anachron_experiment::run_failure::{RunFailure, Unanswered};
+use anachron_experiment::run_failure::Unanswered;
 use anachron_experiment::{Coverage, Experiment};
 use anachron_history::write_json_lines;
 use anachron_page::{ScenarioRun, node_names};
@@ -180,7 +180,7 @@ impl<'a> Report<'a> {
     #[doc(hidden)]
     pub fn explained_rules(&self) -> Vec<&'static str> {
         let guarantee = self.assessment.find(Kind::Consistency).map(|finding| finding.rule);
-        let failures = self.run.trial.failures().iter().map(RunFailure::name);
+        let failures = self.run.trial.findings().map(|finding| finding.rule);
 
         let mut titles = Vec::new();
         for name in self.violated_invariants().chain(guarantee).chain(failures) {

@@ -1,6 +1,5 @@
 //! Renders the run of a script of steps.
 
-use anachron_experiment::run_failure::RunFailure;
 use anachron_report::script::{StepAccount, add_findings, events_text, qualification, steps_text};
 use anachron_report::text::paragraph;
 use anachron_report::{Cause, FailureTrace, ReportContent, Style};
@@ -92,8 +91,8 @@ impl Report<'_> {
             let number = script.steps.partition_point(|step| step.at <= violation.at);
             violation.describe(&format!("in step {number}"))
         });
-        let others = result.failures().iter().filter(|failure| !matches!(failure, RunFailure::Broken(_)));
-        violations.chain(others.map(ToString::to_string)).collect()
+        let others = result.findings().filter(|finding| !finding.is_violation());
+        violations.chain(others.map(|finding| finding.text)).collect()
     }
 
     /// Compares the run with that under the script's own strategy, unless this is that run.

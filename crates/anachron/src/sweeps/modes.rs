@@ -115,7 +115,7 @@ impl Entry {
         policy: Policy,
     ) -> Self {
         let mut entry = Self::of_drawn(seed, run, policy);
-        entry.record.set_mode_results(&entry.assessment);
+        entry.record = entry.record.into_mode_record(&entry.assessment);
         entry.cause = Cause::of(&entry.assessment).as_ref().map(ToString::to_string);
         // Only a whole row, not each run, needs a successful operation.
         entry.milestones.clear();

@@ -12,7 +12,7 @@ use super::scenario::{CLUSTERS, FALLBACK_CLUSTERS, PREFIX, mode_scenario_text};
 use super::{Generator, Runner, cluster_configs, find_mode};
 use crate::assess::may_lose_synced_data;
 use crate::shrink::{REDUCED_SUFFIX, SMALLEST_SUFFIX, expecting_success};
-use crate::strategy::{StrategyEntry, built_in_strategies};
+use crate::strategy::{Mode, StrategyEntry, built_in_strategies};
 
 /// The parts of a case's ID.
 struct CaseId<'a> {
@@ -50,27 +50,10 @@ impl<'a> CaseId<'a> {
         scenario: &Scenario,
         variant: &Variant,
     ) -> Option<Checks> {
-        let (mode, seed) = entry.campaign_modes().iter().find_map(|mode| {
-            let suffix = self.name.strip_prefix(mode.name)?;
-            let seed = match self.seed {
-                Some(seed) => suffix.is_empty().then_some(seed)?,
-                // The classic generator's first seeds take the clusters in order.
-                None => cluster_configs(entry).iter().position(|cluster| cluster.suffix == suffix)? as u64,
-            };
-            Some((mode, seed))
-        })?;
+        let (mode, seed) = self.find_case(entry)?;
         let runner = Runner::new(entry, mode, None, self.generator).ok()?;
         let case = runner.case(seed);
-
-        let generated = case.variant();
-        let is_unchanged = if self.is_reduced {
-            // This expectation may equal the default, so the variant's name must confirm the ID.
-            variant.expect == expecting_success(generated).expect
-                && scenario.variant(&generated.name).is_some()
-        } else {
-            variant.expect == generated.expect
-        };
-        if !is_unchanged {
+        if !self.has_original_expectation(scenario, variant, case.variant()) {
             return None;
         }
 
@@ -79,6 +62,28 @@ impl<'a> CaseId<'a> {
             checks.require.retain(|&check| check != Check::Linearizable);
         }
         Some(checks)
+    }
+
+    /// Returns the mode and the seed that generate this case.
+    fn find_case<'e>(&self, entry: &'e StrategyEntry) -> Option<(&'e Mode, u64)> {
+        entry.campaign_modes().iter().find_map(|mode| {
+            let suffix = self.name.strip_prefix(mode.name)?;
+            let seed = match self.seed {
+                Some(seed) => suffix.is_empty().then_some(seed)?,
+                // The classic generator's first seeds take the clusters in order.
+                None => cluster_configs(entry).iter().position(|cluster| cluster.suffix == suffix)? as u64,
+            };
+            Some((mode, seed))
+        })
+    }
+
+    /// Returns whether a variant still expects what it did when it was generated or shrunk.
+    fn has_original_expectation(&self, scenario: &Scenario, variant: &Variant, generated: &Variant) -> bool {
+        if !self.is_reduced {
+            return variant.expect == generated.expect;
+        }
+        // This expectation may equal the default, so the variant's name must confirm the ID.
+        variant.expect == expecting_success(generated).expect && scenario.variant(&generated.name).is_some()
     }
 }
 
@@ -92,7 +97,7 @@ pub fn with_stated_checks<'s>(
 ) -> Cow<'s, Scenario> {
     let checks = match scenario.stated_checks() {
         Some(checks) if checks.is_complete() => None,
-        Some(checks) => Some(complete(checks, scenario)),
+        Some(checks) => Some(add_implied_promises(checks, scenario)),
         None => implied_checks(entry, scenario, variant),
     };
     let Some(checks) = checks else { return Cow::Borrowed(scenario) };
@@ -103,7 +108,7 @@ pub fn with_stated_checks<'s>(
 }
 
 /// Adds the check of promises, which the first chaos generator and the runs around a user's scenario did not always list.
-fn complete(mut checks: Checks, scenario: &Scenario) -> Checks {
+fn add_implied_promises(mut checks: Checks, scenario: &Scenario) -> Checks {
     let is_implied =
         [Generator::Chaos1.name(), "drawn-"].iter().any(|prefix| scenario.id.starts_with(prefix));
     if is_implied && !checks.require.contains(&Check::Promises) && !may_lose_synced_data(scenario) {

@@ -8,7 +8,7 @@ use anachron_scenario::{Scenario, Variant};
 
 use crate::Experiment;
 use crate::check::Limits;
-use crate::shrink::{Failure, describe_scenario};
+use crate::shrink::{Failure, declare_results, describe_scenario};
 use crate::strategy::StrategyEntry;
 
 /// Returns the simplified scenario and its failure, or `None` if its run does not reproduce the violation.
@@ -39,6 +39,7 @@ pub(super) fn simplify_scenario(
     scenario.id = format!("{}-found", original.id);
     scenario.source = format!("{}Found by model checking `{}`.", scenario.source, original.id);
     scenario.why = Some(format!("A shortest counterexample: {}.", steps.join(", then ")));
+    declare_results(strategies, &mut scenario, limits);
     Some((scenario, failure))
 }
 

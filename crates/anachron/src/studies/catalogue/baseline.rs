@@ -1,13 +1,14 @@
 //! Compares a catalogue with its baseline: a committed record of what each scenario tests, and with which result.
 //!
 //! A scenario that has been deleted or weakened still meets its expectations, so only a record from outside it shows the loss.
-//! `describe` turns the results into entries, `format` reads and writes those, and `difference` compares two of them.
+//! `describe` and `results` turn the runs into entries, `format` reads and writes those, and `difference` compares two of them.
 
 mod describe;
 mod difference;
 mod format;
 mod lines;
 mod paths;
+mod results;
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,16 +1,19 @@
-//! Describes what a scenario tests and what its runs have shown, as the lines of a baseline.
+//! Describes what a scenario tests, as the lines of a baseline.
 //!
-//! The description starts from the parsed scenario, so layout, comments, aliases and stated defaults do not affect it. It then
-//! removes the fields that are known to be prose. Any other field is recorded, including one that is added to the format later.
+//! The description starts from the parsed scenario, so layout, comments and aliases do not affect it. It then removes the
+//! fields that are known to be prose. Any other field is recorded, including one that is added to the format later. An option of
+//! a strategy is recorded even if it has its default value.
 
+use std::borrow::Cow;
 use std::path::Path;
 
-use anachron_report::number::count;
+use anachron_experiment::campaign::with_stated_checks;
 use anachron_scenario::{Claims, Script, canonical_json, documented_name, parse_duration};
 use anachron_world::script::StepAction;
 use serde_json::{Value as Json, json};
 
 use super::lines::Lines;
+use super::results::add_results;
 use super::{Entry, Origin, VariantEntry, paths};
 use crate::scenarios::Source;
 use crate::studies::catalogue::VariantResult;
@@ -57,8 +60,8 @@ pub(super) fn entry(results: &[VariantResult<'_>], baseline: &Path) -> Entry {
         let mut lines = Lines::default();
         add_variant(&mut lines, definitions[source.variant_index(result.variant)].clone());
         add_statements(&mut lines, result);
-        add_result(&mut lines, result);
-        add_coverage(&mut lines, &result.verification.coverage.to_json());
+        add_implied_checks(&mut lines, result);
+        add_results(&mut lines, result);
         variants.push(VariantEntry { name: result.variant.name.clone(), lines: lines.into() });
     }
     variants.sort_by(|first, second| first.name.cmp(&second.name));
@@ -170,55 +173,12 @@ fn add_statements(
     }
 }
 
-fn add_result(lines: &mut Lines, result: &VariantResult<'_>) {
-    let verification = &result.verification;
-    let limit = result.seed_limit.map(|limit| format!(", limited by --max-seeds {limit}"));
-    lines.add_text("runs", &format!("{}{}", verification.runs, limit.unwrap_or_default()));
-
-    let failures: Vec<String> = verification
-        .failures
-        .iter()
-        .map(|(name, &runs)| format!("{name} in {}", count(runs, "run")))
-        .collect();
-    let failures = if failures.is_empty() { "no failure".to_owned() } else { failures.join(", ") };
-    let expectation = if verification.is_met() { "as expected" } else { "not as expected" };
-    lines.add_text("result", &format!("{failures}, {expectation}"));
-
-    if !verification.unanswered.is_empty() {
-        lines.add("unanswered", &json!(verification.unanswered.clients));
-    }
-}
-
-/// Adds the counts of a `coverage` object. Unlike the summary for people, that stays the same between releases.
-fn add_coverage(lines: &mut Lines, coverage: &Json) {
-    let operations = coverage["operations"].as_object().into_iter().flatten();
-    let operations = operations.map(|(name, counts)| (name.as_str(), counts));
-    let mut parts: Vec<String> = operations
-        .chain([("final read", &coverage["final_reads"])])
-        .filter(|(_, counts)| !counts.is_null())
-        .map(|(name, counts)| format!("{name} {}/{}", counts["succeeded"], counts["called"]))
-        .collect();
-    for (field, noun) in [("faults", "fault"), ("commands", "command")] {
-        parts.extend(elements(&coverage[field]).map(|subject| format!("{noun} {}", acted_runs(subject))));
-    }
-    lines.add_text("exercised", &if parts.is_empty() { "nothing".to_owned() } else { parts.join(", ") });
-
-    for fault in elements(&coverage["random_faults"]) {
-        let label = format!("random fault {}", fault["name"].as_str().unwrap_or_default());
-        lines.add_text(&label, &format!("acted in {} runs", acted_runs(fault)));
-    }
-}
-
-/// Returns the number of runs in which a fault or command has acted, out of those that have examined it.
-fn acted_runs(subject: &Json) -> String {
-    let acted = subject["acted"].as_u64().unwrap_or_default();
-    let idle: u64 =
-        subject["idle"].as_object().into_iter().flatten().filter_map(|(_, runs)| runs.as_u64()).sum();
-    format!("{acted}/{}", acted + idle)
-}
-
-fn elements(list: &Json) -> impl Iterator<Item = &Json> {
-    list.as_array().into_iter().flatten()
+/// Adds the checks that an older case has only because of its ID, so that a new ID shows as their loss.
+fn add_implied_checks(lines: &mut Lines, VariantResult { source, variant, .. }: &VariantResult<'_>) {
+    let entry = source.strategies.iter().find(|entry| entry.name == variant.strategy.name);
+    let Cow::Owned(stated) = with_stated_checks(entry, &source.scenario, variant) else { return };
+    let mut file: Json = serde_json::from_str(&stated.to_json().unwrap_or_default()).unwrap_or_default();
+    lines.add("implied checks", &take(&mut file, "checks"));
 }
 
 /// Removes a field from an object, and returns its value or null.

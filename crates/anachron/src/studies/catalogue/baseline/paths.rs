@@ -2,6 +2,7 @@
 //!
 //! Symbolic links are not resolved, because their targets may differ between machines.
 
+use std::env;
 use std::path::{self, Component, Path, PathBuf};
 
 /// Returns the absolute form of a path, without `.` and `..`.
@@ -15,7 +16,18 @@ pub(super) fn normalize(path: &Path) -> PathBuf {
             normal.push(component);
         }
     }
-    normal
+    through_working_directory(normal)
+}
+
+/// Gives the working directory one spelling. The shell's `$PWD` may reach it through a link, but a relative path never does.
+fn through_working_directory(path: PathBuf) -> PathBuf {
+    let Ok(working) = env::current_dir() else { return path };
+    let Ok(target) = working.canonicalize() else { return path };
+    let alias = path.ancestors().find(|ancestor| ancestor.canonicalize().is_ok_and(|other| other == target));
+    match alias.and_then(|alias| path.strip_prefix(alias).ok()) {
+        Some(rest) => working.join(rest),
+        None => path,
+    }
 }
 
 /// Returns the path from the directory of `baseline` to `file`, with forward slashes.
