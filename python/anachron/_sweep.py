@@ -401,4 +401,5 @@ class Sweep(Renderable):
             counts = {name: record.get(name, 0) for name in ("failed", "undecided")}
             remarks = _coverage.remarks({**counts, "warnings": len(_warnings(record))})
             rows.append(f"{record['variant']} {record['violations']} of {record['judged']}{remarks}")
-        return f"<Sweep: {', '.join(rows)}>"
+        is_unfinished = any(record.get("unfinished") for record in self._records("sweep"))
+        return f"<Sweep{' (unfinished)' if is_unfinished else ''}: {', '.join(rows)}>"

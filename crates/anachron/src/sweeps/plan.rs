@@ -366,6 +366,11 @@ fn read_finished(path: &Path, header: &Header) -> Result<Option<StoredSweep>, Er
         return Err(Error::DifferentSweep { path, mismatch });
     }
     match (&stored.progress, &stored.corruption) {
+        // The file does not record its time, so a longer search would pass on the seeds of a shorter one.
+        (Some(progress), _) if progress.is_complete && old.is_unlimited() => {
+            let reason = "it already holds a search that was limited by time\nhint: add seeds with `--resume` and `--time`";
+            Err(Error::Invalid { path, reason: reason.to_owned() })
+        }
         (Some(progress), _) if progress.is_complete => Ok(Some(stored)),
         (None, Some(reason)) => {
             Err(Error::Invalid { path, reason: format!("{reason}\nhint: restore the file from a backup") })

@@ -158,6 +158,9 @@ pub(super) fn summary_json(row: Row<'_>) -> String {
     if let Some(max_wait) = row.max_wait() {
         extra_fields["max_wait_ns"] = max_wait.0.into();
     }
+    if row.header().is_partial {
+        extra_fields["unfinished"] = true.into();
+    }
     if !row.caveats().is_empty() {
         extra_fields["caveats"] = row.caveats().into();
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use anachron::scenarios::{Change, quote};
+use anachron::scenarios::{Change, Source, quote};
 use anachron::studies::Severity;
 use anachron::sweeps::grid::Grid;
 use anachron::sweeps::{Error, Merge, Recorded, Results, Row};
@@ -82,7 +82,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     ))?;
     print_results(&results, output)?;
     print_saved_failures(&results, output)?;
-    let source = source.filter(|_| replays_source);
+    let source = source.filter(|source| replays_source && has_variants_of(source, &results));
     print_replays(&results, &report::build(&results, source.as_ref(), None, output.style)?, output)?;
 
     let has_scenario = matches!(results.recorded(), Recorded::Scenario { .. }) && !results.has_programs();
@@ -91,6 +91,11 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     }
     let exit = if args.strict { Exit::of_search(&results) } else { Exit::Success };
     reports.write(&results, source.as_ref(), None, exit, output.style)
+}
+
+/// Returns whether a scenario has the variant of every row. That of an edited file may not.
+fn has_variants_of(source: &Source, results: &Results) -> bool {
+    results.rows().all(|row| row.source(source).is_ok_and(|own| own.variant(Some(row.variant())).is_ok()))
 }
 
 /// Returns the sweep file that replay commands name: the merged one if it can be read again, or else the first input.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
+use std::path::Path;
 
 use anachron::scenarios::{Change, FlagList, Flags, Number, Source};
 use anachron_report::Style;
@@ -61,6 +62,7 @@ impl Subject<'_> {
     }
 
     pub(crate) fn load(&self, style: Style) -> Result<Source, CliError> {
+        self.scenario.map_or(Ok(()), refuse_strategy_name)?;
         let source = self.load_with(style, &|_| {})?;
         let lists: Vec<VariedParameter> = self.lists.iter().map(VariedParameter::from).collect();
         for warning in lists.iter().chain(self.vary).filter_map(describe_mixed_percentages) {
@@ -166,6 +168,17 @@ fn describe_difference(source: &Source, flags: &Flags, varied: &VariedParameter)
         paths.join("`, `"),
         source::option(name, &list.join(","))
     ))
+}
+
+/// Fails for the name of a built-in script that is also a strategy. All its seeds have one run, which would pass for a search.
+fn refuse_strategy_name(name: &OsStr) -> Result<(), CliError> {
+    match crate::strategies().iter().find(|entry| name == entry.name) {
+        Some(entry) if !Path::new(name).exists() && Source::load(name).is_ok() => Err(CliError::usage(
+            format!("`{}` is a strategy, and a script that has only one run", entry.name),
+        )
+        .with_hint(format!("to test the strategy, pass `--strategy {}`", entry.name))),
+        _ => Ok(()),
+    }
 }
 
 /// Shows how a list such as `0,1,5%` is read, because its `1` means 100%.

@@ -127,6 +127,21 @@ fn unfinished_shards_are_added_up_but_not_saved() {
 }
 
 #[test]
+fn part_of_a_search_never_stands_for_the_whole() {
+    let dir = TestDir::new();
+    let search = "sweep --strategy abd --operations 4 --faults none --threads 1";
+    dir.anachron(&format!("{search} --seed-count 1000000 --time 1ms --out part.jsonl")).run();
+    assert_eq!(summaries(&dir.anachron("merge part.jsonl --output jsonl").run())[0]["unfinished"], true);
+
+    dir.anachron(&format!("{search} --time 1ms --out timed.jsonl")).run();
+    assert!(summaries(&dir.anachron("merge timed.jsonl --output jsonl").run())[0]["unfinished"].is_null());
+    dir.anachron(&format!("{search} --time 2s --out timed.jsonl"))
+        .run()
+        .assert_code(2)
+        .assert_stderr_has("`--resume`");
+}
+
+#[test]
 fn sweep_that_a_violation_has_stopped_opens() {
     let dir = TestDir::new();
     dir.anachron("sweep lost-acked-write-on-failover --until-violation --out all.jsonl").run().assert_code(1);

@@ -9,7 +9,7 @@ use crate::plot::{Axis, Measured, Positions, to_f64};
 
 /// The offset of a chart from the top of its panel.
 pub(super) const TOP: f64 = 14.0;
-/// The same space for the horizontal axis, if both take one line.
+/// The space below a chart, for one line of tick labels and one line for the name of the horizontal axis.
 pub(super) const BOTTOM: f64 = 42.0;
 /// The least distance between neighbouring labels.
 pub(super) const LABEL_GAP: f64 = 4.0;
@@ -93,13 +93,22 @@ pub(super) fn draw_vertical_axis(drawing: &mut Drawing, name: &str, scale: &Scal
     left
 }
 
-/// Draws a tick for each value of a numeric parameter. Returns the scale, and the number that stands for each value on it.
+/// A horizontal axis that has been drawn.
+pub(super) struct HorizontalAxis {
+    pub scale: Scale,
+    /// The number that stands for each of a parameter's values on the scale.
+    pub numbers: Vec<Measured>,
+    /// The y coordinate at which the tick labels end.
+    pub labels_end: f64,
+}
+
+/// Draws a tick for each value of a numeric parameter.
 pub(super) fn draw_parameter_axis(
     drawing: &mut Drawing,
     ticks: &[(String, Option<f64>)],
     axis: Axis,
     left: f64,
-) -> (Scale, Vec<Measured>) {
+) -> HorizontalAxis {
     let mut numbers: Vec<f64> = ticks.iter().filter_map(|(_, number)| *number).collect();
     // A logarithmic axis has no zero, so that gets a tick of its own, a decade before the smallest positive value.
     let smallest = numbers.iter().copied().filter(|number| *number > 0.0).reduce(f64::min);
@@ -114,8 +123,41 @@ pub(super) fn draw_parameter_axis(
     let range = ((left + 14.0).max(overhang), drawing.width - overhang.max(18.0));
     let scale = Scale::spanning(on_axis.iter().copied(), range).with_settings(axis, on_axis.into_iter());
     let visible = ticks.iter().zip(&numbers).filter(|(_, number)| scale.contains(**number));
-    draw_ticks(drawing, visible.map(|((name, _), number)| (scale.position(*number), name.clone())).collect());
-    (scale, numbers.into_iter().map(|number| Some((number, None))).collect())
+    let labelled = visible.map(|((name, _), number)| (scale.position(*number), name.clone())).collect();
+    let labels_end = draw_wrapped_ticks(drawing, labelled);
+    HorizontalAxis {
+        scale,
+        numbers: numbers.into_iter().map(|number| Some((number, None))).collect(),
+        labels_end,
+    }
+}
+
+/// Like [`draw_ticks`], but wraps labels of several words if they then all fit. Returns the y coordinate at which they end.
+fn draw_wrapped_ticks(drawing: &mut Drawing, mut ticks: Vec<(f64, String)>) -> f64 {
+    let bottom = drawing.height - BOTTOM;
+    anachron_sorted::by(&mut ticks, |a, b| a.0.total_cmp(&b.0));
+    let gaps = ticks.windows(2).map(|pair| pair[1].0 - pair[0].0 - LABEL_GAP);
+    let to_edges = ticks.iter().map(|(x, _)| 2.0 * x.min(drawing.width - x));
+    let room = gaps.chain(to_edges).fold(f64::INFINITY, f64::min);
+
+    let fit_as_they_are = ticks.iter().all(|(_, label)| Font::TICK.width(label) <= room);
+    let fit_if_wrapped = ticks.iter().all(|(_, label)| Font::TICK.narrowest(label) <= room);
+    if fit_as_they_are || !fit_if_wrapped {
+        draw_ticks(drawing, ticks);
+        return bottom + 7.0 + LINE_HEIGHT;
+    }
+
+    let mut height = LINE_HEIGHT;
+    for (x, label) in ticks {
+        drawing.line("axis", [x, bottom], [x, bottom + 4.0]);
+        height = height.max(drawing.lines(
+            [x, bottom + 17.0],
+            "soft small",
+            "middle",
+            &Font::TICK.wrap(&label, room),
+        ));
+    }
+    bottom + 7.0 + height
 }
 
 /// Draws the ticks and the shaded ranges of a horizontal axis that covers these positions, and returns its scale.
@@ -124,10 +166,7 @@ pub(super) fn draw_free_axis(drawing: &mut Drawing, positions: &Positions, axis:
     let values = || positions.curves.iter().flatten().flatten().map(|(value, _)| *value);
     let scale = Scale::linear(values(), (left, drawing.width - 8.0)).with_settings(axis, values());
     let frame = Frame::new(scale.extent(), (TOP, bottom));
-    for shades in
-        positions.shades.chunk_by(|a, b| a.0.1.total_cmp(&b.0.0).is_eq() && a.1.total_cmp(&b.1).is_eq())
-    {
-        let (((start, _), intensity), ((_, end), _)) = (shades[0], shades[shades.len() - 1]);
+    for Shade { start, end, intensity } in joined_shades(positions) {
         let [left, right] = [start, end].map(|value| scale.position(value));
         drawing.begin("g", &[("opacity", &format!("{:.2}", 0.04 + 0.2 * intensity))]);
         frame.polygon(drawing, "soft", vec![[left, TOP], [right, TOP], [right, bottom], [left, bottom]]);
@@ -135,6 +174,29 @@ pub(super) fn draw_free_axis(drawing: &mut Drawing, positions: &Positions, axis:
     }
     draw_ticks(drawing, numeric_ticks(&scale));
     scale
+}
+
+/// A shaded range of the horizontal axis.
+struct Shade {
+    start: f64,
+    end: f64,
+    intensity: f64,
+}
+
+/// Joins neighbouring ranges of one intensity, which would otherwise show a seam.
+fn joined_shades(positions: &Positions) -> Vec<Shade> {
+    let mut joined: Vec<Shade> = Vec::new();
+    for &((start, end), intensity) in &positions.shades {
+        match joined.last_mut() {
+            Some(last)
+                if last.end.total_cmp(&start).is_eq() && last.intensity.total_cmp(&intensity).is_eq() =>
+            {
+                last.end = end
+            }
+            _ => joined.push(Shade { start, end, intensity }),
+        }
+    }
+    joined
 }
 
 /// Returns the position and the label of each tick.

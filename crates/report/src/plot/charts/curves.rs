@@ -2,7 +2,7 @@
 
 use super::Drawn;
 use super::axes::{
-    BOTTOM, TOP, Values, beyond, draw_column_labels, draw_free_axis, draw_horizontal_name,
+    BOTTOM, HorizontalAxis, TOP, Values, beyond, draw_column_labels, draw_free_axis, draw_horizontal_name,
     draw_parameter_axis, draw_ticks, draw_vertical_axis, numeric_ticks, value_scale,
 };
 use crate::plot::drawing::Drawing;
@@ -51,17 +51,8 @@ pub(super) fn draw_curves(
 
     let positions = settings.positions.as_ref();
     let is_joined = ticks.iter().all(|(_, number)| number.is_some());
-    let mut labels_end = bottom + 20.0;
-    let (x_scale, at_ticks) = if let Some(positions) = positions {
-        (draw_free_axis(drawing, positions, settings.axes.across, left), Vec::new())
-    } else if is_joined {
-        draw_parameter_axis(drawing, ticks, settings.axes.across, left)
-    } else {
-        let names: Vec<&str> = ticks.iter().map(|(name, _)| &**name).collect();
-        labels_end = draw_column_labels(drawing, &names, left, bottom);
-        let scale = Scale::spanning([-0.5, to_f64(ticks.len()) - 0.5].into_iter(), (left, drawing.width));
-        (scale, (0..ticks.len()).map(|index| Some((to_f64(index), None))).collect())
-    };
+    let HorizontalAxis { scale: x_scale, numbers: at_ticks, labels_end } =
+        draw_horizontal_axis(drawing, ticks, settings, left);
     let height = draw_horizontal_name(drawing, over, left, labels_end);
     let area = Area { frame: Frame::new(x_scale.extent(), y_scale.extent()), x_scale, y_scale };
 
@@ -70,34 +61,52 @@ pub(super) fn draw_curves(
     for (index, curve) in curves.iter().enumerate() {
         let offset = dodge * (to_f64(index) - to_f64(curves.len() - 1) / 2.0);
         let across = positions.and_then(|positions| positions.curves.get(index)).unwrap_or(&at_ticks);
-        let place = |(index, (x, y)): (usize, (&Measured, &Measured))| {
-            let ((x, x_interval), (value, interval)) = x.zip(*y)?;
-            let true_x = ticks.get(index).and_then(|(_, number)| *number).unwrap_or(x);
-            let is_detached = x_scale.lacks(true_x) || y_scale.lacks(value);
-            Some(Point { x, offset, x_interval, value, interval, is_detached })
+        let points = area.place(across, &curve.points, ticks, offset);
+        let style = CurveStyle {
+            look: legend.look(&curve.name),
+            is_joined,
+            has_markers: positions.is_none() || points.len() <= MAX_MARKERS,
         };
-        let points: Vec<Option<Point>> = across.iter().zip(&curve.points).enumerate().map(place).collect();
-
-        // A missing value leaves a gap, and so does a zero on a logarithmic axis.
-        let look = legend.look(&curve.name);
-        let is_linked = |point: &Option<Point>| point.as_ref().is_some_and(|point| !point.is_detached);
-        for segment in points.chunk_by(|a, b| is_linked(a) && is_linked(b)) {
-            let segment: Vec<&Point> = segment.iter().flatten().collect();
-            if is_joined {
-                area.draw_line(drawing, look, &segment);
-            }
-            let has_markers = positions.is_none() || points.len() <= MAX_MARKERS || segment.len() == 1;
-            // A value that the axis cuts off always has its arrow.
-            for point in segment.into_iter().filter(|point| has_markers || !y_scale.contains(point.value)) {
-                area.draw_point(drawing, look, point);
-            }
-        }
+        area.draw_curve(drawing, &points, style);
     }
+
     let across = positions.map_or(at_ticks, |positions| positions.curves.concat());
     let own: Vec<Measured> = curves.iter().flat_map(|curve| curve.points.iter().copied()).collect();
     let outside =
         [Outside::new(over, &beyond(&x_scale, &across)), Outside::new(values.name, &beyond(&y_scale, &own))];
     Drawn { height, outside: outside.into_iter().flatten().collect() }
+}
+
+/// Draws an axis of measured positions, of a numeric parameter or of categories.
+fn draw_horizontal_axis(
+    drawing: &mut Drawing,
+    ticks: &[(String, Option<f64>)],
+    settings: &PanelSettings,
+    left: f64,
+) -> HorizontalAxis {
+    let bottom = drawing.height - BOTTOM;
+    if let Some(positions) = &settings.positions {
+        let scale = draw_free_axis(drawing, positions, settings.axes.across, left);
+        return HorizontalAxis { scale, numbers: Vec::new(), labels_end: bottom + 20.0 };
+    }
+    if ticks.iter().all(|(_, number)| number.is_some()) {
+        return draw_parameter_axis(drawing, ticks, settings.axes.across, left);
+    }
+
+    let names: Vec<&str> = ticks.iter().map(|(name, _)| &**name).collect();
+    HorizontalAxis {
+        labels_end: draw_column_labels(drawing, &names, left, bottom),
+        scale: Scale::spanning([-0.5, to_f64(ticks.len()) - 0.5].into_iter(), (left, drawing.width)),
+        numbers: (0..ticks.len()).map(|index| Some((to_f64(index), None))).collect(),
+    }
+}
+
+#[derive(Clone, Copy)]
+struct CurveStyle {
+    look: Look,
+    /// Whether a line joins the points.
+    is_joined: bool,
+    has_markers: bool,
 }
 
 /// A point of a curve, in the units of its axes.
@@ -122,6 +131,44 @@ struct Area {
 impl Area {
     fn at(&self, point: &Point, value: f64) -> [f64; 2] {
         [self.x_scale.position(point.x) + point.offset, self.y_scale.position(value)]
+    }
+
+    /// Pairs the positions of a curve with its values. A point is `None` if either is missing.
+    fn place(
+        &self,
+        across: &[Measured],
+        values: &[Measured],
+        ticks: &[(String, Option<f64>)],
+        offset: f64,
+    ) -> Vec<Option<Point>> {
+        let points = across.iter().zip(values).enumerate().map(|(index, (x, y))| {
+            let ((x, x_interval), (value, interval)) = x.zip(*y)?;
+            // On a logarithmic axis, another number stands for zero.
+            let true_x = ticks.get(index).and_then(|(_, number)| *number).unwrap_or(x);
+            let is_detached = self.x_scale.lacks(true_x) || self.y_scale.lacks(value);
+            Some(Point { x, offset, x_interval, value, interval, is_detached })
+        });
+        points.collect()
+    }
+
+    /// Draws a curve. A missing value leaves a gap, and so does a zero on a logarithmic axis.
+    fn draw_curve(&self, drawing: &mut Drawing, points: &[Option<Point>], style: CurveStyle) {
+        let segments =
+            points.chunk_by(|a, b| matches!((a, b), (Some(a), Some(b)) if !a.is_detached && !b.is_detached));
+        for segment in segments {
+            let segment: Vec<&Point> = segment.iter().flatten().collect();
+            if style.is_joined {
+                self.draw_line(drawing, style.look, &segment);
+            }
+
+            // A value that the axis cuts off always has its arrow.
+            let has_markers = style.has_markers || segment.len() == 1;
+            for point in
+                segment.into_iter().filter(|point| has_markers || !self.y_scale.contains(point.value))
+            {
+                self.draw_point(drawing, style.look, point);
+            }
+        }
     }
 
     /// Joins points with a line, and their intervals with a band unless their horizontal positions are uncertain too.
