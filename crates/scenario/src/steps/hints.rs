@@ -4,40 +4,66 @@ use super::sentence::KEYWORDS;
 use super::setup;
 use super::words::Word;
 
-/// A keyword, its purpose, and the words that people use in its place.
-type Topic = (&'static str, &'static str, &'static [&'static str]);
+/// Something that a line may try to say.
+struct Topic {
+    keyword: &'static str,
+    purpose: &'static str,
+    /// The words that people use in place of the keyword, separated by spaces.
+    signs: &'static str,
+    /// Further words of which the line must have one, unless this is empty.
+    context: &'static str,
+}
+
+impl Topic {
+    const fn new(keyword: &'static str, purpose: &'static str, signs: &'static str) -> Self {
+        Self { keyword, purpose, signs, context: "" }
+    }
+
+    const fn beside(self, context: &'static str) -> Self {
+        Self { context, ..self }
+    }
+
+    fn matches(&self, words: &[Word<'_>]) -> bool {
+        has_any(words, self.signs) && (self.context.is_empty() || has_any(words, self.context))
+    }
+}
+
+fn has_any(words: &[Word<'_>], list: &str) -> bool {
+    list.split(' ').any(|listed| words.iter().any(|word| word.is(listed)))
+}
 
 /// The first topic that matches wins, so those with common words, such as `nodes`, come last.
-const TOPICS: [Topic; 16] = [
-    ("expect", "state what holds", &["assert", "verify", "ensure", "should", "must"]),
-    ("timeout", "start an election", &["candidate", "election", "campaigns", "ballot", "prepare", "timer"]),
-    ("promote", "change the leader", &["failover", "switch", "appoint", "make", "leads"]),
-    ("drop", "lose messages in flight", &["lost", "loses", "dropped", "drops", "discard", "misses"]),
-    (
-        "deliver",
-        "let messages in flight arrive",
-        &["arrives", "arrive", "delivered", "flush", "sync", "propagate"],
-    ),
-    ("restart", "start a crashed node", &["reboot", "revive", "restarted", "online"]),
-    (
-        "crash",
-        "stop a node",
-        &["crashed", "failed", "killed", "dead", "stop", "stops", "offline", "shutdown"],
-    ),
-    ("pause", "suspend a node or a client", &["freeze", "hangs", "stalls", "sleeps", "suspend", "gc"]),
-    ("heal", "repair all links", &["healed", "repair", "restore", "restored", "fix"]),
-    ("partition", "split the network", &["split", "splits", "separate", "separated", "unreachable"]),
-    ("clock", "move a node's clock", &["skew", "drift", "drifts"]),
-    ("wait", "let time pass", &["pass", "passes", "later", "seconds", "tick", "expires", "expire"]),
-    ("show", "print the nodes' state", &["print", "display", "dump", "status"]),
-    ("initially", "give a key its first value", &["starts", "start", "begins", "let", "default"]),
-    ("strategy", "choose the protocol", &["use", "using", "protocol", "algorithm", "mode", "replication"]),
-    ("nodes", "set the number of nodes", &["nodes", "servers", "replicas", "cluster"]),
+const TOPICS: [Topic; 19] = [
+    Topic::new("expect", "state what holds", "assert verify ensure should must"),
+    Topic::new("timeout", "start an election", "candidate election campaigns ballot prepare timer"),
+    Topic::new("promote", "change the leader", "failover switch appoint make leads"),
+    Topic::new("crash", "stop a node, which keeps only what it has synced", "disk power memory"),
+    Topic::new("drop", "lose messages in flight", "lost loses dropped drops discard misses"),
+    Topic::new("deliver", "let messages in flight arrive", "arrives arrive delivered flush sync propagate"),
+    Topic::new("restart", "start a crashed node", "reboot revive restarted online"),
+    Topic::new("crash", "stop a node", "crashed failed killed dead stop stops offline shutdown"),
+    Topic::new("pause", "suspend a node or a client", "freeze hangs stalls sleeps suspend gc"),
+    Topic::new("heal", "repair all links", "restore restored")
+        .beside("network link links connection connectivity partition"),
+    Topic::new("heal", "repair all links", "healed repair fix"),
+    Topic::new("partition", "split the network", "split splits separate separated unreachable"),
+    Topic::new("clock", "move a node's clock", "skew drift drifts"),
+    Topic::new("wait", "let time pass", "pass passes later seconds tick expires expire"),
+    Topic::new("show", "print the nodes' state", "print display dump status"),
+    Topic::new("initially", "give a key its first value", "starts start begins let default")
+        .beside("= at as with be to is"),
+    Topic::new("restart", "start a crashed node", "start starts restore restored"),
+    Topic::new("strategy", "choose the protocol", "use using protocol algorithm mode replication"),
+    Topic::new("nodes", "set the number of nodes", "nodes servers replicas cluster"),
 ];
+
+/// The keywords that describe the start, and so are not steps.
+const START_KEYWORDS: [&str; 3] = ["initially", "log", "term"];
 
 /// Returns the hints for a line that has neither a keyword nor a verb.
 pub(super) fn for_unknown_step(words: &[Word<'_>]) -> String {
-    let steps: Vec<&str> = KEYWORDS[3..].iter().map(|(keyword, _)| *keyword).collect();
+    let keywords = KEYWORDS.into_iter().map(|(keyword, _)| keyword);
+    let steps: Vec<&str> = keywords.filter(|keyword| !START_KEYWORDS.contains(keyword)).collect();
     format!(
         "{}hint: an operation looks like `A writes X=5` or `B reads X`\n\
          hint: the other steps are {}\n\
@@ -48,8 +74,7 @@ pub(super) fn for_unknown_step(words: &[Word<'_>]) -> String {
 }
 
 fn topic_hint(words: &[Word<'_>]) -> Option<String> {
-    let (keyword, purpose, _) =
-        TOPICS.into_iter().find(|(_, _, signs)| words.iter().any(|word| word.is_any(signs)))?;
+    let Topic { keyword, purpose, .. } = TOPICS.into_iter().find(|topic| topic.matches(words))?;
     let (_, example) = setup::KEYWORDS.into_iter().chain(KEYWORDS).find(|(other, _)| *other == keyword)?;
     Some(format!("hint: to {purpose}, use `{keyword}`, as in `{example}`\n"))
 }

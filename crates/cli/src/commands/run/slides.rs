@@ -6,8 +6,10 @@ use std::path::Path;
 
 use anachron::runs::Report;
 use anachron::scenarios::Source;
+use anachron_report::number::count;
 
 use crate::exit::CliError;
+use crate::output::note;
 use crate::output_target::{Outputs, check_directory, display_path};
 
 /// Checks before the run that it will have slides, and that they can be written.
@@ -38,10 +40,27 @@ pub(super) fn write(
 
     // The names have one length, so that they sort in the order of the steps.
     let digits = slides.len().saturating_sub(2).to_string().len().max(2);
+    let mut written = Vec::new();
     for (number, slide) in slides.iter().enumerate() {
         let is_verdict = number + 1 == slides.len();
         let name = if is_verdict { "verdict.svg".to_owned() } else { format!("step-{number:0digits$}.svg") };
-        outputs.open(&directory.join(name))?.write(|file| file.write_all(slide.as_bytes()))?;
+        outputs.open(&directory.join(&name))?.write(|file| file.write_all(slide.as_bytes()))?;
+        written.push(name);
     }
+    warn_about_other_slides(directory, &written);
     Ok(())
+}
+
+/// Names the slides that a longer script has left in the directory. They are not deleted, because the user may have edited them.
+fn warn_about_other_slides(directory: &Path, written: &[String]) {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    let mut others: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+    others.retain(|name| name.starts_with("step-") && !written.contains(name));
+    let Some(first) = others.iter().min() else { return };
+    note(&format!(
+        "warning: `{}` also has {} from another run, starting with `{}`\nhint: delete them, or choose an empty directory",
+        display_path(directory),
+        count(others.len() as u64, "slide"),
+        display_path(first.as_ref())
+    ));
 }

@@ -68,6 +68,9 @@ fn slides_cover_the_start_each_step_and_the_verdict() {
     assert!(dir.read("deck/step-03.svg").contains("3. crash n1"));
     assert!(dir.read("deck/verdict.svg").contains("stale read"));
 
+    dir.write("short.steps", "A writes X=1");
+    dir.anachron("run short.steps --slides deck").run().assert_stderr_has("4 slides from another run");
+
     dir.anachron("run lamport-1-5-1 --slides timed").run().assert_code(2).assert_stderr_has("needs a script");
     assert!(!dir.path().join("timed").exists());
 }
@@ -114,6 +117,11 @@ fn paxos_leader_may_start_a_higher_ballot() {
 }
 
 #[test]
+fn script_with_the_name_of_a_strategy_is_not_swept() {
+    anachron("sweep abd --strict").run().assert_code(2).assert_stderr_has("`--strategy abd`");
+}
+
+#[test]
 fn paxos_without_check_quorum_has_no_pre_votes() {
     assert!(figure("strategy multi-paxos\ntimeout n2").contains("PreVote"));
     assert!(!figure("strategy multi-paxos check_quorum=false\ntimeout n2").contains("PreVote"));
@@ -135,6 +143,11 @@ fn refusal_names_the_word_that_is_needed() {
         ("the message arrives", "use `deliver`"),
         ("assert X=5", "use `expect`"),
         ("2 seconds pass", "use `wait`"),
+        ("start n1", "use `restart`"),
+        ("n1 starts again", "use `restart`"),
+        ("restore n1", "use `restart`"),
+        ("restore the network", "use `heal`"),
+        ("n1 loses its disk", "use `crash`"),
         ("frobnicate", "`strategy`, `nodes` and `initially`"),
     ] {
         run(format!("{line}\nshow"), "").assert_code(2).assert_stderr_has(hint);

@@ -10,6 +10,15 @@ const NARROW_WIDTH = 390;
 /** The room for the clients: on the left, or at the top of a narrow screen. */
 const CLIENTS_WIDTH = 350;
 const CLIENTS_HEIGHT = 130;
+/** The margin to the left of the clients, and between them and the nodes. */
+const MARGIN = 40;
+const CLIENT_WIDTH = 280;
+/** The gap between the rows of cards on a narrow screen. Messages need a wide one, for which only a small cluster has room. */
+const NARROW_ROW_GAP = { smallCluster: 110, largeCluster: 44 };
+/** The height that the candidate orders of the verdict need on a narrow screen. */
+const MIN_NARROW_HEIGHT = 476;
+/** The number of log entries that fit on the smaller card of a narrow screen. */
+const SHORT_LOG = 6;
 
 /** The results of `widePositions` for small clusters. */
 // prettier-ignore
@@ -49,7 +58,7 @@ function widePositions(count: number): Point[] {
 function wideLayout(run: Run): Layout {
   const count = run.clients.length;
   const card = wideCard(run.nodes.length, count > 0);
-  const left = (count > 0 ? CLIENTS_WIDTH + 40 : 40) + card.width / 2;
+  const left = (count > 0 ? CLIENTS_WIDTH + MARGIN : MARGIN) + card.width / 2;
   const right = WIDE.width - 16 - card.width / 2;
   const top = 6 + card.height / 2;
   const bottom = WIDE.height - top;
@@ -60,9 +69,9 @@ function wideLayout(run: Run): Layout {
     y: top + y * (bottom - top),
   }));
   const clients = run.clients.map((_, index) => ({
-    x: 40 + (CLIENTS_WIDTH - 70) / 2,
+    x: MARGIN + CLIENT_WIDTH / 2,
     y: (WIDE.height * (index + 0.5)) / count,
-    width: CLIENTS_WIDTH - 70,
+    width: CLIENT_WIDTH,
     height: 60,
   }));
   return {
@@ -86,10 +95,10 @@ function narrowPlace(index: number, count: number): Point {
 
 function narrowLayout(run: Run): Layout {
   const count = run.nodes.length;
-  const hasLongLogs = run.walkthrough.servers.flat().some((state) => state[5].length > 6);
+  const hasLongLogs = run.walkthrough.servers.flat().some(([, , , , , log]) => log.length > SHORT_LOG);
   const card = { width: hasLongLogs ? 180 : 160, height: 112, textSize: 14 };
   const top = (run.clients.length > 0 ? CLIENTS_HEIGHT : 4) + card.height / 2;
-  const rowHeight = card.height + (count > 4 ? 44 : 110);
+  const rowHeight = card.height + (count > 4 ? NARROW_ROW_GAP.largeCluster : NARROW_ROW_GAP.smallCluster);
 
   const boxes = run.nodes.map((_, index) => {
     const [column, row] = narrowPlace(index, count);
@@ -107,8 +116,7 @@ function narrowLayout(run: Run): Layout {
     height: 60,
   }));
 
-  // The candidate orders of the verdict need this height.
-  const height = Math.max(...boxes.map(({ y }) => y + card.height / 2 + 4), 476);
+  const height = Math.max(...boxes.map(({ y }) => y + card.height / 2 + 4), MIN_NARROW_HEIGHT);
   return {
     narrow: true,
     width: NARROW_WIDTH,

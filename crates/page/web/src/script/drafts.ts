@@ -1,4 +1,4 @@
-// Every version of the script in the editor. The list only grows, and it survives a reload, so no text is lost.
+// The recent versions of the script in the editor. An edit never replaces one, and the list survives a reload.
 
 /** What the editor holds. An empty `strategy` stands for the script's own. */
 export interface Draft {

@@ -32,7 +32,10 @@ const TITLES = {
 /** Returns a shipped script without the results that it states, which any What if would contradict. */
 function example(name: string): string {
   const scripts = JSON.parse(SCRIPTS) as Record<string, string>;
-  return (scripts[name] ?? "").replaceAll(/^expect .*\n|: returns .*$/gm, "");
+  return (scripts[name] ?? "").replaceAll(
+    /^expect .*\n|: (returns .*|is (acknowledged|granted|elected))$/gm,
+    "",
+  );
 }
 
 export function initScriptPage(root: HTMLElement, wasm: WasmClient): void {
