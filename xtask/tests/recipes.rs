@@ -91,7 +91,7 @@ fn count_exhaustive_types(source: &str) -> usize {
 
 #[test]
 fn new_public_types_can_grow() {
-    const RELEASED: usize = 522;
+    const RELEASED: usize = 521;
     assert_eq!(count_exhaustive_types("pub enum A {\n}\npub struct B {\n    pub b: u8,\n}"), 2);
     assert_eq!(
         count_exhaustive_types("#[non_exhaustive]\npub enum A {\n}\npub struct B {\n    b: u8,\n}"),

@@ -418,7 +418,7 @@ mod tests {
                 |name| parse_line(&format!("anachron {}", command.replace('@', name))).expect(name);
             assert_eq!(parse_with(old), parse_with(new));
             let name = command.split(' ').next().expect("a command");
-            let help = parse_line(&format!("anachron {name} -h")).expect_err("help").to_string();
+            let help = parse_line(&format!("anachron {name} --help")).expect_err("help").to_string();
             let mentions = |option| help.split([' ', '\n', ',', ']']).any(|word| word == option);
             assert!(mentions(new) && !mentions(old), "{help}");
         }

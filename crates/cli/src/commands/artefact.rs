@@ -215,6 +215,7 @@ mod tests {
                             "--model-file",
                             "ARGS",
                             "--help",
+                            "--slides",
                             "--time"
                         ]
                         .contains(&&*name),

@@ -119,7 +119,7 @@ fn a_merge_agrees_with_its_campaign() {
         ("abd --chaos --nodes 3 --inject-bug abd-writer-skips-query", 1),
         ("abd", 0),
         ("abd --inject-bug abd-writer-skips-query", 1),
-        ("raft-log", 5),
+        ("raft-lease --chaos --clock-drift 30%", 5),
     ] {
         let dir = TestDir::new();
         let seeds = if code == 5 { 2 } else { 10 };
@@ -141,8 +141,8 @@ fn a_merge_agrees_with_its_campaign() {
 fn a_mode_flags_and_a_merge_have_the_same_verdict_and_coverage() {
     let dir = TestDir::new();
     for command in [
-        "campaign abd --chaos --seed-count 3 --out c.jsonl",
-        "campaign abd --chaos --seed-count 3 --nodes 3",
+        "campaign abd --chaos --seed-count 3 --out c.jsonl -v",
+        "campaign abd --chaos --seed-count 3 --nodes 3 -v",
         "merge c.jsonl",
     ] {
         dir.anachron(command)

@@ -137,7 +137,7 @@ fn lists_of_flags_replay_and_resume() {
 #[test]
 fn warnings_are_accepted_by_their_names() {
     for search in [
-        "campaign raft-log --seeds 0..1",
+        "campaign --strategy raft --chaos --set strategy.options.snapshot_after=1000000 --seeds 0..1",
         "sweep --strategy raft-lease --chaos --clock-drift 30% --seeds 0..2",
     ] {
         anachron(&format!("{search} --strict")).run().assert_code(5);

@@ -173,7 +173,7 @@ fn a_failing_ambush_replays_from_a_file_and_shrinks() {
 #[test]
 fn features_are_drawn_with_what_they_need_and_listed() {
     let output =
-        anachron("campaign lamport-majorities --chaos=3 --seed-count 150 --strict").run().assert_code(0);
+        anachron("campaign lamport-majorities --chaos=3 --seed-count 150 --strict -v").run().assert_code(0);
     for state in [
         "deletes with purges and a restart",
         "sloppy quorums with a partition",
@@ -189,7 +189,7 @@ fn features_are_drawn_with_what_they_need_and_listed() {
 
     // A feature that the user's values rule out is not missing.
     let output = anachron(
-        "campaign lamport-majorities --chaos=3 --keys 1 --set strategy.options.n=3 --seed-count 100 --strict",
+        "campaign lamport-majorities --chaos=3 --keys 1 --set strategy.options.n=3 --seed-count 100 --strict -v",
     )
     .run();
     let output = output.assert_code(0);

@@ -32,11 +32,18 @@ struct Correction {
     wrong_result: &'static str,
 }
 
-const CORRECTIONS: &[Correction] = &[Correction {
-    command: &["run all.jsonl", ".json "],
-    paths: &["run.replay"],
-    wrong_result: "The replay of a sweep file named the scenario's path, whose contents could have changed.",
-}];
+const CORRECTIONS: &[Correction] = &[
+    Correction {
+        command: &["run all.jsonl"],
+        paths: &["run.replay"],
+        wrong_result: "The replay of a sweep file named the scenario's path, whose contents could have changed.",
+    },
+    Correction {
+        command: &["completed"],
+        paths: &["seed.measures.completed.m", "sweep.measures.completed.m", "sweep.differences.completed.m"],
+        wrong_result: "A side of a partition was credited with operations that the other side had answered.",
+    },
+];
 
 struct Difference {
     /// `exit`, or the kind of a record followed by its fields, as in `run.verdict`.

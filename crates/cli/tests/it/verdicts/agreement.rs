@@ -217,7 +217,9 @@ impl<'a> Commands<'a> {
             checks.is_none_or(|checks| checks.require.contains(&anachron::strategy::Check::Linearizable));
         let expects_anomaly = variant.expect.verdict == ExpectedVerdict::NotLinearizable && uses_verdict;
         if expects_anomaly {
-            assert_eq!(misses_verdict, self.run["verdict"] != "not-linearizable", "{label}: {missed:?}");
+            // A campaign's case may have the anomaly of its mode, but need not.
+            let lacks_anomaly = self.run["verdict"] != "not-linearizable" && self.case.campaign.is_none();
+            assert_eq!(misses_verdict, lacks_anomaly, "{label}: {missed:?}");
         } else if self.code == 1 {
             assert!(misses_verdict, "{label}: {missed:?}");
         }
