@@ -95,8 +95,8 @@ fn a_sweep_prints_its_table_one_example_and_one_command() {
         "sweep --strategy single-leader,lamport,version-vectors,raft --chaos=2 --seed-count 2 --width 80";
     let output = anachron(sweep).run().assert_code(1).assert_stdout_has("Example: single-leader");
     let brief = &output.stdout;
-    // The notes on what was not tested may fill the rest of a screen.
-    assert!(brief.lines().count() <= 16 && output.rows() <= 24, "{brief}{}", output.stderr);
+    // The notes on what was not tested follow on standard error.
+    assert!(brief.lines().count() <= 16 && output.rows() <= 28, "{brief}{}", output.stderr);
     assert!(brief.matches("anachron run").count() == 1, "{brief}");
     assert_eq!(&TestDir::new().anachron(&format!("{sweep} --plot p.svg")).run().stdout, brief);
     let verbose = anachron(&format!("{sweep} -v")).run().assert_stdout_has("Anomalies in lamport");

@@ -79,7 +79,7 @@ test("a clone plays the failover, lets clicks change its verdict, and saves what
   await click(page, "Link between n1 and n2");
   await click(page, "deliver n1 to n2");
   await settle(page);
-  assert.match(await text(page), /is acknowledged\ndeliver n1 to n2\ncrash n1\n/);
+  assert.match(await text(page), /reaching n1\ndeliver n1 to n2\ncrash n1\n/);
   assert.equal(await page.textContent(".caption"), "deliver n1 to n2");
   assert.equal(await page.textContent(".verdict"), "✓ Linearizable under single-leader");
   assert.equal(await fingerprintOfSaved(page), await page.getAttribute(".result", "data-fingerprint"));
