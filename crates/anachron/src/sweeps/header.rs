@@ -54,6 +54,7 @@ const UNLIMITED_SEEDS: Range<u64> = 0..u64::MAX;
 
 /// Everything that determines the results of a sweep. Two shards of one sweep differ only in their seeds.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub(crate) struct Header {
     pub engine: u32,
     /// The version of the host simulation. Absent unless the sweep runs programs, and from the files of earlier builds.

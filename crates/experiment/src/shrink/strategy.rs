@@ -229,11 +229,7 @@ impl Shrinker<'_> {
         if interrupted.load(Ordering::Relaxed) {
             return Err(ShrinkError::Interrupted);
         }
-        require_failure(&original)?;
-        if result.run.step_limit_reached && !original.findings()[0].kind.is_safety() {
-            let message = "cannot shrink a run that reaches its step limit".to_owned();
-            return Err(ShrinkError::Experiment(ExperimentError::World(message)));
-        }
+        require_shrinkable(&original, &result.run)?;
         let scenario = &with_needed_checks(scenario, requirements.is_some());
         let start = explicit::from_run(scenario, variant, &experiment, seed, &result.run);
         let rejects_final_reads =
@@ -356,6 +352,16 @@ fn needs_final_read(assessment: &Assessment, scenario: &Scenario) -> bool {
     let mut operations = assessment.symptoms().flat_map(|finding| &finding.operations);
     // The added operations of a lock are its expiries.
     scenario.model != Model::Mutex && operations.any(|&(client, _)| client >= scenario.clients.len())
+}
+
+/// Fails unless a run has a failure that a shorter one could also have.
+fn require_shrinkable(assessment: &Assessment, run: &anachron_sim::Run) -> Result<(), ShrinkError> {
+    require_failure(assessment)?;
+    if run.step_limit_reached && !assessment.findings()[0].kind.is_safety() {
+        let message = "cannot shrink a run that reaches its step limit".to_owned();
+        return Err(ShrinkError::Experiment(ExperimentError::World(message)));
+    }
+    Ok(())
 }
 
 /// Returns a copy that is checked against the guarantees of its mode if the failure needs those, and otherwise against its `expect`.

@@ -2,7 +2,7 @@
 //!
 //! `cargo xtask test "last release's binary"` builds the release, and names it and its `scenarios/` in the variables below.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -129,7 +129,7 @@ impl<'a> Comparison<'a> {
         let current = self.current.call(command).unwrap_or_else(|breach| panic!("{}", breach.text));
 
         let context = format!("{} ; {command} ", self.origin);
-        let mut corrected = BTreeMap::new();
+        let mut corrected = BTreeSet::new();
         let mut totals = self.totals.lock().unwrap();
         totals.compared += 1;
         for Difference { path, released, current } in compare_outputs(&released, &current) {
@@ -138,7 +138,7 @@ impl<'a> Comparison<'a> {
                     && correction.paths.iter().any(|start| path.starts_with(start))
             });
             if let Some(correction) = correction {
-                corrected.insert(correction.wrong_result, ());
+                corrected.insert(correction.wrong_result);
             } else {
                 totals.unexplained += 1;
                 println!(
@@ -146,7 +146,7 @@ impl<'a> Comparison<'a> {
                 );
             }
         }
-        for wrong_result in corrected.into_keys() {
+        for wrong_result in corrected {
             *totals.corrected.entry(wrong_result).or_default() += 1;
         }
         Some(released)

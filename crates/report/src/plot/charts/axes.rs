@@ -191,7 +191,7 @@ fn joined_shades(positions: &Positions) -> Vec<Shade> {
             Some(last)
                 if last.end.total_cmp(&start).is_eq() && last.intensity.total_cmp(&intensity).is_eq() =>
             {
-                last.end = end
+                last.end = end;
             }
             _ => joined.push(Shade { start, end, intensity }),
         }
