@@ -53,12 +53,12 @@ def test_list_of_one_value_has_the_columns_of_a_longer_one() -> None:
 
 @pytest.mark.parametrize("value", [True, False, 1])
 def test_numpy_scalars_mean_what_plain_ones_do(value) -> None:
-    scalar = np.array(value)[()]
+    scalar = np.array([value])[0]
     plain, converted = (an.run(strategy="abd", operations=2, chaos=chaos) for chaos in (value, scalar))
     assert converted.replay == plain.replay
 
     plain_sweep = an.sweep(strategy="abd", operations=2, seeds=1, chaos=value, every_run=value)
-    sweep = an.sweep(strategy="abd", operations=2, seeds=np.array(1)[()], chaos=scalar, every_run=scalar)
+    sweep = an.sweep(strategy="abd", operations=2, seeds=np.array([1])[0], chaos=scalar, every_run=scalar)
     assert sweep.file.read_bytes() == plain_sweep.file.read_bytes()
     assert repr(an.Sweep(str(sweep.file))) == repr(sweep)
 

@@ -20,7 +20,11 @@ const SCENARIOS_VAR: &str = "ANACHRON_RELEASED_SCENARIOS";
 const JOURNEYS: u64 = 1_000;
 
 /// The fields whose values are text for people, or depend on the machine.
-const UNPROMISED_FIELDS: &str = "text hint headline sentences summary title notes seconds elapsed_ms";
+const UNPROMISED_FIELDS: &str =
+    "text hint headline sentence sentences summary title notes seconds elapsed_ms";
+
+/// A line of a built-in strategy's source, which moves with every edit.
+const SOURCE_LINE: &str = "failure.events.calls.line";
 
 /// A difference from the release that is intended.
 struct Correction {
@@ -43,10 +47,40 @@ const CORRECTIONS: &[Correction] = &[
         paths: &["seed.measures.completed.m", "sweep.measures.completed.m", "sweep.differences.completed.m"],
         wrong_result: "A side of a partition was credited with operations that the other side had answered.",
     },
+    Correction {
+        command: &["campaign", "merge all.jsonl --strict"],
+        paths: &["exit 5 to 0"],
+        wrong_result: "A campaign failed only because it was too short to reach a situation.",
+    },
+    Correction {
+        command: &["--variant", "--chaos"],
+        paths: &["exit 0 to 5", "sweep.coverage.warnings"],
+        wrong_result: "A search passed without a warning, although its options ruled out a change of leader.",
+    },
+    Correction {
+        command: &["back-in-time-two-followers --variant any-follower", "--chaos"],
+        paths: &["exit 0 to 1", "seed.", "sweep.", "run.", "moment"],
+        wrong_result: "A search under manual failover never promoted a node.",
+    },
+    Correction {
+        command: &["run "],
+        paths: &["explanation.story"],
+        wrong_result: "The story of a wrong read omitted the last change of the copy that served it.",
+    },
+    Correction {
+        command: &["run ", "weakenings/"],
+        paths: &["failure.events"],
+        wrong_result: "The events of a disagreement omitted the first step at which the nodes differed.",
+    },
+    Correction {
+        command: &["run ", "metastable-retries"],
+        paths: &["limit.most"],
+        wrong_result: "The trace, whose events are counted here, omitted a node's vote.",
+    },
 ];
 
 struct Difference {
-    /// `exit`, or the kind of a record followed by its fields, as in `run.verdict`.
+    /// `exit 0 to 1`, or the kind of a record followed by its fields, as in `run.verdict`.
     path: String,
     released: String,
     current: String,
@@ -67,7 +101,7 @@ fn compare_values(path: &str, released: &Json, current: &Json, differences: &mut
                 compare_values(path, item, other, differences);
             }
         }
-        _ if released == current => {}
+        _ if released == current || path == SOURCE_LINE => {}
         _ => differences.push(Difference {
             path: path.to_owned(),
             released: released.to_string(),
@@ -86,7 +120,8 @@ fn records_by_kind(stdout: &str) -> BTreeMap<String, Vec<Json>> {
 
 fn compare_outputs(released: &Output, current: &Output) -> Vec<Difference> {
     let mut differences = Vec::new();
-    compare_values("exit", &released.code.into(), &current.code.into(), &mut differences);
+    let exit = format!("exit {} to {}", released.code, current.code);
+    compare_values(&exit, &released.code.into(), &current.code.into(), &mut differences);
 
     let mut current = records_by_kind(&current.stdout);
     for (kind, records) in records_by_kind(&released.stdout) {
@@ -253,6 +288,6 @@ fn comparison_with_a_release_notices_every_change_but_text_and_new_fields() {
     assert!(
         paths(0, r#"{"kind":"run","verdict":"linearizable","troubles":[],"text":"b","new":1}"#).is_empty()
     );
-    assert_eq!(paths(1, r#"{"kind":"run","troubles":[1]}"#), ["exit", "run.verdict", "run.troubles"]);
+    assert_eq!(paths(1, r#"{"kind":"run","troubles":[1]}"#), ["exit 0 to 1", "run.verdict", "run.troubles"]);
     assert_eq!(paths(0, ""), ["run"]);
 }
