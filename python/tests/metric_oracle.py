@@ -238,8 +238,9 @@ class Oracle:
         for event, majority, _ in self.states(self.followed_events):
             now = {node: None if majority == self.nodes else node in majority for node in self.nodes}
             for request in chain(*requests.values()) if now != sides else ():
-                if now[request["to"]] != sides[request["to"]]:
-                    request["until"] = min(request["until"], event["at_ns"])
+                if request["until"] >= event["at_ns"]:
+                    is_on_own_side = now[request["to"]] == request["is_majority"]
+                    request["until"] = math.inf if is_on_own_side else event["at_ns"]
             sides = now
             if event["what"] == "sent":
                 senders[event["message"]] = event["from"]

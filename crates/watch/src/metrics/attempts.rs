@@ -27,7 +27,7 @@ pub(super) struct AttemptLog {
     pub(super) attempts: Vec<Attempt>,
     /// For each operation, a position in `attempts` before which it has none.
     first_attempts: Vec<usize>,
-    /// For each node, its side and the number of attempts that were sent before it got there.
+    /// For each node, its side and a position in `attempts` before which the `side_until` of its attempts is final.
     sides: Vec<(Option<Side>, usize)>,
 }
 
@@ -55,13 +55,16 @@ impl AttemptLog {
                 continue;
             }
 
-            for attempt in &mut self.attempts[*earlier_attempts..] {
-                if attempt.node.index() == node {
-                    attempt.side_until = Some(now);
+            *side = reachability.side(node);
+
+            // One fault may end as the next begins, so a change can be undone within the same instant.
+            let start = std::mem::replace(earlier_attempts, self.attempts.len());
+            for (position, attempt) in self.attempts.iter_mut().enumerate().skip(start) {
+                if attempt.node.index() == node && attempt.side_until.is_none_or(|until| until == now) {
+                    attempt.side_until = (attempt.side != *side).then_some(now);
+                    *earlier_attempts = position.min(*earlier_attempts);
                 }
             }
-            *side = reachability.side(node);
-            *earlier_attempts = self.attempts.len();
         }
     }
 
