@@ -19,7 +19,8 @@ ENGINES = [pytest.param(3, marks=pytest.mark.long), 4]
 
 def cases(engine):
     program = os.environ["ANACHRON_PROGRAM"]
-    count = ROUNDS * len(scenario_generator.modes(program))
+    # A single round may have no violation.
+    count = max(ROUNDS, 2) * len(scenario_generator.modes(program))
     for seed in range(engine * 1000, engine * 1000 + count):
         yield seed, scenario_generator.generate(program, seed, engine)
 

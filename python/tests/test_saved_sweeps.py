@@ -116,13 +116,12 @@ def test_merge_prints_a_complete_replay_command(arguments):
 def test_an_edited_file_cannot_suggest_another_command():
     cli("sweep stale.json --seed-count 1 --out a.jsonl")
     text = re.sub(r',"checksum":"\w+"', "", Path("a.jsonl").read_text())
-    # A command names the scenario's path only if that exists.
     Path("a; b").touch()
     outputs = []
     for words in ('"a; b"', '"a","--bin","b"'):
         Path("a.jsonl").write_text(text.replace('"stale.json"', words))
         outputs.append(cli(f"merge a.jsonl --out {os.devnull}").text)
-    assert " run 'a; b' --variant" in outputs[0]
+    assert " run a.jsonl:scenario --variant" in outputs[0]
     assert "--bin" not in outputs[1]
     assert re.search(r"Replay: \S+ run --variant=default --seed 0 --expect-run \w+ ARGUMENTS\n", outputs[1])
 
@@ -142,8 +141,9 @@ def test_each_varied_file_is_a_row():
         assert local.summary["latency.read.ok.p50"].tolist() == [2, 6]
         assert remote.file.read_bytes() == local.file.read_bytes()
     Path("night.txt").write_text("4ms\n")
-    with pytest.raises(an.InputError, match="other contents of the varied delay files"):
-        cli(f"sweep {scenario} --seed-count 2 --resume {local.file}")
+    cli(f"sweep {scenario} --seed-count 2 --resume {local.file}")
+    resumed = an.Sweep(local.file).summary
+    assert (resumed["seeds"].tolist(), resumed["latency.read.ok.p50"].tolist()) == ([2, 2], [2, 6])
 
 
 @pytest.mark.parametrize(

@@ -103,7 +103,8 @@ fn trial_has_the_nodes_of_the_search() {
 #[test]
 fn flood_without_deduplication_is_stopped_by_its_growth() {
     let node = source_path("first_attempts.py");
-    for latency in [0, 20] {
+    // Without latency, a node reads its inputs in large batches, and only the limit on the rate may stop it.
+    for latency in [1, 20] {
         let flags = format!("-w broadcast --nodes 5 --time-limit 3 --rate 3 --latency {latency}");
         let Some(flood) = test_python(&node, &flags, "flood") else { return };
         let flood = flood.assert_code(6);
