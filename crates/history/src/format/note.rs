@@ -31,8 +31,8 @@ pub enum Note {
         /// A plural description of the items.
         what: &'static str,
     },
-    /// This many results, such as `"pending"`, were interpreted as outcomes but could be stored values. Readers no longer
-    /// report this, because a check tries both meanings.
+    /// This many results, such as `"pending"`, were interpreted as outcomes but could be stored values. No reader
+    /// reports this, because a check tries both meanings.
     ResultsAsOutcomes(usize),
     /// A compressed file is truncated. Only the intact part was read.
     PackedFileCut,

@@ -154,7 +154,7 @@ impl<'a> Roles<'a> {
             free.iter().copied().filter(|other| *other != Dimension::Variant).collect();
         if fields.is_empty() {
             let needs_axis = self.is_heatmap || !self.curves.is_empty();
-            return free.first().copied().filter(|_| needs_axis);
+            return if needs_axis { free.first().copied() } else { None };
         }
         if self.is_heatmap || style.versus.is_some() {
             return Some(fields[0]);

@@ -131,8 +131,9 @@ impl PlotStyle {
             self.axis(|key| names_parameter(key, path)) == Axis { is_logarithmic: Some(true), ends: None }
         };
         let is_zero = |case: &Case| {
-            let Some(path) = axis_path.filter(|_| !roles.is_heatmap) else { return false };
-            is_logarithmic(path)
+            let Some(path) = axis_path else { return false };
+            !roles.is_heatmap
+                && is_logarithmic(path)
                 && parameter_number(header, path, &case.parameters[path]).is_some_and(|x| x.value == 0.0)
         };
         let off_axis = header.cases.iter().any(is_zero).then(|| {
