@@ -29,7 +29,7 @@ pub use assessor::{AssessedRun, Assessor, Explain, Observed, Recording, Variants
 pub use driver::{Retry, SeedSearch, Subject, assess_with_retry};
 pub use evidence::Evidence;
 pub use policy::{Policy, UNANSWERED};
-pub use promised::Promised;
+pub use promised::{DRILL, Promised};
 pub(crate) use promised::{Review, may_lose_synced_data};
 pub use requirements::Requirements;
 pub(crate) use simulation::Checked;

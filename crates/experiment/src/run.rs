@@ -171,6 +171,11 @@ pub(crate) fn storm_limit(environment: &Environment) -> u64 {
     per_link.saturating_mul(endpoints * u64::from(environment.nodes)).saturating_add(1_000_000)
 }
 
+/// Returns an environment that ends at its [`storm_limit`], for a trial of a strategy that may never let time pass.
+pub(crate) fn with_storm_limit(environment: &Environment) -> Environment {
+    Environment { step_limit: environment.step_limit.min(storm_limit(environment)), ..environment.clone() }
+}
+
 /// A run with at most this many operations is short enough to show all of them.
 const MAX_SHOWN_OPERATIONS: usize = 40;
 

@@ -68,6 +68,4 @@ pub use state::{Change, State};
 pub use step_fact::StepFact;
 pub use summary::Summary;
 #[doc(hidden)]
-pub use versions::{
-    AuditedVersion, CausalContext, Precision, Repair, Supersession, VersionFact, VersionRules,
-};
+pub use versions::{AuditedVersion, VersionFact};

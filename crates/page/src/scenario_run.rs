@@ -11,7 +11,7 @@
 
 use anachron_checker::explain::Explanation;
 use anachron_checker::{CheckOptions, VerdictKind};
-use anachron_experiment::assess::{Evidence, Finding, Kind};
+use anachron_experiment::assess::{DRILL, Evidence, Finding, Kind};
 use anachron_experiment::campaign::incomplete_after_healing;
 use anachron_experiment::run_failure::Unanswered;
 use anachron_experiment::watch::{InvariantViolation, invariant_title};
@@ -136,7 +136,7 @@ impl<'a> ScenarioRun<'a> {
                 Some(Evidence::Stuck | Evidence::LockedOut(_) | Evidence::StepLimit) => {
                     Failure::liveness(None, text)
                 }
-                None if finding.kind == Kind::Liveness => {
+                None if finding.kind == Kind::Liveness && finding.rule != DRILL => {
                     let is_shown = |(_, record): &(_, &Record)| record.call.0.unsigned_abs() == finding.at.0;
                     match unsuccessful().find(is_shown).filter(|_| finding.nodes.is_empty()) {
                         Some((request, _)) => Failure::liveness(Some(request), text),

@@ -1,7 +1,11 @@
 //! A node's clocks: a monotonic clock that can drift and freeze, and a wall clock that can also jump.
 
+use std::cell::Cell;
+
 use anachron_node::Random;
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
+
+use crate::{Environment, Fault, FaultView};
 
 const MILLION: u32 = 1_000_000;
 
@@ -124,6 +128,24 @@ pub(crate) fn sample_boot_reading(random: &mut Random) -> VirtualTime {
 /// Converts a drift to a rate in local microseconds per true second. The result is at least 1.
 fn rate(drift_ppm: i32) -> u32 {
     u32::try_from((1_000_000_i64 + i64::from(drift_ppm)).max(1)).expect("the rate fits in 32 bits")
+}
+
+/// Returns the true time in which the fastest clock of a run may advance by `duration`, rounded down.
+pub(crate) fn on_fastest_clock(duration: VirtualDuration, env: &Environment) -> VirtualDuration {
+    let fastest = Cell::new(env.clocks.iter().map(|clock| clock.drift_ppm).max().unwrap_or(0));
+    for scheduled in &env.faults {
+        // No part matches, so this visits them all, including those that depend on the leader.
+        scheduled.fault.any_view(&|view| {
+            if let FaultView::Plain(&Fault::ClockDrift { ppm, .. }) = view {
+                fastest.set(fastest.get().max(ppm));
+            }
+            false
+        });
+    }
+
+    // Dividing first rounds down to whole milliseconds, which leaves room for the clocks' own rounding.
+    let rate_ppm = 1_000_000 + u64::try_from(fastest.get()).unwrap_or(0);
+    VirtualDuration(duration.0 / rate_ppm * 1_000_000)
 }
 
 #[cfg(test)]

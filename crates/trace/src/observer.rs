@@ -106,8 +106,8 @@ pub trait Observer {
 
     /// Handles what a node has done with versions.
     #[doc(hidden)]
-    fn on_version_fact(&mut self, time: VirtualTime, fact: &anachron_node::VersionFact) {
-        let _ = (time, fact);
+    fn on_version_fact(&mut self, time: VirtualTime, node: NodeId, fact: &anachron_node::VersionFact) {
+        let _ = (time, node, fact);
     }
 
     /// Receives the record of which faults and commands have acted. Called once, at the end of the run.

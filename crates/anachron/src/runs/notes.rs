@@ -1,5 +1,6 @@
 //! Explains the defaults that most often keep a handwritten, timed scenario from doing what its author expects.
 
+use anachron_experiment::strategy::description::Purpose;
 use anachron_report::Style;
 use anachron_report::text::{format_value, paragraph};
 use anachron_scenario::{Endpoint, Variant};
@@ -170,16 +171,18 @@ impl Report<'_> {
         };
         let converges =
             |other: &Report<'_>| other.run.trial.run.rest.as_ref().is_some_and(|state| state.converged);
-        if self.with_option("read_repair", "all-replicas", converges) == Some(true) {
+        if let Some(option) = self.experiment().strategy.declared().option_for(Purpose::ReadRepair)
+            && self.with_option(option, "all-replicas", converges) == Some(true)
+        {
             let is_repairing =
-                self.variant().strategy.options.get("read_repair").is_some_and(|repair| repair != "never");
+                self.variant().strategy.options.get(option).is_some_and(|repair| repair != "never");
             let reason = if is_repairing {
                 "A read repairs only the replicas in its quorum"
             } else {
                 "Reads repair nothing"
             };
             note = format!(
-                "{note} {reason}; with `--set strategy.options.read_repair=all-replicas`, the replicas converge."
+                "{note} {reason}; with `--set strategy.options.{option}=all-replicas`, the replicas converge."
             );
         }
         Some(note)

@@ -132,6 +132,22 @@ const OF_RUNS: &[Rule] = &[
         says: "After the faults have ended, a requested change of the members completes.",
         source: CHECKS,
     },
+    Rule {
+        name: "handoff",
+        says: "After all faults have healed, a node hands off each hint that it stores.",
+        source: PROMISES,
+    },
+    Rule {
+        name: "purge",
+        says: "After all faults have healed, a replica purges each tombstone whose grace period has ended.",
+        source: PROMISES,
+    },
+    Rule {
+        name: "drill",
+        says: "A feature does its job in a short test, which runs on a new cluster with the seed's options and only the faults that \
+            its steps name. For example, a promoted node leads, and a sloppy quorum completes on fallback replicas.",
+        source: "`Description::drills`",
+    },
 ];
 
 /// The rules for node programs and for the servers of a cluster.

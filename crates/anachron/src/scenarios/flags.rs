@@ -8,6 +8,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use anachron_experiment::strategy::StrategyEntry;
+use anachron_experiment::strategy::description::Purpose;
 use anachron_experiment::strategy::mode::{Cluster, Crashes};
 use anachron_experiment::strategy::names::mode_size;
 use anachron_report::Style;
@@ -366,8 +367,12 @@ impl Source {
             // What is tolerated depends on the final options, and `changes` may refer to the faults.
             let draft = base.with_changes(&[&all[..], &target.changes(&kinds), changes].concat(), &[])?;
             for strategy in draft.scenario.variants.iter().map(|variant| &variant.strategy) {
-                for mode in strategies::possible_modes(self.strategies, strategy) {
-                    target.minority = (mode_size(mode, strategy.options.get("lock_nodes"), &nodes) - 1) / 2;
+                let Some(entry) = self.strategies.iter().find(|entry| entry.name == strategy.name) else {
+                    continue;
+                };
+                let lock_servers = entry.declared().value_for(Purpose::LockServers, strategy);
+                for mode in entry.possible_modes(strategy) {
+                    target.minority = (mode_size(mode, lock_servers, &nodes) - 1) / 2;
                     target.modes.push(mode);
                 }
             }

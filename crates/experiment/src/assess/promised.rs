@@ -1,5 +1,7 @@
 //! Derives the checks of a scenario that is checked against its options.
 
+mod background;
+mod drills;
 mod history;
 mod progress;
 mod review;
@@ -12,6 +14,7 @@ use anachron_vocabulary::Operation;
 use super::{Kind, Requirements};
 use crate::strategy::mode::{Consistency, Convergence, Level, Retries, Violation};
 use crate::strategy::{Declared, Mode, Promises, Purpose};
+pub use drills::DRILL;
 pub(crate) use history::may_lose_synced_data;
 pub(crate) use review::Review;
 

@@ -7,18 +7,20 @@ use anachron_replication::common::{
     WallClock,
 };
 use anachron_replication::leaderless::{
-    AntiEntropy, Config, Extension, ExtraBug, InjectedBug, Leaderless, Quorums, ReadRepair, Replaces,
-    first_replica,
+    AntiEntropy, Config, Extension, ExtraBug, InjectedBug, Leaderless, MAX_ANSWERED_READS, Quorums,
+    ReadRepair, Replaces, first_replica,
 };
 use anachron_scenario::Model;
 use anachron_simulators::Simulated;
+use anachron_vocabulary::NodeId;
 
 use super::strategy::description::Need::{Any, Feature, Is, NoBug, Set};
 use super::strategy::description::Range::{Millis, NodeCount, OneOf, Optional, Unset};
 use super::strategy::description::needs::{LOST_MEMORY, PARTITION, READ, RESTART, SLOW_NODE};
 use super::strategy::description::{
-    Description, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Routing, Rule, Rules, Situation,
-    Subject, Survives, ValueType, option_docs,
+    CausalContext, Description, Drill, Duties, FeatureDraw, Need, OptionRow, Precision, Promises, Purpose,
+    Remedy, Repair, Routing, Rule, Rules, Situation, Subject, Supersession, Survives, ValueType,
+    VersionRules, option_docs,
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
@@ -90,6 +92,8 @@ const fn describe(entry: StrategyEntry) -> Description {
     Description::new(entry, OPTIONS, promises)
         .features(FEATURES)
         .situations(SITUATIONS)
+        .duties(duties)
+        .drills(drills)
         .data_type(data_type_of_siblings)
         .omitted_models(&[Model::Register])
         .replica_of(first_replica)
@@ -217,6 +221,70 @@ fn reaches_fallbacks(subject: Subject<'_>, replicas: usize) -> bool {
         subject.duration("hint_after").unwrap_or_default().saturating_mul(1 + ROUNDS * later_fallbacks);
     let read = subject.duration("resend_interval").unwrap_or_default();
     subject.option("request_timeout").is_none() && write.max(read) < Promises::MAX_RESPONSE_TIME
+}
+
+fn duties(options: &Options<'_>) -> Result<Duties, OptionError> {
+    let config = common_config(options)?;
+    let repair = match config.read_repair {
+        _ if options.is("read_repair", "all-replicas") => Repair::LateReplies(MAX_ANSWERED_READS),
+        ReadRepair::Never => Repair::Never,
+        ReadRepair::Background => Repair::Quorum,
+        ReadRepair::Blocking => Repair::Blocking,
+    };
+    Ok(Duties::NONE.with_versions(VersionRules {
+        replicas: config.replicas.map_or(options.nodes(), usize::from),
+        is_sloppy: config.quorums == Quorums::Sloppy,
+        read_quorum: config.read_quorum.into(),
+        write_quorum: config.write_quorum.into(),
+        repair,
+        handoff_interval: config.hint_after.and(Some(config.handoff_interval)),
+        tombstone_grace: config.tombstone_grace,
+        ..VersionRules::new(supersession(options)?, options.nodes())
+    }))
+}
+
+fn supersession(options: &Options<'_>) -> Result<Supersession, OptionError> {
+    // `lamport` has no choice of versions.
+    if options.entry().options.iter().all(|option| option.name != "versions") {
+        return Ok(Supersession::LogicalClock);
+    }
+
+    let contexts = [
+        ("coordinator", CausalContext::Stored),
+        ("client", CausalContext::ReadHere),
+        ("carried", CausalContext::LastRead),
+    ];
+    let context = options.select("context", &contexts)?;
+    let schemes = [
+        ("lamport", Supersession::LogicalClock),
+        ("wall-clock", Supersession::WallClock),
+        ("hybrid", Supersession::LogicalClock),
+        ("version-vector", Supersession::Causal(context, Precision::OrdersCoordinator)),
+        ("server-vector", Supersession::Causal(context, Precision::KeepsUnseenValues)),
+        ("client-vector", Supersession::Causal(context, Precision::OrdersClient)),
+        ("dotted", Supersession::Causal(context, Precision::Exact)),
+    ];
+    options.select("versions", &schemes)
+}
+
+fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
+    // A coordinator asks each fallback twice before it tries the next.
+    let round = subject.total_duration(&["hint_after", "resend_interval"]);
+    let period = round.saturating_mul(2 * nodes.len() as u64) + subject.total_duration(&["request_timeout"]);
+    let (spare, quorum) = nodes.split_at(promises(subject).spare_nodes);
+    let coordinator = quorum[0];
+
+    // The fallbacks lack the first write, so a read with blocking repair must also write to them.
+    let mut bare_quorum = Drill::new(period).expect_write(coordinator, 1);
+    for &node in spare {
+        bare_quorum = bare_quorum.isolate(node);
+    }
+    let mut drills = vec![bare_quorum.expect_read(coordinator, None).expect_write(coordinator, 2)];
+
+    if subject.option("request_timeout").is_some() && nodes.len() > 1 {
+        drills.push(Drill::new(period).isolate(coordinator).submit(coordinator, 1).expect_response());
+    }
+    drills
 }
 
 fn base_mode(subject: Subject<'_>) -> &'static str {
@@ -370,7 +438,8 @@ const SIBLINGS: OptionRow = OptionRow::new(
     "how a read resolves siblings: return all of them, one of them, or their set union; with \
          \"union\", each key is a set that supports add and remove",
 )
-.default("all");
+.default("all")
+.purpose(Purpose::Siblings);
 
 const REPLICAS: OptionRow = OptionRow::new("n", ValueType::NodeCount, "number of replicas of each key")
     .if_unset("all nodes")
@@ -421,7 +490,8 @@ const READ_REPAIR: OptionRow = OptionRow::new(
          replicas are known to have it",
 )
 .default("never")
-.drawn_since(1, OneOf(&["never", "background", "all-replicas", "blocking"]));
+.drawn_since(1, OneOf(&["never", "background", "all-replicas", "blocking"]))
+.purpose(Purpose::ReadRepair);
 
 const GOSSIP_INTERVAL: OptionRow = OptionRow::new(
     "gossip_interval",

@@ -12,8 +12,8 @@ use super::strategy::description::Need::Is;
 use super::strategy::description::Range::{Node, OneOf};
 use super::strategy::description::needs::{LOST_MEMORY, RESTART};
 use super::strategy::description::{
-    Description, FeatureDraw, OptionRow, Promises, Routing, Rule, Rules, Situation, Subject, Survives,
-    ValueType, option_docs,
+    CausalContext, DeliveryOrder, Description, Duties, FeatureDraw, OptionRow, Precision, Promises, Purpose,
+    Routing, Rule, Rules, Situation, Subject, Supersession, Survives, ValueType, VersionRules, option_docs,
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
@@ -44,7 +44,8 @@ const OPTIONS: &[OptionRow] = &[
         "how a read resolves siblings: return all of them, one of them, or their set union; \
          with \"union\", each key is a set that supports add and remove",
     )
-    .default("all"),
+    .default("all")
+    .purpose(Purpose::Siblings),
     OptionRow::new(
         "topology",
         ValueType::Choice(&["all-to-all", "star", "circle"]),
@@ -90,7 +91,9 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .base_mode(base_mode)
     .omitted_models(&[Model::Register])
     .alternative("for nodes that apply updates in different orders, use `total-order` with its option `delivery` set to \"fifo\"")
-    .situations(&[Situation::UNSYNCED_RESTART]).rules(rules)
+    .situations(&[Situation::UNSYNCED_RESTART])
+    .duties(duties)
+    .rules(rules)
     .routing(Routing::Local);
 
 fn promises(subject: Subject<'_>) -> Promises {
@@ -105,6 +108,25 @@ fn promises(subject: Subject<'_>) -> Promises {
     promises.tolerates_minority = true;
     promises.spare_nodes = subject.nodes() - 1;
     promises
+}
+
+fn duties(options: &Options<'_>) -> Result<Duties, OptionError> {
+    let causal = Supersession::Causal(CausalContext::Stored, Precision::Exact);
+    let conflicts = [
+        ("lamport", Some(Supersession::LogicalClock)),
+        ("wall-clock", Some(Supersession::WallClock)),
+        ("hybrid", Some(Supersession::LogicalClock)),
+        ("version-vector", Some(causal)),
+        ("dotted", Some(causal)),
+        ("last-applied", None),
+    ];
+    let Some(supersession) = options.select("conflicts", &conflicts)? else { return Ok(Duties::NONE) };
+
+    let orders =
+        [("arrival", DeliveryOrder::Any), ("fifo", DeliveryOrder::Fifo), ("causal", DeliveryOrder::Causal)];
+    let delivery = options.select("delivery", &orders)?;
+    Ok(Duties::NONE
+        .with_versions(VersionRules { delivery, ..VersionRules::new(supersession, options.nodes()) }))
 }
 
 fn base_mode(subject: Subject<'_>) -> &'static str {

@@ -2,11 +2,12 @@
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_replication::multi_paxos::{Config, InjectedBug, MultiPaxos, Reads};
+use anachron_vocabulary::NodeId;
 
 use super::strategy::description::Need::{Is, NoBug};
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    Description, OptionRow, Promises, Purpose, Rule, Rules, Subject, ValueType, option_docs,
+    Description, Drill, OptionRow, Promises, Purpose, Rule, Rules, Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
@@ -51,11 +52,17 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("A stable leader runs Paxos for each slot of a log")
     .prerequisites(&[PREREQUISITES])
     .situations(&[LEADER_CHANGE])
+    .drills(drills)
     .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
     Promises::state_machine(subject.is("reads", "log"))
         .with_elections(subject.nodes(), subject.is("check_quorum", "true"))
+}
+
+fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
+    let period = subject.total_duration(&["election_timeout"]).saturating_mul(3);
+    vec![Drill::new(period).promote(nodes[0]).expect_leader(nodes[0]).expect_write(nodes[0], 1)]
 }
 
 fn rules(subject: Subject<'_>) -> Rules {

@@ -5,13 +5,14 @@ use anachron_node::OperatorCommand::{
     AddLearner, AddVoter, Promote, RemoveNode, SetVoters, TransferLeadership,
 };
 use anachron_replication::raft::{Config, InjectedBug, PipelinedRaft, Raft, Reads};
+use anachron_vocabulary::{NodeId, VirtualDuration};
 
 use super::strategy::description::Need::{Any, Bug, Feature, Is, NoBug, Set};
 use super::strategy::description::Range::{Number, OneOf, Optional};
 use super::strategy::description::needs::{CLOCK_STEP, DUPLICATES, LOST_MEMORY, PARTITION, READ, RESTART};
 use super::strategy::description::{
-    Description, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Rule, Rules, Situation, Subject,
-    ValueType, option_docs,
+    Description, Drill, Duties, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Rule, Rules,
+    Situation, Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{
     Clocks, Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
@@ -144,6 +145,8 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
         LEADER_CHANGE,
         Situation::SNAPSHOT.only_if(&[Set("snapshot_after", "3"), PEER]).needs(&[LONG_LOG]),
     ])
+    .duties(duties)
+    .drills(drills)
     .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
@@ -154,6 +157,57 @@ fn promises(subject: Subject<'_>) -> Promises {
     let mut promises = Promises::state_machine(!has_stale_reads).with_elections(voters, checks_quorum);
     promises.reads_only_replicas = voters + list_length(subject, "learners") >= subject.nodes();
     promises
+}
+
+fn duties(options: &Options<'_>) -> Result<Duties, OptionError> {
+    if !options.is("reads", "lease") {
+        return Ok(Duties::NONE);
+    }
+    let (shortest_timeout, _): (VirtualDuration, VirtualDuration) = options.value("election_timeout")?;
+    Ok(Duties::NONE.with_lease("AppendEntries", shortest_timeout))
+}
+
+fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
+    let &[leader, follower, _, ..] = nodes else { return Vec::new() };
+    let (shortest_timeout, longest_timeout) = subject.duration_range("election_timeout");
+    let heartbeat = subject.total_duration(&["heartbeat_interval"]);
+
+    // Every drill starts with all nodes as voters, and with a known leader.
+    let mut start = Drill::new(longest_timeout.saturating_mul(3));
+    if initial_voters(subject) < nodes.len() {
+        start = start.command(SetVoters { voters: nodes.to_vec() }).expect_voters(nodes);
+    } else if let Some(initial_leader) = subject.node("initial_leader") {
+        start = start.expect_leader(initial_leader);
+    }
+    let start =
+        start.command(TransferLeadership { to: leader }).expect_leader(leader).expect_write(follower, 1);
+
+    let without_leader = start.clone().command(RemoveNode { node: leader }).expect_voters(&nodes[1..]);
+    let lagging = start.clone().isolate(follower).expect_write(leader, 2);
+    let transfer = TransferLeadership { to: follower };
+    let mut drills = vec![
+        without_leader.command(AddVoter { node: leader }).expect_voters(nodes),
+        start.clone().command(SetVoters { voters: nodes[..2].to_vec() }).expect_voters(&nodes[..2]),
+        // A transfer to a node that does not respond is abandoned.
+        lagging.clone().command(transfer.clone()).expect_write(leader, 3),
+        // A deposed leader ends the requests that it cannot commit.
+        start.clone().isolate(leader).submit(leader, 2).wait().heal().expect_response(),
+    ];
+
+    // Without pre-votes, the returning node deposes the leader. Otherwise it needs a few heartbeats to catch up.
+    if subject.is("pre_vote", "true") && heartbeat.saturating_mul(4) < longest_timeout {
+        drills.push(lagging.heal().command(transfer).expect_leader(follower));
+    }
+
+    // With a drift of 10%, a lease lasts for over four fifths of the timeout, and it may be two heartbeats old.
+    let keeps_lease = subject.count("clock_drift_bound_ppm") <= Some(100_000)
+        && heartbeat.saturating_mul(5) < shortest_timeout.saturating_mul(2);
+    if !LEASES.is_met(subject) {
+        drills.push(start.promote(follower).expect_leader(follower));
+    } else if keeps_lease {
+        drills.push(start.isolate(leader).expect_read(leader, Some(1)));
+    }
+    drills
 }
 
 fn rules(subject: Subject<'_>) -> Rules {

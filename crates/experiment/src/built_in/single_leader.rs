@@ -6,13 +6,14 @@ use anachron_replication::common::Extended;
 use anachron_replication::single_leader::{
     Config, Durability, Failover, Fencing, InjectedBug, Reads, Rejoin, Replication, SingleLeader,
 };
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{NodeId, VirtualDuration};
 
 use super::strategy::description::Need::{Any, Bug, Feature, Is};
 use super::strategy::description::Range::{Millis, Node, OneOf};
 use super::strategy::description::needs::{READ, RESTART};
 use super::strategy::description::{
-    Description, Need, OptionRow, Promises, Purpose, Rule, Rules, Subject, Survives, ValueType, option_docs,
+    Description, Drill, Need, OptionRow, Promises, Purpose, Rule, Rules, Subject, Survives, ValueType,
+    option_docs,
 };
 use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
@@ -35,10 +36,10 @@ const OPTIONS: &[OptionRow] = &[
          too, or once all followers have").default("asynchronous"),
         OptionRow::new("followers", ValueType::Number(1, u16::MAX as usize), "number of followers that must store a write under semi-synchronous replication").values("a positive number").default("1"),
         OptionRow::new("replication_delay", ValueType::Duration, "how long the leader waits before it sends a write to its followers; under asynchronous \
-         replication, a crash in that time loses the acknowledged write in the failover").drawn_since(1, Millis(1, 40)).drawn_after("initial_leader"),
+         replication, a crash in that time loses the acknowledged write in the failover").drawn_since(1, Millis(1, 40)).drawn_after("initial_leader").purpose(Purpose::ReplicationDelay),
         OptionRow::new("durability", ValueType::Choice(&["sync-then-acknowledge", "acknowledge-then-sync"]), "whether a node acknowledges a write after syncing it to disk, or as soon as it is in memory").default("sync-then-acknowledge").drawn_since(1, DURABILITY),
         OptionRow::new("reads", ValueType::Choice(&["leader", "any"]), "whether reads are served only by the leader or by any node").default("leader"),
-        OptionRow::new("failover", ValueType::Choice(&["manual", "automatic"]), "whether an operator promotes the new leader or the nodes elect it").default("manual"),
+        OptionRow::new("failover", ValueType::Choice(&["manual", "automatic"]), "whether an operator promotes the new leader or the nodes elect it").default("manual").purpose(Purpose::Failover),
         OptionRow::new("heartbeat_interval", ValueType::Duration, "how often the leader sends heartbeats under automatic failover").default("50ms").drawn_since(1, HEARTBEAT).drawn_after("rejoin").purpose(Purpose::Heartbeat),
         OptionRow::new("suspicion_timeout", ValueType::Duration, "how long a node waits for a heartbeat before it considers the leader failed, under automatic failover").default("150ms").drawn_since(1, Millis(150, 200)).drawn_after("heartbeat_interval").purpose(Purpose::SuspicionTimeout),
         OptionRow::new("fencing", ValueType::Flag, "whether a newer epoch fences off the old leader; under automatic failover, a leader \
@@ -58,6 +59,7 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .prerequisites(&[PREREQUISITES])
     .base_mode(base_mode)
     .situations(&[LEADER_CHANGE.needs(&[NEW_LEADER])])
+    .drills(drills)
     .rules(rules);
 
 fn promises(subject: Subject<'_>) -> Promises {
@@ -96,6 +98,40 @@ fn promises(subject: Subject<'_>) -> Promises {
     // An unfenced leader never follows its successor, so it can keep the nodes that do from making progress.
     promises.recovers = has_one_leader || is_fenced;
     promises
+}
+
+fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
+    let &[leader, standby, _, ..] = nodes else { return Vec::new() };
+    // An unfenced leader never gives way.
+    if subject.is("fencing", "false") {
+        return Vec::new();
+    }
+    let round = subject.total_duration(&["suspicion_timeout", "resend_interval", "replication_delay"]);
+    let start =
+        Drill::new(round.saturating_mul(3)).promote(leader).expect_leader(leader).expect_write(standby, 1);
+
+    // Only the old leader gets the second write. A replication delay suffices to keep it from the others.
+    let diverged = if subject.duration("replication_delay") >= Some(VirtualDuration::millis(1)) {
+        start.clone().submit(leader, 2).isolate(leader)
+    } else {
+        start.clone().isolate(leader).submit(leader, 2)
+    };
+    let rejoined = diverged.promote(standby).expect_leader(standby).heal().expect_response();
+    let value = if subject.is("rejoin", "merge") { 2 } else { 1 };
+
+    let mut drills = vec![
+        rejoined.clone().promote(leader).expect_leader(leader).expect_read(leader, Some(value)),
+        rejoined
+            .restart(leader)
+            .wait()
+            .promote(leader)
+            .expect_leader(leader)
+            .expect_read(leader, Some(value)),
+    ];
+    if subject.is("reads", "any") {
+        drills.push(start.isolate(standby).expect_read(standby, Some(1)));
+    }
+    drills
 }
 
 fn base_mode(subject: Subject<'_>) -> &'static str {

@@ -59,7 +59,8 @@ const OPTIONS: &[OptionRow] = &[
         "whether the next node takes over from an unresponsive sequencer; with \"none\", a \
          sequencer crash blocks progress; consensus protocols always fail over",
     )
-    .default("automatic"),
+    .default("automatic")
+    .purpose(Purpose::Failover),
     OptionRow::new(
         "suspicion_timeout",
         ValueType::Duration,

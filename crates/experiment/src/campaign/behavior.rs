@@ -11,6 +11,7 @@ use anachron_trace::{Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use crate::Experiment;
+use crate::run::with_storm_limit;
 use crate::swarm::Kind;
 
 /// The time that a strategy gets to elect its first leader.
@@ -130,6 +131,7 @@ fn run_observed(
     level: TraceLevel,
 ) -> (BehaviorObserver, Option<Statistics>) {
     let mut observer = BehaviorObserver { level, has_leader: false, message_types: SortedSet::new() };
+    let environment = &with_storm_limit(environment);
     let run =
         catch_panic(|| experiment.strategy.run_until(environment, &mut observer, &AtomicBool::new(false)));
     (observer, run.ok().map(|run| run.statistics))

@@ -16,6 +16,7 @@ use super::workload::Operations::{self, ListTransactions, Of, Strings};
 use super::{CampaignScenario, restarts};
 use crate::check::Limits;
 use crate::run::REPLY_INVARIANT;
+use crate::run::with_storm_limit;
 use crate::strategy::prerequisites::Subject;
 use crate::strategy::{Declared, Mode};
 use crate::swarm::{Rng, Stream, Swarm};
@@ -212,7 +213,8 @@ enum Trial {
 }
 
 fn run_trial(experiment: &Experiment) -> Trial {
-    let Ok(run) = catch_panic(|| experiment.strategy.run(&experiment.environment(0))) else {
+    let Ok(run) = catch_panic(|| experiment.strategy.run(&with_storm_limit(&experiment.environment(0))))
+    else {
         return Trial::Broken;
     };
     let completed = || run.history.records.iter().filter(|record| record.end.is_some());

@@ -19,6 +19,7 @@ use anachron_vocabulary::{Endpoint, Key, NodeId, Operation, Outcome, Ratio, Virt
 use super::generator::without_bugs;
 use super::support::Prepare;
 use crate::Experiment;
+use crate::run::with_storm_limit;
 use crate::strategy::Mode;
 use crate::strategy::mode::Cluster;
 pub use program::ProgramTrial;
@@ -221,6 +222,7 @@ impl Bench<'_> {
 
     /// Returns the operations of a run. A panic ends it, and is left for the search to report.
     fn simulate(&self, environment: &Environment, leader: &mut Leader) -> Vec<Record> {
+        let environment = &with_storm_limit(environment);
         let run = || self.experiment.strategy.run_until(environment, leader, &AtomicBool::new(false));
         catch_panic(run).map(|run| run.history.records).unwrap_or_default()
     }

@@ -2,7 +2,7 @@
 
 use anachron_node::VersionFact;
 use anachron_trace::{Event, Observer, TraceLevel};
-use anachron_vocabulary::VirtualTime;
+use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::MetricValue;
 use super::clients::OperationSet;
@@ -39,7 +39,7 @@ impl Observer for Samples {
         true
     }
 
-    fn on_version_fact(&mut self, time: VirtualTime, fact: &VersionFact) {
+    fn on_version_fact(&mut self, time: VirtualTime, _: NodeId, fact: &VersionFact) {
         match fact {
             VersionFact::Read { versions, .. } if !versions.is_empty() => {
                 self.siblings.push((time, versions.len()));

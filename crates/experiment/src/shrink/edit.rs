@@ -10,9 +10,7 @@ use anachron_vocabulary::{
 use serde_json::Value as Json;
 
 use super::explicit::default_label;
-use crate::strategy::Declared;
-
-const LOCK_NODES: &str = "lock_nodes";
+use crate::strategy::{Declared, Purpose};
 
 /// Returns the number of scripted operations.
 pub(super) fn operation_count(scenario: &Scenario) -> usize {
@@ -241,7 +239,8 @@ pub(super) fn without_node(
                 return None;
             }
             let remaining = servers - usize::from(removed.index() < servers);
-            variant.strategy.options.insert(LOCK_NODES.to_owned(), remaining.into());
+            let option = declared.option_for(Purpose::LockServers)?;
+            variant.strategy.options.insert(option.to_owned(), remaining.into());
         }
     }
     rename_endpoints(&mut smaller, &|endpoint| match endpoint {

@@ -96,6 +96,9 @@ impl Failure {
             "stable-leader" => "A healthy leader is deposed.".to_owned(),
             "catch-up" => "A follower never catches up.".to_owned(),
             "membership" => "A membership change never completes.".to_owned(),
+            "handoff" => "A hint is never handed off.".to_owned(),
+            "purge" => "A tombstone is never purged.".to_owned(),
+            "drill" => "A feature fails its drill.".to_owned(),
             _ => "Clients stop receiving responses.".to_owned(),
         });
         anomaly.into_iter().chain(invariant).chain(other).collect::<Vec<_>>().join(" ")
@@ -114,7 +117,7 @@ fn describe_run_failure(name: &str) -> &str {
         "diverged" => "replica divergence",
         "vanished" => "lost write",
         "silent" | "stuck" | "locked-out" | "unanswered" | "incomplete" | "Liveness" | "completion"
-        | "stable-leader" | "catch-up" | "membership" => "liveness failure",
+        | "stable-leader" | "catch-up" | "membership" | "handoff" | "purge" | "drill" => "liveness failure",
         other => other,
     }
 }

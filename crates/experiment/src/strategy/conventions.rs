@@ -21,6 +21,11 @@ pub(super) fn option_for(purpose: Purpose) -> Option<&'static str> {
         Purpose::ViewChangeTimeout => "view_change_timeout",
         Purpose::GossipInterval => "gossip_interval",
         Purpose::WorkTime => "work_time",
+        Purpose::LockServers => "lock_nodes",
+        Purpose::Failover => "failover",
+        Purpose::ReplicationDelay => "replication_delay",
+        Purpose::Siblings => "siblings",
+        Purpose::ReadRepair => "read_repair",
         Purpose::SuspicionTimeout => return None,
     })
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_explore::{Nodes, Setup};
 use anachron_scenario::{Change, Check, Scenario, Variant};
-use anachron_sim::{Environment, Run};
+use anachron_sim::{Duties, Environment, Run};
 use anachron_trace::{Event, Observer};
 
 use super::description::{Description, Roles, Rules};
@@ -36,6 +36,8 @@ pub struct Declared {
     options: &'static [(&'static str, &'static [&'static str])],
     /// The description that derives the promises from the options, and gives the ranges of the options.
     pub(crate) protocol: Option<&'static Description>,
+    /// What that description derives from the options of the configured strategy.
+    pub(crate) duties: Duties,
     /// Whether the nodes are processes, which are slow to simulate and cannot declare anything.
     pub(crate) is_program: bool,
 }
@@ -47,7 +49,7 @@ impl Declared {
 
     /// Creates a declaration that claims nothing.
     pub const fn new() -> Self {
-        Self { checks: &[], options: &[], protocol: None, is_program: false }
+        Self { checks: &[], options: &[], protocol: None, duties: Duties::NONE, is_program: false }
     }
 
     /// Claims these checks, so that a run which breaks one fails. A check that is not claimed only reports what it saw.
@@ -188,6 +190,15 @@ impl Declared {
             Some(description) => description.option_for(purpose),
             None => conventions::option_for(purpose),
         }
+    }
+
+    /// Returns the explicit value of that option.
+    pub fn value_for(
+        self,
+        purpose: Purpose,
+        strategy: &anachron_scenario::Strategy,
+    ) -> Option<&serde_json::Value> {
+        strategy.options.get(self.option_for(purpose)?)
     }
 
     /// Returns whether a variant guarantees linearizability, if the strategy derives that from its options.

@@ -26,9 +26,13 @@
 use std::fmt;
 
 use anachron_scenario::{Change, Model};
+pub use anachron_sim::Duties;
+#[doc(hidden)]
+pub use anachron_sim::{CausalContext, DeliveryOrder, Precision, Repair, Supersession, VersionRules};
 use anachron_vocabulary::{Key, NodeId};
 
 pub use super::draw::Range;
+pub use super::drill::Drill;
 pub use super::feature::FeatureDraw;
 pub use super::operations::DataType;
 #[doc(hidden)]
@@ -54,6 +58,8 @@ pub struct Description {
     pub(crate) prerequisites: &'static [&'static [Rule]],
     pub(crate) features: &'static [FeatureDraw],
     pub(crate) situations: &'static [Situation],
+    pub(crate) duties: fn(&Options<'_>) -> Result<Duties, OptionError>,
+    pub(crate) drills: fn(Subject<'_>, &[NodeId]) -> Vec<Drill>,
     pub(crate) data_type: fn(&anachron_scenario::Strategy) -> DataType,
     pub(crate) roles: fn(Subject<'_>) -> Roles,
     pub(crate) routing: Routing,
@@ -82,6 +88,8 @@ impl Description {
             prerequisites: &[],
             features: &[],
             situations: &[],
+            duties: |_| Ok(Duties::NONE),
+            drills: |_, _| Vec::new(),
             data_type: |_| DataType::StateMachine,
             roles: |_| Roles::Replicas,
             routing: Routing::Leader,
@@ -117,6 +125,18 @@ impl Description {
     #[must_use]
     pub const fn situations(self, situations: &'static [Situation]) -> Self {
         Self { situations, ..self }
+    }
+
+    /// Derives from the options what the simulator checks in each step.
+    #[must_use]
+    pub const fn duties(self, duties: fn(&Options<'_>) -> Result<Duties, OptionError>) -> Self {
+        Self { duties, ..self }
+    }
+
+    /// Lists the drills that a configuration must pass, given its nodes in a random order. Each seed of `--chaos` runs one of them.
+    #[must_use]
+    pub const fn drills(self, drills: fn(Subject<'_>, &[NodeId]) -> Vec<Drill>) -> Self {
+        Self { drills, ..self }
     }
 
     /// Says what the replicas store, which selects the operations of a search.
@@ -196,8 +216,11 @@ impl Description {
             }
         }
 
-        let strategy = configure(&Options { spec: &spec, rows: self.options, ..*options })?;
-        Ok(Declared::of_protocol(self).attach(strategy))
+        let options = Options { spec: &spec, rows: self.options, ..*options };
+        let strategy = configure(&options)?;
+        let mut declared = Declared::of_protocol(self);
+        declared.duties = (self.duties)(&options)?;
+        Ok(declared.attach(strategy))
     }
 
     pub(crate) fn option_for(&self, purpose: Purpose) -> Option<&'static str> {
@@ -238,8 +261,6 @@ pub enum Roles {
 impl Roles {
     /// Returns the roles of a cluster whose manager an option names. By default, it is the last node.
     pub fn managed_by(subject: Subject<'_>, option: &str) -> Self {
-        let nodes = &subject.scenario.cluster.nodes;
-        let named = subject.option(option).and_then(|name| nodes.iter().position(|node| name == node));
-        Self::Manager(NodeId::from_index(named.unwrap_or(nodes.len() - 1)))
+        Self::Manager(subject.node(option).unwrap_or(NodeId::from_index(subject.nodes() - 1)))
     }
 }

@@ -6,6 +6,7 @@ pub(crate) mod conventions;
 mod declared;
 pub mod description;
 pub(crate) mod draw;
+pub(crate) mod drill;
 mod dynamic;
 pub(crate) mod feature;
 pub(crate) mod lists;

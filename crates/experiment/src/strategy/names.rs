@@ -4,7 +4,7 @@ use anachron_scenario::Strategy;
 use serde_json::Value as Json;
 
 use super::mode::Cluster;
-use super::{Mode, OptionType, StrategyEntry, modes_in};
+use super::{Mode, OptionType, Purpose, StrategyEntry, modes_in};
 use crate::campaign::mode_options;
 
 /// The strategy or mode that other common names stand for.
@@ -50,7 +50,7 @@ pub fn resolve(table: &[StrategyEntry], written: &Strategy, nodes: &[String]) ->
     let (entry, mode) = find(table, &written.name).filter(|(entry, _)| entry.name != written.name)?;
     let mut strategy = Strategy { name: entry.name.to_owned(), ..written.clone() };
     let mode = mode.unwrap_or_else(|| typical_mode(entry));
-    let size = mode_size(mode, written.options.get("lock_nodes"), nodes);
+    let size = mode_size(mode, entry.declared().value_for(Purpose::LockServers, written), nodes);
     for (name, value) in options(entry, mode, size, nodes).as_object()? {
         strategy.options.entry(name.clone()).or_insert_with(|| value.clone());
     }

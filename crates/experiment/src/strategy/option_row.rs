@@ -90,6 +90,16 @@ pub enum Purpose {
     GossipInterval,
     /// The time for which a worker holds a lock. The model checker sets it to zero.
     WorkTime,
+    /// The number of lock servers. Shrinking lowers it when it removes one.
+    LockServers,
+    /// Who replaces a failed leader. A suggested edit may set it to `automatic`.
+    Failover,
+    /// The time before a leader ships a write. A suggested edit may lengthen it.
+    ReplicationDelay,
+    /// Which siblings a read returns. A suggested edit may change it from `one` to `all`.
+    Siblings,
+    /// Which replicas a read repairs, or `never`. A note on diverged replicas may suggest `all-replicas`.
+    ReadRepair,
 }
 
 impl OptionRow {

@@ -8,7 +8,7 @@ pub mod needs;
 mod tests;
 
 use anachron_scenario::{Scenario, Variant, parse_duration};
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{NodeId, VirtualDuration};
 use serde_json::Value as Json;
 
 use super::description::Description;
@@ -134,6 +134,22 @@ impl<'a> Subject<'a> {
     /// Returns the explicit value of an option that is a duration.
     pub fn duration(self, name: &str) -> Option<VirtualDuration> {
         parse_duration(self.option(name)?.as_str()?).ok()
+    }
+
+    /// Returns the least and the greatest value of a duration or a range of them, possibly by default. Both are zero if it has none.
+    pub fn duration_range(self, name: &str) -> (VirtualDuration, VirtualDuration) {
+        self.description.entry.duration_range(&self.variant.strategy, name).unwrap_or_default()
+    }
+
+    /// Returns the sum of the greatest values of such options.
+    pub fn total_duration(self, names: &[&str]) -> VirtualDuration {
+        names.iter().fold(VirtualDuration::ZERO, |total, name| total + self.duration_range(name).1)
+    }
+
+    /// Returns the explicit value of an option that names a node.
+    pub fn node(self, name: &str) -> Option<NodeId> {
+        let name = self.option(name)?;
+        self.scenario.cluster.nodes.iter().position(|node| name == node).map(NodeId::from_index)
     }
 
     /// Returns a generous estimate of the time in which a message arrives and is synced, without faults.

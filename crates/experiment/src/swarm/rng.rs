@@ -36,6 +36,8 @@ pub(crate) enum Stream {
     Feature,
     /// Whether it stays as its faults and commands have left it: with an abrupt end, or without its removed members.
     Unrepaired,
+    /// The drill that accompanies it.
+    Drill,
 }
 
 /// A random stream whose durations are whole microseconds, which keeps scenario files readable.

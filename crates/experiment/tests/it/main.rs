@@ -8,6 +8,7 @@ mod earliest_violation;
 mod engine;
 mod explore;
 mod fault_table;
+mod features;
 mod full_generator;
 mod injected_bugs;
 mod lost_data;

@@ -13,7 +13,7 @@ use anachron_node::{Clock, Datum};
 use anachron_vocabulary::NodeId;
 
 use super::wall_clock::format_millis;
-use super::{Encoder, Timestamp, TimestampClock, VersionKind};
+use super::{Encoder, Timestamp, TimestampClock};
 
 /// A hybrid logical timestamp `(l, c)` and the node that issued it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -79,8 +79,6 @@ pub struct HybridClock {
 
 impl TimestampClock for HybridClock {
     type Stamp = HybridTimestamp;
-
-    const KIND: VersionKind = VersionKind::LogicalClock;
 
     /// Figure 5, "send or local event".
     fn stamp(&mut self, node: NodeId, wall_clock: i64) -> HybridTimestamp {

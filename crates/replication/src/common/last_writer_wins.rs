@@ -10,8 +10,8 @@ use anachron_node::{AuditedVersion, Claim, Datum, Property, State};
 use anachron_vocabulary::{Key, NodeId, Value};
 
 use super::{
-    Content, Encoder, LamportTimestamp, Timestamp, TimestampClock, VersionKind, VersionOrder, VersionVector,
-    Versioning, VersioningParams, Versions, Write, digest,
+    Content, Encoder, LamportTimestamp, Timestamp, TimestampClock, VersionOrder, VersionVector, Versioning,
+    VersioningParams, Versions, Write, digest,
 };
 
 /// A value or tombstone with the timestamp of its write.
@@ -109,7 +109,6 @@ impl<C: TimestampClock> Versioning for LastWriterWins<C> {
 
     const NAMES_ACTORS: bool = false;
     const READS_WALL_CLOCK: bool = C::READS_WALL_CLOCK;
-    const KIND: VersionKind = C::KIND;
 
     fn new(_: VersioningParams) -> Self {
         Self { clock: C::default() }

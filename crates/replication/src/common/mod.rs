@@ -57,8 +57,6 @@ pub use store::Store;
 pub use timestamps::{Timestamp, TimestampClock};
 pub use vectors::{DottedVersions, VectorVersions, Vectors};
 pub use version_vector::{Actor, Causality, Dot, VersionVector};
-#[doc(hidden)]
-pub use versions::VersionKind;
 pub(crate) use versions::audited;
 pub use versions::{Actors, VersionOrder, Versioning, VersioningParams, Versions, Write};
 pub use wall_clock::{WallClock, WallTimestamp};

@@ -10,7 +10,7 @@ use std::hash::Hash;
 use anachron_node::{Clock, Datum};
 use anachron_vocabulary::NodeId;
 
-use super::{Encoder, LamportClock, LamportTimestamp, VersionKind};
+use super::{Encoder, LamportClock, LamportTimestamp};
 
 /// A totally ordered timestamp of a write.
 pub trait Timestamp: Copy + Ord + Hash + Debug + Default {
@@ -37,10 +37,6 @@ pub trait TimestampClock: Debug + Default {
 
     /// Whether timestamps depend on the wall clock.
     const READS_WALL_CLOCK: bool = true;
-
-    /// The kind of clock.
-    #[doc(hidden)]
-    const KIND: VersionKind = VersionKind::WallClock;
 
     /// Issues a timestamp for a new write.
     fn stamp(&mut self, node: NodeId, wall_clock: i64) -> Self::Stamp;
@@ -75,7 +71,6 @@ impl TimestampClock for LamportClock {
     type Stamp = LamportTimestamp;
 
     const READS_WALL_CLOCK: bool = false;
-    const KIND: VersionKind = VersionKind::LogicalClock;
 
     fn stamp(&mut self, node: NodeId, _: i64) -> LamportTimestamp {
         self.tick(node)

@@ -10,8 +10,8 @@ use anachron_node::State;
 use anachron_vocabulary::NodeId;
 
 use super::{
-    Actor, Actors, CausalClock, Content, Dot, Dotted, Nonce, Siblings, VersionKind, VersionOrder,
-    VersionVector, Versioning, VersioningParams, Versions, Write,
+    Actor, Actors, CausalClock, Content, Dot, Dotted, Nonce, Siblings, VersionOrder, VersionVector,
+    Versioning, VersioningParams, Versions, Write,
 };
 
 /// Versioning with ordinary version vectors.
@@ -51,7 +51,6 @@ impl<C: CausalClock> Versioning for Vectors<C> {
 
     const NAMES_ACTORS: bool = true;
     const READS_WALL_CLOCK: bool = false;
-    const KIND: VersionKind = C::KIND;
 
     fn new(params: VersioningParams) -> Self {
         Self { disk_id: params.disk, actors: params.actors, clocks: PhantomData }

@@ -88,22 +88,6 @@ pub(crate) fn audited(versions: &impl Versions) -> Vec<AuditedVersion> {
     audited
 }
 
-/// The kind of clock that a versioning scheme has, which determines what it promises.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
-pub enum VersionKind {
-    /// A kind that promises nothing.
-    Other,
-    /// A Lamport or hybrid timestamp.
-    LogicalClock,
-    /// Any other timestamp.
-    WallClock,
-    /// A version vector.
-    Vector,
-    /// A dotted version vector.
-    Dotted,
-}
-
 /// The parameters with which a node initializes its versioning state at boot.
 #[derive(Clone, Copy, Debug)]
 pub struct VersioningParams {
@@ -155,10 +139,6 @@ pub trait Versioning: Debug + Sized {
 
     /// Whether versions depend on [`Write::wall_clock`]. If not, the clock stays unread, and its faults count as idle.
     const READS_WALL_CLOCK: bool = true;
-
-    /// The kind of clock.
-    #[doc(hidden)]
-    const KIND: VersionKind = VersionKind::Other;
 
     /// Creates the state at boot.
     fn new(params: VersioningParams) -> Self;

@@ -1,14 +1,10 @@
-//! What a node tells the simulator about its versions, and what its configuration promises for them.
+//! What a node tells the simulator about its versions.
 
-use anachron_node::{
-    AuditedVersion, CausalContext, Context, Precision, Repair, RequestId, Supersession, VersionFact,
-    VersionRules,
-};
+use anachron_node::{AuditedVersion, Context, RequestId, VersionFact};
 use anachron_vocabulary::{Key, NodeId};
 
-use super::read_repair::MAX_ANSWERED_READS;
-use super::{InjectedBug, Leaderless, Message, Quorums, ReadRepair, VersionsOf};
-use crate::common::{Actors, VersionKind, Versioning, Versions};
+use super::{Leaderless, Message, VersionsOf};
+use crate::common::{Versioning, Versions};
 
 impl<V: Versions> Message<V> {
     /// Returns the versions in the message, each with its key if the message names one.
@@ -31,44 +27,6 @@ impl<V: Versions> Message<V> {
 }
 
 impl<V: Versioning> Leaderless<V> {
-    /// Returns what the options promise for an operation. An injected bug leaves that unchanged.
-    pub(super) fn rules(&self, key: Key, supersedes_stored: bool) -> VersionRules {
-        let context = match (supersedes_stored, self.extension.clients_carry_context) {
-            (true, _) => CausalContext::Stored,
-            (false, false) => CausalContext::ReadHere,
-            (false, true) => CausalContext::LastRead,
-        };
-        let precision = match V::KIND {
-            _ if self.config.actors == Actors::Clients => Precision::OrdersClient,
-            _ if self.extension.keeps_unseen_values => Precision::KeepsUnseenValues,
-            VersionKind::Vector if !supersedes_stored => Precision::OrdersCoordinator,
-            _ => Precision::Exact,
-        };
-        let supersession = match V::KIND {
-            VersionKind::Other => Supersession::Arbitrary,
-            VersionKind::WallClock if !self.has_bug(InjectedBug::WallClock) => Supersession::WallClock,
-            VersionKind::WallClock | VersionKind::LogicalClock => Supersession::LogicalClock,
-            VersionKind::Vector | VersionKind::Dotted => Supersession::Causal(context, precision),
-        };
-        let repair = match self.config.read_repair {
-            ReadRepair::Never => Repair::Never,
-            ReadRepair::Background if self.extension.repairs_late_responses => {
-                Repair::LateReplies(MAX_ANSWERED_READS)
-            }
-            ReadRepair::Background => Repair::Quorum,
-            ReadRepair::Blocking => Repair::Blocking,
-        };
-        VersionRules {
-            supersession,
-            replicas: self.ring.preferred_replicas(key).collect(),
-            is_sloppy: self.config.quorums == Quorums::Sloppy,
-            read_quorum: self.config.read_quorum.into(),
-            write_quorum: self.config.write_quorum.into(),
-            repair,
-            purges: self.config.tombstone_grace.is_some(),
-        }
-    }
-
     /// Describes the registers and the hints.
     pub(super) fn stored_versions(&self) -> VersionFact {
         let mut stored = Vec::new();

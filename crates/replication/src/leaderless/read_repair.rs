@@ -7,7 +7,7 @@ use super::{ExtraBug, InjectedBug, Leaderless, Message, VersionsOf};
 use crate::common::{Versioning, Versions};
 
 /// The number of reads whose late responses a coordinator awaits. A replica that is down never responds.
-pub(super) const MAX_ANSWERED_READS: usize = 256;
+pub const MAX_ANSWERED_READS: usize = 256;
 
 /// A read that was answered before every preferred replica had responded.
 #[derive(Debug)]

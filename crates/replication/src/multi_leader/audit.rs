@@ -1,34 +1,11 @@
-//! What a leader tells the simulator about its versions, and what its configuration promises for them.
+//! What a leader tells the simulator about its versions.
 
-use anachron_node::{CausalContext, Context, Precision, Repair, Supersession, VersionFact, VersionRules};
-use anachron_vocabulary::NodeId;
+use anachron_node::{Context, VersionFact};
 
-use super::{Conflicts, InjectedBug, Message, MultiLeader, VersionsOf};
-use crate::common::{VersionKind, Versioning, Versions};
+use super::{Message, MultiLeader, VersionsOf};
+use crate::common::{Versioning, Versions};
 
 impl<V: Versioning> MultiLeader<V> {
-    /// Returns what the options promise for an operation at the leader `me`, which is its only quorum.
-    pub(super) fn rules(&self, me: NodeId) -> VersionRules {
-        let supersession = match V::KIND {
-            _ if self.config.conflicts == Conflicts::LastApplied => Supersession::Arbitrary,
-            VersionKind::Other => Supersession::Arbitrary,
-            VersionKind::WallClock if !self.has_bug(InjectedBug::WallClock) => Supersession::WallClock,
-            VersionKind::WallClock | VersionKind::LogicalClock => Supersession::LogicalClock,
-            VersionKind::Vector | VersionKind::Dotted => {
-                Supersession::Causal(CausalContext::Stored, Precision::Exact)
-            }
-        };
-        VersionRules {
-            supersession,
-            replicas: vec![me],
-            is_sloppy: false,
-            read_quorum: 1,
-            write_quorum: 1,
-            repair: Repair::Never,
-            purges: false,
-        }
-    }
-
     /// Describes the registers.
     pub(super) fn stored_versions(&self) -> VersionFact {
         let mut stored = Vec::new();

@@ -10,11 +10,15 @@ use anachron_trace::{Rule, TraceLevel};
 use anachron_vocabulary::{NodeId, OperatorCommand, Reply, VirtualTime};
 
 use super::Simulation;
-use super::rules::{PROMISE_KEEPING, READ_CONFIRMATION, SUCCESSOR_COMPLETENESS, UPDATE_DURABILITY};
-use super::versions::{Step, VersionAudit};
-use crate::Environment;
+use super::lease_support::LeaseSupport;
+use super::rules::{
+    LEASE_SUPPORT, PROMISE_KEEPING, READ_CONFIRMATION, SUCCESSOR_COMPLETENESS, UPDATE_DURABILITY,
+};
+use super::versions::{MessageAges, Step, VersionAudit};
+use crate::clock::on_fastest_clock;
 use crate::process::AfterSync;
 use crate::replicas::{Input, MessageHandle, Replicas, Response};
+use crate::{Duties, Environment};
 
 /// The number of a node's latest promises that are checked.
 const MAX_PROMISES: usize = 32;
@@ -34,7 +38,10 @@ pub(super) struct Obligations {
     requests: BTreeMap<RequestId, Arrival>,
     /// The highest commit index, once a node has reported the length of its log.
     committed: Option<u64>,
-    versions: VersionAudit,
+    versions: Option<VersionAudit>,
+    /// Present if tombstones are purged.
+    message_ages: Option<MessageAges>,
+    lease_support: Option<LeaseSupport>,
     used: UsedHooks,
 }
 
@@ -100,8 +107,9 @@ struct JournalEnd {
 }
 
 impl Obligations {
-    pub(super) fn new(env: &Environment) -> Self {
+    pub(super) fn new(env: &Environment, duties: &Duties) -> Self {
         let count = usize::from(env.nodes);
+        let grace = duties.versions.and_then(|rules| rules.tombstone_grace);
         Self {
             has_changed_members: false,
             has_quorums: false,
@@ -109,7 +117,11 @@ impl Obligations {
             in_flight: Vec::new(),
             requests: BTreeMap::new(),
             committed: None,
-            versions: VersionAudit::new(count),
+            versions: duties.versions.map(VersionAudit::new),
+            message_ages: grace.map(|grace| MessageAges::new(on_fastest_clock(grace, env))),
+            lease_support: duties.lease.map(|(heartbeat, duration)| {
+                LeaseSupport::new(heartbeat, on_fastest_clock(duration, env), count)
+            }),
             used: UsedHooks::default(),
         }
     }
@@ -118,6 +130,11 @@ impl Obligations {
     pub(super) fn on_command(&mut self, command: &OperatorCommand) {
         self.has_changed_members |=
             !matches!(command, OperatorCommand::Promote | OperatorCommand::TransferLeadership { .. });
+
+        // A leader gives up its lease when it hands over, which it may also do after a change of the members.
+        if *command != OperatorCommand::Promote {
+            self.lease_support = None;
+        }
     }
 
     /// Returns the methods of `Replica` that have returned nothing to check.
@@ -156,8 +173,11 @@ impl Obligations {
             .try_fold(own, |least, state| Some(least.min(size_at(state)?)))
     }
 
-    /// Attaches the sender's vector clock to a message.
-    pub(super) fn stamp(&mut self, from: NodeId, message: MessageHandle) {
+    /// Attaches the sender's vector clock and the time to a message.
+    pub(super) fn stamp(&mut self, from: NodeId, message: MessageHandle, now: VirtualTime) {
+        if let Some(ages) = &mut self.message_ages {
+            ages.on_send(message, now);
+        }
         if !self.has_quorums {
             return;
         }
@@ -174,7 +194,7 @@ impl Obligations {
         message: MessageHandle,
         (sent, step): (VirtualTime, u64),
     ) {
-        self.stamp(from, message);
+        self.stamp(from, message, sent);
         let held = &mut self.nodes[from.index()].held;
         let (step, broken_since) = match held.iter().position(|promise| promise.message == message) {
             Some(index) => {
@@ -208,13 +228,25 @@ fn excerpt(text: &str) -> String {
 
 impl Simulation<'_> {
     /// Records what a node learns from the input of its next step.
-    pub(super) fn track_input(&mut self, node: NodeId, input: &Input<'_>) {
+    pub(super) fn track_input(&mut self, replicas: &dyn Replicas, node: NodeId, input: &Input<'_>) {
         let Some(obligations) = &mut self.obligations else { return };
         let heard = &mut obligations.nodes[node.index()].heard;
         heard[node.index()] = self.step;
 
         match *input {
-            Input::Message { message, .. } => {
+            Input::Message { from, message } => {
+                // A node that has synced nothing cannot have acknowledged a heartbeat.
+                if let Some(support) = &mut obligations.lease_support
+                    && let Some(replica) = replicas.get(node)
+                    && self.processes[node.index()].synced > Position(0)
+                {
+                    support.on_message(
+                        (from, node),
+                        &replicas.summary(message),
+                        replica.view().term,
+                        self.now,
+                    );
+                }
                 let Some(stamp) = obligations.in_flight.get(message.index()) else { return };
                 for (own, &other) in heard.iter_mut().zip(stamp) {
                     *own = other.max(*own);
@@ -234,9 +266,15 @@ impl Simulation<'_> {
             }
             Input::Boot { .. } => {
                 obligations.nodes[node.index()].held.clear();
-                obligations.versions.on_boot(node);
+                if let Some(versions) = &mut obligations.versions {
+                    versions.on_boot(node);
+                }
             }
-            Input::Synced(position) => obligations.versions.on_synced(node, position),
+            Input::Synced(position) => {
+                if let Some(versions) = &mut obligations.versions {
+                    versions.on_synced(node, position);
+                }
+            }
             _ => {}
         }
     }
@@ -339,6 +377,25 @@ impl Simulation<'_> {
         }
     }
 
+    /// Checks that a message is no vote against a lease that its sender supports.
+    pub(super) fn check_lease_support(
+        &mut self,
+        replicas: &dyn Replicas,
+        (from, to): (NodeId, NodeId),
+        message: MessageHandle,
+    ) {
+        let Some(obligations) = &self.obligations else { return };
+        let Some(support) = &obligations.lease_support else { return };
+
+        let mut violations = Vec::new();
+        replicas.claims(from, to, message, &mut |claim| {
+            violations.extend(support.violation(from, claim, self.now))
+        });
+        if let Some(text) = violations.first() {
+            self.report_obligation(from, LEASE_SUPPORT, text);
+        }
+    }
+
     /// Checks that every node that may take over holds all committed entries.
     pub(super) fn check_successors(&mut self, replicas: &dyn Replicas, node: NodeId) {
         let Some(obligations) = &mut self.obligations else { return };
@@ -377,12 +434,18 @@ impl Simulation<'_> {
         };
         let Some(facts) = &mut self.version_facts else { return };
         for fact in facts.iter() {
-            self.observer.on_version_fact(self.now, fact);
+            self.observer.on_version_fact(self.now, node, fact);
         }
 
         let Some(obligations) = &mut self.obligations else { return facts.clear() };
-        let step = Step { node, request, appended, synced: self.processes[node.index()].synced };
-        if let Err((invariant, text)) = obligations.versions.check_step(&step, facts.drain(..)) {
+        let Some(versions) = &mut obligations.versions else { return facts.clear() };
+        let has_late_message = match (*input, &obligations.message_ages) {
+            (Input::Message { message, .. }, Some(ages)) => ages.is_late(message, self.now),
+            _ => false,
+        };
+        let step =
+            Step { node, request, appended, synced: self.processes[node.index()].synced, has_late_message };
+        if let Err((invariant, text)) = versions.check_step(&step, facts.drain(..)) {
             self.report_obligation(node, invariant, &text);
         }
     }
@@ -390,9 +453,10 @@ impl Simulation<'_> {
     /// Checks that enough nodes have synced the versions of a request that succeeds.
     pub(super) fn check_versions_of_response(&mut self, node: NodeId, (request, answer): &Response) {
         let (Some(obligations), Answer::Ok(_)) = (&mut self.obligations, answer) else { return };
+        let Some(versions) = &mut obligations.versions else { return };
         // A response that has waited for a sync leaves before the step that handles the sync.
-        obligations.versions.on_synced(node, self.processes[node.index()].synced);
-        if let Err((invariant, text)) = obligations.versions.check_response(node, *request) {
+        versions.on_synced(node, self.processes[node.index()].synced);
+        if let Err((invariant, text)) = versions.check_response(node, *request) {
             self.report_obligation(node, invariant, &text);
         }
     }

@@ -68,7 +68,7 @@ pub(super) const REPLY_COMPLETENESS: Rule = Rule {
 
 pub(super) const DELETE_DURABILITY: Rule = Rule {
     name: "Delete Durability",
-    says: "A restart does not bring back a value whose tombstone has been purged.",
+    says: "A value whose tombstone has been purged does not return, unless a message with it has outlasted the grace period.",
     source: "The options of a leaderless or multi-leader strategy",
 };
 
@@ -90,9 +90,23 @@ pub(super) const CAUSAL_SUPERSESSION: Rule = Rule {
     source: "Parker et al. 1983 (version vectors); Preguiça et al. 2010",
 };
 
+pub(super) const DELIVERY_ORDER: Rule = Rule {
+    name: "Delivery Order",
+    says: "Under FIFO delivery, a node applies a write only after the earlier writes of the same leader. Under causal delivery, it \
+        applies a write only after all that its leader had applied.",
+    source: "Birman, Schiper and Stephenson 1991",
+};
+
+pub(super) const LEASE_SUPPORT: Rule = Rule {
+    name: "Lease Support",
+    says: "After a node has accepted a leader's heartbeat, it does not vote in a later term until the lease has expired, even if it \
+        restarts. A leader that an operator has asked to hand over gives up its lease.",
+    source: "Ongaro 2014, section 6.4.1",
+};
+
 /// The rules behind [`OBLIGATIONS`].
 #[doc(hidden)]
-pub const OBLIGATION_RULES: [Rule; 14] = [
+pub const OBLIGATION_RULES: [Rule; 16] = [
     READ_CONFIRMATION,
     UPDATE_DURABILITY,
     PROMISE_KEEPING,
@@ -107,6 +121,8 @@ pub const OBLIGATION_RULES: [Rule; 14] = [
     READ_REPAIR,
     CLOCK_CONDITION,
     CAUSAL_SUPERSESSION,
+    DELIVERY_ORDER,
+    LEASE_SUPPORT,
 ];
 
 /// The invariants that are checked only with [`SimulationSettings::check_obligations`](crate::SimulationSettings::check_obligations).

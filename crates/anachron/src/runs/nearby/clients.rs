@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use anachron_experiment::strategy::description::Purpose;
 use anachron_history::Record;
 use anachron_scenario::ClientPlan;
 use anachron_vocabulary::{Outcome, Reply};
@@ -164,7 +165,7 @@ impl Script {
         let mut edits = Vec::new();
         // A read that picks one sibling hides a conflict.
         if self.strategy.hides_siblings {
-            edits.extend(self.set_option("reads return all siblings", "siblings", "all"));
+            edits.extend(self.set_option("reads return all siblings", Purpose::Siblings, "all"));
         }
         let mut keys: BTreeSet<&str> = self.scenario.keys.iter().map(String::as_str).collect();
         if keys.len() > MAX_KEYS {

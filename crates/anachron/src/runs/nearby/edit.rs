@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use anachron_experiment::strategy::StrategyEntry;
+use anachron_experiment::strategy::description::Purpose;
 use anachron_experiment::strategy::mode::{Cluster, Consistency, Crashes, Level, Retries};
 use anachron_history::History;
 use anachron_scenario::{Change, Scenario, parse_duration};
@@ -148,10 +149,9 @@ impl StrategyFacts {
             tolerates_retries: modes.iter().all(|mode| mode.retries == Retries::SameRequest),
             tolerates_crashes: !assumes_timing && modes.iter().all(|mode| mode.crashes == Crashes::Restart),
             tolerates_delays: !assumes_timing,
-            hides_siblings: variant
-                .strategy
-                .options
-                .get("siblings")
+            hides_siblings: entry
+                .declared()
+                .value_for(Purpose::Siblings, &variant.strategy)
                 .is_some_and(|siblings| siblings == "one"),
             elections,
             message_types: report.coverage.message_types().map(str::to_owned).collect(),

@@ -1,5 +1,6 @@
 //! The edits of faults and operator commands.
 
+use anachron_experiment::strategy::description::Purpose;
 use anachron_scenario::Model;
 use anachron_vocabulary::Outcome;
 use serde_json::{Value as Json, json};
@@ -172,10 +173,11 @@ impl Script {
     /// Returns the edits that give the cluster a first leader, or a new one after a fault.
     pub(super) fn promotions(&self) -> Vec<Edit> {
         let nodes = &self.scenario.cluster.nodes;
-        let mut edits = Vec::from_iter(self.set_option("failover is automatic", "failover", "automatic"));
+        let mut edits =
+            Vec::from_iter(self.set_option("failover is automatic", Purpose::Failover, "automatic"));
         edits.extend(self.set_option(
             &format!("{} leads from the start", nodes[0]),
-            "initial_leader",
+            Purpose::InitialLeader,
             &nodes[0],
         ));
         if self.strategy.elections.is_empty() {

@@ -1,5 +1,6 @@
 //! The edits of the strategy, the network and the extent of a run.
 
+use anachron_experiment::strategy::description::Purpose;
 use anachron_scenario::LATEST_ENGINE;
 use serde_json::{Value as Json, json};
 
@@ -8,7 +9,8 @@ use super::faults::longer;
 
 impl Script {
     /// Returns `None` if the strategy lacks the option, or if it already has that value.
-    pub(super) fn set_option(&self, clause: &str, name: &str, value: &str) -> Option<Edit> {
+    pub(super) fn set_option(&self, clause: &str, purpose: Purpose, value: &str) -> Option<Edit> {
+        let name = self.strategy.entry.declared().option_for(purpose)?;
         let has_option = self.strategy.entry.options.iter().any(|option| option.name == name);
         let is_new = self.variant()["strategy"]["options"][name] != value;
         (has_option && is_new).then(|| Edit::new(clause, format!("{}.{name}", self.strategy.options), value))
@@ -26,7 +28,8 @@ impl Script {
                 .push(Edit::new("messages can overtake each other", "cluster.network.fifo", false).ranked(1));
         }
         for (rank, delay) in ["20ms", "80ms", "1s"].into_iter().enumerate() {
-            let lag = self.set_option(&format!("replication lags by {delay}"), "replication_delay", delay);
+            let lag =
+                self.set_option(&format!("replication lags by {delay}"), Purpose::ReplicationDelay, delay);
             let latency =
                 Edit::new(format!("messages between nodes take {delay}"), "cluster.network.latency", delay);
             edits.extend(lag.into_iter().chain([latency]).map(|edit| edit.ranked(rank)));

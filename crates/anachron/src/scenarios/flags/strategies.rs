@@ -1,5 +1,6 @@
 //! Turns the names given to `--strategy` into variants.
 
+use anachron_experiment::strategy::description::Purpose;
 use anachron_experiment::strategy::mode::Cluster;
 use anachron_experiment::strategy::names::typical_mode;
 use anachron_experiment::strategy::{Mode, StrategyEntry, modes_in, names};
@@ -19,7 +20,7 @@ pub(super) struct Choice {
 }
 
 /// The options of a mode without which a cluster has no leader at first, or after a fault.
-const LEADERSHIP: [&str; 2] = ["initial_leader", "failover"];
+const LEADERSHIP: [Purpose; 2] = [Purpose::InitialLeader, Purpose::Failover];
 
 impl Choice {
     /// Like [`strategy`](Self::strategy), for an existing scenario. As in a file, a strategy's own name keeps its other defaults.
@@ -28,7 +29,8 @@ impl Choice {
         if self.name == self.entry.name
             && let Json::Object(options) = &mut strategy["options"]
         {
-            options.retain(|option, _| LEADERSHIP.contains(&option.as_str()));
+            let kept = LEADERSHIP.map(|purpose| self.entry.declared().option_for(purpose));
+            options.retain(|option, _| kept.contains(&Some(option.as_str())));
             if options.is_empty() {
                 return self.entry.name.into();
             }
@@ -95,7 +97,9 @@ pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> R
         } else {
             let choice = choose(source.strategies, std::slice::from_ref(name))?.remove(0);
             let first = &file["variants"][0];
-            let size = names::mode_size(choice.mode, first["strategy"]["options"].get("lock_nodes"), nodes);
+            let option = choice.entry.declared().option_for(Purpose::LockServers);
+            let lock_servers = option.and_then(|name| first["strategy"]["options"].get(name));
+            let size = names::mode_size(choice.mode, lock_servers, nodes);
             variant["name"] = choice.name.as_str().into();
             // A name means the same in the flag as in a script's `strategy` line.
             variant["strategy"] = if source.scenario.has_steps() {
@@ -132,7 +136,8 @@ impl Source {
             let entry = choice.entry;
             let own = self.scenario.variants.iter().find(|variant| variant.strategy.name == entry.name)?;
             let nodes = &self.scenario.cluster.nodes;
-            let size = names::mode_size(choice.mode, own.strategy.options.get("lock_nodes"), nodes);
+            let lock_servers = entry.declared().value_for(Purpose::LockServers, &own.strategy);
+            let size = names::mode_size(choice.mode, lock_servers, nodes);
             let used = choice.strategy_in_scenario(size, nodes);
             let replaced =
                 own.strategy.options.iter().filter(|&(option, value)| used["options"][option] != *value);

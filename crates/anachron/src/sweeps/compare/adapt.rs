@@ -1,7 +1,7 @@
 //! Puts a mode in the place of a scenario's variants, and changes nothing else unless the mode cannot work otherwise.
 
 use anachron_experiment::campaign;
-use anachron_experiment::strategy::description::Routing;
+use anachron_experiment::strategy::description::{Purpose, Routing};
 use anachron_experiment::strategy::mode::Retries;
 use anachron_experiment::strategy::names::rename_nodes;
 use anachron_experiment::strategy::{Mode, StrategyEntry};
@@ -11,10 +11,8 @@ use serde_json::{Value as Json, json};
 use crate::scenarios::{PROGRAM_STRATEGY, Source};
 use crate::sweeps::options::change;
 
-const INITIAL_LEADER: &str = "initial_leader";
-
 /// The options that give nodes the roles on which faults and commands may rely.
-const ROLE_OPTIONS: [&str; 3] = [INITIAL_LEADER, "voters", "learners"];
+const ROLE_OPTIONS: [Purpose; 3] = [Purpose::InitialLeader, Purpose::Voters, Purpose::Learners];
 
 /// The changes that make a scenario run a mode, and a sentence for each that overrides what the scenario says.
 pub(super) type Adaptation = (Vec<Change>, Vec<String>);
@@ -36,7 +34,7 @@ pub(super) fn adapt(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> A
         // Its mode's options suit only a campaign.
         variant["strategy"]["options"] = base.strategy.options.clone().into();
     }
-    let mut overrides = inherit_options(strategy, base, &mut variant["strategy"]["options"]);
+    let mut overrides = inherit_options(source, strategy, base, &mut variant["strategy"]["options"]);
     // The steps of a script say which node each request goes to, and nothing is retried.
     let clients = if scenario.has_steps() { Vec::new() } else { scenario.clients_for(base) };
     if mode.retries == Retries::GiveUp
@@ -75,14 +73,22 @@ pub(super) fn adapt(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> A
 }
 
 /// Copies the options of `base` that set timings or roles to those of a mode. Returns a sentence for each remaining difference.
-fn inherit_options(strategy: &StrategyEntry, base: &Variant, options: &mut Json) -> Vec<String> {
+fn inherit_options(
+    source: &Source,
+    strategy: &StrategyEntry,
+    base: &Variant,
+    options: &mut Json,
+) -> Vec<String> {
+    let base_entry = source.strategies.iter().find(|entry| entry.name == base.strategy.name);
+    let declared = base_entry.map(StrategyEntry::declared).unwrap_or_default();
+    let roles = ROLE_OPTIONS.map(|purpose| declared.option_for(purpose));
     let is_same_strategy = base.strategy.name == strategy.name;
     let mut overrides = Vec::new();
     for (name, value) in &base.strategy.options {
         let doc = strategy.options.iter().find(|doc| doc.name == name);
         let is_timing =
             value.get(0).unwrap_or(value).as_str().is_some_and(|text| parse_duration(text).is_ok());
-        let is_role = ROLE_OPTIONS.contains(&name.as_str());
+        let is_role = roles.contains(&Some(name.as_str()));
         match doc {
             Some(_) if is_role || is_timing && is_same_strategy => options[name] = value.clone(),
             Some(doc)
@@ -98,8 +104,9 @@ fn inherit_options(strategy: &StrategyEntry, base: &Variant, options: &mut Json)
     if is_same_strategy && !base.strategy.weakenings.is_empty() {
         overrides.push("the scenario's bugs are not injected".to_owned());
     }
-    if let Some(leader) = options[INITIAL_LEADER].as_str()
-        && !base.strategy.options.contains_key(INITIAL_LEADER)
+    if let Some(option) = strategy.declared().option_for(Purpose::InitialLeader)
+        && let Some(leader) = options[option].as_str()
+        && !base.strategy.options.contains_key(option)
     {
         overrides.push(format!("the mode starts with {leader} as its leader"));
     }

@@ -119,6 +119,32 @@ fn no_combination_of_options_gives_a_false_alarm() {
     assert_eq!(assert_no_false_alarm(&configurations, count, seeds), count);
 }
 
+/// Fallback replicas and purges each need several options at once, which independent draws rarely give them.
+#[test]
+fn no_combination_with_fallbacks_or_purges_gives_a_false_alarm() {
+    let (count, seeds) = if runs_all_cases() { (400, 40) } else { (16, 10) };
+    let random = &mut Random(1);
+    let mut configurations = Vec::new();
+    for _ in 0..count {
+        let mode = random.pick(&["lamport-one", "leaderless-siblings", "leaderless-majorities"]);
+        let nodes = 3 + random.below(3);
+        let replicas = 1 + random.below(nodes - 1);
+        let mut options = vec![
+            format!("n={replicas}"),
+            format!("r={}", 1 + random.below(replicas)),
+            format!("w={}", 1 + random.below(replicas)),
+            format!("quorums={}", random.pick(&["strict", "sloppy"])),
+            format!("hint_after={}ms", random.pick(&[10, 40, 100])),
+        ];
+        if random.below(2) == 0 {
+            options.push(format!("tombstone_grace={}ms --model key-value", random.pick(&[20, 60, 200])));
+        }
+        let set = " --set strategy.options.";
+        configurations.push(format!("{mode} --nodes {nodes}{set}{}", options.join(set)));
+    }
+    assert_eq!(assert_no_false_alarm(&configurations, count, seeds), count);
+}
+
 #[test]
 fn the_data_type_the_roles_and_the_fault_model_follow_the_options() {
     let searches = [

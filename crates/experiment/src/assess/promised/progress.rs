@@ -6,7 +6,7 @@ use anachron_sim::{Environment, Fault, Run};
 use anachron_trace::{Audit, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, Outcome, VirtualDuration, VirtualTime};
 
-use super::Promised;
+use super::{Promised, background, drills};
 use crate::Experiment;
 use crate::assess::{Finding, Kind};
 use crate::run_failure::workload_records;
@@ -31,6 +31,10 @@ impl Promised {
     ) -> Vec<Finding> {
         let mut findings = Vec::from_iter(failed_final_read(environment, run));
         findings.extend(self.check_deadlines(experiment, environment, run, faults_end));
+        if self.forbids(Kind::Liveness) {
+            findings.extend(background::unfinished_work(experiment, environment, run));
+            findings.extend(drills::check(experiment, environment.seed));
+        }
         findings
     }
 
@@ -70,7 +74,7 @@ impl Promised {
     }
 }
 
-fn finding(rule: &'static str, at: VirtualTime, text: String) -> Finding {
+pub(super) fn finding(rule: &'static str, at: VirtualTime, text: String) -> Finding {
     Finding { at, detail: rule.to_owned(), ..Finding::new(Kind::Liveness, rule, text) }
 }
 

@@ -7,11 +7,12 @@ use anachron_scenario::{Check, Checks, Scenario, Variant};
 use anachron_sim::{Environment, Run};
 use anachron_trace::NoopObserver;
 
-use super::Promised;
+use super::{Promised, drills};
 use crate::assess::{Assessment, Evidence, Finding, Kind};
 use crate::campaign::{incomplete_after_healing, with_longer_deadlines};
 use crate::coverage::{Agenda, Coverage, SearchNote};
 use crate::strategy::Declared;
+use crate::strategy::drill::Drill;
 use crate::watch::{InvariantMonitor, InvariantViolation};
 use crate::{Experiment, RunResult};
 
@@ -28,6 +29,7 @@ pub(crate) struct Review {
     accepts_excess: bool,
     /// Whether the options allow operations to stall for good.
     may_stall: bool,
+    pub(super) drill: Option<Drill>,
     /// Whether a search has drawn the scenario.
     pub(crate) is_drawn: bool,
     /// The notes on the search that the run belongs to.
@@ -46,7 +48,8 @@ impl Review {
         let may_stall = checks.is_some()
             && declared.promises(scenario, variant).is_some_and(|promises| !promises.recovers);
         let includes_obligations = Promised::includes_obligations(scenario);
-        Self { checks, includes_obligations, accepts_excess, may_stall, ..Self::default() }
+        let drill = drills::choose(declared, scenario, variant);
+        Self { checks, includes_obligations, accepts_excess, may_stall, drill, ..Self::default() }
     }
 
     /// Returns the violations that count in this scenario.

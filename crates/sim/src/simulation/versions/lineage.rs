@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_node::{AuditedVersion, Request};
 use anachron_sorted::SortedMap;
+use anachron_vocabulary::{Key, NodeId};
 
 /// The position of a version in its key's [`Lineage`].
 pub(super) type VersionIndex = usize;
@@ -13,6 +14,9 @@ pub(super) type VersionIndex = usize;
 /// The origin of a version.
 pub(super) struct Origin {
     pub(super) request: Request,
+    pub(super) coordinator: NodeId,
+    /// The versions of any key that a node must apply first.
+    pub(super) dependencies: Vec<(Key, VersionIndex)>,
     /// The versions that the write has seen.
     pub(super) parents: Vec<VersionIndex>,
     /// False if the write may have seen only some of them, because several nodes answered its client's last read.
@@ -53,6 +57,15 @@ impl Lineage {
     /// Returns the request that wrote a version.
     pub(super) fn request(&self, index: VersionIndex) -> &Request {
         &self.entries[index].origin.request
+    }
+
+    pub(super) fn origin(&self, index: VersionIndex) -> &Origin {
+        &self.entries[index].origin
+    }
+
+    /// Returns whether a version was last written before `other` was first written.
+    pub(super) fn predates(&self, index: VersionIndex, other: VersionIndex) -> bool {
+        self.entries[index].written_at <= other
     }
 
     pub(super) fn add(&mut self, version: &AuditedVersion, origin: Origin) -> VersionIndex {

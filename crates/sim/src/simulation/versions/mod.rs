@@ -2,25 +2,26 @@
 //!
 //! Replicas only identify their versions, in [`VersionFact`]s. The order of versions comes from `lineage`.
 
+mod deletes;
+mod delivery;
 mod lineage;
 mod reads;
 mod storage;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use anachron_node::{
-    AuditedVersion, CausalContext, Clock, Names, Position, Precision, Request, RequestId, Supersession,
-    VersionFact, VersionRules,
-};
+use anachron_node::{AuditedVersion, Clock, Names, Position, Request, RequestId, VersionFact};
 use anachron_trace::Rule;
-use anachron_vocabulary::{ClientId, Key, NodeId};
+use anachron_vocabulary::{ClientId, Key, NodeId, Operation};
+use anachron_world::{CausalContext, Precision, Supersession, VersionRules};
 
 use super::rules::{
-    CAUSAL_SUPERSESSION, CLOCK_CONDITION, DELETE_DURABILITY, READ_QUORUM, READ_REPAIR, REPLY_COMPLETENESS,
-    TOMBSTONE_PURGE, VERSION_DURABILITY, VERSION_RETENTION, WRITE_QUORUM,
+    CAUSAL_SUPERSESSION, CLOCK_CONDITION, DELETE_DURABILITY, DELIVERY_ORDER, READ_QUORUM, READ_REPAIR,
+    REPLY_COMPLETENESS, TOMBSTONE_PURGE, VERSION_DURABILITY, VERSION_RETENTION, WRITE_QUORUM,
 };
+pub(super) use deletes::MessageAges;
 use lineage::{Lineage, Origin, VersionIndex};
 use reads::OpenRead;
 use storage::Storage;
@@ -30,6 +31,7 @@ pub(super) type Breach = (Rule, String);
 
 /// The versions in a cluster, and the operations on them.
 pub(super) struct VersionAudit {
+    rules: VersionRules,
     keys: BTreeMap<Key, KeyHistory>,
     nodes: Vec<Node>,
     /// The result of each read. It has several if it was retried.
@@ -38,12 +40,13 @@ pub(super) struct VersionAudit {
     read_keys: BTreeMap<RequestId, Key>,
     /// The number of writes so far.
     writes: u64,
+    /// The IDs of the versions that have arrived in a message which outlasted the grace period.
+    late: BTreeSet<u64>,
 }
 
+#[derive(Default)]
 struct KeyHistory {
     lineage: Lineage,
-    /// The rules of the latest operation.
-    rules: VersionRules,
     /// The tombstones whose grace period has ended somewhere.
     expired: Vec<VersionIndex>,
     /// The tombstones that some node has purged after every replica had synced them.
@@ -72,7 +75,6 @@ struct Node {
 struct Acknowledgement {
     key: Key,
     versions: Vec<VersionIndex>,
-    rules: VersionRules,
     is_read: bool,
 }
 
@@ -84,10 +86,8 @@ pub(super) struct Step<'a> {
     /// The end of the journal after the step.
     pub(super) appended: Position,
     pub(super) synced: Position,
-}
-
-fn counts_towards_quorum(rules: &VersionRules, node: NodeId) -> bool {
-    rules.is_sloppy || rules.replicas.contains(&node)
+    /// Whether the step handles a message that has outlasted the grace period of tombstones.
+    pub(super) has_late_message: bool,
 }
 
 impl Node {
@@ -113,23 +113,20 @@ impl KeyHistory {
 }
 
 impl VersionAudit {
-    pub(super) fn new(nodes: usize) -> Self {
-        let nodes = (0..nodes).map(|_| Node::default()).collect();
-        Self { keys: BTreeMap::new(), nodes, results: BTreeMap::new(), read_keys: BTreeMap::new(), writes: 0 }
+    pub(super) fn new(rules: VersionRules) -> Self {
+        Self {
+            rules,
+            keys: BTreeMap::new(),
+            nodes: (0..rules.nodes).map(|_| Node::default()).collect(),
+            results: BTreeMap::new(),
+            read_keys: BTreeMap::new(),
+            writes: 0,
+            late: BTreeSet::new(),
+        }
     }
 
     fn history(&mut self, key: Key) -> &mut KeyHistory {
-        self.keys.get_mut(&key).expect("an operation on the key has stated its rules")
-    }
-
-    fn set_rules(&mut self, key: Key, rules: &VersionRules) {
-        let new = || KeyHistory {
-            lineage: Lineage::default(),
-            rules: rules.clone(),
-            expired: Vec::new(),
-            purged: Vec::new(),
-        };
-        self.keys.entry(key).or_insert_with(new).rules.clone_from(rules);
+        self.keys.entry(key).or_default()
     }
 
     pub(super) fn on_boot(&mut self, node: NodeId) {
@@ -153,19 +150,18 @@ impl VersionAudit {
                     for version in &versions {
                         self.nodes[node.index()].observe(version);
                     }
+                    if step.has_late_message {
+                        self.late.extend(versions.iter().map(|version| version.id));
+                    }
                     if let Some(id) = reply_to {
                         self.on_reply(node, from, id, &versions);
                     }
                 }
-                (VersionFact::Wrote { rules, .. } | VersionFact::ReadStarted(rules), _)
-                    if rules.supersession == Supersession::Arbitrary => {}
-                (VersionFact::Wrote { versions, rules, .. }, Some(request)) => {
-                    self.on_write(step, request, &versions, rules)?;
+                (VersionFact::Wrote { versions, .. }, Some(request)) => {
+                    self.on_write(step, request, &versions)?;
                 }
-                (VersionFact::ReadStarted(rules), Some((request, _))) => {
-                    self.on_read_started(node, request, rules);
-                }
-                (VersionFact::Wrote { .. } | VersionFact::ReadStarted(_), None) => {}
+                (VersionFact::ReadStarted, Some((request, _))) => self.on_read_started(node, request),
+                (VersionFact::Wrote { .. } | VersionFact::ReadStarted, None) => {}
                 (VersionFact::Read { request, versions }, _) => self.on_read(node, request, &versions)?,
                 (VersionFact::Expired(key, versions), _) => {
                     let Some(KeyHistory { lineage, expired, .. }) = self.keys.get_mut(&key) else { continue };
@@ -197,19 +193,17 @@ impl VersionAudit {
         step: &Step<'_>,
         (request, last_read): (&Request, Option<RequestId>),
         versions: &[AuditedVersion],
-        rules: VersionRules,
     ) -> Result<(), Breach> {
         let (node, key) = (step.node, request.key);
-        self.set_rules(key, &rules);
         self.writes += 1;
         let stored = self.nodes[node.index()].storage.register(key).to_vec();
-        let lineage = &self.keys[&key].lineage;
+        let lineage = &self.history(key).lineage;
         let is_new =
             |version: &&AuditedVersion| lineage.find(version).is_none_or(|index| !stored.contains(&index));
         let new: Vec<&AuditedVersion> = versions.iter().filter(is_new).collect();
 
         let (mut parents, mut has_seen_all, mut sequence) = (Vec::new(), true, None);
-        if let Supersession::Causal(context, precision) = rules.supersession {
+        if let Supersession::Causal(context, precision) = self.supersession_of(&request.operation) {
             (parents, has_seen_all) = self.context_of(node, (request, last_read), context);
             match precision {
                 // The write may be a retry, or its client's next one may have overtaken it.
@@ -224,16 +218,24 @@ impl VersionAudit {
                 }
                 Precision::Exact => {}
             }
-        } else if rules.supersession == Supersession::LogicalClock {
+        } else if self.rules.supersession == Supersession::LogicalClock {
             self.check_timestamp(node, request, versions)?;
         }
 
         for version in new {
+            let dependencies = self.dependencies_at(node);
             let lineage = &mut self.history(key).lineage;
             let is_first_use = lineage.find(version).is_none();
             lineage.add(
                 version,
-                Origin { request: request.clone(), parents: parents.clone(), has_seen_all, sequence },
+                Origin {
+                    request: request.clone(),
+                    coordinator: node,
+                    dependencies,
+                    parents: parents.clone(),
+                    has_seen_all,
+                    sequence,
+                },
             );
             let state = &mut self.nodes[node.index()];
             state.observe(version);
@@ -244,8 +246,24 @@ impl VersionAudit {
         let versions = self.keys[&key].lineage.find_all(versions);
         self.nodes[node.index()]
             .unacknowledged
-            .insert(request.id, Acknowledgement { key, versions, rules, is_read: false });
+            .insert(request.id, Acknowledgement { key, versions, is_read: false });
         Ok(())
+    }
+
+    /// Returns the rule by which the version of an update supersedes others.
+    fn supersession_of(&self, operation: &Operation) -> Supersession {
+        let Supersession::Causal(mut context, mut precision) = self.rules.supersession else {
+            return self.rules.supersession;
+        };
+        // An update of a set is computed from the stored versions, whatever its client has read.
+        if !matches!(operation, Operation::Write(_) | Operation::Delete) {
+            context = CausalContext::Stored;
+        }
+        // Such a write has seen the earlier writes of its coordinator.
+        if context == CausalContext::Stored && precision == Precision::OrdersCoordinator {
+            precision = Precision::Exact;
+        }
+        Supersession::Causal(context, precision)
     }
 
     /// Returns the versions that a write may have seen, and whether it has certainly seen them all.
@@ -335,7 +353,7 @@ impl VersionAudit {
 
     /// Checks that a write quorum has synced what the success of a request promises.
     pub(super) fn check_response(&mut self, node: NodeId, id: RequestId) -> Result<(), Breach> {
-        let Some(Acknowledgement { key, versions, rules, is_read }) =
+        let Some(Acknowledgement { key, versions, is_read }) =
             self.nodes[node.index()].unacknowledged.remove(&id)
         else {
             return Ok(());
@@ -346,11 +364,11 @@ impl VersionAudit {
             let nodes = (0..self.nodes.len()).map(NodeId::from_index);
             nodes
                 .filter(|&other| {
-                    counts_towards_quorum(&rules, other) && self.has_synced(other, key, &[index])
+                    self.rules.counts_towards_quorum(other, key) && self.has_synced(other, key, &[index])
                 })
                 .count()
         };
-        let needed = rules.write_quorum;
+        let needed = self.rules.write_quorum;
         let Some((count, index)) =
             versions.into_iter().map(|index| (holders(index), index)).find(|&(count, _)| count < needed)
         else {

@@ -2,19 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use anachron_node::{AuditedVersion, Repair, Request, RequestId, VersionRules};
+use anachron_node::{AuditedVersion, Request, RequestId};
 use anachron_vocabulary::{Key, NodeId};
+use anachron_world::Repair;
 
 use super::lineage::VersionIndex;
-use super::{
-    Acknowledgement, Breach, READ_QUORUM, READ_REPAIR, REPLY_COMPLETENESS, VersionAudit,
-    counts_towards_quorum,
-};
+use super::{Acknowledgement, Breach, READ_QUORUM, READ_REPAIR, REPLY_COMPLETENESS, VersionAudit};
 
 /// A read that its coordinator is serving, or has answered and may still repair for.
 pub(super) struct OpenRead {
     key: Key,
-    rules: VersionRules,
     /// What each node has returned in its first reply, and any repairs that it has been sent since.
     replies: BTreeMap<NodeId, Vec<VersionIndex>>,
     /// The result and the late replies, with the number of reads that the coordinator had answered before.
@@ -22,16 +19,16 @@ pub(super) struct OpenRead {
 }
 
 impl VersionAudit {
-    pub(super) fn on_read_started(&mut self, node: NodeId, request: &Request, rules: VersionRules) {
+    pub(super) fn on_read_started(&mut self, node: NodeId, request: &Request) {
         let key = request.key;
-        self.set_rules(key, &rules);
+        self.keys.entry(key).or_default();
         self.read_keys.insert(request.id, key);
         let state = &mut self.nodes[node.index()];
         let mut replies = BTreeMap::new();
-        if counts_towards_quorum(&rules, node) {
+        if self.rules.counts_towards_quorum(node, key) {
             replies.insert(node, state.storage.register(key).to_vec());
         }
-        state.reads.insert(request.id, OpenRead { key, rules, replies, result: None });
+        state.reads.insert(request.id, OpenRead { key, replies, result: None });
     }
 
     /// Checks that a reply to a read accounts for every version that its sender stores, including tombstones and hints.
@@ -68,15 +65,15 @@ impl VersionAudit {
         };
         let versions = self.keys[&read.key].lineage.find_all(versions);
         if let Some((result, answered_before)) = &mut read.result {
-            let is_awaited = matches!(read.rules.repair, Repair::LateReplies(limit) if state.answered - *answered_before < limit);
-            if !is_awaited || !read.rules.replicas.contains(&from) {
+            let is_awaited = matches!(self.rules.repair, Repair::LateReplies(limit) if state.answered - *answered_before < limit);
+            if !is_awaited || !self.rules.is_replica(from, read.key) {
                 state.reads.remove(&id);
                 return;
             }
             result.extend(&versions);
             state.repairing.push(id);
         }
-        if counts_towards_quorum(&read.rules, from) {
+        if self.rules.counts_towards_quorum(from, read.key) {
             read.replies.insert(from, versions);
         }
     }
@@ -94,7 +91,7 @@ impl VersionAudit {
         let result = history.lineage.find_all(versions);
         history.check_siblings("reads", &result)?;
 
-        let needed = read.rules.read_quorum;
+        let needed = self.rules.read_quorum;
         let count =
             read.replies.values().filter(|reply| history.find_missing(&result, reply).is_none()).count();
         if count < needed {
@@ -110,12 +107,10 @@ impl VersionAudit {
         seen.extend(&result);
         self.results.entry(id).or_default().push(result.clone());
 
-        match read.rules.repair {
+        match self.rules.repair {
             Repair::Never => {}
             Repair::Blocking => {
-                state
-                    .unacknowledged
-                    .insert(id, Acknowledgement { key, versions: result, rules: read.rules, is_read: true });
+                state.unacknowledged.insert(id, Acknowledgement { key, versions: result, is_read: true });
             }
             Repair::Quorum | Repair::LateReplies(_) => {
                 read.result = Some((result, state.answered));
@@ -138,14 +133,15 @@ impl VersionAudit {
     /// Checks that the step which has answered a read, or handled a late reply to it, has repaired each stale node that replied.
     pub(super) fn check_repairs(&mut self, node: NodeId, id: RequestId) -> Result<(), Breach> {
         let state = &mut self.nodes[node.index()];
-        let Some(OpenRead { key, rules, replies, result: Some((result, _)) }) = state.reads.get(&id) else {
+        let Some(OpenRead { key, replies, result: Some((result, _)) }) = state.reads.get(&id) else {
             return Ok(());
         };
         let history = &self.keys[key];
+        let rules = self.rules;
 
         for (&replica, reply) in replies {
             // A coordinator that is only a fallback may not have been part of the quorum.
-            if replica == node && !rules.replicas.contains(&node) {
+            if replica == node && !rules.is_replica(node, *key) {
                 continue;
             }
             let known = if replica == node { state.storage.register(*key) } else { reply };
@@ -159,8 +155,9 @@ impl VersionAudit {
         }
 
         // A purge cancels the repairs that could undo it.
-        let awaits_replies = matches!(rules.repair, Repair::LateReplies(_)) && !rules.purges;
-        if !awaits_replies || rules.replicas.iter().all(|replica| replies.contains_key(replica)) {
+        let awaits_replies =
+            matches!(rules.repair, Repair::LateReplies(_)) && rules.tombstone_grace.is_none();
+        if !awaits_replies || rules.replicas_of(*key).all(|replica| replies.contains_key(&replica)) {
             state.reads.remove(&id);
         }
         Ok(())

@@ -2,13 +2,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use anachron_node::{AuditedVersion, Clock, Position, VersionRules};
+use anachron_node::{AuditedVersion, Clock, Position};
 use anachron_vocabulary::{Key, NodeId};
 
 use super::lineage::VersionIndex;
-use super::{
-    Breach, CAUSAL_SUPERSESSION, DELETE_DURABILITY, TOMBSTONE_PURGE, VERSION_RETENTION, VersionAudit,
-};
+use super::{Breach, CAUSAL_SUPERSESSION, TOMBSTONE_PURGE, VERSION_RETENTION, VersionAudit};
 
 /// The versions of one key on one node.
 #[derive(Clone, PartialEq, Default)]
@@ -108,8 +106,13 @@ impl VersionAudit {
         }
 
         if let Some(recoverable) = self.nodes[node.index()].storage.recoverable.take() {
-            copies.iter().try_for_each(|(&key, copy)| self.check_recovered(key, copy, &recoverable))?;
+            for (&key, copy) in &copies {
+                let mut invented = copy.all().filter(|&index| !recoverable.contains(&(key, index)));
+                invented.try_for_each(|index| self.check_recovered(key, index))?;
+            }
         }
+
+        let mut arrived = Vec::new();
         for (key, copy) in copies {
             let storage = &mut self.nodes[node.index()].storage;
             if storage.current.get(&key) == Some(&copy) {
@@ -120,31 +123,14 @@ impl VersionAudit {
             self.keys[&key].check_siblings("stores", &copy.register)?;
             self.check_register(node, key, &before.register, &copy.register)?;
             self.check_hints(node, key, &before, &copy)?;
+            let new = copy.register.iter().filter(|index| !before.register.contains(index));
+            arrived.extend(new.map(|&index| (key, index)));
         }
-        Ok(())
-    }
 
-    /// Checks that a node does not recover a deleted value which it had durably dropped.
-    ///
-    /// Once a tombstone is purged, nothing supersedes the values that it deleted, so one surviving copy spreads to every replica. A
-    /// message that outlasts the grace period may supply that copy. A node's own disk has no such excuse.
-    fn check_recovered(
-        &self,
-        key: Key,
-        copy: &KeyCopy,
-        recoverable: &[(Key, VersionIndex)],
-    ) -> Result<(), Breach> {
-        let history = &self.keys[&key];
-        for index in copy.all().filter(|&index| !recoverable.contains(&(key, index))) {
-            if !history.lineage.version(index).is_tombstone
-                && history.lineage.covers(&history.purged, &[index])
-            {
-                let write = history.lineage.request(index);
-                return Err((
-                    DELETE_DURABILITY,
-                    format!("restarts with {write:?}, which a purged tombstone had deleted"),
-                ));
-            }
+        // One step may apply several writes, so their order is checked once every key is up to date.
+        for (key, index) in arrived {
+            self.check_delivery_order(node, key, index)?;
+            self.check_not_deleted(key, index)?;
         }
         Ok(())
     }
@@ -162,17 +148,15 @@ impl VersionAudit {
         }
         while let Some(dropped) = self.keys[&key].find_missing(after, before) {
             let history = &self.keys[&key];
-            let VersionRules { purges, ref replicas, .. } = history.rules;
             let write = history.lineage.request(dropped);
-            if !purges || !history.lineage.version(dropped).is_tombstone {
+            if self.rules.tombstone_grace.is_none() || !history.lineage.version(dropped).is_tombstone {
                 let text = format!(
                     "no longer stores {write:?}, although nothing that it stores supersedes that write"
                 );
                 return Err((VERSION_RETENTION, text));
             }
-            let lacks_it =
-                |&&replica: &&NodeId| replica != node && !self.has_synced(replica, key, &[dropped]);
-            if let Some(replica) = replicas.iter().find(lacks_it) {
+            let lacks_it = |&replica: &NodeId| replica != node && !self.has_synced(replica, key, &[dropped]);
+            if let Some(replica) = self.rules.replicas_of(key).find(lacks_it) {
                 let text = format!("purges the tombstone of {write:?}, which {replica:?} has not synced");
                 return Err((TOMBSTONE_PURGE, text));
             }

@@ -1,7 +1,6 @@
 //! Feeds the audit the facts of a correct node and of a broken one.
 
-use anachron_node::Repair;
-use anachron_vocabulary::Operation;
+use anachron_vocabulary::VirtualDuration;
 
 use super::*;
 
@@ -10,13 +9,9 @@ const KEY: Key = Key(0);
 
 fn rules() -> VersionRules {
     VersionRules {
-        supersession: Supersession::Causal(CausalContext::Stored, Precision::Exact),
-        replicas: vec![NODE],
-        is_sloppy: false,
-        read_quorum: 1,
-        write_quorum: 1,
-        repair: Repair::Never,
-        purges: true,
+        replicas: 1,
+        tombstone_grace: Some(VirtualDuration::secs(1)),
+        ..VersionRules::new(Supersession::Causal(CausalContext::Stored, Precision::Exact), 2)
     }
 }
 
@@ -32,7 +27,7 @@ fn stores(versions: &[AuditedVersion]) -> VersionFact {
     VersionFact::Stores(versions.iter().map(|version| (KEY, None, version.clone())).collect())
 }
 
-/// Returns the invariant that a step violates. The step syncs whatever it appends.
+/// Returns the invariant that a step violates. The step syncs whatever it appends, and any message that it receives is late.
 fn violation(
     audit: &mut VersionAudit,
     request: Option<&Request>,
@@ -43,19 +38,17 @@ fn violation(
         request: request.map(|request| (request, None)),
         appended: Position(1),
         synced: Position(1),
+        has_late_message: true,
     };
     audit.check_step(&step, facts.into_iter()).err().map(|(invariant, _)| invariant)
 }
 
 /// Returns the audit of a node that has written version 1, and deleted it with version 2.
 fn after_delete() -> VersionAudit {
-    let mut audit = VersionAudit::new(2);
+    let mut audit = VersionAudit::new(rules());
     for (id, operation) in [(1, Operation::Write(1.into())), (2, Operation::Delete)] {
         let versions = vec![version(id, operation == Operation::Delete)];
-        let facts = vec![
-            VersionFact::Wrote { versions: versions.clone(), bytes: 0, rules: rules() },
-            stores(&versions),
-        ];
+        let facts = vec![VersionFact::Wrote { versions: versions.clone(), bytes: 0 }, stores(&versions)];
         assert_eq!(violation(&mut audit, Some(&request(id, operation)), facts), None);
     }
     audit
@@ -79,7 +72,7 @@ fn a_reply_must_not_hide_a_tombstone() {
             versions,
         };
         assert_eq!(
-            violation(&mut after_delete(), Some(&read), vec![VersionFact::ReadStarted(rules()), sent]),
+            violation(&mut after_delete(), Some(&read), vec![VersionFact::ReadStarted, sent]),
             expected
         );
     }
@@ -99,7 +92,8 @@ fn a_restart_must_not_undo_a_purged_delete() {
 fn a_late_message_may_undo_a_purged_delete() {
     let mut audit = after_delete();
     assert_eq!(violation(&mut audit, None, vec![stores(&[])]), None);
-    assert_eq!(violation(&mut audit, None, vec![stores(&[version(1, false)])]), None);
+    let late = VersionFact::Received { from: NodeId(1), reply_to: None, versions: vec![version(1, false)] };
+    assert_eq!(violation(&mut audit, None, vec![late, stores(&[version(1, false)])]), None);
     audit.on_boot(NODE);
     assert_eq!(violation(&mut audit, None, vec![stores(&[version(1, false)])]), None);
 }

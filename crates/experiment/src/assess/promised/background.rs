@@ -1,0 +1,131 @@
+//! Checks that handoffs and purges finish after the faults have healed.
+//!
+//! No client can see a hint or a tombstone that stays for ever, so this repeats the run and watches what the nodes store.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use anachron_node::{AuditedVersion, VersionFact};
+use anachron_sim::{Ending, Environment, Run, VersionRules};
+use anachron_trace::{Event, Observer, TraceLevel};
+use anachron_vocabulary::{Key, NodeId, Operation, Ratio, VirtualDuration, VirtualTime};
+
+use super::progress::finding;
+use crate::Experiment;
+use crate::assess::Finding;
+
+/// The number of handoff intervals or grace periods that the work may take. A purge needs four.
+const ROUNDS: u64 = 20;
+
+/// The further time in which messages and syncs that a fault has delayed complete.
+const SLACK: VirtualDuration = VirtualDuration::secs(30);
+
+/// Work with a longer interval is not checked, because simulating its rounds would take too long.
+const MAX_INTERVAL: VirtualDuration = VirtualDuration::secs(10);
+
+/// Returns a hint or a tombstone that a node has at the end of the workload, and never gets rid of.
+pub(super) fn unfinished_work(
+    experiment: &Experiment,
+    environment: &Environment,
+    run: &Run,
+) -> Option<Finding> {
+    let rules = experiment.strategy.declared().duties.versions?;
+    let has_deletes = run.history.records.iter().any(|record| record.operation == Operation::Delete);
+    let interval =
+        if has_deletes { rules.handoff_interval.max(rules.tombstone_grace) } else { rules.handoff_interval }?;
+    if interval > MAX_INTERVAL || is_lossy(environment) {
+        return None;
+    }
+
+    let mut longer = environment.clone();
+    let settle = &mut longer.afterwards.as_mut()?.settle;
+    *settle = *settle + interval.saturating_mul(ROUNDS) + SLACK;
+    let allowed = *settle;
+
+    let healed = VirtualTime::ZERO + environment.duration;
+    let is_done = AtomicBool::new(false);
+    let mut backlog = Backlog { rules, healed, work: BTreeMap::new(), is_done: &is_done };
+    if experiment.strategy.run_until(&longer, &mut backlog, &is_done).ending != Ending::TimeUp {
+        return None;
+    }
+
+    let (work, &since) = backlog.work.first_key_value()?;
+    let key = &environment.keys[work.key.index()];
+    let (rule, what) = match work.hint_for {
+        Some(replica) => ("handoff", format!("hint of {key} for {}", experiment.nodes[replica.index()])),
+        None => ("purge", format!("tombstone of {key}")),
+    };
+    let node = &experiment.nodes[work.node.index()];
+    let text = format!("{node} has stored a {what} since {since}, and still does {allowed} after healing");
+    Some(Finding { nodes: vec![work.node], ..finding(rule, healed, text) })
+}
+
+/// Returns whether the network's own loss, which outlasts the faults, could defeat every round.
+fn is_lossy(environment: &Environment) -> bool {
+    let max_loss = Ratio::new(1, 5).expect("a fifth is a probability");
+    let mut links =
+        environment.special_links.iter().map(|special| &special.link).chain([&environment.network]);
+    links.any(|link| max_loss.is_less_than(link.drop))
+}
+
+/// A version that a node must hand off or purge.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Work {
+    node: NodeId,
+    key: Key,
+    /// The replica that a hint is for, or `None` for a tombstone.
+    hint_for: Option<NodeId>,
+    version: u64,
+}
+
+struct Backlog<'a> {
+    rules: VersionRules,
+    healed: VirtualTime,
+    /// The work that arose before healing, each with its time. Gossip may bring a purged tombstone back, so later work does not count.
+    work: BTreeMap<Work, VirtualTime>,
+    /// Stops the run.
+    is_done: &'a AtomicBool,
+}
+
+impl Backlog<'_> {
+    fn work_in(&self, node: NodeId, stored: &[(Key, Option<NodeId>, AuditedVersion)]) -> Vec<Work> {
+        let mut work = Vec::new();
+        for &(key, hint_for, ref version) in stored {
+            // A tombstone stays for as long as it has a value as its sibling.
+            let mut register =
+                stored.iter().filter(|(other, hint_for, _)| *other == key && hint_for.is_none());
+            let awaits_purge = self.rules.tombstone_grace.is_some()
+                && self.rules.is_replica(node, key)
+                && register.all(|(.., sibling)| sibling.is_tombstone);
+            if hint_for.is_some() || awaits_purge {
+                work.push(Work { node, key, hint_for, version: version.id });
+            }
+        }
+        work
+    }
+}
+
+impl Observer for Backlog<'_> {
+    fn attention(&self) -> TraceLevel {
+        TraceLevel::Nothing
+    }
+
+    fn observe(&mut self, _: Event) {}
+
+    fn wants_version_facts(&self) -> bool {
+        true
+    }
+
+    fn on_version_fact(&mut self, time: VirtualTime, node: NodeId, fact: &VersionFact) {
+        if let VersionFact::Stores(stored) = fact {
+            let current = self.work_in(node, stored);
+            self.work.retain(|work, _| work.node != node || current.contains(work));
+            if time < self.healed {
+                for work in current {
+                    self.work.entry(work).or_insert(time);
+                }
+            }
+        }
+        self.is_done.store(time >= self.healed && self.work.is_empty(), Ordering::Relaxed);
+    }
+}

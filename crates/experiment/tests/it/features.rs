@@ -1,0 +1,127 @@
+//! Nodes that ignore an option fail the check of that feature, and nodes that obey it pass.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::AtomicBool;
+
+use anachron_experiment::Experiment;
+use anachron_experiment::assess::Assessor;
+use anachron_experiment::check::Limits;
+use anachron_scenario::Scenario;
+use serde_json::{Value as Json, json};
+
+const SEEDS: u64 = 12;
+
+/// Returns a scenario with reordered messages and an isolated node, which is checked against its options.
+fn scenario(mode: &str, options: &Json) -> Json {
+    json!({
+        "engine": 4,
+        "model": "key-value",
+        "strategy": {"name": mode, "options": options},
+        "checks": {"mode": mode, "faults_end": "700ms", "require": ["promises"]},
+        "cluster": {"nodes": 4, "network": {"latency": {"uniform": {"low": "1ms", "high": "15ms"}}, "fifo": false}},
+        "duration": "1s",
+        "clients": [{
+            "name": "c", "count": 3, "node": "random",
+            "workload": {"operations": 20, "keys": 3, "think_time": "5ms", "mix": {"read": 2, "write": 2, "delete": 1}},
+        }],
+        "faults": [{"at": "100ms", "until": "700ms", "partition": [["n2"], ["n1", "n3", "n4"]]}],
+    })
+}
+
+/// Returns the rules that are violated if the nodes run with the options in `actual`, and are checked against those of the file.
+fn violated_rules(file: &Json, actual: &Json) -> BTreeSet<&'static str> {
+    let scenario = Scenario::parse(&file.to_string()).unwrap();
+    let mut rules = BTreeSet::new();
+    for seed in 0..SEEDS {
+        let mut variant = scenario.variants[0].clone();
+        variant.seed = seed;
+        let mut experiment = Experiment::new(&scenario, &variant).unwrap();
+
+        variant.strategy.options.extend(actual.as_object().unwrap().clone());
+        let nodes = Experiment::new(&scenario, &variant).unwrap().strategy;
+        let mislabelled = experiment.strategy.declared().attach(nodes);
+        experiment.strategy = Experiment::with_strategy(mislabelled, &scenario, &variant).unwrap().strategy;
+
+        let run =
+            Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, seed);
+        rules.extend(run.assessment.findings().iter().map(|finding| finding.rule));
+    }
+    rules
+}
+
+#[track_caller]
+fn assert_caught(file: &Json, actual: &Json, rule: &str) {
+    assert_eq!(violated_rules(file, &json!({})), BTreeSet::new());
+    let rules = violated_rules(file, actual);
+    assert!(rules.contains(rule), "{actual}: {rules:?}");
+}
+
+#[test]
+fn a_sloppy_quorum_must_use_its_fallbacks() {
+    let options = json!({"n": 2, "r": 2, "w": 2, "quorums": "sloppy", "hint_after": "20ms"});
+    assert_caught(&scenario("lamport-one", &options), &json!({"quorums": "strict"}), "drill");
+}
+
+#[test]
+fn hints_must_be_handed_off_and_tombstones_purged() {
+    let file = scenario("lamport-one", &json!({"hint_after": "40ms", "tombstone_grace": "100ms"}));
+    assert_caught(&file, &json!({"handoff_interval": "1h"}), "handoff");
+    assert_caught(&file, &json!({"tombstone_grace": "1h"}), "purge");
+}
+
+#[test]
+fn only_a_late_message_may_bring_back_a_deleted_value() {
+    let mut file = scenario("lamport-one", &json!({"tombstone_grace": "600ms"}));
+    let operations = json!([{"at": "10ms", "f": "write", "key": "x", "arg": 1}, {"at": "60ms", "f": "delete", "key": "x"}]);
+    file["clients"] = json!([{"name": "A", "node": "n1", "operations": operations}]);
+    file["faults"] =
+        json!([{"at": "0ms", "until": "50ms", "slow-link": {"from": "n1", "to": "n2", "extra": "500ms"}}]);
+    assert_caught(&file, &json!({"tombstone_grace": "40ms"}), "Delete Durability");
+
+    file["strategy"]["options"]["tombstone_grace"] = "40ms".into();
+    assert_eq!(violated_rules(&file, &json!({})), BTreeSet::new());
+}
+
+#[test]
+fn late_replies_must_be_repaired() {
+    let file = scenario("lamport-majorities", &json!({"read_repair": "all-replicas", "r": 2, "w": 1}));
+    assert_caught(&file, &json!({"read_repair": "background"}), "Read Repair");
+}
+
+#[test]
+fn writes_must_be_delivered_in_the_promised_order() {
+    for (promised, actual) in [("causal", "fifo"), ("fifo", "arrival")] {
+        let file = scenario("multi-leader-lamport", &json!({"delivery": promised}));
+        assert_caught(&file, &json!({"delivery": actual}), "Delivery Order");
+    }
+}
+
+#[test]
+fn a_former_leader_must_rejoin_as_configured() {
+    for (promised, actual) in [("merge", "truncate"), ("truncate", "merge")] {
+        let file = scenario("single-leader-asynchronous", &json!({"rejoin": promised}));
+        assert_caught(&file, &json!({"rejoin": actual}), "drill");
+    }
+}
+
+#[test]
+fn no_node_may_vote_during_a_lease() {
+    let mut file = scenario("raft-lease", &json!({}));
+    file["operator"] = json!([{"at": "300ms", "promote": "n3"}]);
+    assert_caught(&file, &json!({"reads": "read-index"}), "Lease Support");
+}
+
+#[test]
+fn a_promotion_must_take_effect() {
+    // Under leases, a node ignores a promotion while it has a leader.
+    assert_caught(&scenario("raft-read-index", &json!({})), &json!({"reads": "lease"}), "drill");
+}
+
+#[test]
+fn a_lock_request_must_end_after_healing() {
+    let mut file = scenario("lease-lock-raft", &json!({}));
+    file["model"] = "list".into();
+    file["clients"] = json!([{"name": "A", "node": "n4", "workload": {"operations": 2, "start": "500ms"}}]);
+    file["faults"] = json!([]);
+    assert_caught(&file, &json!({"resend_interval": "1h"}), "drill");
+}
