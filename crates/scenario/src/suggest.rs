@@ -24,26 +24,47 @@ pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) ->
 
 /// Formats alternatives as `` `a`, `b` or `c` ``.
 pub(crate) fn join_or<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
+    join(words, "or")
+}
+
+/// Quotes and lists words, with a conjunction before the last.
+pub(crate) fn join<'a>(words: impl IntoIterator<Item = &'a str>, conjunction: &str) -> String {
     let mut quoted: Vec<String> = words.into_iter().map(|word| format!("`{word}`")).collect();
     match (quoted.pop(), quoted.is_empty()) {
         (None, _) => "nothing".into(),
         (Some(last), true) => last,
-        (Some(last), false) => format!("{} or {last}", quoted.join(", ")),
+        (Some(last), false) => format!("{} {conjunction} {last}", quoted.join(", ")),
     }
 }
 
 /// Returns a `did you mean` hint to append to a message, or an empty string.
 pub(crate) fn suggestion<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> String {
-    nearest(word, candidates).map_or_else(String::new, |near| format!("\nhint: did you mean `{near}`?"))
+    similar_hint(word, candidates).as_deref().map(hint_line).unwrap_or_default()
 }
 
 /// Like [`suggestion`], but lists all candidates if none is similar and there are only a few.
 pub(crate) fn suggestion_or_all<'a>(word: &str, candidates: impl Iterator<Item = &'a str> + Clone) -> String {
-    let hint = suggestion(word, candidates.clone());
-    if !hint.is_empty() || !(1..=9).contains(&candidates.clone().count()) {
-        return hint;
-    }
-    format!("\nhint: expected {}", join_or(candidates))
+    choice_hint(word, candidates).as_deref().map(hint_line).unwrap_or_default()
+}
+
+/// Names the candidate that is similar to a word, if one is.
+pub(crate) fn similar_hint<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<String> {
+    nearest(word, candidates).map(|near| format!("did you mean `{near}`?"))
+}
+
+/// Names the candidate that is similar to a word, or else all of them if there are only a few.
+pub(crate) fn choice_hint<'a>(
+    word: &str,
+    candidates: impl Iterator<Item = &'a str> + Clone,
+) -> Option<String> {
+    let are_few = (1..=9).contains(&candidates.clone().count());
+    similar_hint(word, candidates.clone())
+        .or_else(|| are_few.then(|| format!("expected {}", join_or(candidates))))
+}
+
+/// Formats a hint as a further line of a message.
+pub(crate) fn hint_line(hint: &str) -> String {
+    format!("\nhint: {hint}")
 }
 
 /// Returns the message for a field that is not one of `known`.
@@ -54,7 +75,7 @@ pub(crate) fn unknown_field(name: &str, known: &[&str]) -> String {
         }
         _ => suggestion(name, known.iter().copied()),
     };
-    let known = join_or(known.iter().copied()).replace(" or ", " and ");
+    let known = join(known.iter().copied(), "and");
     format!("unknown field `{}`{similar}\nhint: valid fields are {known}", excerpt(name))
 }
 

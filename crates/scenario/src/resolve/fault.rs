@@ -79,7 +79,7 @@ fn resolve_fault<'c>(
         let message = if actions.is_empty() {
             format!("missing fault type\nhint: add one of {}", join_or(kind_names()))
         } else {
-            let names = join_or(actions.iter().map(|(kind, ..)| *kind)).replace(" or ", " and ");
+            let names = crate::suggest::join(actions.iter().map(|(kind, ..)| *kind), "and");
             format!("expected one fault type, found {names}\nhint: write a separate fault for each")
         };
         cx.schema_error(path, message);

@@ -118,11 +118,16 @@ impl Compiler<'_> {
         // Such a sentence is usually about replication.
         if preposition.is("to") && call.is_at_node && node != attempt.node {
             let message = format!(
-                "`{}` does not say whether that node gets the request or a copy\nhint: `at` names the node that gets the request, and `reaching` those that it can contact",
+                "`{}` does not say whether that node gets the request or a copy",
                 words.excerpt(preposition, name.word)
             );
             let repair = words.replaced(preposition, preposition, "reaching");
-            return Err(preposition.error(message).with_repairs([repair]));
+            return Err(preposition
+                .error(message)
+                .with_hint(
+                    "`at` names the node that gets the request, and `reaching` those that it can contact",
+                )
+                .with_repairs([repair]));
         }
         attempt.node = node;
         Ok(())
@@ -148,16 +153,13 @@ fn unexpected(word: Word<'_>, allowed: &[&str], call: CallContext, words: &Words
         repairs.push(words.replaced(word, word, "reaching nobody"));
     }
 
-    let clauses = if allowed.is_empty() {
-        String::new()
-    } else {
-        format!(
-            "\nhint: this step can go on with {}, or with `:` and its outcome",
-            join_or(allowed.iter().copied())
-        )
-    };
-    let quotes = quoting_hint(word, words).unwrap_or_default();
-    word.error(format!("unexpected `{}`{quotes}{clauses}", word.excerpt())).with_repairs(repairs)
+    let clauses = (!allowed.is_empty()).then(|| {
+        format!("this step can go on with {}, or with `:` and its outcome", join_or(allowed.iter().copied()))
+    });
+    word.error(format!("unexpected `{}`", word.excerpt()))
+        .with_hints(quoting_hint(word, words))
+        .with_hints(clauses)
+        .with_repairs(repairs)
 }
 
 /// Returns a hint if `word` follows a value that is one bare word, as `A` does in `X=Node A`.
@@ -177,7 +179,7 @@ fn quoting_hint(word: Word<'_>, words: &Words<'_>) -> Option<String> {
             break;
         }
     }
-    Some(format!("\nhint: a value with spaces needs quotes, as in `{key}={}`", quote(&parts.join(" "))))
+    Some(format!("a value with spaces needs quotes, as in `{key}={}`", quote(&parts.join(" "))))
 }
 
 /// Rewrites a line such as `B reads X -> 5` with an outcome. `word` is the first that cannot be read.

@@ -14,7 +14,7 @@ use super::sentence::{Caller, KEYWORDS, Sentence};
 use super::setup;
 use super::words::{LineError, Word, Words};
 use crate::resolve::{LEADER, MODELS};
-use crate::suggest::suggestion;
+use crate::suggest::similar_hint;
 
 const MAX_STEPS: usize = 1_000;
 
@@ -181,7 +181,7 @@ impl<'n> Compiler<'n> {
     fn require_first(&mut self, keyword: &'static str, first: Word<'_>) -> Result<(), LineError> {
         if self.seen.contains(&keyword) {
             let noun = if keyword == "expect" { "verdict".to_owned() } else { format!("`{keyword}` line") };
-            return Err(first.error(format!("the script already has a {noun}\nhint: merge the two")));
+            return Err(first.error(format!("the script already has a {noun}")).with_hint("merge the two"));
         }
         self.seen.push(keyword);
         Ok(())
@@ -190,9 +190,9 @@ impl<'n> Compiler<'n> {
     /// Reads a line that describes the state before the first step.
     fn read_start(&mut self, keyword: &str, first: Word<'_>, words: &mut Words<'_>) -> Result<(), LineError> {
         if !self.script.steps.is_empty() || !self.script.expectations.is_empty() {
-            return Err(
-                first.error(format!("`{keyword}` describes the start\nhint: move it before the first step"))
-            );
+            return Err(first
+                .error(format!("`{keyword}` describes the start"))
+                .with_hint("move it before the first step"));
         }
         match keyword {
             "initially" => self.read_initial(words)?,
@@ -331,7 +331,7 @@ impl Compiler<'_> {
         value["at"] = self.time_text();
         self.clients[client.index()].operations.push(Element { line: self.line, value });
         self.require_running(Endpoint::Client(client), &["crash", "pause"], name)?;
-        self.add_kind(kind).map_err(|message| name.error(message))?;
+        self.add_kind(kind, name)?;
 
         let is_read = kind == OperationKind::Read;
         let call = CallContext { is_read, is_write: kind == OperationKind::Write, is_at_node };
@@ -339,7 +339,9 @@ impl Compiler<'_> {
 
         let is_routed = matches!(self.script.steps.last(), Some(ScriptStep { action: StepAction::Call(attempt), .. }) if attempt.node.is_some());
         if name.is_any(&["follower", "backup", "replica", "secondary"]) && !is_routed {
-            return Err(name.error("the step does not say which node that is\nhint: add `at` and the node"));
+            return Err(name
+                .error("the step does not say which node that is")
+                .with_hint("add `at` and the node"));
         }
         Ok(())
     }
@@ -355,7 +357,7 @@ impl Compiler<'_> {
     }
 
     /// Notes a kind of operation, unless no data type has both it and an earlier one.
-    fn add_kind(&mut self, kind: OperationKind) -> Result<(), String> {
+    fn add_kind(&mut self, kind: OperationKind, caller: Word<'_>) -> Result<(), LineError> {
         if self.kinds.contains(&kind) {
             return Ok(());
         }
@@ -375,15 +377,19 @@ impl Compiler<'_> {
         } else {
             "a script has one data type; a line such as `initially X=5` gives a first value"
         };
-        Err(format!("`{}` cannot be combined with `{}`\nhint: {hint}", kind.name(), other.name()))
+        Err(caller
+            .error(format!("`{}` cannot be combined with `{}`", kind.name(), other.name()))
+            .with_hint(hint))
     }
 
     fn read_retry(&mut self, caller: Caller<'_>, words: &mut Words<'_>) -> Result<(), LineError> {
         let name = caller.name;
         let has_called = |client: &ClientId| !self.clients[client.index()].operations.is_empty();
         let Some(client) = self.find_client(name).filter(has_called) else {
-            let hint = suggestion(name.text, self.clients.iter().map(|client| &*client.typed));
-            return Err(name.error(format!("`{}` has no earlier operation to retry{hint}", name.excerpt())));
+            let hint = similar_hint(name.text, self.clients.iter().map(|client| &*client.typed));
+            return Err(name
+                .error(format!("`{}` has no earlier operation to retry", name.excerpt()))
+                .with_hints(hint));
         };
         self.require_running(Endpoint::Client(client), &["crash", "pause"], name)?;
 

@@ -23,7 +23,7 @@ const OUTCOMES: [(&str, StepOutcome); 8] = [
     ("cannot happen", StepOutcome::NoEffect),
 ];
 
-const FORMS: &str = "hint: a script can expect `n2 leads`, `n2 is down`, `X=4 at n2`, `log n2 1 1 4`, `B returns 5`, or a verdict such as `stale-read`";
+const FORMS: &str = "a script can expect `n2 leads`, `n2 is down`, `X=4 at n2`, `log n2 1 1 4`, `B returns 5`, or a verdict such as `stale-read`";
 
 /// Reads an outcome, which must be one of `allowed`.
 fn read_outcome(words: &mut Words<'_>, allowed: &[&str]) -> Result<StepOutcome, LineError> {
@@ -101,9 +101,9 @@ impl Compiler<'_> {
             }
             StepAction::Deliver(_) | StepAction::Drop(_) | StepAction::Fault => vec!["has no effect"],
             StepAction::Wait(_) | StepAction::Show => {
-                return Err(first.error(format!(
-                    "this step has no outcome; state one in an `expect` line after it\n{FORMS}"
-                )));
+                return Err(first
+                    .error("this step has no outcome; state one in an `expect` line after it")
+                    .with_hint(FORMS));
             }
         };
         let outcome = read_outcome(words, &allowed)?;
@@ -154,10 +154,8 @@ impl Compiler<'_> {
                 }
                 _ => words.phrase_at(0, "is leader").map(|_| format!("expect {subject} leads")),
             };
-            let message = format!(
-                "expected `leads` or `is down` after a node, or an outcome after a client that has called an operation\n{FORMS}"
-            );
-            return Err(name.word.error(message).with_repairs(repair));
+            let message = "expected `leads` or `is down` after a node, or an outcome after a client that has called an operation";
+            return Err(name.word.error(message).with_hint(FORMS).with_repairs(repair));
         };
         let outcome = read_outcome(words, &OPERATION_OUTCOMES)?;
         let text = format!("{} {outcome}", self.echo_endpoints(&[Endpoint::Client(client)]));
@@ -177,9 +175,9 @@ impl Compiler<'_> {
             }
             let sibling = words.argument("a key")?;
             if self.stored_key(sibling)? != key {
-                return Err(sibling.error(
-                    "`and` joins the siblings of one key\nhint: give each key an `expect` line of its own",
-                ));
+                return Err(sibling
+                    .error("`and` joins the siblings of one key")
+                    .with_hint("give each key an `expect` line of its own"));
             }
         }
 
@@ -206,10 +204,13 @@ impl Compiler<'_> {
             .iter()
             .any(|kind| matches!(kind, OperationKind::Transaction | OperationKind::Acquire))
         {
-            return Err(word.error("a script of locks or transactions cannot state what a node stores\nhint: state the outcome of an operation"));
+            return Err(word
+                .error("a script of locks or transactions cannot state what a node stores")
+                .with_hint("state the outcome of an operation"));
         }
         self.keys.find(word.quoted().unwrap_or(word.text)).ok_or_else(|| {
-            word.error(format!("`{}` is a key that no step names{}", word.excerpt(), self.keys.hint("")))
+            word.error(format!("`{}` is a key that no step names", word.excerpt()))
+                .with_hints(self.keys.hint(""))
         })
     }
 

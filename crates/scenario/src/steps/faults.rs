@@ -102,7 +102,9 @@ impl Compiler<'_> {
         let name = self.name_of(target);
         let (state, remedy) =
             if fault.keyword == "crash" { ("down", "restart") } else { ("paused", "resume") };
-        Err(word.error(format!("{name} is {state}\nhint: add `{remedy} {name}` before this step")))
+        Err(word
+            .error(format!("{name} is {state}"))
+            .with_hint(format!("add `{remedy} {name}` before this step")))
     }
 
     /// Starts or ends the outage of a node or a client, and returns the index of its fault.
@@ -114,17 +116,18 @@ impl Compiler<'_> {
     ) -> Result<usize, LineError> {
         let name = self.name_of(target).to_owned();
         if keyword == "resume" && self.require_running(target, &["crash"], word).is_err() {
-            return Err(
-                word.error(format!("{name} is down, not paused\nhint: write `restart {name}` instead"))
-            );
+            return Err(word
+                .error(format!("{name} is down, not paused"))
+                .with_hint(format!("write `restart {name}` instead")));
         } else if keyword != "restart" {
             self.require_running(target, &["crash", keyword], word)?;
         }
 
         if matches!(keyword, "restart" | "resume") {
             let (fault, state) = if keyword == "restart" { ("crash", "down") } else { ("pause", "paused") };
-            let error =
-                word.error(format!("{name} is not {state}\nhint: add `{fault} {name}` before this step"));
+            let error = word
+                .error(format!("{name} is not {state}"))
+                .with_hint(format!("add `{fault} {name}` before this step"));
             return self.end_fault(fault, Some(target), VirtualDuration::ZERO).ok_or(error);
         }
 
@@ -181,9 +184,11 @@ impl Compiler<'_> {
             && first.is_any(&["partition", "disconnect", "isolate"])
         {
             let names = self.echo_endpoints(pair);
-            return Err(first.error(format!(
-                "the step does not say what the two are separated from\nhint: write `cut {names}` for each other, or `partition {names} | rest` for the other nodes"
-            )));
+            return Err(first.error("the step does not say what the two are separated from").with_hint(
+                format!(
+                    "write `cut {names}` for each other, or `partition {names} | rest` for the other nodes"
+                ),
+            ));
         }
 
         let is_single = keyword == "isolate" && matches!(&groups[..], [only] if only.len() == 1);

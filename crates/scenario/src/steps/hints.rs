@@ -61,20 +61,20 @@ const TOPICS: [Topic; 19] = [
 const START_KEYWORDS: [&str; 3] = ["initially", "log", "term"];
 
 /// Returns the hints for a line that has neither a keyword nor a verb.
-pub(super) fn for_unknown_step(words: &[Word<'_>]) -> String {
+pub(super) fn for_unknown_step(words: &[Word<'_>]) -> Vec<String> {
     let keywords = KEYWORDS.into_iter().map(|(keyword, _)| keyword);
     let steps: Vec<&str> = keywords.filter(|keyword| !START_KEYWORDS.contains(keyword)).collect();
-    format!(
-        "{}hint: an operation looks like `A writes X=5` or `B reads X`\n\
-         hint: the other steps are {}\n\
-         hint: `strategy`, `nodes` and `initially` describe the start, and `expect` states what holds",
-        topic_hint(words).unwrap_or_default(),
-        steps.join(", ")
-    )
+    let mut hints = Vec::from_iter(topic_hint(words));
+    hints.extend([
+        "an operation looks like `A writes X=5` or `B reads X`".to_owned(),
+        format!("the other steps are {}", steps.join(", ")),
+        "`strategy`, `nodes` and `initially` describe the start, and `expect` states what holds".to_owned(),
+    ]);
+    hints
 }
 
 fn topic_hint(words: &[Word<'_>]) -> Option<String> {
     let Topic { keyword, purpose, .. } = TOPICS.into_iter().find(|topic| topic.matches(words))?;
     let (_, example) = setup::KEYWORDS.into_iter().chain(KEYWORDS).find(|(other, _)| *other == keyword)?;
-    Some(format!("hint: to {purpose}, use `{keyword}`, as in `{example}`\n"))
+    Some(format!("to {purpose}, use `{keyword}`, as in `{example}`"))
 }

@@ -119,7 +119,7 @@ impl Keys {
         match &self.names[..] {
             [] => Ok(None),
             [only] => Ok(Some(only)),
-            _ => Err(verb.error(format!("the step does not say which key it is about{}", self.hint("")))),
+            _ => Err(verb.error("the step does not say which key it is about").with_hints(self.hint(""))),
         }
     }
 
@@ -134,9 +134,9 @@ impl Keys {
         let usage = &self.usage[&name.to_ascii_lowercase()];
         let is_node = nodes.iter().any(|node| node == name);
         if is_node && name.ends_with(|c: char| c.is_ascii_digit()) {
-            return Err(
-                word.error(format!("`{name}` is a node, not a key\nhint: name the key, and add `at {name}`"))
-            );
+            return Err(word
+                .error(format!("`{name}` is a node, not a key"))
+                .with_hint(format!("name the key, and add `at {name}`")));
         }
 
         let has_others = self.names.len() > 1;
@@ -159,10 +159,10 @@ impl Keys {
         let Some(problem) = problem else { return Ok(&self.names[usage.index]) };
 
         let excerpt = word.excerpt();
-        let error = word.error(format!(
-            "`{excerpt}` {problem}{}\nhint: if it is the name of a key, write it in quotes: `\"{excerpt}\"`",
-            self.hint(name)
-        ));
+        let error = word
+            .error(format!("`{excerpt}` {problem}"))
+            .with_hints(self.hint(name))
+            .with_hint(format!("if it is the name of a key, write it in quotes: `\"{excerpt}\"`"));
         let others =
             || self.names.iter().map(String::as_str).filter(|other| !other.eq_ignore_ascii_case(name));
         let intended = if self.names.len() == 2 { others().next() } else { nearest(name, others()) };
@@ -178,11 +178,11 @@ impl Keys {
             && (!others.iter().copied().any(is_english_word) || nearest(name, others).is_some())
     }
 
-    /// Returns a hint that lists the keys other than `except`, or an empty string.
-    pub(super) fn hint(&self, except: &str) -> String {
+    /// Returns a hint that lists the keys other than `except`, if there are any.
+    pub(super) fn hint(&self, except: &str) -> Option<String> {
         let others = self.names.iter().filter(|name| !name.eq_ignore_ascii_case(except));
         let others: Vec<&str> = others.take(MAX_LISTED).map(String::as_str).collect();
-        if others.is_empty() { String::new() } else { format!("\nhint: the script uses {}", join_or(others)) }
+        (!others.is_empty()).then(|| format!("the script uses {}", join_or(others)))
     }
 }
 

@@ -50,12 +50,13 @@ impl Logs {
             let term = read_term(words)?;
             if log.last().is_some_and(|&previous| term < previous) {
                 return Err(word
-                    .error("the terms of a log cannot decrease\nhint: list them from the oldest entry on"));
+                    .error("the terms of a log cannot decrease")
+                    .with_hint("list them from the oldest entry on"));
             }
             if self.term.is_some_and(|current| term > current) {
-                return Err(
-                    word.error("an entry cannot be from a later term than `term`\nhint: raise `term`")
-                );
+                return Err(word
+                    .error("an entry cannot be from a later term than `term`")
+                    .with_hint("raise `term`"));
             }
             if log.len() == MAX_ENTRIES {
                 return Err(word.error(format!("a log can have at most {MAX_ENTRIES} entries")));
@@ -65,12 +66,13 @@ impl Logs {
             let differs =
                 |(_, other): &&(NodeId, Vec<u64>)| other.get(index) == Some(&term) && other[..index] != log;
             if let Some((other, _)) = self.logs.iter().find(differs) {
-                return Err(word.error(format!(
-                    "{} has the same entry {} after different ones, which violates Log Matching\n\
-                     hint: logs that have the same term at an index are identical up to there",
-                    names[other.index()],
-                    index + 1
-                )));
+                return Err(word
+                    .error(format!(
+                        "{} has the same entry {} after different ones, which violates Log Matching",
+                        names[other.index()],
+                        index + 1
+                    ))
+                    .with_hint("logs that have the same term at an index are identical up to there"));
             }
             log.push(term);
         }

@@ -180,7 +180,7 @@ pub(crate) fn expand(tree: &mut Node, text: &str) -> Vec<(usize, Path, String)> 
         let message = if (position + 1) * text.len() <= MAX_REREAD {
             repairs::message(&texts, &nodes, *index, error)
         } else {
-            error.message.clone()
+            error.text(None)
         };
         errors.push((offset, tree.locate(&Path::default().field("steps").index(*index)).1, message));
     }

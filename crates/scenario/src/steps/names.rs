@@ -5,7 +5,7 @@ use anachron_world::script::{Links, StepAction};
 
 use super::compile::{Client, Compiler};
 use super::words::{LineError, Mark, Word, Words};
-use crate::suggest::suggestion_or_all;
+use crate::suggest::choice_hint;
 
 /// The nouns that may introduce a name.
 pub(super) const TITLES: [&str; 8] =
@@ -32,11 +32,10 @@ pub(super) fn find_node(nodes: &[String], word: Word<'_>) -> Option<NodeId> {
 }
 
 pub(super) fn unknown_node(nodes: &[String], word: Word<'_>) -> LineError {
-    let hint = suggestion_or_all(word.text, nodes.iter().map(String::as_str));
-    word.error(format!(
-        "unknown node `{}`{hint}\nhint: a line such as `nodes 5` or `nodes A B C` names the nodes",
-        word.excerpt()
-    ))
+    let hint = choice_hint(word.text, nodes.iter().map(String::as_str));
+    word.error(format!("unknown node `{}`", word.excerpt()))
+        .with_hints(hint)
+        .with_hint("a line such as `nodes 5` or `nodes A B C` names the nodes")
 }
 
 impl Compiler<'_> {
@@ -60,7 +59,9 @@ impl Compiler<'_> {
                 matches!(action, StepAction::Promote(_) | StepAction::Timeout(_) | StepAction::Wait(_))
             };
             if self.has_other_leader || self.script.steps.iter().any(|step| may_elect(&step.action)) {
-                return Err(word.error("the run decides which node leads at this step\nhint: name the node; `show` prints the roles"));
+                return Err(word
+                    .error("the run decides which node leads at this step")
+                    .with_hint("name the node; `show` prints the roles"));
             }
             return Ok(NodeId(0));
         }
@@ -147,7 +148,10 @@ impl Compiler<'_> {
             }
             let name = self.read_name(words, has_sides)?;
             if name.word.is_in_parentheses && name.word.is_any(&TITLES) {
-                return Err(name.word.error("a role cannot be noted here\nhint: move it to a `#` comment"));
+                return Err(name
+                    .word
+                    .error("a role cannot be noted here")
+                    .with_hint("move it to a `#` comment"));
             }
             names.push(name);
         }
@@ -183,9 +187,7 @@ impl Compiler<'_> {
     /// Reads the nodes after `reaching`, with any exceptions.
     pub(super) fn read_reached_nodes(&self, words: &mut Words<'_>) -> Result<Vec<NodeId>, LineError> {
         let (first, unread) = (words.peek(0), words.rest().len());
-        let mut nodes = self.read_nodes(words).map_err(|mut error| {
-            error.message += "\nhint: list the nodes by name, or write `reaching nobody`, `reaching all` or `reaching all except …`";
-            error
+        let mut nodes = self.read_nodes(words).map_err(|error| { error.with_hint("list the nodes by name, or write `reaching nobody`, `reaching all` or `reaching all except …`")
         })?;
         if let (Some(word), [node]) = (first, &nodes[..])
             && unread - words.rest().len() == 1
@@ -193,11 +195,11 @@ impl Compiler<'_> {
             && self.nodes[node.index()] != word.text
         {
             let name = &self.nodes[node.index()];
-            let message = format!(
-                "`{}` could be the node {name}, or a number of nodes\nhint: list the nodes by name",
-                word.excerpt()
-            );
-            return Err(word.error(message).with_repairs([words.replaced(word, word, name)]));
+            let message = format!("`{}` could be the node {name}, or a number of nodes", word.excerpt());
+            return Err(word
+                .error(message)
+                .with_hint("list the nodes by name")
+                .with_repairs([words.replaced(word, word, name)]));
         }
 
         if let Some(except) = words.peek(0).filter(|word| word.is("except")) {
@@ -219,15 +221,14 @@ impl Compiler<'_> {
             (Some(title), Some(client)) if title.is("process") && find_node(self.nodes, word).is_none() => {
                 Ok(Endpoint::Client(client))
             }
-            (Some(title), None) if title.is("client") => {
-                Err(word
-                    .error(format!("unknown client `{}`\nhint: a client needs an operation", word.excerpt())))
-            }
+            (Some(title), None) if title.is("client") => Err(word
+                .error(format!("unknown client `{}`", word.excerpt()))
+                .with_hint("a client needs an operation")),
             (None, Some(client)) if self.home(word).is_none() && !self.is_leader(word) => {
                 if word.value().is_number() && find_node(self.nodes, word).is_some() {
-                    return Err(word.error(
-                        "both a client and a node have this number\nhint: put `client` or `node` before it",
-                    ));
+                    return Err(word
+                        .error("both a client and a node have this number")
+                        .with_hint("put `client` or `node` before it"));
                 }
                 Ok(Endpoint::Client(client))
             }

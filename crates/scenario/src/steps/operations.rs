@@ -267,12 +267,12 @@ impl<'l> Operation<'l> {
             && (is_at_node || key.word.text.ends_with("ed"))
         {
             let name = key.word.excerpt();
-            let message = format!(
-                "`{}` reads a key, and no line writes `{name}`{}",
-                self.word.excerpt(),
-                keys.hint(&name)
-            );
-            return Err(key.word.error(message).with_repairs([words.replaced(self.word, self.word, "is")]));
+            let message = format!("`{}` reads a key, and no line writes `{name}`", self.word.excerpt());
+            return Err(key
+                .word
+                .error(message)
+                .with_hints(keys.hint(&name))
+                .with_repairs([words.replaced(self.word, self.word, "is")]));
         }
 
         if let [key] = self.keys[..]
@@ -281,9 +281,10 @@ impl<'l> Operation<'l> {
             && !keys.is_explicit(key.word.text)
         {
             let name = key.word.excerpt();
-            return Err(key.word.error(format!(
-                "the strategy keeps a node's {name}, and no operation accesses it\nhint: if it is the name of a key, write it in quotes: `\"{name}\"`"
-            )));
+            return Err(key
+                .word
+                .error(format!("the strategy keeps a node's {name}, and no operation accesses it"))
+                .with_hint(format!("if it is the name of a key, write it in quotes: `\"{name}\"`")));
         }
 
         for &word in self.literals.iter().filter(|word| word.quoted().is_none() && !word.value().is_number())
@@ -304,9 +305,9 @@ impl<'l> Operation<'l> {
                 && keys.find(word.text) == Some(word.text);
             if is_expression || is_misplaced_key || is_copy {
                 let text = word.excerpt();
-                return Err(word.error(format!(
-                    "a value is a constant, but `{text}` would be stored as text\nhint: give the value, or write it in quotes: `\"{text}\"`"
-                )));
+                return Err(word
+                    .error(format!("a value is a constant, but `{text}` would be stored as text"))
+                    .with_hint(format!("give the value, or write it in quotes: `\"{text}\"`")));
             }
         }
         Ok(())

@@ -34,15 +34,14 @@ pub(super) fn message(lines: &[&str], nodes: &[String], index: usize, error: &Li
     let mut candidates = error.repairs.iter().cloned().chain(respellings(lines[index], error.offset));
     let suggestion = candidates.find_map(|candidate| accepted_form(lines, nodes, index, &candidate));
 
-    let mut message = error.message.clone();
-    if let Some(line) = suggestion {
-        let (problem, hints) = message.split_at(message.find("\nhint: ").unwrap_or(message.len()));
-        return format!("{problem}\nhint: did you mean `{line}`?{hints}");
-    }
-    if let Some(example) = error.example.filter(|_| !message.contains("\nhint: ")) {
-        message = format!("{message}\nhint: for example, `{}`", with_own_nodes(example, nodes));
-    }
-    message
+    let hint = match (suggestion, error.example) {
+        (Some(line), _) => Some(format!("did you mean `{line}`?")),
+        (None, Some(example)) if error.hints.is_empty() => {
+            Some(format!("for example, `{}`", with_own_nodes(example, nodes)))
+        }
+        (None, _) => None,
+    };
+    error.text(hint.as_ref())
 }
 
 /// Returns lines in which the word at `offset` is a keyword, in its place or at the start.

@@ -187,10 +187,12 @@ fn read_caller<'l>(words: &mut Words<'l>, length: usize, nodes: &[String]) -> Re
         _ => {
             let last = subject[subject.len() - 1];
             let message = format!(
-                "expected one client before the operation, found `{}`\nhint: each operation has a line of its own, such as `A writes X=5`",
+                "expected one client before the operation, found `{}`",
                 words.excerpt(subject[0], last)
             );
-            return Err(subject[0].error(message));
+            return Err(subject[0]
+                .error(message)
+                .with_hint("each operation has a line of its own, such as `A writes X=5`"));
         }
     };
 
@@ -201,9 +203,8 @@ fn read_caller<'l>(words: &mut Words<'l>, length: usize, nodes: &[String]) -> Re
         || name.text.contains(APOSTROPHES)
         || is_keyword
     {
-        let message =
-            format!("`{}` cannot be the name of a client\nhint: use a name such as `A`", name.excerpt());
-        return Err(name.error(message));
+        let message = format!("`{}` cannot be the name of a client", name.excerpt());
+        return Err(name.error(message).with_hint("use a name such as `A`"));
     }
 
     let node = find_node(nodes, name);
@@ -230,18 +231,18 @@ fn unknown_step(words: &Words<'_>, nodes: &[String]) -> LineError {
 
     let culprit = words.rest().iter().copied().take(3).find(|&word| is_keyword(word));
     let Some(second) = words.peek(1).filter(|_| !is_keyword(first)) else {
-        return first.error(format!("unknown step `{}`\n{overview}", first.excerpt()));
+        return first.error(format!("unknown step `{}`", first.excerpt())).with_hints(overview);
     };
     let protocol_verbs = ["sends", "receives", "replicates", "broadcasts", "votes", "accepts", "commits"];
     if let Some(verb) = words.rest().iter().find(|word| word.is_any(&protocol_verbs)) {
-        return verb.error(format!(
-            "unknown operation `{}`\nhint: the strategy sends the messages; a step holds them back with `reaching`, and `deliver` releases them",
-            verb.excerpt()
-        ));
+        return verb.error(format!("unknown operation `{}`",
+            verb.excerpt())).with_hint("the strategy sends the messages; a step holds them back with `reaching`, and `deliver` releases them");
     }
 
     if first.is_any(&["reconnect", "rejoin", "unisolate"]) || second.is_any(&["reconnects", "rejoins"]) {
-        return first.error("no step repairs the links of only one node\nhint: `heal` repairs all links");
+        return first
+            .error("no step repairs the links of only one node")
+            .with_hint("`heal` repairs all links");
     }
 
     let is_predicate = |word: &Word<'_>| !word.is_reserved() && find_node(nodes, *word).is_none();
@@ -249,5 +250,5 @@ fn unknown_step(words: &Words<'_>, nodes: &[String]) -> LineError {
     if let Some((keyword, example)) = KEYWORDS.into_iter().find(|(keyword, _)| culprit.is(keyword)) {
         return culprit.error(format!("`{keyword}` must start its line")).with_example(example);
     }
-    culprit.error(format!("unknown operation `{}`\n{overview}", culprit.excerpt()))
+    culprit.error(format!("unknown operation `{}`", culprit.excerpt())).with_hints(overview)
 }

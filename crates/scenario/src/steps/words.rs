@@ -3,11 +3,13 @@
 use serde_json::Value as Json;
 
 use crate::json::excerpt;
+use crate::suggest::hint_line;
 
 /// A problem in a line, at a byte offset.
 pub(super) struct LineError {
     pub(super) offset: usize,
-    pub(super) message: String,
+    message: String,
+    pub(super) hints: Vec<String>,
     /// Lines that the author may have meant. They have not been tested.
     pub(super) repairs: Vec<String>,
     /// A line of the same kind.
@@ -252,7 +254,9 @@ impl<'a> Words<'a> {
         }
         let is_last = self.line[end..].trim_start().is_empty();
         if (span.ends_with('…') || span.ends_with("..")) && !is_last {
-            return Err(LineError::new(offset, "an ellipsis stands for nothing\nhint: write out each name"));
+            return Err(
+                LineError::new(offset, "an ellipsis stands for nothing").with_hint("write out each name")
+            );
         }
 
         if !text.is_empty() {
@@ -383,9 +387,9 @@ impl<'a> Words<'a> {
     pub(super) fn name(&mut self, what: &str) -> Result<Word<'a>, LineError> {
         let Some(word) = self.peek(0).filter(|word| word.is_reserved()) else { return self.argument(what) };
         let text = word.excerpt();
-        Err(word.error(format!(
-            "expected {what}, found `{text}`\nhint: to use that word as a key or a value, write it in quotes: `\"{text}\"`"
-        )))
+        Err(word
+            .error(format!("expected {what}, found `{text}`"))
+            .with_hint(format!("to use that word as a key or a value, write it in quotes: `\"{text}\"`")))
     }
 
     /// Like [`name`](Self::name), but accepts what may be an adverb, because only the other lines show whether it is a key.
@@ -445,7 +449,24 @@ fn without_bullet(line: &str) -> &str {
 
 impl LineError {
     pub(super) fn new(offset: usize, message: impl Into<String>) -> Self {
-        Self { offset, message: message.into(), repairs: Vec::new(), example: None }
+        Self { offset, message: message.into(), hints: Vec::new(), repairs: Vec::new(), example: None }
+    }
+
+    pub(super) fn with_hint(self, hint: impl Into<String>) -> Self {
+        self.with_hints([hint.into()])
+    }
+
+    pub(super) fn with_hints(mut self, hints: impl IntoIterator<Item = String>) -> Self {
+        self.hints.extend(hints);
+        self
+    }
+
+    /// Returns the message, followed by a line for `first_hint` and for each of its own hints.
+    pub(super) fn text(&self, first_hint: Option<&String>) -> String {
+        first_hint
+            .into_iter()
+            .chain(&self.hints)
+            .fold(self.message.clone(), |text, hint| text + &hint_line(hint))
     }
 
     /// Adds an example of the line's form, which is shown unless the error has a hint.
