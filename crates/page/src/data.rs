@@ -536,11 +536,14 @@ fn cause(input: &ReportInput<'_>, content: &ReportContent, coverage: &Coverage) 
     let mut lines: Vec<Json> =
         content.causes.iter().map(|line| json!({ "at": line.at.0, "text": line.text })).collect();
     if input.explanation.is_some() {
-        let replays = coverage.cause.iter().flat_map(|cause| &cause.replays);
+        let mut cause = coverage.cause.clone().unwrap_or_default();
         // The timeline draws an operator's command as a fault.
         let has_command =
             input.events.iter().any(|event| matches!(event.what, anachron_trace::EventKind::Operator { .. }));
-        let replays = replays.filter(|text| !(has_command && text.starts_with("No fault is needed")));
+        if has_command {
+            cause.omit_absence_of_faults();
+        }
+        let replays = cause.replays.iter();
         lines.extend(replays.chain(input.run_failures()).map(|text| json!({ "at": null, "text": text })));
     }
     lines

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use anachron_node::{Clock as LogicalClock, Command, Datum, Naming, Property, State, Version};
+use anachron_node::{Clock as LogicalClock, Command, Datum, Holder, Naming, Property, State, Version};
 use anachron_report::script::without_dot;
 use anachron_report::walkthrough::{Walkthrough, summary};
 use anachron_report::{Contradiction, FailureTrace, ReportInput, Terms, with_node_names};
@@ -222,7 +222,9 @@ impl<'a> Builder<'a> {
         events[selection.detail.clone()].iter().for_each(|event| self.add_event(event));
         self.is_outside_detail = true;
         for node in self.started_nodes() {
-            self.update_bar(until, node, |bar| (bar.value, bar.timestamp) = Default::default());
+            self.update_bar(until, node, |bar| {
+                (bar.value, bar.expiry, bar.timestamp) = Default::default();
+            });
         }
         (selection.detail.end..events.len()).for_each(|index| add_outside(self, index));
     }
@@ -534,6 +536,7 @@ impl<'a> Builder<'a> {
         if self.data.legend.is_empty() {
             self.data.legend = clock.map(|clock| self.legend(clock)).unwrap_or_default();
         }
+        let mut expiry = None;
         let value = match (holder, stored) {
             _ if !self.registers.is_empty() => {
                 let register_text = |&key: &Key| {
@@ -542,11 +545,17 @@ impl<'a> Builder<'a> {
                 };
                 self.registers.iter().filter_map(register_text).collect::<Vec<_>>().join(", ")
             }
+            (Some(Datum::Holder(holder)), _) => {
+                expiry = holder.until.map(|until| until.to_string());
+                bars::held_by(&Datum::Holder(Holder { until: None, ..holder }).format(&self.names))
+            }
             (Some(holder), _) => bars::held_by(&holder.format(&self.names)),
             (None, Some(stored)) => self.format_stored(&stored),
             (None, None) => String::new(),
         };
-        self.update_bar(time, node, |bar| (bar.value, bar.timestamp) = (value, timestamp));
+        self.update_bar(time, node, |bar| {
+            (bar.value, bar.expiry, bar.timestamp) = (value, expiry, timestamp);
+        });
     }
 
     /// Formats a stored value: `X=5`, or `X=[2, 3]` for several versions, in the order in which a read

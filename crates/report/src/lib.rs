@@ -62,6 +62,6 @@ pub use failure::{Failure, FailureTrace};
 pub use input::ReportInput;
 pub use renamed::root::*;
 pub use style::Style;
-pub use timeline::{Marks, NodeName, TimelineInput, Window, detailed_timeline, timeline};
+pub use timeline::{Marks, NodeName, TimelineInput, Window, cropped_timeline, detailed_timeline, timeline};
 #[doc(hidden)]
 pub use trace_index::Terms;

@@ -15,13 +15,14 @@ use anachron_node::{Datum, Naming as _};
 use anachron_trace::Endpoint;
 use anachron_vocabulary::{ClientId, Key, NodeId, OperationId, Value, VirtualTime};
 
+pub(crate) use operations::ReadSource;
 pub(crate) use script::{script_record, script_value};
 pub(crate) use state::is_essential;
 
 use crate::content::capitalize_word;
 use crate::describe::{format_virtual_time, round_time};
 use crate::text::{escape, format_value, sanitize, truncate};
-use crate::trace_index::TraceIndex;
+use crate::trace_index::{Step, TraceIndex};
 use crate::{Style, with_node_names};
 
 /// The width at which names and values are truncated, to keep sentences short.
@@ -108,6 +109,11 @@ impl<'a> Phrases<'a> {
             }
             Endpoint::Client(client) => self.client(client),
         }
+    }
+
+    /// Names the node or client that took a step.
+    pub(crate) fn actor(&self, step: &Step<'_>) -> String {
+        step.actor.map(|actor| self.endpoint(actor)).unwrap_or_default()
     }
 
     /// Capitalizes a sentence, unless it starts with the name of a node or a client.

@@ -126,6 +126,15 @@ impl Report<'_> {
         )
     }
 
+    /// Returns whether [`Self::nearby_text`] shows the same edit.
+    fn is_nearest(&self, found: &Found) -> bool {
+        let Neighbourhood { failure, first_success, .. } = self.neighbourhood();
+        failure
+            .as_ref()
+            .or(first_success.as_ref())
+            .is_some_and(|nearest| nearest.edit.changes == found.edit.changes)
+    }
+
     /// Returns the warnings for a person to read: with what became of their operations, and with remedies that have been replayed.
     #[doc(hidden)]
     pub fn warnings_with_remedies(&self, style: Style) -> Vec<CoverageWarning> {
@@ -135,12 +144,8 @@ impl Report<'_> {
     /// Like [`Self::warnings_with_remedies`]. If `has_nearby` is set, a hint refers to the line `Nearby:` instead of repeating its edit.
     #[doc(hidden)]
     pub fn warnings_after_text(&self, has_nearby: bool, style: Style) -> Vec<CoverageWarning> {
-        let is_printed = |found: &Found| {
-            let command = self.edited_command(&found.edit, style);
-            has_nearby
-                && !self.source().scenario.has_steps()
-                && self.nearby_text(false, style).trim_end().ends_with(&command)
-        };
+        let is_printed =
+            |found: &Found| has_nearby && !self.source().scenario.has_steps() && self.is_nearest(found);
         let mut warnings = self.warnings();
         for warning in warnings.iter_mut().filter(|warning| needs_remedy(warning)) {
             let examined = self.neighbourhood().remedies.iter().find(|(examined, _)| examined == warning);

@@ -8,8 +8,8 @@ use anachron_history::Record;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{
-    Cause, Failure, FailureTrace, ReportContent, Style, Window, detailed_timeline, timeline, verdict,
-    walkthrough,
+    Cause, Failure, FailureTrace, ReportContent, Style, Window, cropped_timeline, detailed_timeline,
+    timeline, verdict, walkthrough,
 };
 use anachron_trace::EventKind;
 use anachron_vocabulary::{Outcome, VirtualTime};
@@ -410,11 +410,10 @@ impl Report<'_> {
         let cropped = self.before_final_reads().filter(|_| !full_timeline);
         let window = cropped.unwrap_or(if full_timeline { Window::Whole } else { Window::Auto });
         let timeline_input = input.timeline_input(window, style);
-        let drawn = if verbose { detailed_timeline(&timeline_input) } else { timeline(&timeline_input) };
-        match drawn.split_once("\nShowing ").filter(|_| cropped.is_some()) {
-            // The timeline's only note would be about the final reads that it omits.
-            Some((rows, notes)) if notes.trim_end().ends_with(").") => format!("{rows}\n"),
-            _ => drawn,
+        match cropped {
+            Some(_) => cropped_timeline(&timeline_input, verbose),
+            None if verbose => detailed_timeline(&timeline_input),
+            None => timeline(&timeline_input),
         }
     }
 

@@ -126,11 +126,8 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
     }
 
     // The figure takes its caption from the paragraph that starts with the verdict.
-    let (mut verdict, finding) = verdict(&run, &view, script);
     let doubt = qualification(&shown.account.warned_steps());
-    if let Some(doubt) = doubt.as_ref().filter(|_| verdict.starts_with('✓')) {
-        verdict = format!("{verdict}, but {doubt}");
-    }
+    let (verdict, finding) = verdict(&run, &view, script, doubt.as_deref());
     coverage.text = format!("{verdict}\n  {finding} {}\n", remarks.replace('\n', " "));
     if doubt.is_some() {
         coverage.text.extend(shown.account.warnings().iter().map(|warning| format!("warning: {warning}\n")));
@@ -143,8 +140,8 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
     Ok(json!({ "verdict": verdict, "text": sections.join("\n"), "figure": String::from_utf8_lossy(&figure) }))
 }
 
-/// Returns the verdict, and a sentence that says what is wrong, if anything is.
-fn verdict(run: &ScenarioRun<'_>, view: &View<'_>, script: &Script) -> (String, String) {
+/// Returns the verdict, and a sentence that says what is wrong, if anything is. `doubt` qualifies a pass.
+fn verdict(run: &ScenarioRun<'_>, view: &View<'_>, script: &Script, doubt: Option<&str>) -> (String, String) {
     let history = &run.trial.run.history;
     if let Some(explanation) = run.explanation {
         let finding = view.telling.violation_sentence();
@@ -154,10 +151,11 @@ fn verdict(run: &ScenarioRun<'_>, view: &View<'_>, script: &Script) -> (String, 
         return (format!("✗ {}", failure.headline()), failure.in_script(script).sentence());
     }
 
+    let but = doubt.map(|doubt| format!(", but {doubt}")).unwrap_or_default();
     let verdict = match run.trial.verdict_kind() {
-        _ if run.scenario.clients.is_empty() => "✓ No invariant violated".to_owned(),
+        _ if run.scenario.clients.is_empty() => format!("✓ No invariant violated{but}"),
         _ if history.is_vacuous() => "? No successful operations".to_owned(),
-        VerdictKind::Linearizable => "✓ Linearizable".to_owned(),
+        VerdictKind::Linearizable => format!("✓ Linearizable{but}"),
         other => format!("? The history is {}", other.name().replace('-', " ")),
     };
     (verdict, String::new())

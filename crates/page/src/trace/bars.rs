@@ -27,6 +27,8 @@ pub(super) struct Bar {
     /// The name of the term in which the node leads, such as `term 3`.
     pub(super) term: String,
     pub(super) value: String,
+    /// The end of the lease, if the value is the holder of one.
+    pub(super) expiry: Option<String>,
     /// The value's timestamp or version vector.
     pub(super) timestamp: String,
     /// Whether the report omits the events that determine the value.
@@ -44,18 +46,17 @@ impl Bar {
         }
     }
 
-    /// Returns whether the bar shows this value or lock holder, ignoring any lease expiry.
-    fn shows(&self, value: &str) -> bool {
-        self.value.strip_prefix(value).is_some_and(|rest| rest.is_empty() || rest.starts_with(" until "))
+    fn label(&self) -> String {
+        match &self.expiry {
+            Some(expiry) => format!("{} until {expiry}", self.value),
+            None => self.value.clone(),
+        }
     }
 }
 
-/// Formats a lock holder as `held by C1`, with the expiry if it is a lease.
+/// Formats a lock holder as `held by C1`.
 pub(super) fn held_by(holder: &str) -> String {
-    match holder.split_once(", until ") {
-        Some((client, expiry)) => format!("held by {client} until {expiry}"),
-        None => format!("held by {holder}"),
-    }
+    format!("held by {holder}")
 }
 
 impl Builder<'_> {
@@ -137,7 +138,7 @@ impl Builder<'_> {
                         ("to", to.map(|to| self.time_offset(to)).into()),
                         ("kind", kind.into()),
                         ("leads", bar.is_leader.into()),
-                        ("value", bar.value.as_str().into()),
+                        ("value", bar.label().into()),
                         ("role", role.as_str().into()),
                         ("status", bar.status().into()),
                         ("term", bar.term.as_str().into()),
@@ -146,7 +147,7 @@ impl Builder<'_> {
                     ]));
                 };
                 let Some((source, note)) = anomaly else {
-                    let is_expected = expected.as_ref().is_some_and(|expected| bar.shows(expected));
+                    let is_expected = expected.as_ref().is_some_and(|expected| bar.value == *expected);
                     let uncommitted =
                         uncommitted.as_ref().filter(|(other, at, _)| other.index() == node && within(*at));
                     let note = uncommitted

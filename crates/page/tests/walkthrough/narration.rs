@@ -12,7 +12,7 @@ use crate::for_each_input;
 use crate::observer::term_name;
 
 /// Phrases that a caption may contain only if its events justify them.
-const CLAIMS: [&str; 20] = [
+const CLAIMS: [&str; 21] = [
     " receives ",
     " is lost ",
     " timer fires",
@@ -28,6 +28,7 @@ const CLAIMS: [&str; 20] = [
     " votes for ",
     " stores ",
     " to its log",
+    " in its log",
     " logical clock to ",
     " version vector to ",
     " sends ",
@@ -42,8 +43,8 @@ struct Reader<'a> {
     routes: BTreeMap<MessageId, (Endpoint, Endpoint)>,
     roles: BTreeMap<u16, (&'a str, u64, u64)>,
     leaders: BTreeSet<u16>,
-    /// Whether the current caption is of a start that writes nothing to the disk.
-    only_reads_disk: bool,
+    /// What the current caption can say about a new entry.
+    entry_phrase: &'static str,
     facts: BTreeMap<(u16, Property), &'a Datum>,
 }
 
@@ -166,8 +167,7 @@ impl<'a> Reader<'a> {
             (Property::Clock, Datum::Number(counter)) => vec![format!(" logical clock to {counter}")],
             (Property::Clock, _) => vec![" logical clock to ".to_owned()],
             (Property::Vector, _) => vec![" version vector to [".to_owned()],
-            (Property::Entry(_), _) if self.only_reads_disk => vec![" from its disk".to_owned()],
-            (Property::Entry(_), _) => vec![" to its log".to_owned()],
+            (Property::Entry(_), _) => vec![self.entry_phrase.to_owned()],
             (Property::Value(_), _) => {
                 let integers = datum.values().into_iter().filter(|value| matches!(value, Value::Integer(_)));
                 integers.map(ToString::to_string).chain([" stores ".to_owned()]).collect()
@@ -178,8 +178,13 @@ impl<'a> Reader<'a> {
 
     /// Returns the phrases of each event of a caption.
     fn read(&mut self, events: &'a [Event]) -> Vec<Vec<String>> {
-        self.only_reads_disk = matches!(events[0].what, EventKind::Booted { .. })
-            && !events.iter().any(|event| matches!(event.what, EventKind::Appended { .. }));
+        let has_written = events.iter().any(|event| matches!(event.what, EventKind::Appended { .. }));
+        self.entry_phrase = match events[0].what {
+            // The entry may have been reloaded or appended.
+            EventKind::Booted { .. } if has_written => " in its log",
+            EventKind::Booted { .. } => " from its disk",
+            _ => " to its log",
+        };
         let phrases = events.iter().map(|event| self.phrases(&event.what)).collect();
         // A restarted node keeps only the facts that it publishes again.
         if let EventKind::Booted { node, .. } = events[0].what {
@@ -224,7 +229,7 @@ fn every_event_has_a_true_caption() {
             routes: BTreeMap::new(),
             roles: BTreeMap::new(),
             leaders: BTreeSet::new(),
-            only_reads_disk: false,
+            entry_phrase: "",
             facts: BTreeMap::new(),
         };
         let mut next = 0;

@@ -19,6 +19,9 @@ pub(super) const MAX_VALUE_WIDTH: usize = 40;
 /// Background lines are kept only up to this total.
 pub(super) const USUAL_LINES: usize = 6;
 
+/// Encloses an operation's label in a line until the lines are in order. Untrusted text has this character escaped.
+const MENTION: char = '\0';
+
 /// One or more statements that semicolons join, and the faults that brought them about.
 #[derive(Default)]
 pub(super) struct Clause {
@@ -89,6 +92,8 @@ pub(super) struct Chain<'a> {
     pub(super) phrases: Phrases<'a>,
     pub(super) detail: Detail,
     pub(super) lines: Vec<Line>,
+    /// Whether the lines mark their mentions of operations, for [`Self::introduce_operations`].
+    pub(super) marks_mentions: bool,
     /// Lines that are shown only to cite a fault which no other line has.
     pub(super) reserve: Vec<(VirtualTime, Clause)>,
     /// The updates that have been followed, each with a node and its fate there.
@@ -112,6 +117,7 @@ impl<'a> Chain<'a> {
             phrases,
             detail,
             lines: Vec::new(),
+            marks_mentions: false,
             reserve: Vec::new(),
             followed: Vec::new(),
             lock_effects: SortedSet::new(),
@@ -161,21 +167,16 @@ impl<'a> Chain<'a> {
         self.lines.iter().filter(|line| !line.clause.citations.is_empty()).map(|line| line.at).collect()
     }
 
-    /// Describes each numbered operation where it is first mentioned, other than as the source of a value that is shown.
+    /// Describes each numbered operation where it is first mentioned, and removes the marks.
     pub(super) fn introduce_operations(&self, lines: &mut [CauseLine]) {
-        for (position, &id) in self.input.marks.numbered.iter().enumerate() {
-            let label = self.input.style.mark(position + 1);
-            let mention = lines.iter_mut().find_map(|line| {
-                let is_word = |&start: &usize| {
-                    (start == 0 || line.text[..start].ends_with(' '))
-                        && !line.text[..start].ends_with("value from ")
-                        && !line.text[start + label.len()..].starts_with(char::is_alphanumeric)
-                };
-                Some((line.text.match_indices(&label).map(|(start, _)| start).find(is_word)?, &mut line.text))
-            });
-            if let Some((start, text)) = mention {
-                text.replace_range(start..start + label.len(), &self.operation(id));
+        for &id in self.input.marks.numbered {
+            let mention = self.short_label(id);
+            if let Some(line) = lines.iter_mut().find(|line| line.text.contains(&mention)) {
+                line.text = line.text.replacen(&mention, &self.operation(id), 1);
             }
+        }
+        for line in lines {
+            line.text.retain(|character| character != MENTION);
         }
     }
 
@@ -209,6 +210,14 @@ impl<'a> Chain<'a> {
 
     /// Returns `op2`, or describes an operation that has no number.
     pub(super) fn short_label(&self, id: OperationId) -> String {
+        match self.label(id) {
+            Some(label) if self.marks_mentions => format!("{MENTION}{label}{MENTION}"),
+            _ => self.passing_label(id),
+        }
+    }
+
+    /// Like [`Self::short_label`], for a mention that never introduces the operation.
+    pub(super) fn passing_label(&self, id: OperationId) -> String {
         self.label(id).unwrap_or_else(|| self.operation(id))
     }
 

@@ -126,6 +126,12 @@ impl Cause {
         self.retain_replays(|topic| topic == Topic::Bug);
     }
 
+    /// Removes the claim that the run had no fault.
+    #[doc(hidden)]
+    pub fn omit_absence_of_faults(&mut self) {
+        self.retain_replays(|topic| topic != Topic::Faultless);
+    }
+
     fn retain_replays(&mut self, is_kept: impl Fn(Topic) -> bool) {
         let mut topics = self.topics.iter();
         self.replays.retain(|_| topics.next().is_none_or(|&topic| is_kept(topic)));
@@ -160,6 +166,7 @@ impl Cause {
         trace.trusts_summaries = trusts_summaries;
         let trace = &trace;
         let mut chain = Chain::new(input, trace, Detail::Full);
+        chain.marks_mentions = true;
         chain.environment = simulation.as_ref().map(|(environment, _)| *environment);
         chain.settings = chain.environment.map(settings::Setting::all_in).unwrap_or_default();
         chain.add_violation();

@@ -36,8 +36,11 @@ impl<'a> Chain<'a> {
             Some(Ordering::Less) => "is less than",
             None => "is concurrent with",
         };
-        let is_by_node = version.clock > other.clock && is_tie(&version.clock, &other.clock);
-        let tiebreak = if is_by_node { " by node ID" } else { "" };
+        let tiebreak = match version.clock.cmp(&other.clock) {
+            Ordering::Greater if is_tie(&version.clock, &other.clock) => " by node ID",
+            Ordering::Less if is_tie(&version.clock, &other.clock) => " but for node ID",
+            _ => "",
+        };
         format!(
             "{}, whose {} {} {relation} {}{tiebreak}",
             self.version(version),

@@ -29,6 +29,8 @@ pub(super) enum Topic {
     Bug,
     /// A replay without a cited fault, or without all the others.
     Fault,
+    /// The claim that the violation needs no fault, because there was none.
+    Faultless,
     Other,
 }
 
@@ -98,12 +100,12 @@ pub(super) fn test(
         sentences.extend(replays.sentences(&cited, subject));
     } else if is_unexplained && settings.is_empty() {
         let is_lossy = links(environment).any(|link| !link.drop.is_zero());
-        let sentence = if is_lossy {
-            "No fault was injected, and message loss was not found to matter."
+        let (topic, sentence) = if is_lossy {
+            (Topic::Other, "No fault was injected, and message loss was not found to matter.")
         } else {
-            "No fault is needed: none had been injected."
+            (Topic::Faultless, "No fault is needed: none had been injected.")
         };
-        sentences.push((Topic::Other, sentence.to_owned()));
+        sentences.push((topic, sentence.to_owned()));
     }
     cited.extend(settings);
     for bug in cited_bugs {
@@ -311,7 +313,7 @@ impl Replays<'_, '_> {
         };
         let changed = marks.numbered.iter().rfind(|id| !is_unchanged(id));
         let change = changed
-            .and_then(|&id| Some(format!("{} {}", self.chain.short_label(id), self.outcome(twin(id)?.1))));
+            .and_then(|&id| Some(format!("{} {}", self.chain.passing_label(id), self.outcome(twin(id)?.1))));
         match verdict.kind() {
             VerdictKind::Undecided => None,
             VerdictKind::Linearizable => Some(Finding::Passes(change)),

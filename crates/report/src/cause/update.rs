@@ -80,7 +80,17 @@ impl<'a> Chain<'a> {
         let sender = self.trace.delivered_in(&self.trace.steps[step]).and_then(Message::sender);
         let source =
             sender.map(|sender| format!(" on a message from {}", self.name(sender))).unwrap_or_default();
-        format!("{} removed {} from index {index} of its log{source}", self.name(node), self.short_label(id))
+
+        // The entry that is decided for an index may replace a proposal that was never in the log.
+        let mut changes = self.trace.steps[step].changes.iter();
+        let was_logged =
+            changes.any(|&(property, before, _)| property == Property::Entry(index) && before.is_some());
+        let place = if was_logged { "log" } else { "accepted proposals" };
+        format!(
+            "{} removed {} from index {index} of its {place}{source}",
+            self.name(node),
+            self.short_label(id)
+        )
     }
 
     /// Adds the restart that took a node's copy back to an earlier value, unless the update itself was lost in it.

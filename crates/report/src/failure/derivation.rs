@@ -8,6 +8,7 @@ use anachron_vocabulary::{NodeId, OperationId, Outcome, Reply, VirtualTime};
 use super::difference::LogAt;
 use super::slice::{INDIRECT, Slice};
 use super::sources::{Citation, citations};
+use super::statement::{Circumstance, Remark, Statement};
 use super::{Failure, Kind, obstacles, program};
 use crate::phrases::Phrases;
 use crate::trace_index::{Delivery, FaultSpan, Message, Step, TraceIndex};
@@ -35,7 +36,11 @@ pub(super) struct Line {
 }
 
 impl Line {
-    pub(super) fn of_circumstance(at: VirtualTime, text: String) -> Self {
+    pub(super) fn of_circumstance(phrases: &Phrases<'_>, circumstance: &Circumstance<'_>) -> Self {
+        Self::without_step(circumstance.time(), circumstance.say(phrases))
+    }
+
+    fn without_step(at: VirtualTime, text: String) -> Self {
         let text_before_calls = text.clone();
         Self { at, step: None, text, text_before_calls, calls: Vec::new(), node: None, message: None }
     }
@@ -51,9 +56,9 @@ pub(super) struct Derivation<'a> {
     pub(super) slice: Slice<'a>,
     pub(super) chosen: SortedSet<usize>,
     /// What to add in brackets to the description of a step.
-    pub(super) remarks: SortedMap<usize, String>,
+    pub(super) remarks: SortedMap<usize, Remark<'a>>,
     /// Sentences that state the evidence.
-    pub(super) summary: Vec<String>,
+    pub(super) summary: Vec<Statement<'a>>,
     /// The nodes that the failure concerns, most important first. If it is empty, those of the chosen steps are used.
     pub(super) nodes: Vec<NodeId>,
     /// The properties that the evidence is about.
@@ -61,9 +66,9 @@ pub(super) struct Derivation<'a> {
 }
 
 /// A finished explanation.
-pub(super) struct Derived {
+pub(super) struct Derived<'a> {
     pub(super) lines: Vec<Line>,
-    pub(super) summary: Vec<String>,
+    pub(super) summary: Vec<Statement<'a>>,
     pub(super) nodes: Vec<NodeId>,
     pub(super) focus: Vec<Property>,
 }
@@ -76,7 +81,7 @@ pub(super) fn derive<'a>(
     request: Option<OperationId>,
     conflict: &[OperationId],
     end: VirtualTime,
-) -> Derived {
+) -> Derived<'a> {
     if failure.is_of_program
         && let Some(derived) = program::derive(phrases, failure)
     {
@@ -113,7 +118,7 @@ pub(super) fn derive<'a>(
             derivation.explain_divergence(&failure.contents);
         }
     }
-    derivation.finish(obstacles)
+    derivation.finish(&obstacles)
 }
 
 impl<'a> Derivation<'a> {
@@ -215,22 +220,20 @@ impl<'a> Derivation<'a> {
         }
     }
 
-    fn finish(mut self, obstacles: Vec<(VirtualTime, String)>) -> Derived {
+    fn finish(mut self, obstacles: &[Circumstance<'_>]) -> Derived<'a> {
         let slice = std::mem::replace(&mut self.slice, Slice::new(self.trace, self.investigation));
         let numbered_faults = self.trace.faults.iter().filter(|fault| fault.number.is_some()).count();
         let reserved = obstacles.len() + numbered_faults.min(MAX_FAULTS - 1);
         slice.fill(&mut self.chosen, MAX_EVENTS - reserved);
 
         let mut lines: Vec<Line> = self.chosen.iter().map(|&index| self.describe(index)).collect();
-        lines.extend(obstacles.into_iter().map(|(at, text)| Line::of_circumstance(at, text)));
+        lines.extend(obstacles.iter().map(|obstacle| Line::of_circumstance(self.phrases, obstacle)));
         let faults =
             self.relevant_faults().into_iter().take(MAX_EVENTS.saturating_sub(lines.len()).min(MAX_FAULTS));
-        lines.extend(faults.map(|fault| Line::of_circumstance(fault.at, self.phrases.fault_line(fault))));
+        lines.extend(faults.map(|fault| Line::without_step(fault.at, self.phrases.fault_line(fault))));
         anachron_sorted::by_key(&mut lines, |line| (line.at, line.step));
         if let Some((since, _)) = self.investigation.traced.filter(|&(since, _)| since > VirtualTime::ZERO) {
-            let since = self.phrases.time(since);
-            self.summary
-                .push(format!("Most steps before {since} are not traced. To see them, shrink the run."));
+            self.summary.push(Statement::Untraced(since));
         }
         if self.nodes.is_empty() {
             let involved: SortedSet<NodeId> = lines.iter().filter_map(|line| line.node).collect();
@@ -243,30 +246,25 @@ impl<'a> Derivation<'a> {
     fn describe(&self, index: usize) -> Line {
         let (step, phrases) = (&self.trace.steps[index], self.phrases);
         if let Some(node) = step.node().filter(|&node| self.first_traced_step(node) == Some(index)) {
-            let text = format!(
-                "the full trace starts, and {} already has the state in question",
-                phrases.node(node)
-            );
-            return Line { node: Some(node), ..Line::of_circumstance(step.at, text) };
+            return Line {
+                node: Some(node),
+                ..Line::of_circumstance(phrases, &Circumstance::TraceStarts(step))
+            };
         }
         let calls = step.node().into_iter().flat_map(|node| self.investigation.calls_in(node, step.number));
         let calls = if step.after.down { Vec::new() } else { citations(calls, phrases) };
         let mut remarks = Vec::new();
         let previous = step.node().and_then(|node| self.trace.last_step(node, index, |_| true));
         if step.after.down && previous.is_some_and(|previous| self.was_interrupted(previous, step)) {
-            remarks.push("during its last step, whose calls may not all take effect".to_owned());
+            remarks.push(Remark::Interrupts);
         }
         let is_ignored = step.node().is_some() && step.delivered().is_some() && step.is_idle();
         if is_ignored && calls.is_empty() && !self.investigation.calls.is_empty() {
-            remarks.push("no visible reaction".to_owned());
+            remarks.push(Remark::NoReaction);
         }
-        if let Some(message) = self.unsynced_send(step) {
-            remarks.push(format!(
-                "{} leaves before this step's records are synced",
-                phrases.quoted(&message.summary.kind)
-            ));
-        }
+        remarks.extend(self.unsynced_send(step).map(Remark::UnsyncedSend));
         remarks.extend(self.remarks.get(&index).cloned());
+        let remarks: Vec<String> = remarks.iter().map(|remark| remark.say(phrases, step)).collect();
         let remarks = if remarks.is_empty() { String::new() } else { format!(" [{}]", remarks.join("; ")) };
 
         let text = match step.input {

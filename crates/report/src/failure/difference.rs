@@ -8,6 +8,7 @@ use anachron_vocabulary::{Key, NodeId, Value};
 
 use super::Derivation;
 use super::slice::DIRECT;
+use super::statement::{Held, Statement};
 use crate::trace_index::Step;
 
 /// A node's log after the step with this index.
@@ -43,13 +44,11 @@ impl<'a> Derivation<'a> {
             _ => None,
         });
         let Some((index, entries)) = conflict else { return false };
-        let [ours, theirs] = [0, 1].map(|side| {
+        let entries = [0, 1].map(|side| {
             let LogAt { node, step } = logs[side];
-            let at = self.phrases.time(self.trace.steps[step].at);
-            format!("as of {at}, {} has `{}`", self.phrases.node(node), self.phrases.datum(entries[side]))
+            Held { node, step: &self.trace.steps[step], datum: Some(entries[side]) }
         });
-        self.summary
-            .push(format!("The first entry whose command differs is entry {index}: {ours}; {theirs}."));
+        self.summary.push(Statement::ConflictingEntries(index, entries));
         self.focus.push(Property::Entry(index));
         for LogAt { node, step } in logs {
             self.slice.add_writer(node, Property::Entry(index), step + 1, 0);
@@ -59,7 +58,7 @@ impl<'a> Derivation<'a> {
     }
 
     /// Explains why the nodes' final `contents` differ.
-    pub(super) fn explain_divergence(&mut self, contents: &[Vec<(Key, Value)>]) {
+    pub(super) fn explain_divergence(&mut self, contents: &'a [Vec<(Key, Value)>]) {
         let (trace, end) = (self.trace, self.trace.steps.len());
         let value_at = |node: NodeId, key: Key| {
             let stored = contents.get(node.index())?.iter().find(|(other, _)| *other == key);
@@ -87,14 +86,8 @@ impl<'a> Derivation<'a> {
         anachron_sorted::by_key(&mut others, |&node| value_at(node, key).is_none());
         let other = others[0];
 
-        let name = self.phrases.property(property);
-        let [ours, theirs] = [other, ahead].map(|node| match value_at(node, key) {
-            Some(value) => {
-                format!("{} has {name} = {}", self.phrases.node(node), self.phrases.text(&value.to_string()))
-            }
-            None => format!("{} has no {name}", self.phrases.node(node)),
-        });
-        self.summary.push(format!("When the replicas are compared, {ours}, but {theirs}."));
+        self.summary
+            .push(Statement::FinalValues(key, [other, ahead].map(|node| (node, value_at(node, key)))));
         self.focus.push(property);
         if self.explain_conflict([other, ahead].map(|node| LogAt { node, step: end - 1 })) {
             return;

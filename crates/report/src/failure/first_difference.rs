@@ -10,6 +10,7 @@ use anachron_trace::EventKind;
 use anachron_vocabulary::{Key, NodeId};
 
 use super::Derivation;
+use super::statement::{Held, Remark, Statement};
 
 /// The last state that a node had with one commit index.
 #[derive(Clone, Default)]
@@ -22,12 +23,12 @@ struct Checkpoint<'a> {
 }
 
 /// The states of two nodes with the same commit index.
-struct Comparison<'a> {
+struct Comparison<'c, 'a> {
     commit_index: u64,
-    states: [&'a Checkpoint<'a>; 2],
+    states: [&'c Checkpoint<'a>; 2],
 }
 
-impl Comparison<'_> {
+impl Comparison<'_, '_> {
     fn differing_key(&self) -> Option<Key> {
         let [ours, theirs] = self.states.map(|state| &state.values);
         ours.keys().chain(theirs.keys()).find(|key| ours.get(key) != theirs.get(key)).copied()
@@ -73,7 +74,7 @@ impl<'a> Derivation<'a> {
             return;
         }
         let [ours, theirs] = nodes.map(|node| self.checkpoints(node));
-        let common: Vec<Comparison<'_>> = ours
+        let common: Vec<Comparison<'_, '_>> = ours
             .iter()
             .filter_map(|(&commit_index, own)| {
                 Some(Comparison { commit_index, states: [own, theirs.get(&commit_index)?] })
@@ -83,49 +84,38 @@ impl<'a> Derivation<'a> {
         // An earlier difference that has vanished may only mean that a node applies entries some time after it commits them.
         let Some(last_agreement) = common.iter().rposition(Comparison::is_agreement) else { return };
         let [agreed, first, ..] = &common[last_agreement..] else { return };
-        let sentence = self.explain_difference(nodes, agreed, first);
-        self.summary.push(format!("{sentence} They agreed at commit index {}.", agreed.commit_index));
+        self.explain_difference(nodes, agreed, first);
 
         // An update that is applied again may change no value until much later.
         if first.differing_key().is_none()
             && let Some([before, visible]) =
                 common[last_agreement..].windows(2).find(|pair| pair[1].differing_key().is_some())
         {
-            let sentence = self.explain_difference(nodes, before, visible);
-            self.summary.push(sentence);
+            self.explain_difference(nodes, before, visible);
         }
     }
 
-    /// Adds the steps between two comparisons that made the nodes differ, and returns a sentence that states the difference.
+    /// Adds the steps between two comparisons that made the nodes differ, and states the difference.
     fn explain_difference(
         &mut self,
         nodes: [NodeId; 2],
-        earlier: &Comparison<'_>,
-        later: &Comparison<'_>,
-    ) -> String {
+        earlier: &Comparison<'_, 'a>,
+        later: &Comparison<'_, 'a>,
+    ) {
         let key = later.differing_key();
         for (node, state) in nodes.into_iter().zip(later.states) {
             self.add_deviation(node, key, &(earlier.commit_index + 1..=later.commit_index), state.step);
         }
 
-        let difference = match key {
-            Some(key) => {
-                self.focus.push(Property::Value(key));
-                let [own, other] =
-                    [0, 1].map(|side| self.describe_value(nodes[side], key, later.states[side]));
-                format!("{own}, but {other}")
-            }
-            None => format!("{} have applied different updates", self.phrases.nodes(&nodes)),
-        };
-        format!("At commit index {}, {difference}.", later.commit_index)
-    }
-
-    fn describe_value(&self, node: NodeId, key: Key, state: &Checkpoint<'_>) -> String {
-        let (node, name) = (self.phrases.node(node), self.phrases.property(Property::Value(key)));
-        match state.values.get(&key) {
-            Some(datum) => format!("{node} has {name} = {}", self.phrases.datum(datum)),
-            None => format!("{node} has no {name}"),
-        }
+        let steps = &self.trace.steps;
+        let copies = [0, 1].map(|side| {
+            let state = later.states[side];
+            let datum = key.and_then(|key| state.values.get(&key).copied());
+            Held { node: nodes[side], step: &steps[state.step], datum }
+        });
+        let agreement = earlier.is_agreement().then(|| &steps[earlier.states[0].step]);
+        self.summary.push(Statement::Difference { key, copies, agreement });
+        self.focus.extend(key.map(Property::Value));
     }
 
     /// Adds a node's last step up to `last` that changed the key at one of these commit indices or, failing that, reached one.
@@ -146,7 +136,7 @@ impl<'a> Derivation<'a> {
     }
 
     /// Names the last update of a key that a step has committed, preferring one that repeats an earlier entry.
-    fn name_update(&self, node: NodeId, key: Option<Key>, index: usize) -> Option<String> {
+    fn name_update(&self, node: NodeId, key: Option<Key>, index: usize) -> Option<Remark<'a>> {
         let (trace, step) = (self.trace, &self.trace.steps[index]);
         let (_, log) = trace.logs().nth(node.index())?;
 
@@ -167,9 +157,6 @@ impl<'a> Derivation<'a> {
 
         let (position, entry, earlier) =
             updates.max_by_key(|(position, _, earlier)| (earlier.is_some(), *position))?;
-        let repetition = earlier
-            .map(|earlier| format!("; the same operation was also entry {earlier}"))
-            .unwrap_or_default();
-        Some(format!("the update is entry {position}: `{}`{repetition}", self.phrases.datum(entry)))
+        Some(Remark::Update { index: position, entry, earlier_index: earlier.copied() })
     }
 }

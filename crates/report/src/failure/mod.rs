@@ -17,7 +17,9 @@ mod promise;
 mod slice;
 pub(crate) mod sources;
 mod stall;
+mod statement;
 mod trace;
+mod wording;
 
 use std::sync::Arc;
 

@@ -6,8 +6,8 @@ use anachron_trace::{Endpoint, EventKind};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::derivation::{Derived, Line};
+use super::statement::{Circumstance, Statement, Unserved};
 use super::{Failure, Kind};
-use crate::number::count;
 use crate::phrases::Phrases;
 use crate::trace_index::Message;
 use crate::walkthrough::DrawnMessage;
@@ -16,7 +16,7 @@ use crate::walkthrough::DrawnMessage;
 const MAX_INPUTS: usize = 3;
 
 /// Explains a liveness failure, or a violation by a node that has ended or reports no role. Returns `None` for any other failure.
-pub(super) fn derive(phrases: &Phrases<'_>, failure: &Failure) -> Option<Derived> {
+pub(super) fn derive<'a>(phrases: &Phrases<'a>, failure: &Failure) -> Option<Derived<'a>> {
     let trace = phrases.trace;
     let mut derived =
         Derived { lines: Vec::new(), summary: Vec::new(), nodes: Vec::new(), focus: Vec::new() };
@@ -40,7 +40,9 @@ pub(super) fn derive(phrases: &Phrases<'_>, failure: &Failure) -> Option<Derived
                 .filter(|&node| matches!(trace.status(node, VirtualTime::MAX).role, "ended" | "program"))?;
             let inputs = received(phrases, node);
             let last = &inputs[inputs.len().saturating_sub(MAX_INPUTS)..];
-            derived.lines.extend(last.iter().map(|message| arrival(phrases, node, message, "")));
+            derived.lines.extend(
+                last.iter().map(|message| arrival(phrases, node, message, &Circumstance::Arrival(message))),
+            );
         }
         _ => return None,
     }
@@ -49,9 +51,8 @@ pub(super) fn derive(phrases: &Phrases<'_>, failure: &Failure) -> Option<Derived
 }
 
 /// Adds where a node's responses ended, or turned into errors.
-fn add_responses(phrases: &Phrases<'_>, node: NodeId, derived: &mut Derived) {
+fn add_responses<'a>(phrases: &Phrases<'a>, node: NodeId, derived: &mut Derived<'a>) {
     let messages = &phrases.trace.messages;
-    let name = phrases.node(node);
     let mut requests = received(phrases, node);
     requests.retain(|message| message.sender().is_none());
     // A node may forward a request to another one, which responds to the client.
@@ -71,43 +72,32 @@ fn add_responses(phrases: &Phrases<'_>, node: NodeId, derived: &mut Derived) {
     #[allow(clippy::redundant_closure_for_method_calls)]
     // the method is not generic over the message's lifetime
     let served = after_last(|message| message.is_result());
-    let amount = |number: usize| count(number as u64, "request");
 
     // A single request may still be in progress.
     let is_silent = requests.len() > answered + 1 || answered == 0 && !requests.is_empty();
-    let (end, problem) = if is_silent { (answered, "no response") } else { (served, "an error") };
-    let Some(first_failed) = requests.get(end) else { return };
-    let rest = amount(requests.len() - end);
-    derived.summary.push(match (end.checked_sub(1).and_then(|last| responses[last]), is_silent) {
-        (None, true) => format!("{name} received {rest}, and responded to none."),
-        (None, false) => return derived.summary.push(format!("{name} received {rest}, and served none.")),
-        (Some(last), _) => {
-            let kind = if is_silent { "response" } else { "successful response" };
-            // Another node may respond in this one's place, and this one may later respond to another's requests.
-            let is_response = |message: &&Message<'_>| {
-                message.sender() == Some(node)
-                    && matches!(message.to, Endpoint::Client(_))
-                    && (is_silent || message.is_result())
-            };
-            let is_own = messages.all.iter().rfind(is_response).is_some_and(|own| own.id == last.id);
-            let (client, response) = (phrases.endpoint(last.to), phrases.message(last));
-            let text = if is_own {
-                format!("{name}'s last {kind} goes to {client}: {response}")
-            } else {
-                let sender = phrases.endpoint(last.from);
-                format!("{sender} sends {client} a {kind} to a request that {name} received: {response}")
-            };
-            derived.lines.push(Line { node: last.sender(), ..Line::of_circumstance(last.sent, text) });
-            let verb = if is_silent { "responding" } else { "serving clients" };
-            if is_own {
-                format!("{name} stopped {verb} after {}, and received {rest} after that.", amount(end))
-            } else {
-                format!("{name} received {}, and the last {rest} got no {kind}.", amount(requests.len()))
-            }
-        }
+    let end = if is_silent { answered } else { served };
+    let Some(&request) = requests.get(end) else { return };
+    let last = end.checked_sub(1).and_then(|last| responses[last]);
+
+    // Another node may respond in this one's place, and this one may later respond to another's requests.
+    let own_last = messages.all.iter().rfind(|message| {
+        message.sender() == Some(node)
+            && matches!(message.to, Endpoint::Client(_))
+            && (is_silent || message.is_result())
     });
-    let problem = if responses[end].is_none() { "no response" } else { problem };
-    derived.lines.push(arrival(phrases, node, first_failed, &format!(", which gets {problem}")));
+    let has_stopped = own_last.zip(last).is_some_and(|(own, last)| own.id == last.id);
+    let failed = requests.split_off(end);
+    let unserved = Unserved { node, earlier: requests, failed, is_silent, has_stopped };
+    derived.summary.push(Statement::Unserved(unserved.clone()));
+
+    if let Some(last) = last {
+        let line = Line::of_circumstance(phrases, &Circumstance::LastResponse(last, unserved));
+        derived.lines.push(Line { node: last.sender(), ..line });
+    }
+    if last.is_some() || is_silent {
+        let failure = Circumstance::FailedRequest { request, error: responses[end] };
+        derived.lines.push(arrival(phrases, node, request, &failure));
+    }
 }
 
 /// Returns the messages that a node has received, in that order.
@@ -119,9 +109,12 @@ fn received<'a>(phrases: &Phrases<'a>, node: NodeId) -> Vec<&'a Message<'a>> {
     messages
 }
 
-fn arrival(phrases: &Phrases<'_>, node: NodeId, message: &Message<'_>, remark: &str) -> Line {
-    let (name, sender) = (phrases.node(node), phrases.endpoint(message.from));
-    let text = format!("{name} receives {} from {sender}{remark}", phrases.message(message));
+fn arrival(
+    phrases: &Phrases<'_>,
+    node: NodeId,
+    message: &Message<'_>,
+    circumstance: &Circumstance<'_>,
+) -> Line {
     let drawn = DrawnMessage { message: message.id, text: phrases.shorten(&message.summary.kind) };
-    Line { node: Some(node), message: Some(drawn), ..Line::of_circumstance(message.ended(), text) }
+    Line { node: Some(node), message: Some(drawn), ..Line::of_circumstance(phrases, circumstance) }
 }

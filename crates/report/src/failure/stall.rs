@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 
 use anachron_node::Property;
 use anachron_sorted::{SortedMap, SortedSet};
-use anachron_trace::{Endpoint, EventKind, Loss};
+use anachron_trace::{Endpoint, EventKind};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 use super::Derivation;
 use super::slice::{DIRECT, INDIRECT, IRREGULAR};
-use crate::number::{count, thousands};
-use crate::trace_index::{Delivery, Message, Step};
+use super::statement::{Remark, Statement};
+use crate::trace_index::{Message, Step};
 
 /// The maximum number of steps of the cycle, and of those among them that stem from the request.
 const MAX_CYCLE_STEPS: usize = 6;
@@ -114,12 +114,8 @@ impl<'a> Derivation<'a> {
         };
         let is_behind = steps[earliest].after.commit_index < steps[latest].after.commit_index;
         for index in [Some(latest), is_behind.then_some(earliest)].into_iter().flatten() {
-            let node = steps[index].actor.map(|actor| self.phrases.endpoint(actor)).unwrap_or_default();
             self.chosen.insert(index);
-            self.remarks.insert(
-                index,
-                format!("{node} applies no further update until at least {}", self.phrases.time(self.end)),
-            );
+            self.remarks.insert(index, Remark::LastProgress);
         }
         Some(if is_behind { earliest } else { latest })
     }
@@ -141,10 +137,9 @@ impl<'a> Derivation<'a> {
             return;
         }
 
-        self.summary.push(format!(
-            "The log of {} ends at entry {last}, but another node's is longer.",
-            self.phrases.node(node)
-        ));
+        let written =
+            trace.steps_of(node, ..).rfind(|(_, step)| step.change(Property::Entry(last)).is_some());
+        self.summary.extend(written.map(|(_, written)| Statement::ShortLog { last_index: last, written }));
         self.slice.add_writer(node, Property::Entry(last), trace.steps.len(), 0);
         self.slice.add_state(node, Property::Entry(last + 1), trace.steps.len());
         let first_append =
@@ -251,14 +246,9 @@ impl<'a> Derivation<'a> {
             if activity.is_for_request || activity.is_new {
                 self.slice.add_step([shown[0]], INDIRECT);
             }
-            if let [first, later @ .., last] = shown {
-                let nodes: SortedSet<_> =
-                    shown[1..].iter().filter_map(|&index| steps[index].node()).collect();
-                let nodes = self.phrases.nodes(&Vec::from_iter(nodes));
-                let place = if nodes.is_empty() { nodes } else { format!(" on {nodes}") };
-                let similar = count(later.len() as u64 + 1, "similar event");
-                let until = self.phrases.time(steps[*last].at);
-                self.remarks.insert(*first, format!("and {similar}{place}, until {until}"));
+            if shown.len() > 1 {
+                let later = shown[1..].iter().map(|&index| &steps[index]).collect();
+                self.remarks.insert(shown[0], Remark::Recurs(later));
             }
         }
     }
@@ -316,22 +306,11 @@ impl<'a> Derivation<'a> {
 
     /// Says so if the network was still dropping messages at the end.
     fn mention_losses(&mut self, since: VirtualTime) {
-        let late = || {
-            self.trace.messages.all.iter().filter(|message| {
-                message.sent >= since && message.sender().and(message.receiving_peer()).is_some()
-            })
-        };
-        let is_dropped =
-            |message: &&Message<'_>| matches!(message.delivery, Delivery::Lost { reason: Loss::Dropped, .. });
-        let dropped = late().filter(is_dropped).count() as u64;
-        if dropped > 0 {
-            self.summary.push(format!(
-                "Messages were still being lost: the network dropped {} of the {} that the nodes exchanged from {} to {}.",
-                thousands(dropped),
-                thousands(late().count() as u64),
-                self.phrases.time(since),
-                self.phrases.time(self.end)
-            ));
+        let all = self.trace.messages.all.iter();
+        let exchanged: Vec<_> =
+            all.filter(|message| message.sent >= since && message.receiving_peer().is_some()).collect();
+        if exchanged.iter().any(|message| message.is_dropped()) {
+            self.summary.push(Statement::Losses { exchanged, period: [since, self.end] });
         }
     }
 }

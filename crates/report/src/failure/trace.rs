@@ -130,7 +130,7 @@ impl FailureTrace {
             states: nodes.iter().take(MAX_NODES).map(state).collect(),
             failure: failure.clone(),
             nodes,
-            summary,
+            summary: summary.iter().map(|statement| statement.say(&phrases)).collect(),
             end,
             lines,
         }

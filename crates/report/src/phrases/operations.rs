@@ -1,12 +1,27 @@
 //! Phrases for operations and their results: `A writes 10`, `C1 acquires the lock`.
 
 use anachron_history::Record;
-use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Step, Value};
+use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Step, Value};
 
 use super::{Phrases, list};
 use crate::trace_index::MissingReason;
 
+/// Where the result of a read came from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct ReadSource {
+    pub(crate) node: NodeId,
+    /// The node that only passed the result on, if one did.
+    pub(crate) forwarder: Option<NodeId>,
+}
+
 impl Phrases<'_> {
+    /// Returns ` from n2` or ` through n1 from n2`, or an empty string if the source is unknown.
+    pub(crate) fn source(&self, source: Option<ReadSource>, preposition: &str) -> String {
+        let Some(ReadSource { node, forwarder }) = source else { return String::new() };
+        let through = forwarder.map(|forwarder| format!(" through {}", self.node(forwarder)));
+        format!("{} {preposition} {}", through.unwrap_or_default(), self.node(node))
+    }
+
     /// Returns the label of a request message: `write 10`, `1→2?`.
     pub(crate) fn request_label(&self, record: &Record) -> String {
         match &record.operation {
@@ -63,43 +78,50 @@ impl Phrases<'_> {
 
     /// Returns an operation's infinitive, without `to`: `write 10`, `acquire the lock`.
     pub(crate) fn infinitive(&self, record: &Record) -> String {
+        let (verb, complement) = self.verb_and_complement(record);
+        format!("{verb} {complement}")
+    }
+
+    /// Returns the two parts of an operation's infinitive. The third person of each verb ends in a plain `s`.
+    fn verb_and_complement(&self, record: &Record) -> (&'static str, String) {
         let object = |kind| self.object(record.key, kind);
         match &record.operation {
-            Operation::Read => format!("read {}", object("register")),
-            Operation::Write(value) => format!("write {}", self.keyed_value(record.key, value)),
-            Operation::CompareAndSet { expected, new } => {
-                format!("change {} from {} to {}", object("register"), self.value(expected), self.value(new))
-            }
-            Operation::Append(value) => format!("append {}", self.value(value)),
-            Operation::Acquire => format!("acquire {}", object("lock")),
-            Operation::Release | Operation::ReleaseToken(_) => format!("release {}", object("lock")),
-            Operation::Enqueue(value) => format!("add {} to {}", self.value(value), object("queue")),
-            Operation::Dequeue => format!("dequeue from {}", object("queue")),
-            Operation::Add(value) => format!("add {} to {}", self.value(value), object("set")),
-            Operation::Remove(value) => format!("remove {} from {}", self.value(value), object("set")),
-            Operation::Contains(value) => format!("look for {} in {}", self.value(value), object("set")),
-            Operation::Increment(amount) => format!("add {amount} to {}", object("counter")),
-            Operation::Delete => format!("delete {}", object("register")),
+            Operation::Read => ("read", object("register")),
+            Operation::Write(value) => ("write", self.keyed_value(record.key, value)),
+            Operation::CompareAndSet { expected, new } => (
+                "change",
+                format!("{} from {} to {}", object("register"), self.value(expected), self.value(new)),
+            ),
+            Operation::Append(value) => ("append", self.value(value)),
+            Operation::Acquire => ("acquire", object("lock")),
+            Operation::Release | Operation::ReleaseToken(_) => ("release", object("lock")),
+            Operation::Enqueue(value) => ("add", format!("{} to {}", self.value(value), object("queue"))),
+            Operation::Dequeue => ("dequeue", format!("from {}", object("queue"))),
+            Operation::Add(value) => ("add", format!("{} to {}", self.value(value), object("set"))),
+            Operation::Remove(value) => ("remove", format!("{} from {}", self.value(value), object("set"))),
+            Operation::Contains(value) => ("look", format!("for {} in {}", self.value(value), object("set"))),
+            Operation::Increment(amount) => ("add", format!("{amount} to {}", object("counter"))),
+            Operation::Delete => ("delete", object("register")),
             Operation::Claim(value) if object("database") == "leader" => {
-                format!("make {} the leader", self.value(value))
+                ("make", format!("{} the leader", self.value(value)))
             }
-            Operation::Claim(_) => format!("claim leadership of {}", object("database")),
-            Operation::Resign(_) => format!("give up leadership of {}", object("database")),
-            Operation::Transaction(_) => "commit a transaction".to_owned(),
-            other => format!("call {}", other.name().replace('-', " ")),
+            Operation::Claim(_) => ("claim", format!("leadership of {}", object("database"))),
+            Operation::Resign(_) => ("give", format!("up leadership of {}", object("database"))),
+            Operation::Transaction(_) => ("commit", "a transaction".to_owned()),
+            other => ("call", other.name().replace('-', " ")),
         }
     }
 
-    /// Describes an operation and its result: `A writes 10`, `C2 dequeues 1 from the queue`. `from` is empty
-    /// or names the source of a read, as in ` from n2`.
-    pub(crate) fn operation(&self, id: OperationId, from: &str) -> String {
+    /// Describes an operation and its result: `A writes 10`, `C2 dequeues 1 from the queue`.
+    pub(crate) fn operation(&self, id: OperationId, source: Option<ReadSource>) -> String {
         let record = self.history.record(id);
-        format!("{} {}", self.client(record.client), self.predicate(record, from))
+        format!("{} {}", self.client(record.client), self.predicate(record, source))
     }
 
     /// Describes an operation and its result without the client: `writes 10`.
-    pub(crate) fn predicate(&self, record: &Record, from: &str) -> String {
+    pub(crate) fn predicate(&self, record: &Record, source: Option<ReadSource>) -> String {
         let object = |kind| self.object(record.key, kind);
+        let [from, at] = ["from", "at"].map(|preposition| self.source(source, preposition));
         let (result, succeeded) = match &record.outcome {
             Outcome::Ok(Reply::Value(value)) => (Some(value), true),
             Outcome::Ok(Reply::Answer(flag)) => (None, *flag),
@@ -107,10 +129,10 @@ impl Phrases<'_> {
         };
         match (&record.operation, result) {
             (Operation::Read, Some(Value::Null)) if object("register") == "leader" => {
-                format!("finds no leader{}", from.replacen(" from ", " at ", 1))
+                format!("finds no leader{at}")
             }
             (Operation::Read, Some(Value::Null)) => {
-                format!("finds {} empty{}", object("register"), from.replacen(" from ", " at ", 1))
+                format!("finds {} empty{at}", object("register"))
             }
             (Operation::Read, Some(value)) => format!("reads {}{from}", self.keyed_value(record.key, value)),
             (Operation::CompareAndSet { expected, .. }, _) if !succeeded => {
@@ -151,10 +173,24 @@ impl Phrases<'_> {
                 let subject = if is_self { "it".to_owned() } else { self.value(value) };
                 format!("learns that {subject} is not the leader of {}", object("database"))
             }
-            (Operation::Transaction(steps), result) => self.transaction(steps, result) + from,
+            (Operation::Transaction(steps), result) => self.transaction(steps, result) + &from,
             (_, Some(value)) if record.operation.is_read() => format!("reads {}{from}", self.value(value)),
             _ if !succeeded => format!("fails to {}", self.infinitive(record)),
-            _ => third_person(&self.infinitive(record)),
+            _ => {
+                let (verb, complement) = self.verb_and_complement(record);
+                format!("{verb}s {complement}")
+            }
+        }
+    }
+
+    /// Returns what follows `reads` in the description of an operation that only reads: `10`, `x=1 and y=2`.
+    pub(crate) fn value_read(&self, record: &Record) -> Option<String> {
+        let Outcome::Ok(Reply::Value(value)) = &record.outcome else { return None };
+        match &record.operation {
+            operation if !operation.is_read() => None,
+            Operation::Read => (*value != Value::Null).then(|| self.keyed_value(record.key, value)),
+            Operation::Transaction(steps) => Some(list(&self.transaction_reads(steps, Some(value)))),
+            _ => Some(self.value(value)),
         }
     }
 
@@ -179,19 +215,21 @@ impl Phrases<'_> {
         })
     }
 
+    fn assignment(&self, step: &Step, value: &Value) -> String {
+        format!("{}={}", self.shorten(step.register()), self.value(value))
+    }
+
+    fn transaction_reads(&self, steps: &[Step], result: Option<&Value>) -> Vec<String> {
+        let results = if let Some(Value::List(results)) = result { &**results } else { &[] };
+        let reads = steps.iter().zip(results).filter(|(step, _)| matches!(step, Step::Read(_)));
+        reads.map(|(step, value)| self.assignment(step, value)).collect()
+    }
+
     /// Describes a transaction: `reads bob=on and writes alice=off`.
     fn transaction(&self, steps: &[Step], result: Option<&Value>) -> String {
-        let results = if let Some(Value::List(results)) = result { &**results } else { &[] };
-        let assignment =
-            |step: &Step, value: &Value| format!("{}={}", self.shorten(step.register()), self.value(value));
-        let reads: Vec<String> = steps
-            .iter()
-            .zip(results)
-            .filter(|(step, _)| matches!(step, Step::Read(_)))
-            .map(|(step, value)| assignment(step, value))
-            .collect();
+        let reads = self.transaction_reads(steps, result);
         let written: Vec<String> =
-            steps.iter().filter_map(|step| Some(assignment(step, step.value()?))).collect();
+            steps.iter().filter_map(|step| Some(self.assignment(step, step.value()?))).collect();
         match (reads.is_empty(), written.is_empty()) {
             (true, _) => format!("writes {}", list(&written)),
             (false, true) => format!("reads {}", list(&reads)),
@@ -245,11 +283,4 @@ impl Phrases<'_> {
             _ => format!("{verb} {client}'s update"),
         }
     }
-}
-
-/// Conjugates the leading verb: `write 10` becomes `writes 10`.
-fn third_person(phrase: &str) -> String {
-    let (verb, rest) = phrase.split_once(' ').unwrap_or((phrase, ""));
-    let ending = if verb.ends_with(['h', 's', 'o']) { "es" } else { "s" };
-    format!("{verb}{ending} {rest}").trim_end().to_owned()
 }

@@ -9,7 +9,7 @@ use anachron_trace::{Endpoint, EventKind, EventView, Loss};
 use anachron_vocabulary::{Key, OperationId, OperatorCommand, Outcome, Reply};
 
 use super::state::MAX_LISTED;
-use super::{Phrases, is_essential, list};
+use super::{Phrases, ReadSource, is_essential, list};
 use crate::number::count;
 use crate::trace_index::{Change, FaultSpan, Message, Step};
 
@@ -37,8 +37,7 @@ impl Phrases<'_> {
     }
 
     fn input_and_effects(&self, step: &Step<'_>, input: Option<&EventKind>, effects: &[String]) -> String {
-        let (actor, effects) =
-            (step.actor.map(|actor| self.endpoint(actor)).unwrap_or_default(), list(effects));
+        let (actor, effects) = (self.actor(step), list(effects));
         // A client's request says what it has called, and its result says which node responded.
         let is_implied = |input: &&EventKind| match input {
             EventKind::Call { .. } => !effects.is_empty(),
@@ -65,7 +64,7 @@ impl Phrases<'_> {
                 EventKind::Note { .. } => Self { is_exact: true, ..*self }.outputs(step, [event].into_iter()),
                 _ => self.outputs(step, [event].into_iter()),
             };
-            let actor = step.actor.map(|actor| self.endpoint(actor)).unwrap_or_default();
+            let actor = self.actor(step);
             let effects = if effects.is_empty() { "reports its state".to_owned() } else { list(&effects) };
             format!("{actor} {effects}")
         })
@@ -73,7 +72,7 @@ impl Phrases<'_> {
 
     /// Describes the event that starts a step. Returns `None` for an effect.
     fn input(&self, step: &Step<'_>, event: &EventKind) -> Option<String> {
-        let actor = step.actor.map(|actor| self.endpoint(actor)).unwrap_or_default();
+        let actor = self.actor(step);
         Some(match event {
             EventKind::Call { key, operation, .. } => {
                 format!("{actor} calls `{}`", self.text(&self.trace.names().operation(*key, operation)))
@@ -140,7 +139,11 @@ impl Phrases<'_> {
 
     fn lock(&self, key: Key) -> String {
         let object = self.object(key, "lock");
-        if object == "the lock" { object } else { format!("the lock on {object}") }
+        if matches!(&*self.trace.names().key(key), "" | "lock") {
+            object
+        } else {
+            format!("the lock on {object}")
+        }
     }
 
     fn command(&self, command: &OperatorCommand) -> String {
@@ -226,7 +229,8 @@ impl Phrases<'_> {
         effects.extend(entries(|change| change.2).map(|new| {
             if is_reloaded {
                 format!("reloads {new} from its disk")
-            } else if step.is_boot() && self.is_exact {
+            } else if step.is_boot() {
+                // The trace does not say which entries are new.
                 format!("has {new} in its log")
             } else {
                 format!("appends {new} to its log")
@@ -350,8 +354,9 @@ impl Phrases<'_> {
 
     /// Returns a verb phrase for the end of an operation, from its client's point of view.
     fn result(&self, step: &Step<'_>, id: OperationId, outcome: &Outcome) -> String {
-        let responder = self.trace.delivered_in(step).map(|response| self.endpoint(response.from));
-        let from = responder.map(|name| format!(" from {name}")).unwrap_or_default();
+        let responder = self.trace.delivered_in(step).and_then(Message::sender);
+        let source = responder.map(|node| ReadSource { node, forwarder: None });
+        let from = self.source(source, "from");
         match (outcome, self.history.records.get(id.index())) {
             (Outcome::Ok(_), None) => format!("receives a result{from}"),
             (Outcome::Ok(reply), Some(record)) => match (self.write_result(record), reply) {
@@ -359,8 +364,8 @@ impl Phrases<'_> {
                 (None, Reply::Done) => {
                     format!("learns{from} that its request {} succeeded", self.request(record))
                 }
-                (None, _) if record.operation.is_read() => self.predicate(record, &from),
-                (None, _) => format!("receives a response{from} and {}", self.predicate(record, "")),
+                (None, _) if record.operation.is_read() => self.predicate(record, source),
+                (None, _) => format!("receives a response{from} and {}", self.predicate(record, None)),
             },
             (Outcome::Failed, _) => "learns that the operation failed".to_owned(),
             (Outcome::Unknown, Some(record)) if !record.operation.is_read() => {

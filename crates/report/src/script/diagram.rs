@@ -246,7 +246,8 @@ impl<'a> Interval<'a> {
             if !data.is_empty() {
                 frame.updated.push(lane);
             }
-            frame.changes[lane].extend(data);
+            frame.changes[lane]
+                .extend(data.iter().map(|act| self.predicate(act.input, &act.action).singular));
         }
         frame
     }

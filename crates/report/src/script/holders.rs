@@ -11,41 +11,27 @@ use anachron_node::{Datum, Property};
 use anachron_vocabulary::{NodeId, Operation, OperationId};
 
 use super::Interval;
-use crate::trace_index::Fate;
+use super::statement::Stage;
+use crate::trace_index::{Fate, Step};
 
-/// How far a node has come with an update.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Stage {
-    /// The node has accepted it as a proposal, and does not know it to be chosen.
-    Accepted,
-    /// It is in the node's log, but the node's copy does not show it.
-    Logged,
-    /// It is one of several concurrent versions in the node's copy.
-    Sibling,
-    Stored,
-}
+impl<'a> Interval<'a> {
+    /// Returns each stage at which some nodes have an update, with the last input of each.
+    pub(super) fn holders(&self, id: OperationId, record: &Record) -> Vec<(Stage, Vec<&'a Step<'a>>)> {
+        let mut groups = Vec::new();
+        for stage in [Stage::Accepted, Stage::Logged, Stage::Stored, Stage::Sibling] {
+            let mut nodes: Vec<NodeId> =
+                self.trace.nodes().filter(|&node| self.stage(node, id, record) == Some(stage)).collect();
+            if nodes.is_empty() {
+                continue;
+            }
 
-impl Interval<'_> {
-    /// Returns a clause for each stage at which some node has an update.
-    pub(super) fn holders(&self, id: OperationId, record: &Record) -> Vec<String> {
-        let at_stage = |stage| -> Vec<NodeId> {
-            self.trace.nodes().filter(|&node| self.stage(node, id, record) == Some(stage)).collect()
-        };
-
-        // That a node has logged an update goes without saying, unless some node has come no further.
-        let mut logged = at_stage(Stage::Logged);
-        if !logged.is_empty() {
-            logged = self.trace.nodes().filter(|&node| self.has_logged(node, id)).collect();
+            // That a node has logged an update goes without saying, unless some node has come no further.
+            if stage == Stage::Logged {
+                nodes = self.trace.nodes().filter(|&node| self.has_logged(node, id)).collect();
+            }
+            groups.push((stage, nodes.into_iter().filter_map(|node| self.latest_input(node)).collect()));
         }
-
-        let groups = [
-            ("accepted by", at_stage(Stage::Accepted)),
-            ("logged on", logged),
-            ("stored on", at_stage(Stage::Stored)),
-            ("a sibling on", at_stage(Stage::Sibling)),
-        ];
-        let groups = groups.into_iter().filter(|(_, nodes)| !nodes.is_empty());
-        groups.map(|(words, nodes)| format!("{words} {}", self.nodes(&nodes))).collect()
+        groups
     }
 
     fn stage(&self, node: NodeId, id: OperationId, record: &Record) -> Option<Stage> {

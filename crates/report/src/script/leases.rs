@@ -6,21 +6,24 @@ use anachron_vocabulary::NodeId;
 use anachron_world::script::StepAction;
 
 use super::Interval;
+use super::statement::{Act, Action};
 use crate::trace_index::Step;
 
-impl Interval<'_> {
-    /// Returns a clause for each expiry, grant and rejected token, in order. Renewals are left out.
-    pub(super) fn lease_events(&self) -> Vec<String> {
-        let inputs = self.inputs().iter().filter_map(|input| Some((input.node()?, input)));
-        self.sentences(inputs.flat_map(|(node, input)| {
-            self.lease_events_of(node, input).into_iter().map(move |event| (node, event))
-        }))
+impl<'a> Interval<'a> {
+    /// Returns each expiry, grant and rejected token, in order. Renewals are left out.
+    pub(super) fn lease_events(&self) -> Vec<Act<'a>> {
+        let mut acts = Vec::new();
+        for input in self.inputs() {
+            let Some(node) = input.node() else { continue };
+            acts.extend(self.lease_events_of(node, input).into_iter().map(|action| Act { input, action }));
+        }
+        acts
     }
 
-    fn lease_events_of(&self, node: NodeId, input: &Step<'_>) -> Vec<String> {
+    fn lease_events_of(&self, node: NodeId, input: &Step<'a>) -> Vec<Action<'a>> {
         let mut events = Vec::new();
         if input.facts().any(|fact| matches!(fact, StepFact::LockExpired(..))) {
-            events.push("finds that the last lease has expired".to_owned());
+            events.push(Action::FindsLeaseExpired);
         }
 
         for change in &input.changes {
@@ -28,11 +31,10 @@ impl Interval<'_> {
                 (Property::Grant(_), _, Some(_))
                     if !self.trace.has_log && !matches!(self.step.action, StepAction::Wait(_)) =>
                 {
-                    events.push("grants the lease".to_owned());
+                    events.push(Action::GrantsLease);
                 }
                 (Property::Holder(_), None, Some(Datum::Holder(holder))) if holder.until.is_some() => {
-                    let token = holder.token.map(|token| format!(" with token {token}"));
-                    events.push(format!("gets the lease{}", token.unwrap_or_default()));
+                    events.push(Action::GetsLease(holder));
                 }
                 _ => {}
             }
@@ -45,7 +47,7 @@ impl Interval<'_> {
             if let EventKind::Note { text, .. } = &event.what
                 && before_log().any(|(property, _)| matches!(property, Property::Fence(_)))
             {
-                events.push(self.phrases.text(text));
+                events.push(Action::Notes(text));
             }
         }
         events

@@ -16,8 +16,10 @@ mod holders;
 mod leases;
 mod operations;
 mod rejections;
+mod statement;
 mod states;
 mod votes;
+mod wording;
 
 use anachron_node::Datum;
 use anachron_trace::EventKind;
@@ -106,33 +108,23 @@ impl<'a> Interval<'a> {
         &all[index(self.step.at)..index(self.step.end)]
     }
 
-    /// Names some nodes, as `n1 and n2` or `all nodes`.
-    fn nodes(&self, nodes: &[NodeId]) -> String {
-        if nodes.len() == self.trace.nodes().len() && nodes.len() > 2 {
-            return "all nodes".to_owned();
-        }
-        self.phrases.nodes(nodes)
+    fn sent_where(&self, is_match: impl Fn(&Message<'_>) -> bool) -> Vec<&'a Message<'a>> {
+        self.sent().iter().filter(|message| is_match(message)).collect()
     }
 
-    /// Joins the nodes to which the same predicate applies. Each starts with a verb in the third person singular.
-    fn sentences(&self, predicates: impl IntoIterator<Item = (NodeId, String)>) -> Vec<String> {
-        let sentence = |(predicate, nodes): (String, Vec<NodeId>)| {
-            let (verb, rest) = predicate.split_once(' ').unwrap_or((&predicate, ""));
-            let verb = match verb {
-                _ if nodes.len() == 1 => verb,
-                "is" => "are",
-                _ => verb.trim_end_matches('s'),
-            };
-            format!("{} {verb} {rest}", self.nodes(&nodes)).trim_end().to_owned()
-        };
-        group(predicates).into_iter().map(sentence).collect()
+    /// Returns the number of the script's step that is in progress at a time.
+    fn number_at(&self, time: VirtualTime) -> usize {
+        self.script.steps.partition_point(|step| step.at <= time)
     }
 
-    /// Returns why a node can take no input, if it cannot.
-    fn outage(&self, node: NodeId) -> Option<String> {
-        let status = self.trace.status(node, self.after());
-        let state = if status.down { "down" } else { status.paused.then_some("paused")? };
-        Some(format!("{} is {state}", self.phrases.node(node)))
+    /// Returns the input that has left a node in the state in which it ends the step.
+    fn latest_input(&self, node: NodeId) -> Option<&'a Step<'a>> {
+        self.trace.steps_of(node, ..=self.last_input()).next_back().map(|(_, input)| input)
+    }
+
+    /// Returns a node's last input, if it can take no further one.
+    fn outage(&self, node: NodeId) -> Option<&'a Step<'a>> {
+        self.latest_input(node).filter(|input| input.after.down || input.after.paused)
     }
 
     fn has_event(&self, is_match: impl Fn(&EventKind) -> bool) -> bool {
@@ -153,14 +145,21 @@ impl<'a> Interval<'a> {
         match self.step.action {
             StepAction::Show => account.table = states::table(&self.phrases, self.after()),
             StepAction::Promote(node) | StepAction::Timeout(node) => {
-                self.describe_election(node, &mut account);
+                self.say_election(node, self.defeat(node).as_ref(), &mut account);
             }
             _ => {}
         }
         self.describe_operations(input, &mut account);
         self.describe_effects(&mut account);
-        account.details = self.votes();
-        account.details.extend(self.lease_events());
+
+        // Any number of elections may take place during a wait, and the changes of role give their result.
+        if !matches!(self.step.action, StepAction::Wait(_)) {
+            account.details.extend(self.votes().iter().map(|votes| self.say(votes)));
+            let view_changes = self.say_acts(&self.view_changes());
+            account.details.extend((!view_changes.is_empty()).then(|| view_changes.join("; ")));
+        }
+        account.details.extend(self.say_rejections(&self.first_rejections()));
+        account.details.extend(self.say_acts(&self.lease_events()));
 
         if account.clauses.is_empty() && account.details.is_empty() && account.table.is_empty() {
             account.clauses.push("nothing changes".to_owned());

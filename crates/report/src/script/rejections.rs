@@ -8,22 +8,9 @@ use anachron_node::{Datum, Property, StepFact};
 use anachron_vocabulary::NodeId;
 use anachron_world::script::StepAction;
 
-use super::votes::because;
-use super::{Interval, group, states};
-use crate::phrases::list;
+use super::Interval;
+use super::statement::{Ground, Rejection};
 use crate::trace_index::{Message, Step, compare, versions};
-
-/// A message that has not had the effect for which it was sent.
-pub(super) struct Rejection<'a> {
-    pub(super) message: &'a Message<'a>,
-    receiver: NodeId,
-    /// The singular and the plural of what the receiver has done.
-    verb: [&'static str; 2],
-    object: String,
-    reason: String,
-}
-
-const REJECTS: [&str; 2] = ["rejects", "reject"];
 
 /// The arrival of a message from another node.
 #[derive(Clone, Copy)]
@@ -70,8 +57,8 @@ impl<'a> Interval<'a> {
         rejections.collect()
     }
 
-    /// Returns a sentence for each group of nodes that rejected alike.
-    pub(super) fn rejections_text(&self) -> Vec<String> {
+    /// Returns the first rejection on each link.
+    pub(super) fn first_rejections(&self) -> Vec<Rejection<'a>> {
         // A leader that repairs a log is rejected many times, and the first time says why.
         let mut shown: Vec<Rejection<'_>> = Vec::new();
         for rejection in self.rejections() {
@@ -81,20 +68,7 @@ impl<'a> Interval<'a> {
             }
         }
 
-        let groups = group(shown.iter().map(|one| (one.receiver, (one.verb, &one.object, &one.reason))));
-        let sentences = groups.into_iter().map(|((verb, object, reason), nodes)| {
-            format!("{} {object}{}", self.subject(&nodes, verb), because(&nodes, reason))
-        });
-        sentences.collect()
-    }
-
-    /// Names a message by its sender, its type and the clients' updates in it: `n1's Accept with X=5`.
-    fn named(&self, message: &'a Message<'a>) -> String {
-        let name = format!("{}'s {}", self.phrases.endpoint(message.from), self.kind(message));
-        match self.updates_in(message) {
-            updates if updates.is_empty() => name,
-            updates => format!("{name} with {}", list(&updates)),
-        }
+        shown
     }
 
     /// Returns the protocol's own name for the type of a message.
@@ -162,10 +136,7 @@ impl<'a> Interval<'a> {
             return None;
         }
 
-        let state = if matches!(own, Datum::Number(_)) { "reached" } else { "promised" };
-        let object = format!("{} from {}", self.named(message), self.term(term));
-        let reason = format!("it has {state} {}", self.term(&own));
-        Some(Rejection { message, receiver, verb: REJECTS, object, reason })
+        Some(Rejection { message, receiver, ground: Ground::Outdated { term, own } })
     }
 
     /// Explains log entries that do not continue the receiver's log.
@@ -186,16 +157,15 @@ impl<'a> Interval<'a> {
         let sender = message.sender()?;
         let theirs =
             self.trace.fact(sender, Property::Entry(previous), self.trace.step_index(message.position));
-        let reason = match (self.trace.fact(receiver, Property::Entry(previous), index), theirs) {
-            (None, _) => format!("its log has no entry {previous}"),
+        let terms = match (self.trace.fact(receiver, Property::Entry(previous), index), theirs) {
+            (None, _) => None,
             (Some(Datum::Entry(own)), Some(Datum::Entry(theirs))) if own.term != theirs.term => {
-                format!("its entry {previous} is from {}, not {}", self.phrases.term(own.term), theirs.term)
+                Some([own.term, theirs.term])
             }
             _ => return None,
         };
-        // A node that does not answer may keep the entries until it has the earlier ones.
-        let verb = if self.response(arrival).is_some() { REJECTS } else { ["cannot use", "cannot use"] };
-        Some(Rejection { message, receiver, verb, object: self.named(message), reason })
+        let ground = Ground::Mismatched { previous, terms, response: self.response(arrival) };
+        Some(Rejection { message, receiver, ground })
     }
 
     /// Explains a version that is older than the one that the receiver stores.
@@ -218,8 +188,7 @@ impl<'a> Interval<'a> {
         if !is_superseded || versions(Some(offered)).is_empty() {
             return None;
         }
-        let object = states::object(&self.phrases, *property, offered)?;
-        let reason = format!("it has the newer {}", states::object(&self.phrases, *property, stored)?);
-        Some(Rejection { message, receiver, verb: ["ignores", "ignore"], object, reason })
+        let ground = Ground::Superseded { property: *property, offered, stored };
+        Some(Rejection { message, receiver, ground })
     }
 }

@@ -3,61 +3,28 @@
 use anachron_node::{Datum, Property, StepFact};
 use anachron_trace::{Endpoint, EventKind};
 use anachron_vocabulary::NodeId;
-use anachron_world::script::StepAction;
 
 use super::rejections::term_of;
-use super::{Interval, StepAccount, group, states};
-use crate::phrases::list;
+use super::statement::{Act, Action, Answer, Decision, Defeat, Phase, Statement};
+use super::{Interval, group, states};
 use crate::trace_index::{Message, Step, grants_vote};
 
 /// The reason that a replica states if it leads, follows a leader, or has only just stopped doing so.
 const HAS_LEADER: &str = "it still has a leader";
-
-/// The result of an election that does not start.
-const IMPOSSIBLE: &str = "cannot happen";
-
-/// What a candidate asks for.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Phase {
-    PreVote,
-    Vote,
-    Promise,
-}
 
 impl Phase {
     /// Returns the phase of a request for a vote or a pre-vote, or of the answer to one.
     fn of(message: &Message<'_>) -> Self {
         if message.summary.kind.contains("PreVote") { Self::PreVote } else { Self::Vote }
     }
+}
 
-    fn plural(self) -> &'static str {
-        match self {
-            Self::PreVote => "pre-votes",
-            Self::Vote => "votes",
-            Self::Promise => "promises",
-        }
+impl<'a> Answer<'a> {
+    /// Returns what nodes that answer alike have in common.
+    fn content(&self) -> (NodeId, Phase, &Decision<'a>) {
+        (self.candidate, self.phase, &self.decision)
     }
-}
 
-#[derive(Clone, PartialEq)]
-enum Decision<'a> {
-    /// The term or ballot that the answer is for.
-    Granted(Option<&'a Datum>),
-    /// The reason, if the node has stated one or its state shows one.
-    Refused(Option<String>),
-}
-
-/// A node's answer to a candidate.
-struct Answer<'a> {
-    candidate: NodeId,
-    voter: NodeId,
-    phase: Phase,
-    decision: Decision<'a>,
-    /// The response or, if the node has stated a reason, the request.
-    message: &'a Message<'a>,
-}
-
-impl Answer<'_> {
     fn is_granted(&self) -> bool {
         matches!(self.decision, Decision::Granted(_))
     }
@@ -73,15 +40,12 @@ impl Answer<'_> {
 }
 
 impl<'a> Interval<'a> {
-    /// Describes a promotion or a timeout. If it succeeds, the change of role says so.
-    pub(super) fn describe_election(&self, node: NodeId, account: &mut StepAccount) {
-        let name = self.phrases.node(node);
+    /// Returns why a promotion or a timeout has failed, if it has.
+    pub(super) fn defeat(&self, node: NodeId) -> Option<Defeat<'a>> {
         let [before, after] = [self.before(), self.after()].map(|at| self.trace.status(node, at));
         if after.is_leader && (!before.is_leader || after.term > before.term) {
-            account.result = format!("makes {name} the leader");
-            return;
+            return None;
         }
-        account.result = format!("does not make {name} the leader");
 
         let has_timer = self.has_event(|event| matches!(event, EventKind::Timer { .. }));
         let ignored = self.inputs().iter().flat_map(Step::facts).find_map(|fact| match fact {
@@ -89,36 +53,29 @@ impl<'a> Interval<'a> {
             _ => None,
         });
         let has_started = has_timer || self.has_event(|event| matches!(event, EventKind::Operator { .. }));
-        let mut advice = String::new();
-        let (result, reason) = if let Some(outage) = self.outage(node) {
-            (IMPOSSIBLE.to_owned(), Some(outage))
+        Some(if let Some(input) = self.outage(node) {
+            Defeat::Outage(input)
         } else if before.is_leader && after.is_leader {
-            (format!("{name} is already a {}", after.role), None)
+            self.latest_input(node).map_or(Defeat::Unknown, Defeat::AlreadyLeads)
         } else if self.trace.leaders.is_empty()
             && self.script.start.is_none()
             && (ignored.is_some() || !has_started)
         {
-            (IMPOSSIBLE.to_owned(), Some("this strategy has no leader".to_owned()))
+            Defeat::Leaderless
         } else if self.traits.has_manual_failover && !has_started {
-            advice = format!("; use `promote {name}`, or the option `failover=automatic`");
-            (IMPOSSIBLE.to_owned(), Some("failover is manual".to_owned()))
+            Defeat::ManualFailover
         } else if ignored.is_some() || !has_started {
-            "; timers detect failures during a `wait`".clone_into(&mut advice);
-            (IMPOSSIBLE.to_owned(), ignored.or_else(|| Some(format!("{name} has no election timer running"))))
+            ignored.map_or(Defeat::NoTimer, Defeat::Ignored)
         } else {
-            (format!("{name} is not elected"), self.reason_for_defeat(node))
-        };
-
-        let explanation = reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
-        account.clauses.push(format!("{result}{explanation}{advice}"));
-        account.obstacle = reason.or(before.is_leader.then_some(result));
+            self.reason_for_defeat(node).unwrap_or(Defeat::Unknown)
+        })
     }
 
     /// Says how far a candidate has come, or whose turn it is.
-    fn reason_for_defeat(&self, node: NodeId) -> Option<String> {
-        let turn = self.logs_for_view_change().find_map(|log| Some((log.receiving_peer()?, term_of(log)?)));
-        if let Some((primary, view)) = turn.filter(|&(primary, _)| primary != node) {
-            return Some(format!("the primary of {} is {}", self.term(view), self.phrases.node(primary)));
+    fn reason_for_defeat(&self, node: NodeId) -> Option<Defeat<'a>> {
+        let turn = self.logs_for_view_change().find_map(|log| Some((log, term_of(log)?)));
+        if let Some((log, view)) = turn.filter(|(log, _)| log.to != Endpoint::Node(node)) {
+            return Some(Defeat::OtherPrimary { log, view });
         }
 
         let [before, after] = [self.before(), self.after()].map(|at| self.trace.status(node, at));
@@ -137,7 +94,7 @@ impl<'a> Interval<'a> {
             answer.candidate == node && answer.phase == phase && answer.is_granted() && has_arrived
         });
         let asked = own().filter(|message| message.step == last.step && message.summary == last.summary);
-        Some(format!("it has {} of {} {}", supporters.len() + 1, asked.count() + 1, phase.plural()))
+        Some(Defeat::FewVotes { phase, requests: asked.collect(), grants: supporters })
     }
 
     /// Returns the answers that nodes have given to candidates, in order.
@@ -216,93 +173,68 @@ impl<'a> Interval<'a> {
         Some(reason.to_owned())
     }
 
-    /// Returns a sentence for each group of nodes that answered alike, and for each rejected message.
-    pub(super) fn votes(&self) -> Vec<String> {
-        // Any number of elections may take place during a wait, and the changes of role give their result.
-        if matches!(self.step.action, StepAction::Wait(_)) {
-            return self.rejections_text();
-        }
-
+    /// Returns a statement for each group of nodes that answered alike.
+    pub(super) fn votes(&self) -> Vec<Statement<'a>> {
         let answers = self.answers();
         let shown =
             answers.iter().filter(|answer| !answers.iter().any(|later| answer.is_superseded_by(later)));
-        let mut groups =
-            group(shown.map(|answer| (answer.voter, (answer.candidate, answer.phase, &answer.decision))));
+        let mut groups = group(shown.map(|answer| (answer.voter, answer.content())));
         anachron_sorted::by_key(&mut groups, |&((candidate, phase, decision), _)| {
             (candidate, phase, matches!(decision, Decision::Refused(_)))
         });
 
-        let mut sentences = Vec::new();
-        for ((candidate, phase, decision), voters) in groups {
-            let name = self.phrases.node(candidate);
-            sentences.push(match (decision, phase) {
-                (Decision::Granted(_), Phase::PreVote) => {
-                    format!("{} a pre-vote to {name}", self.subject(&voters, ["grants", "grant"]))
-                }
-                (Decision::Granted(term), Phase::Vote) => self.granted_votes(candidate, *term, voters),
-                (Decision::Granted(term), Phase::Promise) => self.promises(candidate, *term, voters),
-                (Decision::Refused(reason), _) => {
-                    let action = if phase == Phase::PreVote { "a pre-vote to" } else { "to vote for" };
-                    let reason = reason.as_ref().map(|reason| because(&voters, &self.phrases.text(reason)));
-                    let subject = self.subject(&voters, ["refuses", "refuse"]);
-                    format!("{subject} {action} {name}{}", reason.unwrap_or_default())
-                }
+        let mut statements = Vec::new();
+        for (content, voters) in groups {
+            let alike = voters.into_iter().filter_map(|voter| {
+                answers.iter().find(|answer| answer.voter == voter && answer.content() == content)
             });
+            statements.push(self.state_votes(alike.cloned().collect()));
         }
-        [sentences, self.view_changes(), self.rejections_text()].concat()
+        statements
     }
 
-    /// Names some nodes, followed by the singular or the plural of a verb.
-    pub(super) fn subject(&self, nodes: &[NodeId], [singular, plural]: [&str; 2]) -> String {
-        format!("{} {}", self.phrases.nodes(nodes), if nodes.len() == 1 { singular } else { plural })
-    }
+    fn state_votes(&self, answers: Vec<Answer<'a>>) -> Statement<'a> {
+        let (candidate, phase, decision) = answers[0].content();
+        let is_support = answers[0].is_granted() && phase != Phase::PreVote;
+        let candidacy = if is_support { self.candidacy(candidate) } else { None };
 
-    /// Returns whether a node has become a candidate in this step, and so has answered itself.
-    fn stands(&self, node: NodeId) -> bool {
-        let mut own = self.inputs().iter().filter(|input| input.node() == Some(node));
-        own.any(|input| input.changes_role() && input.after.role == "candidate")
-    }
-
-    fn granted_votes(&self, candidate: NodeId, term: Option<&Datum>, mut voters: Vec<NodeId>) -> String {
         // An injected bug may grant a vote to a node that is behind. Logs may also have changed since an earlier request.
         let end = |node| states::log_end(&self.phrases, node, self.before());
-        let stands = self.stands(candidate);
-        let is_current =
-            self.trace.has_log && stands && voters.iter().all(|&voter| end(voter) <= end(candidate));
-        let reason = if is_current { ", as none has a newer log" } else { "" };
+        let is_up_to_date = self.trace.has_log
+            && candidacy.is_some()
+            && answers.iter().all(|answer| end(answer.voter) <= end(candidate));
 
-        if stands {
-            voters.insert(0, candidate);
-        }
-        let term = term.map(|term| format!(" in {}", self.term(term))).unwrap_or_default();
-        format!(
-            "{} for {}{term}{reason}",
-            self.subject(&voters, ["votes", "vote"]),
-            self.phrases.node(candidate)
-        )
+        let reports = match (phase, decision) {
+            (Phase::Promise, Decision::Granted(ballot)) => self.reports(candidate, *ballot),
+            _ => Vec::new(),
+        };
+        Statement::Votes { answers, candidacy, is_up_to_date, reports }
     }
 
-    /// Says who has promised a ballot, and which accepted updates the promises report.
-    fn promises(&self, candidate: NodeId, ballot: Option<&Datum>, mut voters: Vec<NodeId>) -> String {
+    /// Returns the input in which a node has become a candidate, if it has in this step.
+    fn candidacy(&self, node: NodeId) -> Option<&'a Step<'a>> {
+        let mut own = self.inputs().iter().filter(|input| input.node() == Some(node));
+        own.find(|input| input.changes_role() && input.after.role == "candidate")
+    }
+
+    /// Returns the accepted updates that the promises for a ballot report.
+    fn reports(&self, candidate: NodeId, ballot: Option<&Datum>) -> Vec<Act<'a>> {
         let mut reports = Vec::new();
         for promise in self.sent().iter().filter(|message| message.summary.kind == "Promise") {
             let is_selected = promise.to == Endpoint::Node(candidate) && term_of(promise) == ballot;
             let accepted = promise.summary.carries.iter().filter(|(property, entry)| {
                 matches!(property, Property::Accepted(_)) && self.update_in(entry).is_some()
             });
-            let accepted: Vec<String> =
-                accepted.map(|(_, entry)| states::accepted_cell(&self.phrases, entry)).collect();
+            let accepted: Vec<&Datum> = accepted.map(|(_, entry)| entry).collect();
             if is_selected && !accepted.is_empty() {
-                reports.extend(promise.sender().map(|voter| (voter, format!("reports {}", list(&accepted)))));
+                reports.push(self.act_of_sender(promise, Action::Reports(accepted)));
             }
         }
+        reports
+    }
 
-        if self.stands(candidate) {
-            voters.insert(0, candidate);
-        }
-        let ballot = ballot.map_or_else(|| "their support".to_owned(), |ballot| self.term(ballot));
-        let promise = format!("{} {ballot}", self.subject(&voters, ["promises", "promise"]));
-        [vec![promise], self.sentences(reports)].concat().join("; ")
+    fn act_of_sender(&self, message: &Message<'_>, action: Action<'a>) -> Act<'a> {
+        Act { input: self.trace.step_of(message.position), action }
     }
 
     /// Returns the messages in which nodes send their logs to the primary of a new view.
@@ -311,24 +243,16 @@ impl<'a> Interval<'a> {
     }
 
     /// Says who has joined a view change, and who has sent its log to the new primary.
-    fn view_changes(&self) -> Vec<String> {
+    pub(super) fn view_changes(&self) -> Vec<Act<'a>> {
         let announcements = self.sent().iter().filter(|message| message.summary.kind == "StartViewChange");
         let joined = announcements.filter_map(|message| {
             // A node also announces its view in answer to an outdated message.
             let (node, view) = (message.sender()?, term_of(message)?);
             let is_new =
                 matches!(view, &Datum::Number(view) if view > self.trace.status(node, self.before()).term);
-            is_new.then(|| (node, format!("joins the view change to {}", self.term(view))))
+            is_new.then(|| self.act_of_sender(message, Action::JoinsViewChange(view)))
         });
-        let logs = self.logs_for_view_change().filter_map(|message| {
-            Some((message.sender()?, format!("sends a log to {}", self.phrases.endpoint(message.to))))
-        });
-        let clauses = self.sentences(joined.chain(logs));
-        if clauses.is_empty() { clauses } else { vec![clauses.join("; ")] }
+        let logs = self.logs_for_view_change().map(|log| self.act_of_sender(log, Action::SendsLog(log)));
+        joined.chain(logs).collect()
     }
-}
-
-/// Formats a reason that is in the singular, for one node or several.
-pub(super) fn because(nodes: &[NodeId], reason: &str) -> String {
-    format!(",{} because {reason}", if nodes.len() == 1 { "" } else { " each" })
 }

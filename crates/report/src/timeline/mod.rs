@@ -111,14 +111,20 @@ fn time_of(event: &Event) -> i64 {
 /// For a violation in a large history, [`Window::Auto`] draws only the counterexample and a few nearby
 /// updates to the same keys.
 pub fn timeline(input: &TimelineInput<'_>) -> String {
-    draw(input, false, None)
+    draw(input, Drawing::default())
 }
 
 /// Draws a run like [`timeline`], and adds terms, logical clocks and the operations in the window that are not
 /// part of the counterexample. If there are no lock holders or versions to show, it also adds the replication
 /// log.
 pub fn detailed_timeline(input: &TimelineInput<'_>) -> String {
-    draw(input, true, None)
+    draw(input, Drawing { is_detailed: true, ..Drawing::default() })
+}
+
+/// Draws a window that leaves out nothing of interest. The timeline does not mention it, unless it has other notes.
+#[doc(hidden)]
+pub fn cropped_timeline(input: &TimelineInput<'_>, is_detailed: bool) -> String {
+    draw(input, Drawing { is_detailed, is_window_implied: true, failure: None })
 }
 
 /// Draws a detailed timeline with a labelled mark at the time of a failure. Unless `has_all_operations` is set, a large
@@ -129,7 +135,15 @@ pub(crate) fn failure_timeline(
     has_all_operations: bool,
 ) -> String {
     let is_focused = !has_all_operations && input.history.records.len() > window::SMALL_HISTORY;
-    draw(input, true, Some(FailureMark { time: mark.0, label: mark.1, is_focused }))
+    let failure = Some(FailureMark { time: mark.0, label: mark.1, is_focused });
+    draw(input, Drawing { is_detailed: true, is_window_implied: false, failure })
+}
+
+#[derive(Clone, Copy, Default)]
+struct Drawing<'a> {
+    is_detailed: bool,
+    is_window_implied: bool,
+    failure: Option<FailureMark<'a>>,
 }
 
 #[derive(Clone, Copy)]
@@ -139,7 +153,10 @@ struct FailureMark<'a> {
     is_focused: bool,
 }
 
-fn draw(input: &TimelineInput<'_>, is_detailed: bool, failure: Option<FailureMark<'_>>) -> String {
+fn draw(
+    input: &TimelineInput<'_>,
+    Drawing { is_detailed, is_window_implied, failure }: Drawing<'_>,
+) -> String {
     let (history, style) = (input.history, input.style);
     let Some(full_range) = window::full_range(input).or(failure.map(|mark| (0, mark.time))) else {
         return "no operations\n".to_owned();
@@ -182,6 +199,9 @@ fn draw(input: &TimelineInput<'_>, is_detailed: bool, failure: Option<FailureMar
         };
         row.write(start, &text, Ink::Violation);
         builder.add("", Ink::Plain, [row]);
+    }
+    if is_window_implied && shown != full_range && builder.notes.len() == 1 {
+        builder.notes.clear();
     }
     builder.render(name_columns)
 }

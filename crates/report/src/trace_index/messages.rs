@@ -51,6 +51,11 @@ impl Message<'_> {
         }
     }
 
+    /// Returns whether it was lost by chance, on a link that worked.
+    pub(crate) fn is_dropped(&self) -> bool {
+        matches!(self.delivery, Delivery::Lost { reason: Loss::Dropped, .. })
+    }
+
     pub(crate) fn is_delivered_by(&self, last_step: u64) -> bool {
         matches!(self.delivery, Delivery::Delivered { step, .. } if step <= last_step)
     }

@@ -284,7 +284,7 @@ impl Search<'_> {
 
 impl Phrases<'_> {
     fn order_step(&self, operation: OperationId, key: Key, state: &ObjectState) -> OrderStep {
-        OrderStep { operation, text: self.operation(operation, ""), state: self.state(key, state) }
+        OrderStep { operation, text: self.operation(operation, None), state: self.state(key, state) }
     }
 
     /// Formats an object's state: `X = 5`, `held`, `queue = [1]`.

@@ -82,7 +82,7 @@ impl Chain<'_> {
 
     fn origin(&self, origin: Option<OperationId>, is_unwritten: bool) -> String {
         match origin {
-            Some(origin) => format!(", with the value from {}", self.short_label(origin)),
+            Some(origin) => format!(", with the value from {}", self.passing_label(origin)),
             None if is_unwritten => ", which held no written value".to_owned(),
             None => String::new(),
         }

@@ -21,8 +21,8 @@ impl Narrator<'_> {
                 .filter(|fault| !fault.down_links.is_empty())
                 .map(|fault| self.phrases.fault_clause(fault))
                 .next();
-            let both = link_fault.map(|more| format!("{}; {more}.", crash.trim_end_matches('.')));
-            return first_that_fits([both.unwrap_or_default(), crash]);
+            let both = link_fault.map(|more| format!("{crash}; {more}."));
+            return first_that_fits([both.unwrap_or_default(), crash + "."]);
         }
         // The scenario's labels may be shorter than the generated descriptions.
         let generated = clauses(&|fault| self.phrases.fault_clause(fault));
@@ -58,14 +58,14 @@ impl Narrator<'_> {
             && let Some(value) = trace.written(id)
         {
             let value = self.phrases.keyed_value(trace.history.record(id).key, value);
-            return format!("{subject} {verb} with the only copy of {value}.");
+            return format!("{subject} {verb} with the only copy of {value}");
         }
         let before = VirtualTime(at.0.saturating_sub(1));
         let leader_crashed = nodes.iter().any(|&node| trace.status(node, before).is_leader);
         let has_leader = trace.nodes().any(|node| trace.status(node, at).is_leader);
         let leader_clause =
             if leader_crashed && !has_leader && !is_entire_cluster { ", leaving no leader" } else { "" };
-        format!("{subject} {verb}{leader_clause}.")
+        format!("{subject} {verb}{leader_clause}")
     }
 
     pub(super) fn restart(&self, nodes: &[NodeId], at: VirtualTime) -> String {

@@ -5,7 +5,7 @@ use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Virtua
 
 use super::{first_that_fits, word_count};
 use crate::contradiction::operation_value;
-use crate::phrases::{capitalize, list, number};
+use crate::phrases::{ReadSource, capitalize, list, number};
 use crate::trace_index::Message;
 use crate::trace_index::virtual_time;
 use crate::walkthrough::{MAX_SENTENCE_WORDS, Narrator};
@@ -29,8 +29,8 @@ impl Narrator<'_> {
         };
         first_that_fits([
             join(&describe_each(&|id| self.operation_clause(id))),
-            join(&describe_each(&|id| self.phrases.operation(id, &self.source_suffix(id)))),
-            join(&describe_each(&|id| self.phrases.operation(id, ""))),
+            join(&describe_each(&|id| self.phrases.operation(id, self.read_source(id)))),
+            join(&describe_each(&|id| self.phrases.operation(id, None))),
             format!("{} operations return.", capitalize(&number(ids.len()))),
         ])
     }
@@ -41,9 +41,9 @@ impl Narrator<'_> {
         let mut clients: Vec<String> = Vec::new();
         let mut common_result = None;
         for &id in ids {
-            let (client, clause) =
-                (self.phrases.client(history.record(id).client), self.operation_clause(id));
-            let read = clause.strip_prefix(&client)?.strip_prefix(" reads ")?.to_owned();
+            let client = self.phrases.client(history.record(id).client);
+            let read = self.phrases.value_read(history.record(id))?
+                + &self.phrases.source(self.read_source(id), "from");
             if clients.contains(&client)
                 || common_result.replace(read.clone()).is_some_and(|common_result| common_result != read)
             {
@@ -57,7 +57,16 @@ impl Narrator<'_> {
 
     /// Describes an operation and its result, naming the node that served it where relevant.
     fn operation_clause(&self, id: OperationId) -> String {
-        let clause = self.phrases.operation(id, &self.source_suffix(id));
+        format!(
+            "{} {}",
+            self.phrases.client(self.trace.history.record(id).client),
+            self.operation_predicate(id)
+        )
+    }
+
+    /// Like [`Self::operation_clause`], without the client.
+    fn operation_predicate(&self, id: OperationId) -> String {
+        let clause = self.phrases.predicate(self.trace.history.record(id), self.read_source(id));
         self.retry_target(id)
             .map_or_else(|| clause.clone(), |node| format!("{clause} at {}", self.phrases.node(node)))
     }
@@ -75,16 +84,12 @@ impl Narrator<'_> {
         (first != served.node && requests().any(|(node, _)| node == served.node)).then_some(served.node)
     }
 
-    /// Returns ` from n2` for a read, or ` through n1 from n2` if n1 only forwarded the result. Returns an
-    /// empty string for any other operation, or if the source is unknown.
-    fn source_suffix(&self, id: OperationId) -> String {
+    /// Returns the source of a read, if it is known.
+    fn read_source(&self, id: OperationId) -> Option<ReadSource> {
         let is_read = self.trace.history.record(id).operation.is_read();
-        let Some((node, _)) = self.trace.source(id).filter(|_| is_read) else { return String::new() };
+        let (node, _) = self.trace.source(id).filter(|_| is_read)?;
         let responder = self.trace.messages.served_by(self.trace.history, id).map(|served| served.node);
-        let through = responder
-            .filter(|&responder| responder != node)
-            .map(|responder| format!(" through {}", self.phrases.node(responder)));
-        format!("{} from {}", through.unwrap_or_default(), self.phrases.node(node))
+        Some(ReadSource { node, forwarder: responder.filter(|&responder| responder != node) })
     }
 
     /// Describes one operation and its result. Where relevant, adds a retry, the nodes that store the written
@@ -101,15 +106,14 @@ impl Narrator<'_> {
                     format!("{client} retries, and {} responds: {result}", self.phrases.node(served.node))
                 }
                 None => {
-                    format!("{client} retries and{}", clause.strip_prefix(&client).unwrap_or(&clause))
+                    format!("{client} retries and {}", self.operation_predicate(id))
                 }
             };
         } else if matches!(record.operation, Operation::Transaction(_))
             && trace.messages.replies(record.client, id).any(|(_, reply)| reply.summary.kind == "refused")
         {
             let client = self.phrases.client(record.client);
-            let rest = clause.strip_prefix(&client).unwrap_or(&clause);
-            let retried = format!("{client} aborts, retries and{rest}");
+            let retried = format!("{client} aborts, retries and {}", self.operation_predicate(id));
             clause = if word_count(&retried) <= MAX_SENTENCE_WORDS { retried } else { clause };
         }
         let basic = format!("{clause}.");

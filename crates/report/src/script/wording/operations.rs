@@ -1,0 +1,134 @@
+//! Puts the statements about the clients' operations into words.
+
+use anachron_history::Record;
+use anachron_sorted::SortedSet;
+use anachron_vocabulary::{Operation, Outcome, Reply};
+
+use crate::script::statement::{Attempt, Obstacle, Spread, Stage};
+use crate::script::{Interval, StepAccount, states};
+use crate::trace_index::{Message, virtual_time};
+
+impl Interval<'_> {
+    /// Sets the result and the obstacle of an account, and returns the clause that states them.
+    pub(in crate::script) fn say_attempt(
+        &self,
+        record: &Record,
+        attempt: &Attempt<'_>,
+        account: &mut StepAccount,
+    ) -> String {
+        match attempt {
+            Attempt::NothingToRetry => {
+                "has nothing to retry".clone_into(&mut account.result);
+                format!("{} has no open request", self.phrases.client(record.client))
+            }
+            Attempt::Succeeded { server, reply } => {
+                let server = self.phrases.node(*server);
+                account.result = self.result(record, reply);
+                match participle(record, reply) {
+                    Some(participle) => format!("{participle} by {server}"),
+                    None => format!("{server} {}", account.result),
+                }
+            }
+            Attempt::Refused { response, reason } => {
+                let server = self.phrases.endpoint(response.from);
+                "is refused".clone_into(&mut account.result);
+                account.obstacle = Some(format!("{server} says that {reason}"));
+
+                let is_optional = self.traits.can_read_anywhere && record.operation.is_read();
+                let advice = if is_optional { " (see the option `reads=any`)" } else { "" };
+                format!("{server} refuses: {reason}{advice}")
+            }
+            Attempt::Open { request, obstacle } => {
+                account.result = self.later_result(record).unwrap_or_else(|| "stays open".to_owned());
+                format!("stays open: {}", account.obstacle.insert(self.say_obstacle(request, obstacle)))
+            }
+        }
+    }
+
+    fn say_obstacle(&self, request: &Message<'_>, obstacle: &Obstacle<'_>) -> String {
+        let name = self.phrases.endpoint(request.to);
+        let total = self.trace.nodes().len();
+        match obstacle {
+            Obstacle::Outage(input) => self.say_outage(input),
+            Obstacle::Partition => format!("the partition separates the client from {name}"),
+            Obstacle::Response(response) => {
+                let predicate =
+                    if self.contains(response.ended()) { "cannot tell the outcome" } else { "has replied" };
+                format!("{} {predicate}", self.phrases.endpoint(response.from))
+            }
+            Obstacle::EarlierUpdate(record) => {
+                format!("{name} has yet to commit the update of step {}", self.calling_step(record))
+            }
+            Obstacle::FewNodes(inputs) if self.traits.needs_majority => {
+                format!("{name} lacks a majority ({} of {total} nodes)", inputs.len())
+            }
+            Obstacle::FewNodes(inputs) => format!("{name} reaches only {} of {total} nodes", inputs.len()),
+            Obstacle::Undelivered(messages) => {
+                let nodes: SortedSet<_> =
+                    messages.iter().filter_map(|message| message.receiving_peer()).collect();
+                format!("it has not reached {}", self.nodes(&Vec::from_iter(nodes)))
+            }
+            Obstacle::Waiting => format!("{name} needs an earlier message or a `wait`"),
+        }
+    }
+
+    /// Returns a clause for each stage at which some node has an update. The first also has the update's version.
+    pub(in crate::script) fn say_spread(&self, spread: &Spread<'_>) -> Vec<String> {
+        let mut version = spread.version.map(|clock| states::version(&self.phrases, clock));
+        let Some(holders) = &spread.holders else { return Vec::from_iter(version) };
+
+        let mut clauses = Vec::new();
+        for (stage, inputs) in holders {
+            let words = match stage {
+                Stage::Accepted => "accepted by",
+                Stage::Logged => "logged on",
+                Stage::Stored => "stored on",
+                Stage::Sibling => "a sibling on",
+            };
+            let nodes: Vec<_> = inputs.iter().filter_map(|input| input.node()).collect();
+            let suffix = version.take().map(|version| format!(" with {version}")).unwrap_or_default();
+            clauses.push(format!("{words} {}{suffix}", self.nodes(&nodes)));
+        }
+        clauses.extend(version.map(|version| format!("has {version}, and no node stores it")));
+        clauses
+    }
+
+    pub(super) fn say_ended(&self, record: &Record) -> String {
+        let result = match &record.outcome {
+            Outcome::Ok(reply) => self.result(record, reply),
+            Outcome::Failed => "is refused".to_owned(),
+            Outcome::Unknown => "ends with an unknown outcome".to_owned(),
+        };
+        format!("step {} {result}", self.calling_step(record))
+    }
+
+    /// Describes a success, as `returns 5` or `is acknowledged`.
+    fn result(&self, record: &Record, reply: &Reply) -> String {
+        match (participle(record, reply), reply) {
+            (None, Reply::Value(value)) => format!("returns {}", states::whole_value(&self.phrases, value)),
+            (None, Reply::Answer(answer)) => format!("returns {answer}"),
+            (participle, _) => format!("is {}", participle.unwrap_or_default()),
+        }
+    }
+
+    /// Describes the result that a later step gives to an open operation, if one does.
+    fn later_result(&self, record: &Record) -> Option<String> {
+        let end = virtual_time(record.end?.0);
+        let number = self.number_at(end);
+        match &record.outcome {
+            Outcome::Ok(reply) => Some(format!("{} only in step {number}", self.result(record, reply))),
+            Outcome::Failed => Some(format!("is refused in step {number}")),
+            Outcome::Unknown => None,
+        }
+    }
+}
+
+/// Describes a success that returns nothing to the client but a grant or an acknowledgement.
+fn participle(record: &Record, reply: &Reply) -> Option<String> {
+    match (&record.operation, reply) {
+        (Operation::Acquire, Reply::Value(token)) => Some(format!("granted with token {token}")),
+        (Operation::Acquire, _) => Some("granted".to_owned()),
+        (_, Reply::Done) => Some("acknowledged".to_owned()),
+        _ => None,
+    }
+}
