@@ -123,13 +123,12 @@ pub(super) fn extract_from_stdout(subcommand: &str, text: &str) -> Vec<String> {
             // Earlier releases lacked the last columns of the first table, which ends at its legend.
             let mut new_columns =
                 ["violations:", "failed:"].iter().filter(|entry| all_words.contains(entry)).count();
-            let has_modes = subcommand == "campaign" && text.lines().any(|line| line.starts_with("mode  "));
             for block in split_blocks(text) {
                 if block.starts_with('(') || ["campaign", "matrix"].contains(&subcommand) {
                     new_columns = 0;
                 }
-                let row =
-                    if has_modes { parse_mode_row(block) } else { parse_row(block, subcommand == "matrix") };
+                let counts = if subcommand == "campaign" { parse_campaign_row(block) } else { None };
+                let row = counts.unwrap_or_else(|| parse_row(block, subcommand == "matrix"));
                 results.extend(
                     row.iter()
                         .take(row.len().saturating_sub(new_columns))
@@ -297,11 +296,17 @@ fn parse_row(block: &str, has_marks: bool) -> Vec<&str> {
     values
 }
 
-/// Returns the columns of a mode's row that every release has printed: the name, the seeds, the violations and the undecided runs.
-fn parse_mode_row(block: &str) -> Vec<&str> {
+/// Returns the columns of a campaign's row that every release has printed: its keys, the seeds, the violations and the undecided runs.
+fn parse_campaign_row(block: &str) -> Option<Vec<&str>> {
     let cells = block.split("  ").map(str::trim).filter(|cell| !cell.is_empty() && !cell.ends_with('%'));
-    let row: Vec<&str> = cells.take(4).collect();
-    if row.len() == 4 && row[1..].iter().all(|cell| is_number(cell)) { row } else { Vec::new() }
+    let mut row: Vec<&str> = cells.collect();
+    let last_number = row.iter().rposition(|cell| is_number(cell))?;
+
+    // A row ends with the number of broken guarantees and a remark. In earlier releases, it had one key and ended with other counts.
+    let has_remark = last_number + 1 < row.len();
+    row.truncate(if has_remark { last_number } else { 4 });
+    let [_, .., seeds, violations, undecided] = row[..] else { return None };
+    [seeds, violations, undecided].into_iter().all(is_number).then_some(row)
 }
 
 /// Returns the name and value from a line such as `latency.read.ok.p50  2 ms`.
@@ -376,6 +381,17 @@ mod tests {
     fn numbers_ignore_wording_but_keep_signs_and_order() {
         let actual: Vec<_> = numbers_and_fingerprints("op1 took -1.5 ms (2–3); seed 7.").collect();
         assert_eq!(actual, ["-1.5", "2", "3", "7"]);
+    }
+
+    #[test]
+    fn campaign_counts_do_not_depend_on_the_heading_or_the_remark() {
+        for (heading, remark) in [("mode", "passed"), ("variant", "not linearizable, as expected")] {
+            let text = format!("{heading}  seeds  ✗  ?  broken  result\nabd  20  2  1  0  {remark}\n");
+            assert_eq!(extract_from_stdout("campaign", &text), ["abd", "20", "2", "1"]);
+        }
+        assert_eq!(extract_from_stdout("campaign", "abd  20  77%  2  1  2  0  0"), ["abd", "20", "2", "1"]);
+        let varied = extract_from_stdout("campaign", "abd  3  5  20  2  1  0  undecided");
+        assert_eq!(varied, ["abd", "3", "5", "20", "2", "1"]);
     }
 
     #[test]

@@ -169,10 +169,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     } else if args.replay.expect_run.is_some() {
         note("note: `--expect-run` was not checked, because `--until` ends the run early");
     }
-    Ok(exit_code(&run, totals.as_ref())?.strict(
-        args.strict && totals.is_none(),
-        !run.remarks().iter().any(|remark| remark.starts_with("warning:")),
-    ))
+    Ok(exit_code(&run, totals.as_ref())?.strict(args.strict && totals.is_none(), !run.has_warnings()))
 }
 
 /// Returns the exit code of the reported run, and of the search that has found it.
