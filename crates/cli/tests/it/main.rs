@@ -58,6 +58,7 @@ mod platforms;
 mod programs;
 mod readings;
 mod reports;
+mod rewording;
 mod run;
 #[cfg(unix)]
 mod serve;
