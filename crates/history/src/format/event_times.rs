@@ -49,6 +49,11 @@ impl EventTimes {
         }
     }
 
+    /// Returns whether no event has an earlier time than the one before it.
+    pub(super) fn are_ascending(&self) -> bool {
+        self.times.is_sorted()
+    }
+
     /// Formats the time of an event without rounding it: `70.25 s`, `12:00:00.25 UTC`, or the file's number.
     pub fn text(&self, Timestamp(event): Timestamp) -> Option<String> {
         let rank = if self.numbers.is_empty() {

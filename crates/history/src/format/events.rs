@@ -30,8 +30,9 @@ use super::json_argument::find_named_pair;
 use super::json_fields::{Field, ReportedOutcome};
 use super::keys::key_name;
 use super::naming::option;
-use super::naming::{Form, Inferred, Naming, suggest_process};
+use super::naming::{Convention, Form, Inferred, Naming, suggest_process};
 use super::node::{Data, Node, Notation, Row};
+use super::order::order_ambiguity;
 use super::pairing::{Event, EventCollector, EventType, Extras, Process};
 use super::results::is_http_success;
 use super::second_results::SecondResults;
@@ -168,6 +169,7 @@ pub(super) fn parse(source: Source<'_>, options: &ReadOptions) -> ParseResult<Re
         Ok(())
     })?;
     parser.second_results.require_unambiguous(true)?;
+    let clock = parser.competing_clock();
     let unused = parser.info.into_iter().filter(|info| info.is_on_client && !info.is_used);
     let unused: Vec<String> = unused.map(|info| info.name).collect();
     let lacks_processes = events.lacks_processes();
@@ -182,6 +184,11 @@ pub(super) fn parse(source: Source<'_>, options: &ReadOptions) -> ParseResult<Re
     reading.inferred = parser.inferred;
     reading.event_times.format = parser.time_format;
     reading.event_times.is_edn = parser.is_edn;
+    if let Some(field) = clock
+        && !reading.event_times.are_ascending()
+    {
+        reading.ambiguities.open.push(order_ambiguity(&field));
+    }
     Ok(reading)
 }
 
@@ -233,6 +240,21 @@ impl<'n> EventParser<'n> {
             count: 0,
             pair_names: None,
         }
+    }
+
+    /// Returns the field of the events' times, unless Jepsen's EDN, an index or the mapping defines their order.
+    fn competing_clock(&self) -> Option<String> {
+        let is_declared = self.naming.field("time").is_some() || self.naming.declares(Convention::FileOrder);
+        if self.is_edn || is_declared || self.name_of(EventField::Index).is_some() {
+            return None;
+        }
+        self.name_of(EventField::Time).map(str::to_owned)
+    }
+
+    /// Returns a name under which a standard field has been read.
+    fn name_of(&self, field: EventField) -> Option<&str> {
+        let mut used = self.info.iter().filter(|info| info.is_used);
+        Some(&used.find(|info| info.ranks.iter().any(|&(ranked, _)| ranked == field))?.name)
     }
 
     /// Returns the ID of a field name, and classifies the name if it is new.

@@ -12,6 +12,7 @@
 //! reader sees each combination at least once.
 
 mod decide;
+pub(super) mod times;
 
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::Value;
@@ -41,6 +42,8 @@ pub(super) enum Meaning {
     StoredWord(String),
     /// A field such as `response` is not the return time.
     ResponseIsNoTime,
+    /// Events happened in the order of their times, even where that of their lines is possible too.
+    TimeOrder,
 }
 
 /// Something that a response to one kind of operation has shown.
@@ -108,6 +111,7 @@ pub(super) struct Guesses {
     pub(super) response_time: Option<String>,
     /// Whether any other field has held a return time.
     pub(super) has_return_time: bool,
+    pub(super) times: times::InferredTimes,
 }
 
 impl Guesses {

@@ -11,6 +11,7 @@ use super::conditions::Condition;
 use super::details::{Role, is_zero_value, word};
 use super::dialect::{Dialect, Timing};
 use super::error::{ParseResult, RawError, quoted};
+use super::guesses::times::may_name_duration;
 use super::json_argument::parse_operation;
 use super::json_fields::{Field, Fields, ReportedOutcome};
 use super::keys::key_name;
@@ -280,7 +281,7 @@ impl<'r> Completion<'_, 'r> {
                 }
                 // A program may leave the return time of an operation without a response at 0 or -1. The native format has `null`.
                 let is_unset = time <= 0 && time < *call && node.name != "return";
-                let is_unsuccessful = stated.is_some_and(|outcome| outcome > ReportedOutcome::NotOk);
+                let is_unsuccessful = stated.is_some_and(|outcome| outcome != ReportedOutcome::Ok);
                 if time < *call && !(is_unset && is_unsuccessful) {
                     // Decimals and dates are stored in units that do not appear in the file.
                     let is_verbatim = dialect.time_format == TimeFormat::Integers;
@@ -291,6 +292,11 @@ impl<'r> Completion<'_, 'r> {
                     );
                     return Err(if is_unset && time == 0 {
                         error.note(unset_time_hint(node))
+                    } else if may_name_duration(&node.name) {
+                        error.note(format!(
+                            "if it is a duration in the unit of the call time, pass {}",
+                            option("duration", &node.name)
+                        ))
                     } else {
                         error
                     });

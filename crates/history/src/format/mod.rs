@@ -478,8 +478,19 @@ fn read_syntaxes(
     if is_etcd && let [(_, Syntax::Json(file))] = &mut *files {
         file.join_lines();
     }
-    let mut reading = read_records(&files, texts, rest, options).map_err(|error| {
-        match files.iter().rfind(|(start, _)| *start <= error.at()) {
+    let result = read_records(&files, texts, rest, options);
+    let mut tables = files
+        .iter()
+        .filter_map(|(_, syntax)| if let Syntax::Table(table) = syntax { Some(table) } else { None });
+    let times = tables.clone().find_map(Table::time_ambiguity);
+    if let (Err(_), Some(times)) = (&result, &times)
+        && let Some(reading) = read_settled(texts, options, &times.other)
+    {
+        return Ok(reading);
+    }
+
+    let mut reading =
+        result.map_err(|error| match files.iter().rfind(|(start, _)| *start <= error.at()) {
             Some((start, Syntax::Table(table))) if let Err(error) = table.validate() => {
                 error.map_offsets(|at| start + at)
             }
@@ -488,8 +499,7 @@ fn read_syntaxes(
                 error.or_found(found)
             }
             _ => error,
-        }
-    })?;
+        })?;
     match &files[0].1 {
         Syntax::Edn(_) => reading.parsed.format = Format::Edn,
         Syntax::Textbook(textbook) => textbook.complete(&mut reading.parsed),
@@ -497,10 +507,8 @@ fn read_syntaxes(
         Syntax::Json(_) => {}
     }
 
-    let table = files
-        .iter()
-        .find_map(|(_, syntax)| if let Syntax::Table(table) = syntax { Some(table) } else { None });
-    match table {
+    reading.ambiguities.open.extend(times);
+    match tables.next() {
         Some(table) => reading.ambiguities.open.extend(table.key_ambiguity(&reading.parsed.history.keys)),
         None if options.names.field(naming::AS_NUMBER).or(options.names.field(naming::AS_TEXT)).is_some() => {
             return Err(RawError::expected(0, "a table, because the mapping gives a column a type")
@@ -509,6 +517,19 @@ fn read_syntaxes(
         None => {}
     }
     Ok(reading)
+}
+
+/// Reads files with the `remaining` interpretation of a field, after an error has ruled out the other.
+fn read_settled(
+    texts: &[(usize, &str)],
+    options: &ReadOptions,
+    remaining: &Interpretation,
+) -> Option<Reading> {
+    let names = options.names.clone().merge(&remaining.rules.parse().ok()?);
+    let mut reading = read_texts(texts, &ReadOptions { names, ..options.clone() }).ok()?;
+    reading.parsed.notes.push(Note::Settled(remaining.premise.clone()));
+    reading.ambiguities.settled.push(remaining.clone());
+    Some(reading)
 }
 
 /// Applies the mapping, and reads the records as what the first of them describe.

@@ -10,6 +10,7 @@
 //! The readers themselves apply the tables and the rules that only rename a field. For any other rule,
 //! [`translate`] first rewrites each record with the standard names, so that every reader supports every rule.
 
+mod convention;
 mod propose;
 mod rule;
 mod suggest;
@@ -25,6 +26,7 @@ use super::details::{ROLES, Role};
 use super::json_fields::ReportedOutcome;
 use super::verb::Verb;
 
+pub(super) use convention::Convention;
 pub use propose::propose_mapping;
 pub(super) use propose::{Form, Inferred};
 pub(super) use rule::{AS_NUMBER, AS_TEXT, FalseMeans, FlagRule, IF_VERSION, is_inside};
@@ -32,7 +34,7 @@ use rule::{FIELDS, IGNORE, Rule, Source, Statement, Word};
 pub use suggest::{Alternative, AlternativeKind, alternatives};
 pub(super) use suggest::{suggest_process, unmatched_rule};
 pub use syntax::{names_option, option};
-pub(super) use syntax::{quote_path, quote_value};
+pub(super) use syntax::{quote_path, quote_value, statements};
 
 /// A mapping from a file's fields and values to those of a history.
 ///
@@ -52,6 +54,7 @@ pub struct Naming {
     rules: Vec<Rule>,
     words: Vec<Word>,
     flags: Vec<FlagRule>,
+    conventions: Vec<Convention>,
     /// The rules that readers apply: a standard field, a role or [`IGNORE`], and a dotted path in the file.
     fields: Vec<(&'static str, String)>,
     /// What readers need to know about the original records, if they read a translation.
@@ -75,6 +78,7 @@ impl Naming {
             && self.fields.is_empty()
             && self.words.is_empty()
             && self.flags.is_empty()
+            && self.conventions.is_empty()
             && self.original.is_none()
     }
 
@@ -93,6 +97,8 @@ impl Naming {
         self.rules.retain(|rule| !other.rules.iter().any(|new| new.conflicts_with(rule)));
         self.words.retain(|word| !other.words.iter().any(|new| new.conflicts_with(word)));
         self.flags.retain(|flag| !other.flags.iter().any(|new| new.verb == flag.verb));
+        self.conventions.retain(|old| !other.conventions.iter().any(|new| new.name() == old.name()));
+        self.conventions.extend_from_slice(&other.conventions);
         self.flags.extend_from_slice(&other.flags);
         self.rules.extend_from_slice(&other.rules);
         self.words.extend_from_slice(&other.words);
@@ -123,6 +129,10 @@ impl Naming {
             .iter()
             .filter(|rule| rule.verb.is_none_or(|kind| kind == verb) && rule.meaning.suits(verb));
         rules.max_by_key(|rule| rule.verb).map(|rule| rule.meaning)
+    }
+
+    pub(super) fn declares(&self, convention: Convention) -> bool {
+        self.conventions.contains(&convention)
     }
 
     /// Returns whether a translation has put declared outcomes in the field `outcome`.
@@ -260,6 +270,13 @@ impl Naming {
                 self.flags.push(rule);
                 Ok(())
             }
+            Statement::Convention(rule) => {
+                if let Some(other) = self.conventions.iter().find(|other| other.name() == rule.name()) {
+                    return Err(format!("`{rule}` repeats `{other}`\nhint: remove one of the rules"));
+                }
+                self.conventions.push(rule);
+                Ok(())
+            }
             Statement::Table(words) => words.into_iter().try_for_each(|word| {
                 if let Some(other) = self.words.iter().find(|other| other.conflicts_with(&word)) {
                     return Err(format!(
@@ -290,6 +307,7 @@ impl Naming {
 impl fmt::Display for Naming {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.rules.iter().try_for_each(|rule| writeln!(f, "{}", rule.text))?;
+        self.conventions.iter().try_for_each(|rule| writeln!(f, "{rule}"))?;
         self.flags.iter().try_for_each(|rule| writeln!(f, "{rule}"))?;
         self.words
             .iter()
@@ -375,6 +393,8 @@ mod tests {
             ("read.f = op", "cannot depend on the kind"),
             ("key[] = a", "only `arg`, `ret` and `value`"),
             ("fail = 4 if x", "`fail if FIELD is 4`"),
+            ("order = index", "use `file` or `time`"),
+            ("order = file, order = time", "repeats `order=file`"),
             ("read = *", "only for an outcome"),
             ("ignore = \"a\"", "backticks"),
         ] {

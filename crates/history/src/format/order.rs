@@ -11,7 +11,11 @@
 //! before operation B begins in one, and B completes before A begins in the other. It is an error if `:time`
 //! contradicts `:index`, or if it decreases between two events of one process.
 
-use super::error::{ParseResult, RawError};
+use super::ReadOptions;
+use super::ambiguity::{Ambiguity, Effect, Interpretation};
+use super::error::{ParseResult, RawError, quoted};
+use super::guesses::Meaning;
+use super::naming::Convention;
 use super::pairing::{ClientEvent, EventType};
 
 /// The order of the events of a test run.
@@ -30,7 +34,13 @@ pub(super) enum Order {
 /// # Errors
 /// Fails if `:index` is duplicated or contradicts `:time`, if it is both out of file order and missing from
 /// some events, or if a process goes back in time.
-pub(super) fn determine_order(events: &[ClientEvent]) -> ParseResult<Order> {
+pub(super) fn determine_order(events: &[ClientEvent], options: &ReadOptions) -> ParseResult<Order> {
+    if requires_time_order(options) {
+        return interleave(events);
+    } else if options.names.declares(Convention::FileOrder) {
+        return Ok(Order::File);
+    }
+
     let mut indices = events.iter().filter_map(|event| event.index);
     let Some(mut last) = indices.next() else { return order_by_time(events) };
     if indices.all(|index| std::mem::replace(&mut last, index) < index) {
@@ -54,6 +64,24 @@ pub(super) fn determine_order(events: &[ClientEvent]) -> ParseResult<Order> {
     }
     validate_times(sorted.iter().map(|&(_, position)| &events[position]))?;
     Ok(Order::Index(dense_ranks(&sorted)))
+}
+
+pub(super) fn requires_time_order(options: &ReadOptions) -> bool {
+    options.names.declares(Convention::TimeOrder)
+        || options.meanings.as_ref().is_some_and(|meanings| meanings.contains(&Meaning::TimeOrder))
+}
+
+/// Returns the ambiguity of events that were read in file order, although their times in `field` have another.
+pub(super) fn order_ambiguity(field: &str) -> Ambiguity {
+    let premise = "events happened in the order of";
+    let by_time =
+        Interpretation::new(format!("{premise} {}", quoted(field)), Convention::TimeOrder.to_string());
+    Ambiguity {
+        field: field.to_owned(),
+        assumed: Interpretation::new(format!("{premise} their lines"), Convention::FileOrder.to_string()),
+        other: by_time.with([Meaning::TimeOrder]),
+        effect: Effect::Either,
+    }
 }
 
 /// Determines the order of events that have no `:index`.

@@ -617,7 +617,7 @@ impl EventCollector {
             let mut order = match (self.is_split, is_clockless) {
                 (true, false) => interleave(&events)?,
                 (true, true) => Order::File,
-                _ => determine_order(&events)?,
+                _ => determine_order(&events, options)?,
             };
             let end = if number + 1 == run_count { usize::MAX } else { start + events.len() };
             let positions = EventPositions::new(start, &order, &events);

@@ -2,7 +2,7 @@
 
 use anachron_vocabulary::Value;
 
-use super::naming::{Inferred, Naming};
+use super::naming::{Inferred, Naming, statements};
 use super::{Format, Note, Parsed};
 use crate::{History, Record, Servers, Timestamp};
 
@@ -65,7 +65,7 @@ impl Reading {
     /// Returns each inferred rule as a line of a mapping.
     pub(super) fn inferred_rules(&self) -> Vec<String> {
         let mut rules = self.inferred.rules();
-        for rule in self.ambiguities.rules().filter(|rule| !rule.is_empty()) {
+        for rule in self.ambiguities.rules().flat_map(|rules| statements(rules, false)) {
             let rule = rule.replacen('=', " = ", 1) + "\n";
             if !rules.contains(&rule) {
                 rules.push(rule);

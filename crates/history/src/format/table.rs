@@ -24,7 +24,7 @@ use super::node::{Data, Node, Notation, Row};
 use super::pairing::EventType;
 use super::source::Visit;
 use super::verb::Verb;
-use super::{Naming, Note};
+use super::{Ambiguity, Naming, Note};
 use column::{Column, Content};
 use numbers::{DecimalMark, Evidence, require_full_precision};
 use rows::{Cell, Separator, line, next_line};
@@ -47,6 +47,8 @@ pub(super) struct Table<'a> {
     /// Whether the text is only a part of the table.
     is_block: bool,
     decimal_mark: OnceCell<DecimalMark>,
+    /// The decimal mark, if the times allow the other one too.
+    guessed_mark: OnceCell<DecimalMark>,
     value_type: OnceCell<ValueType>,
     equal_cells: OnceCell<Option<Note>>,
 }
@@ -77,8 +79,17 @@ impl<'a> Table<'a> {
             Header::find(text, naming)?
         };
         let header = header.map(|header| header.without_numeric_weak_keys(text));
-        let (decimal_mark, value_type, equal_cells) = Default::default();
-        Ok(header.map(|header| Self { text, header, is_block: false, decimal_mark, value_type, equal_cells }))
+        let decimal_mark = DecimalMark::declared(naming).map(OnceCell::from).unwrap_or_default();
+        let (guessed_mark, value_type, equal_cells) = Default::default();
+        Ok(header.map(|header| Self {
+            text,
+            header,
+            is_block: false,
+            decimal_mark,
+            guessed_mark,
+            value_type,
+            equal_cells,
+        }))
     }
 
     /// Returns a block of the table that begins with this one. It keeps only the types that no later row can change.
@@ -98,6 +109,7 @@ impl<'a> Table<'a> {
             header,
             is_block: true,
             decimal_mark,
+            guessed_mark: OnceCell::new(),
             value_type,
             equal_cells: OnceCell::new(),
         })
@@ -110,10 +122,17 @@ impl<'a> Table<'a> {
             None => {
                 let is_european = self.header.separator == Separator::SEMICOLON;
                 let default_mark = if is_european { DecimalMark::Comma } else { DecimalMark::Point };
-                let found = self.evidence(usize::MAX)?.decimal_mark(default_mark)?;
+                let found = self.evidence(usize::MAX)?.decimal_mark(default_mark);
+                let found = found.unwrap_or_else(|| *self.guessed_mark.get_or_init(|| default_mark));
                 Ok(*self.decimal_mark.get_or_init(|| found))
             }
         }
+    }
+
+    /// Returns an ambiguity if a row has been read with a decimal mark that may instead separate thousands.
+    pub(super) fn time_ambiguity(&self) -> Option<Ambiguity> {
+        let column = self.header.columns.iter().find(|column| column.content == Content::Time)?;
+        Some(self.guessed_mark.get()?.ambiguity(&column.name))
     }
 
     /// Examines the timestamps until the decimal mark is certain, or until `patience` rows have had none.

@@ -95,7 +95,6 @@ fn errors_name_the_cell() {
         ("1,reed,,7,8,9", (4, 3), "found `reed` in column `op`"),
         ("1,read,,7,8", (4, 1), "a column `return`"),
         ("1,read,,\"7,8,9", (4, 9), "a closing `\"`"),
-        ("1,read,,7,8,\"1,009\"", (4, 13), "decimals or thousands"),
         ("1,read,,7,8,1.71457E+18", (4, 13), "a spreadsheet has rounded"),
     ] {
         let text = format!("client,op,value,result,start,end\n0,write,\"x\ny\",,1,2\n{row}\n");

@@ -27,6 +27,28 @@ fn is_qualified(text: &str) -> bool {
     report.text(Style::default()).lines().next().unwrap().contains(", assuming that")
 }
 
+/// Asserts that one file simply passes, and that the other offers a flag which keeps its verdict and one which changes it.
+fn assert_only_second_is_qualified(agreeing: &str, differing: &str, assumed: Verdict) {
+    assert_eq!((verdict("", agreeing), is_qualified(agreeing)), (Verdict::Pass, false), "{agreeing}");
+    assert_eq!((verdict("", differing), is_qualified(differing)), (assumed, true), "{differing}");
+
+    let report = Checker::new().check_str(differing).unwrap();
+    let verdicts = offered_rules(&report).into_iter().map(|rules| {
+        let declared =
+            checker(rules).strict(report.ignored_fields().is_empty()).check_str(differing).unwrap();
+        assert!(offered_rules(&declared).is_empty(), "{declared}");
+        declared.verdict() == assumed
+    });
+    assert_eq!(verdicts.collect::<Vec<_>>(), [true, false], "{report}");
+
+    match Checker::new().strict(true).check_str(differing) {
+        Ok(report) => assert_eq!(report.verdict(), Verdict::Violation, "{report}"),
+        Err(error) => {
+            assert!(matches!(error, Error::Unchecked(_)) || !report.ignored_fields().is_empty(), "{error}")
+        }
+    }
+}
+
 #[test]
 fn the_entire_file_settles_a_field() {
     let statuses = |rows| table("op,value,result,status", rows);
@@ -55,6 +77,10 @@ fn the_entire_file_settles_a_field() {
             r#"{"op":"write","value":1,"start":1,"end":«0,"error":"timeout"|5»}
            {"op":"read","value":null,"start":6,"end":9}"#,
         ),
+        twins("op,value,start,end,ok\nwrite,1,1,«0,false|5,true»\nread,,6,9,true\n"),
+        twins("op,value,start,end\nwrite,1,900,1.100\nread,«1|»,1.200,1.300\n"),
+        twins("op,value,start,response_time\nwrite,1,1004,1005\nread,«1|»,1006,1009\n"),
+        twins("client,op,value,start,response_time\n0,write,1,4,5\n0,read,«1|»,6,9\n"),
     ] {
         for (text, expected) in files.iter().zip([Verdict::Pass, Verdict::Violation]) {
             assert_eq!((verdict("", text), is_qualified(text)), (expected, false), "{text}");
@@ -85,21 +111,39 @@ fn a_verdict_is_qualified_only_if_the_readings_disagree() {
         (Verdict::Pass, table("key,op,value", "1,write,5; 1.0,«write,6|read,»")),
         (Verdict::Violation, table("key,op,value", "1,write,5; «1.0,write,5; |»1.0,read,5")),
     ] {
-        assert_eq!((verdict("", &agreeing), is_qualified(&agreeing)), (Verdict::Pass, false), "{agreeing}");
-        assert_eq!((verdict("", &differing), is_qualified(&differing)), (assumed, true), "{differing}");
+        assert_only_second_is_qualified(&agreeing, &differing, assumed);
+    }
+}
 
-        let report = Checker::new().check_str(&differing).unwrap();
-        let verdicts = offered_rules(&report).into_iter().map(|rules| {
-            let declared = checker(rules).strict(true).check_str(&differing).unwrap();
-            assert!(offered_rules(&declared).is_empty(), "{declared}");
-            declared.verdict() == assumed
-        });
-        assert_eq!(verdicts.collect::<Vec<_>>(), [true, false], "{report}");
+#[test]
+fn times_with_two_readings_are_checked_with_both() {
+    let never = i64::MAX;
+    let events = "process,type,f,value,time";
+    for (assumed, rows) in [
+        (
+            Verdict::Pass,
+            "op,value,start_ms,end_ms,start_us,end_us; write,1,0,1,100,1200; read,«1|»,1,2,1700,2100"
+                .to_owned(),
+        ),
+        (Verdict::Violation, "op,value,start,response_time; write,1,4,5; read,«1|»,6,9".to_owned()),
+        (Verdict::Violation, format!("op,value,start,end; write,1,0,«3|1»; read,,2,{never}")),
+        (
+            Verdict::Violation,
+            format!("{events}; 0,invoke,write,1,10; 0,ok,write,1,20; 1,invoke,read,,15; 1,ok,read,«1|»,25"),
+        ),
+        (
+            Verdict::Pass,
+            format!("{events}; 0,invoke,write,1,10; 1,invoke,read,,22; 0,ok,write,1,20; 1,ok,read,«1|»,25"),
+        ),
+        (Verdict::Pass, r#"op,value,start,end; write,1,0,"1,500"; read,«1|»,2,3"#.to_owned()),
+        (Verdict::Violation, "op,value,start,end; write,1,0,1.500; read,«1|»,2,3".to_owned()),
+    ] {
+        let [agreeing, differing] = twins(&(rows.replace("; ", "\n") + "\n"));
+        assert_only_second_is_qualified(&agreeing, &differing, assumed);
 
-        match Checker::new().strict(true).check_str(&differing) {
-            Ok(report) => assert_eq!(report.verdict(), Verdict::Violation, "{report}"),
-            Err(error) => assert!(matches!(error, Error::Unchecked(_)), "{error}"),
-        }
+        let mapping = Checker::new().infer_mapping(differing.as_bytes()).unwrap();
+        let declared = checker(&mapping).strict(true).check_str(&differing).unwrap();
+        assert_eq!((declared.verdict(), offered_rules(&declared)), (assumed, vec![]), "{mapping}");
     }
 }
 
@@ -130,6 +174,11 @@ fn errors_suggest_a_return_time_a_meaning_or_a_custom_model() {
     for (rules, text, advice) in [
         ("", r#"{"op":"write","value":1,"start":0,"response":5}"#.to_owned(), "`--names return=response`"),
         ("", r#"{"op":"write","value":1,"start":3,"end":0}"#.to_owned(), "`--names zero-is-unset=end`"),
+        (
+            "",
+            r#"{"op":"write","value":1,"start":30,"response_ms":2}"#.to_owned(),
+            "`--names duration=response_ms`",
+        ),
         ("", text("inc :value 4 => :value {4 1}"), "`--model-file`"),
         ("as-number=key", text("put 'arg':1"), "a table"),
     ] {

@@ -40,6 +40,11 @@ impl Dialect {
             line.map_field(field);
         }
         line.find_response_time();
+        for field in [Field::Call, Field::Return] {
+            if !line.is_explicit(field) {
+                line.dialect.observe_time(field, line.fields, &line.extras);
+            }
+        }
         if line.dialect.had_nested_input && line.fields.at(Field::F).is_some() {
             (line.fields.has_nested_input, line.dialect.is_porcupine) = (true, true);
         }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::Convention;
 use crate::format::details::ROLES;
 use crate::format::verb::{ResultShape, Verb};
 
@@ -38,6 +39,7 @@ pub(super) enum Statement {
     Rule(Rule),
     Table(Vec<Word>),
     Flag(FlagRule),
+    Convention(Convention),
 }
 
 /// The name on the left of a [`FlagRule`].

@@ -4,12 +4,14 @@
 //! [KIND.]FIELD = SOURCE [or SOURCE]… [if TESTS]     SOURCE is a path or a JSON constant
 //! WORD = VALUE [or VALUE]…                          WORD is an operation or an outcome
 //! [KIND.]false-means = MEANING
+//! CONVENTION = VALUE                                such as `order = time`
 //! [KIND.]WORD if TESTS                              or `skip`
 //! TESTS: TEST [and TEST]…                           TEST: [not] PATH, or PATH is [not] VALUE [or VALUE]…
 //! ```
 //!
 //! Paths and values may contain spaces. Backticks quote a path, and double quotes a value.
 
+use super::Convention;
 use super::rule::{
     FALSE_MEANS, FIELDS, FalseMeans, FlagRule, IGNORE, OTHER_TARGETS, Part, Rule, SKIP, Source, Statement,
     Step, Test, UNSET, Word, position,
@@ -75,7 +77,7 @@ fn split<'a>(mut text: &'a str, separator: &str) -> Vec<&'a str> {
 }
 
 /// Returns the statements of one line.
-pub(super) fn statements(line: &str, has_comments: bool) -> impl Iterator<Item = &str> {
+pub(in crate::format) fn statements(line: &str, has_comments: bool) -> impl Iterator<Item = &str> {
     let is_comment = |before: &str, after: &str| {
         has_comments && after.starts_with('#') && (before.is_empty() || before.ends_with([' ', '\t']))
     };
@@ -115,6 +117,13 @@ pub(super) fn parse(text: &str, line: Option<usize>) -> Result<Statement, String
                 Err(format!("`{FALSE_MEANS}` cannot have a condition\nhint: write `{left} = {right}`"))
             } else {
                 parse_flag_rule(left, right).map(Statement::Flag)
+            };
+        }
+        (Some((left, right)), _) if Convention::ALL.map(Convention::name).contains(&left) => {
+            return if condition.is_some() {
+                Err(format!("`{left}` cannot have a condition\nhint: write `{left} = {right}`"))
+            } else {
+                Convention::parse(left, right).map(Statement::Convention)
             };
         }
         (Some((left, right)), _) => {

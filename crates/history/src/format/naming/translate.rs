@@ -135,6 +135,7 @@ impl Translator {
             rules: Vec::new(),
             words: self.naming.words.clone(),
             flags: self.naming.flags.clone(),
+            conventions: self.naming.conventions.clone(),
             fields,
             original: Some(Box::new(original)),
         }

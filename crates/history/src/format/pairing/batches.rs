@@ -12,7 +12,7 @@ use crate::Timestamp;
 use crate::format::arguments::{Workload, WorkloadEvidence};
 use crate::format::error::{ParseResult, RawError};
 use crate::format::keys::{KeyEvidence, separate_key};
-use crate::format::order::Timeline;
+use crate::format::order::{Timeline, requires_time_order};
 use crate::format::{EventTimes, FaultEvent, Note, ReadOptions};
 
 /// The history so far, and the evidence for the assumptions under which it was built.
@@ -46,7 +46,7 @@ impl EventCollector {
     fn start_batches(&mut self, options: &ReadOptions) -> Option<Box<Batches>> {
         // Each attempt scans all events, so the next waits for twice as many.
         let events = &self.client_events;
-        if events.len() <= 2 * self.last_attempt || !self.is_incremental() {
+        if events.len() <= 2 * self.last_attempt || !self.is_incremental() || requires_time_order(options) {
             return None;
         }
         self.last_attempt = events.len();

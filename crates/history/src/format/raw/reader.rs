@@ -17,7 +17,7 @@ use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::ignored::{Ledger, Usage};
 use crate::format::json_fields::{Field, ReportedOutcome};
 use crate::format::json_operation::unknown_outcome_error;
-use crate::format::naming::{Form, Inferred};
+use crate::format::naming::{Convention, Form, Inferred};
 use crate::format::node::{Data, Node, Row};
 use crate::format::pairer::{Caller, Pairer, UNPAIRED};
 use crate::format::source::Source;
@@ -307,7 +307,12 @@ impl Line {
         let jepsen = fields.take_if(|name, node| name == type_field && event_type(node).is_some());
         if let Some((kind, outcome)) = jepsen.and_then(event_type) {
             (self.kind, self.outcome) = (if self.client == "nemesis" { Kind::Fault } else { kind }, outcome);
-            self.time_fields[0] = keep(fields.take(&["index"]).or(fields.take(&["time"])));
+            let (index, time) = (fields.take(&["index"]), fields.take(&["time"]));
+            if names.declares(Convention::TimeOrder) {
+                self.time_fields[0] = keep(time);
+            } else if !names.declares(Convention::FileOrder) {
+                self.time_fields[0] = keep(index.or(time));
+            }
         } else if let Some(kind) = fields.take_if(|name, node| name == "Kind" && node.flag().is_some()) {
             self.kind = if kind.flag() == Some(true) { Kind::Return } else { Kind::Call };
             (self.client, self.is_porcupine_event) = (fields.name(&["id"])?, true);

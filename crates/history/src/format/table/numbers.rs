@@ -5,6 +5,8 @@
 
 use super::super::error::{ParseResult, RawError};
 use super::rows::Cell;
+use crate::format::ambiguity::{Ambiguity, Effect, Interpretation};
+use crate::format::naming::{Convention, Naming};
 
 /// The decimal separator. Whichever of `.` and `,` is not the decimal separator may separate thousands.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -14,6 +16,31 @@ pub(super) enum DecimalMark {
 }
 
 impl DecimalMark {
+    pub(super) fn declared(naming: &Naming) -> Option<Self> {
+        if naming.declares(Convention::DecimalPoint) {
+            Some(Self::Point)
+        } else {
+            naming.declares(Convention::DecimalComma).then_some(Self::Comma)
+        }
+    }
+
+    /// Returns the ambiguity of the times in `column`, if this mark is assumed.
+    pub(super) fn ambiguity(self, column: &str) -> Ambiguity {
+        let ambiguity = Ambiguity {
+            field: column.to_owned(),
+            assumed: Interpretation::new(
+                "the decimal mark of times is a point".to_owned(),
+                Convention::DecimalPoint.to_string(),
+            ),
+            other: Interpretation::new(
+                "the decimal mark of times is a comma".to_owned(),
+                Convention::DecimalComma.to_string(),
+            ),
+            effect: Effect::Either,
+        };
+        if self == Self::Point { ambiguity } else { ambiguity.reversed() }
+    }
+
     /// Rewrites a number in JSON notation, or returns `None` if it is not a number with this decimal mark.
     pub(super) fn normalize(self, text: &str) -> Option<String> {
         let (mark, thousands) = if self == Self::Point { ('.', ',') } else { (',', '.') };
@@ -42,8 +69,8 @@ impl DecimalMark {
 pub(super) struct Evidence {
     /// The mark of the first timestamp that has only one interpretation.
     certain: Option<DecimalMark>,
-    /// The position of the first timestamp that has two interpretations, and the mark that it contains.
-    ambiguous: Option<(usize, DecimalMark)>,
+    /// The mark in the first timestamp that has two interpretations.
+    ambiguous: Option<DecimalMark>,
     /// Whether some timestamp has neither a point nor a comma.
     has_integers: bool,
 }
@@ -60,7 +87,7 @@ impl Evidence {
                 [false, true] => self.certain = Some(DecimalMark::Comma),
                 [true, true] => {
                     let mark = if text.contains('.') { DecimalMark::Point } else { DecimalMark::Comma };
-                    self.ambiguous.get_or_insert((cell.at, mark));
+                    self.ambiguous.get_or_insert(mark);
                 }
                 [false, false] => {}
             }
@@ -77,20 +104,15 @@ impl Evidence {
         self.certain.is_none() && self.ambiguous.is_none()
     }
 
-    /// Returns the decimal mark. `default_mark` is the mark that normally accompanies the table's separator.
-    ///
-    /// # Errors
-    /// If both decimal marks are plausible and may order the operations differently.
-    pub(super) fn decimal_mark(&self, default_mark: DecimalMark) -> ParseResult<DecimalMark> {
+    /// Returns the decimal mark, or `None` if both are plausible and may order the operations differently. `default_mark` is
+    /// the mark that normally accompanies the table's separator.
+    pub(super) fn decimal_mark(&self, default_mark: DecimalMark) -> Option<DecimalMark> {
         match (self.certain, self.ambiguous) {
-            (Some(mark), _) => Ok(mark),
-            (None, None) => Ok(default_mark),
+            (Some(mark), _) => Some(mark),
+            (None, None) => Some(default_mark),
             // If no timestamp is a plain integer, reading the mark as a thousands separator would scale all
             // timestamps by the same factor, so their order is the same either way.
-            (None, Some((_, mark))) if mark == default_mark || !self.has_integers => Ok(mark),
-            (None, Some((at, _))) => Err(RawError::expected(at, "an unambiguous timestamp")
-                .found("a number whose punctuation may mark either decimals or thousands")
-                .note("save the table without thousands separators")),
+            (None, Some(mark)) => (!self.has_integers).then_some(mark),
         }
     }
 }

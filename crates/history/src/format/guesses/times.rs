@@ -1,0 +1,132 @@
+//! Finds the other reading of inferred call and return times.
+//!
+//! ```text
+//! "start_ms":1,"start_ns":1400000      either field may be the call time
+//! "start":3,"response_time":12         the operation returned at 12, or took 12
+//! "Return":9223372036854775807         the operation returned very late, or never
+//! ```
+
+use anachron_vocabulary::{Outcome, Reply};
+
+use crate::format::aliases::{normalize_name, strip_time_suffixes};
+use crate::format::ambiguity::{Ambiguity, Effect, Interpretation};
+use crate::format::details::is_zero_value;
+use crate::format::error::quoted;
+use crate::format::naming::quote_path;
+use crate::{History, Record, Timestamp};
+
+/// A field that has been taken as a time, although it is neither standard nor declared.
+#[derive(Debug)]
+pub(in crate::format) struct TimeField {
+    pub(in crate::format) path: String,
+    /// Another field whose name suits the same time, and that has had a different value.
+    pub(in crate::format) rival: Option<String>,
+}
+
+#[derive(Default, Debug)]
+pub(in crate::format) struct InferredTimes {
+    pub(in crate::format) call: Option<TimeField>,
+    pub(in crate::format) end: Option<TimeField>,
+}
+
+impl InferredTimes {
+    /// Returns at most one ambiguity, because a mapping can declare the return time only once. A stream has no `history`.
+    pub(super) fn ambiguity(&self, history: Option<&History>) -> Option<Ambiguity> {
+        self.rival_fields().or_else(|| self.infinite_return(history?)).or_else(|| self.duration(history?))
+    }
+
+    /// Switches both times together, since a second clock usually has a field for each.
+    fn rival_fields(&self) -> Option<Ambiguity> {
+        let mut assumed = Vec::new();
+        let mut other = Vec::new();
+        for (target, field) in [("call", &self.call), ("return", &self.end)] {
+            if let Some(TimeField { path, rival: Some(rival) }) = field {
+                assumed.push((target, path.as_str()));
+                other.push((target, rival.as_str()));
+            }
+        }
+
+        let &(_, path) = assumed.first()?;
+        Some(Ambiguity {
+            field: path.to_owned(),
+            assumed: as_times(&assumed),
+            other: as_times(&other),
+            effect: Effect::Either,
+        })
+    }
+
+    /// Porcupine has no unknown outcome, so its users give an unanswered operation the greatest return time.
+    fn infinite_return(&self, history: &History) -> Option<Ambiguity> {
+        const NEVER: i64 = i64::MAX;
+        let path = &self.end.as_ref()?.path;
+        if !history
+            .records
+            .iter()
+            .any(|record| record.end == Some(Timestamp(NEVER)) && has_zero_result(record))
+        {
+            return None;
+        }
+
+        let subject = format!("an operation whose {} is {NEVER}", quoted(path));
+        let declaration = format!("return={}", quote_path(path));
+        let with_timeouts = format!("{declaration},unknown if {} is {NEVER}", quote_path(path));
+        Some(Ambiguity {
+            field: path.clone(),
+            assumed: Interpretation::new(format!("{subject} has a result"), declaration),
+            other: Interpretation::new(format!("{subject} never returned"), with_timeouts),
+            effect: Effect::Weaker,
+        })
+    }
+
+    fn duration(&self, history: &History) -> Option<Ambiguity> {
+        let path = &self.end.as_ref()?.path;
+        if !may_name_duration(path) || self.call.as_ref().is_some_and(|call| names_request(&call.path)) {
+            return None;
+        }
+
+        // Durations can all exceed their call times only if the clock starts with the test.
+        let first_call = history.records.iter().map(|record| record.call).min()?;
+        let last_return = history.records.iter().filter_map(Record::returned).max()?;
+        (first_call.0 <= last_return.0 / 2).then(|| Ambiguity {
+            field: path.clone(),
+            assumed: as_times(&[("return", path)]),
+            other: Interpretation::new(
+                format!("{} is a duration", quoted(path)),
+                format!("duration={}", quote_path(path)),
+            ),
+            effect: Effect::Weaker,
+        })
+    }
+}
+
+/// Describes pairs of `call` or `return` and the path of that time.
+fn as_times(fields: &[(&str, &str)]) -> Interpretation {
+    let mut premises = Vec::new();
+    let mut rules = Vec::new();
+    for (target, path) in fields {
+        premises.push(format!("{} is the {target} time", quoted(path)));
+        rules.push(format!("{target}={}", quote_path(path)));
+    }
+    Interpretation::new(premises.join(" and "), rules.join(","))
+}
+
+/// Returns whether an operation has the result that an unset response would give it.
+fn has_zero_result(record: &Record) -> bool {
+    match &record.outcome {
+        Outcome::Ok(Reply::Value(value)) => is_zero_value(value),
+        outcome => *outcome == Outcome::Ok(Reply::Answer(false)),
+    }
+}
+
+/// Returns whether a name is like `response_time` or `response_ms`, and unlike `response_at`.
+pub(in crate::format) fn may_name_duration(name: &str) -> bool {
+    let name = normalize_name(name);
+    let (stem, suffixes) = name.split_at(strip_time_suffixes(&name).len());
+    matches!(stem, "response" | "resp")
+        && !["at", "ts", "timestamp"].iter().any(|word| suffixes.starts_with(word))
+}
+
+/// Returns whether the call time has a name whose counterpart is the time of a response.
+fn names_request(name: &str) -> bool {
+    matches!(strip_time_suffixes(&normalize_name(name)), "invoke" | "invoked" | "invocation" | "request")
+}
