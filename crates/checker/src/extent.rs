@@ -21,7 +21,8 @@ use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use crate::decide::zones;
 use crate::stream::{Finding, OnlineChecker, StreamOperation, Violation};
-use crate::{Budget, CheckOptions, HistoryVerdict, Model, Subhistory, VerdictKind, partition};
+use crate::subhistory::partition_keys;
+use crate::{Budget, CheckOptions, HistoryVerdict, Model, Subhistory, VerdictKind};
 
 /// The minimum number of operations between two checkpoints.
 const CHECKPOINT_INTERVAL: usize = 32;
@@ -119,7 +120,10 @@ pub fn first_anomalies(
         return (Vec::new(), false);
     }
     let (mut anomalies, mut complete) = (Vec::new(), true);
-    let objects = partition(history, options).unwrap_or_default();
+    let violated =
+        verdict.parts.iter().filter(|result| result.verdict.kind() == VerdictKind::NotLinearizable);
+    let is_violated = membership_test(violated.map(|result| result.key));
+    let objects = partition_keys(history, options, is_violated).unwrap_or_default();
     // A step examines one operation or explores one configuration.
     let mut steps_left = budget.configurations;
     // A count that is cut short should include the violation that the report shows.
@@ -160,21 +164,32 @@ pub fn first_anomalies(
     (anomalies, complete)
 }
 
+/// Returns a test for being one of `keys`, which is fast enough to apply to every record.
+fn membership_test(keys: impl Iterator<Item = Key>) -> impl Fn(Key) -> bool {
+    let mut is_member = Vec::new();
+    for key in keys {
+        is_member.resize(is_member.len().max(key.index() + 1), false);
+        is_member[key.index()] = true;
+    }
+    move |key| is_member.get(key.index()) == Some(&true)
+}
+
 /// Counts the anomalies that are stale reads of a register or key-value store. Returns 0 for other models,
 /// and for histories that contain appends.
 fn count_stale_reads(history: &History, options: &CheckOptions, anomalies: &[OperationId]) -> usize {
     let is_register = matches!(options.model, Model::Register | Model::CasRegister | Model::KeyValue);
     let is_append = |operation: &Operation| matches!(operation, Operation::Append(_));
-    if !is_register || history.records.iter().any(|record| is_append(&record.operation)) {
+    let may_append = options.model == Model::KeyValue;
+    if !is_register || may_append && history.records.iter().any(|record| is_append(&record.operation)) {
         return 0;
     }
     let mut anomalies = anomalies.to_vec();
     anachron_sorted::ascending(&mut anomalies);
     let is_anomalous = |id: OperationId| anomalies.binary_search(&id).is_ok();
-    let keys: SortedSet<Key> = anomalies.iter().map(|&id| history.record(id).key).collect();
-    let relevant = history.iter().filter(|(id, record)| {
-        keys.contains(&record.key) && (!record.operation.is_read() || is_anomalous(*id))
-    });
+    let has_anomaly = membership_test(anomalies.iter().map(|&id| history.record(id).key));
+    let relevant = history
+        .iter()
+        .filter(|(id, record)| has_anomaly(record.key) && (!record.operation.is_read() || is_anomalous(*id)));
     let records: Vec<Record> = relevant.map(|(_, record)| record.clone()).collect();
     let lag = staleness::measure_reads(&records, |key| options.initial_of(key));
     lag.into_iter().filter(|lag| lag.versions > 0).count()

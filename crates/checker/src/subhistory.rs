@@ -229,10 +229,19 @@ pub fn partition<'h>(
     history: &'h History,
     options: &CheckOptions,
 ) -> Result<Vec<Subhistory<'h>>, InvalidOperation> {
+    partition_keys(history, options, |_| true)
+}
+
+/// Like [`partition`], for only some of the objects.
+pub(crate) fn partition_keys<'h>(
+    history: &'h History,
+    options: &CheckOptions,
+    is_wanted: impl Fn(Key) -> bool,
+) -> Result<Vec<Subhistory<'h>>, InvalidOperation> {
     let mut subhistories: Vec<Option<Subhistory<'h>>> = Vec::new();
     let mut kinds = Kinds::default();
     let is_register = matches!(options.model, Model::Register | Model::CasRegister | Model::KeyValue);
-    for (id, record) in history.iter() {
+    for (id, record) in history.iter().filter(|(_, record)| is_wanted(record.key)) {
         let problem = if is_register && is_successful_access(record) {
             None
         } else if kinds.insert(record) {

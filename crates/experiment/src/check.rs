@@ -4,7 +4,7 @@
 //! and when a search stops. Verdicts are combined in key order, regardless of which thread finishes first.
 
 use std::num::NonZeroUsize;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{LazyLock, Mutex};
 use std::thread;
 use std::time::Duration;
@@ -64,6 +64,10 @@ const PARALLEL_THRESHOLD: usize = 2_000;
 /// delaying the discovery of an easy violation in another.
 const FIRST_PASS_BUDGET: u64 = 4_000;
 
+/// With [`Minimize::EarliestOfFew`], the objects that do not pass may take [`FIRST_PASS_BUDGET`] steps together, plus one for this
+/// many operations of the history.
+const OPERATIONS_PER_FAILING_STEP: u64 = 64;
+
 /// The memory that the process needs in addition to the search tables: code, threads and a small history.
 const PROCESS_OVERHEAD_BYTES: usize = 16 << 20;
 
@@ -99,9 +103,11 @@ pub enum Minimize {
     Every,
     /// At least that of [`HistoryVerdict::first_violation`]. Any other may consist of its entire object.
     Earliest,
+    /// Like `Earliest`. If many objects fail, those whose violation could only come later are left undecided.
+    EarliestOfFew,
 }
 
-/// Like [`check_history`], with a choice of counterexamples. The verdict on each object does not depend on it.
+/// Like [`check_history`], with a choice of counterexamples. The verdict on the history does not depend on it.
 #[doc(hidden)]
 pub fn check_objects(
     history: &History,
@@ -133,11 +139,10 @@ pub fn check_objects(
             &mut Budget::with_stop(&mut stop).memory(memory / threads).configurations(configurations);
         let verdict = match (minimize, earliest_violation.load(Ordering::Relaxed)) {
             (Minimize::Every, _) | (_, i64::MAX) => subhistory.check(budget),
-            (Minimize::Earliest, time) => subhistory.check_given_violation(Timestamp(time), budget),
+            (_, time) => subhistory.check_given_violation(Timestamp(time), budget),
         };
-        if let Verdict::NotLinearizable(counterexample) = &verdict.verdict {
+        if let Some(Timestamp(time)) = violation_time(history, &verdict) {
             found_violation.store(true, Ordering::Relaxed);
-            let time = counterexample.certain_at(history).map_or(i64::MAX, |time| time.0);
             earliest_violation.fetch_min(time, Ordering::Relaxed);
         }
         verdict
@@ -145,8 +150,40 @@ pub fn check_objects(
     if let [subhistory] = &subhistories[..] {
         return Ok(combine(vec![check(subhistory, u64::MAX)]));
     }
+    let allowance = match minimize {
+        Minimize::EarliestOfFew => {
+            FIRST_PASS_BUDGET + history.records.len() as u64 / OPERATIONS_PER_FAILING_STEP
+        }
+        Minimize::Every | Minimize::Earliest => u64::MAX,
+    };
     let mut verdicts =
-        check_in_parallel(threads, &subhistories, |subhistory| check(subhistory, FIRST_PASS_BUDGET));
+        check_until_spent(threads, &subhistories, allowance, |object| check(object, FIRST_PASS_BUDGET));
+    if let rest @ [_, ..] = &subhistories[verdicts.len()..] {
+        // Only an object that fails by then can change which violation is reported.
+        let time = verdicts
+            .iter()
+            .filter_map(|verdict| violation_time(history, verdict))
+            .min()
+            .unwrap_or(Timestamp(i64::MAX));
+        let records =
+            history.records.iter().rposition(|record| record.call <= time).map_or(0, |last| last + 1);
+        verdicts.extend(check_in_parallel(
+            threads,
+            rest,
+            || false,
+            |object| {
+                let mut poll = stop;
+                let budget = &mut Budget::with_stop(&mut poll)
+                    .memory(memory / threads)
+                    .configurations(FIRST_PASS_BUDGET);
+                if !stop() && object.holds_until(time, records, budget) {
+                    unchecked_object(object, Limit::Configurations)
+                } else {
+                    check(object, FIRST_PASS_BUDGET)
+                }
+            },
+        ));
+    }
     if !found_violation.load(Ordering::Relaxed) && !stop() {
         let undecided_keys: SortedSet<Key> = verdicts
             .extract_if(.., |verdict| verdict.verdict.kind() == VerdictKind::Undecided)
@@ -154,7 +191,12 @@ pub fn check_objects(
             .collect();
         let undecided: Vec<&Subhistory<'_>> =
             subhistories.iter().filter(|subhistory| undecided_keys.contains(&subhistory.key())).collect();
-        verdicts.extend(check_in_parallel(threads, &undecided, |subhistory| check(subhistory, u64::MAX)));
+        verdicts.extend(check_in_parallel(
+            threads,
+            &undecided,
+            || false,
+            |subhistory| check(subhistory, u64::MAX),
+        ));
     } else if !found_violation.load(Ordering::Relaxed) {
         // Report the deadline or interrupt as the reason, not the budget of the first pass.
         for verdict in &mut verdicts {
@@ -164,6 +206,65 @@ pub fn check_objects(
         }
     }
     Ok(combine(verdicts))
+}
+
+/// Returns the time at which an object's violation is certain, if it has one.
+fn violation_time(history: &History, object: &SubhistoryVerdict) -> Option<Timestamp> {
+    let Verdict::NotLinearizable(counterexample) = &object.verdict else { return None };
+    Some(counterexample.certain_at(history).unwrap_or(Timestamp(i64::MAX)))
+}
+
+/// The work on objects that did not pass. A step is an operation or a configuration.
+#[derive(Default)]
+struct Failures {
+    steps: AtomicU64,
+    has_violation: AtomicBool,
+}
+
+impl Failures {
+    fn add(&self, object: &SubhistoryVerdict) {
+        let kind = object.verdict.kind();
+        if kind != VerdictKind::Linearizable {
+            self.steps.fetch_add(object.operations as u64 + object.configurations, Ordering::Relaxed);
+            self.has_violation.fetch_or(kind == VerdictKind::NotLinearizable, Ordering::Relaxed);
+        }
+    }
+
+    fn exceed(&self, allowance: u64) -> bool {
+        self.has_violation.load(Ordering::Relaxed) && self.steps.load(Ordering::Relaxed) > allowance
+    }
+}
+
+/// Returns the verdicts on the leading objects, until one has had a violation and the [`Failures`] exceed `allowance`.
+fn check_until_spent(
+    threads: usize,
+    objects: &[Subhistory<'_>],
+    allowance: u64,
+    check: impl Fn(&Subhistory<'_>) -> SubhistoryVerdict + Sync,
+) -> Vec<SubhistoryVerdict> {
+    let failures = Failures::default();
+    let mut verdicts = check_in_parallel(
+        threads,
+        objects,
+        || failures.exceed(allowance),
+        |object| {
+            let verdict = check(object);
+            failures.add(&verdict);
+            verdict
+        },
+    );
+    if !failures.exceed(allowance) {
+        return verdicts;
+    }
+
+    // Several threads may get further than one would, which must not show in the result.
+    anachron_sorted::by_key(&mut verdicts, |verdict| verdict.key);
+    let failures = Failures::default();
+    verdicts
+        .into_iter()
+        .take_while(|_| !failures.exceed(allowance))
+        .inspect(|verdict| failures.add(verdict))
+        .collect()
 }
 
 /// Checks transactions and classifies their isolation. Returns `None` if their dependencies do not settle the
@@ -218,22 +319,25 @@ fn unchecked_object(subhistory: &Subhistory<'_>, limit: Limit) -> SubhistoryVerd
     }
 }
 
-/// Applies `check` to each item in parallel and returns the verdicts in arbitrary order. Continues with fewer
-/// threads if spawning fails.
+/// Applies `check` to the leading items in parallel until `is_enough`, and returns the verdicts in arbitrary order. Continues
+/// with fewer threads if spawning fails.
 fn check_in_parallel<P: Sync>(
     threads: usize,
     items: &[P],
+    is_enough: impl Fn() -> bool + Sync,
     check: impl Fn(&P) -> SubhistoryVerdict + Sync,
 ) -> Vec<SubhistoryVerdict> {
     if threads == 1 {
-        return items.iter().map(check).collect();
+        return items.iter().take_while(|_| !is_enough()).map(check).collect();
     }
     let next = AtomicUsize::new(0);
     let verdicts = Mutex::new(Vec::with_capacity(items.len()));
     thread::scope(|scope| {
         let work = || {
             let mut local = Vec::new();
-            while let Some(item) = items.get(next.fetch_add(1, Ordering::Relaxed)) {
+            while !is_enough()
+                && let Some(item) = items.get(next.fetch_add(1, Ordering::Relaxed))
+            {
                 local.push(check(item));
             }
             verdicts.lock().expect("no thread panics while it holds the lock").append(&mut local);

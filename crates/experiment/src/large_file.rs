@@ -87,11 +87,10 @@ pub fn check_with_note<T: Read + Send>(
         objects: reader.keys().len(),
     };
     let note = reader.successes().note();
-    drop(reader);
     let verdict = match bulk.finish() {
         BulkVerdict::Linearizable => Some(LargeFileVerdict::Linearizable(size)),
         BulkVerdict::Clash { object, values } => {
-            let lines = extract_lines(open()?, options, object, &values, interrupted)?;
+            let lines = extract_lines(open()?, reader, object, &values, interrupted)?;
             lines.map(|lines| LargeFileVerdict::Shown(size, lines))
         }
         BulkVerdict::Unsaid => None,
@@ -193,18 +192,15 @@ fn read_all(
 /// Returns `None` if a line is unsupported, or after an interrupt.
 fn extract_lines(
     input: impl Read,
-    options: &CheckOptions,
+    mut reader: CompactReader,
     object: u32,
     values: &[u64],
     interrupted: &AtomicBool,
 ) -> io::Result<Option<Vec<u8>>> {
-    let mut reader = CompactReader::default();
-    // Encode the initial value first, so that values get the same IDs as in the first pass.
-    reader.encode_value(&options.initial);
     let mut excerpt = Vec::new();
     let mut limit = EXCERPT_BYTES;
     let is_complete = for_each_chunk(input, |lines| {
-        let is_supported = reader.find(lines, object, values, &mut excerpt).is_some();
+        let is_supported = reader.find_again(lines, object, values, &mut excerpt).is_some();
         if excerpt.len() > limit
             && let Some(compacted) = compact_excerpt(&excerpt)
         {

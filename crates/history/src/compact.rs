@@ -76,6 +76,8 @@ pub struct CompactReader {
     /// which the client may call again. That time is the return time, or `i64::MIN` if the outcome is
     /// unknown.
     latest: Vec<(i64, Option<i64>, i64)>,
+    /// Whether the lines have been read before, so that the order of their clients needs no check.
+    is_rereading: bool,
     operations: u64,
     unknown: u64,
     /// For each of [`KINDS`] that has occurred, whether one has succeeded.
@@ -145,6 +147,17 @@ impl CompactReader {
             }
         }
         Some(())
+    }
+
+    /// Like [`find`](Self::find), for lines that this reader has read before. It parses only those that contain the key's name.
+    #[doc(hidden)]
+    pub fn find_again(&mut self, lines: &[u8], key: u32, values: &[u64], found: &mut Vec<u8>) -> Option<()> {
+        let name = self.keys.name(key);
+        let lines = std::str::from_utf8(lines).ok()?.split_inclusive('\n');
+        let candidates: String = lines.filter(|line| line.contains(name)).collect();
+
+        self.is_rereading = true;
+        self.find(candidates.as_bytes(), key, values, found)
     }
 
     /// Returns whether any operation succeeded.
@@ -269,7 +282,7 @@ impl CompactReader {
         let latest = &mut self.latest[client];
         let is_in_order = (latest.0, latest.1) <= (call, end) && latest.2 <= call;
         *latest = (call, end, returned.unwrap_or(i64::MIN));
-        is_in_order.then_some(())
+        (is_in_order || self.is_rereading).then_some(())
     }
 
     /// Maps each value to a distinct number, with its type in the two lowest bits. Returns `None` for an

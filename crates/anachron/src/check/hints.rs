@@ -14,9 +14,11 @@
 mod fields;
 
 use std::borrow::Cow;
+use std::cell::Cell;
 
 use anachron_checker::{
-    CheckOptions, HistoryVerdict, Model, SubhistoryVerdict, VerdictKind, normalize, partition,
+    Budget, CheckOptions, HistoryVerdict, Model, SubhistoryVerdict, VerdictKind, combine, normalize,
+    partition,
 };
 use anachron_history::{History, Record, Timestamp};
 use anachron_report::jsonl::json_value;
@@ -54,6 +56,8 @@ pub(super) struct Hints<'a> {
     /// Whether the history is in a textbook's notation.
     pub(super) is_exercise: bool,
     pub(super) checks: OptionalChecks<'a>,
+    /// The configurations that may still be explored to test whether updates were retried.
+    pub(super) retry_steps: Cell<u64>,
     pub(super) syntax: Syntax,
 }
 
@@ -212,8 +216,8 @@ impl Hints<'_> {
             other.key == subhistory.key && !other.operation.is_read() && other.precedes(read)
         };
         if Command::is_encoded_in(&read.operation)
-            || self.is_unlikely_initial(observed)
             || self.history.records.iter().any(is_earlier_update)
+            || self.is_unlikely_initial(observed)
         {
             return None;
         }
@@ -321,13 +325,33 @@ impl Hints<'_> {
         self.checks.remaining()?;
         // Most candidates do not help, which shows without building a counterexample.
         let object = partition(history, self.options).ok()?.pop()?;
-        if self.checks.run(|budget| object.is_violated_by(time, budget)) {
+        if self.with_retry_steps(|budget| object.is_violated_by(time, budget))? {
             return None;
         }
-        let result = self.checks.check(history, self.options)?;
+
+        let part = self.with_retry_steps(|budget| object.check(budget))?;
+        self.retry_steps.update(|steps| steps.saturating_sub(part.configurations));
+        let result = combine(vec![part]);
+        // If time has run out, the counterexample may not belong to the first violation.
+        if result.kind() == VerdictKind::Undecided || self.checks.remaining().is_none() {
+            return None;
+        }
         let first =
             result.first_violation(history).map(|(_, counterexample)| counterexample.certain_at(history));
         first.is_none_or(|first| first > Some(time)).then_some(result)
+    }
+
+    /// Runs `work` with the steps that are left for retries, if there are any.
+    fn with_retry_steps<T>(&self, work: impl FnOnce(&mut Budget<'_>) -> T) -> Option<T> {
+        if self.retry_steps.get() == 0 {
+            return None;
+        }
+        self.checks.run(|budget| {
+            budget.configurations = self.retry_steps.get();
+            let result = work(budget);
+            self.retry_steps.set(budget.configurations);
+            Some(result)
+        })
     }
 
     /// Points out a value that was read and differs from a written value only in its type.

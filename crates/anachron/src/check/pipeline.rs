@@ -10,7 +10,7 @@ use std::thread;
 
 use anachron_checker::explain::{Explanation, explain_first_within};
 use anachron_checker::levels::{LevelResults, State};
-use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit};
+use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit, partition};
 use anachron_experiment::check::{Minimize, check_objects, unchecked};
 use anachron_history::{Note, Parsed};
 
@@ -35,10 +35,20 @@ const SMALL_HISTORY: usize = 200;
 /// of the verdict.
 const MIN_COUNTING_STEPS: u64 = 4_000;
 const VERDICT_STEPS_PER_COUNTING_STEP: u64 = 8;
+/// If an object is undecided, the count cannot be complete, and gets only this share.
+const VERDICT_STEPS_PER_PARTIAL_COUNTING_STEP: u64 = 64;
 
 /// The steps that it may spend on the search for a weaker level: a constant, plus this many for each step of the verdict.
 const MIN_LEVEL_STEPS: u64 = 100_000;
 const LEVEL_STEPS_PER_VERDICT_STEP: u64 = 20;
+
+/// The steps that it may spend on testing whether updates were retried: a constant, plus this many for each step of the verdict.
+const MIN_RETRY_STEPS: u64 = 10_000;
+const RETRY_STEPS_PER_VERDICT_STEP: u64 = 4;
+
+/// The limits of [`Task::easy_pass`].
+const MAX_EASY_OPERATIONS: usize = 2_000;
+const EASY_STEPS_PER_OPERATION: u64 = 16;
 
 /// A normalized history and the settings to check it with.
 pub(super) struct Task {
@@ -96,16 +106,19 @@ pub(super) fn run(
     mut notes: Vec<String>,
     is_excerpt: bool,
 ) -> Result<Report, Error> {
-    checker.notify_phase(Phase::Verdict);
     let deadline = Deadline::supervised(checker.limits, checker.interrupt, &parsed.history);
     let task = Arc::new(Task { checker, parsed, options, deadline, is_excerpt, source });
     let shared = Arc::new(Shared::default());
-    let result = if is_trivial(&task.parsed.history) {
-        Some(task.run_phases(&shared))
+    let easy_pass = task.easy_pass();
+    if easy_pass.is_none() {
+        task.checker.notify_phase(Phase::Verdict);
+    }
+    let result = if easy_pass.is_some() || is_trivial(&task.parsed.history) {
+        Some(task.run_phases(&shared, easy_pass))
     } else {
         supervise(&task.deadline, {
             let (task, shared) = (Arc::clone(&task), Arc::clone(&shared));
-            move || task.run_phases(&shared)
+            move || task.run_phases(&shared, None)
         })
     };
     let mut findings = std::mem::take(&mut *shared.lock());
@@ -205,7 +218,41 @@ impl Task {
         }
     }
 
-    fn run_phases(&self, findings: &Shared) -> Result<(), Error> {
+    /// Passes a short history of registers in a list of files, if that takes few steps. Starting the threads that supervise a
+    /// check and show its progress would take longer.
+    fn easy_pass(&self) -> Option<HistoryVerdict> {
+        let Self { checker, parsed, options, deadline, .. } = self;
+        let needs_only_verdict =
+            checker.pace == Pace::Brief && checker.guarantee.is_none() && !checker.all_levels;
+        let is_register =
+            matches!(options.model, Model::Register | Model::CasRegister) && !options.any_initial;
+        if !needs_only_verdict || !is_register || parsed.history.records.len() > MAX_EASY_OPERATIONS {
+            return None;
+        }
+
+        let mut parts = Vec::new();
+        for object in partition(&parsed.history, options).ok()? {
+            let part = deadline.with_remaining(|budget| {
+                budget.configurations = EASY_STEPS_PER_OPERATION * object.len() as u64;
+                object.check_without_evidence(budget)
+            });
+            if part.verdict.kind() != VerdictKind::Linearizable {
+                return None;
+            }
+            parts.push(part);
+        }
+        Some(HistoryVerdict { parts })
+    }
+
+    fn minimize(&self) -> Minimize {
+        match (self.is_brief(), self.checker.all_levels) {
+            (false, _) => Minimize::Every,
+            (true, true) => Minimize::Earliest,
+            (true, false) => Minimize::EarliestOfFew,
+        }
+    }
+
+    fn run_phases(&self, findings: &Shared, easy_pass: Option<HistoryVerdict>) -> Result<(), Error> {
         let Self { checker, parsed, options, deadline, .. } = self;
         let history = &parsed.history;
         let limits = deadline.verdict_limits(checker.all_levels || self.guarantee().is_some());
@@ -213,14 +260,12 @@ impl Task {
         let (verdict, isolation, isolation_undefined) =
             match Isolation::check(history, options, self.isolation_options(), deadline, publish) {
                 Ok((verdict, isolation)) => (verdict, Some(Arc::new(isolation)), None),
-                Err(reason) => {
-                    let minimize = if self.is_brief() { Minimize::Earliest } else { Minimize::Every };
-                    (
-                        Some(check_objects(history, options, limits, checker.interrupt, minimize)?),
-                        None,
-                        reason,
-                    )
-                }
+                Err(reason) if easy_pass.is_some() => (easy_pass, None, reason),
+                Err(reason) => (
+                    Some(check_objects(history, options, limits, checker.interrupt, self.minimize())?),
+                    None,
+                    reason,
+                ),
             };
         let verdict = verdict.map(Arc::new);
         *findings.lock() = Findings {
@@ -314,10 +359,20 @@ impl Task {
     }
 
     fn counting_steps(&self, verdict: &HistoryVerdict) -> u64 {
-        if !self.is_brief() {
+        if self.checker.pace == Pace::Exhaustive {
+            u64::MAX
+        } else if verdict.parts.iter().any(|part| part.verdict.kind() == VerdictKind::Undecided) {
+            self.verdict_steps(verdict) / VERDICT_STEPS_PER_PARTIAL_COUNTING_STEP
+        } else {
+            MIN_COUNTING_STEPS + self.verdict_steps(verdict) / VERDICT_STEPS_PER_COUNTING_STEP
+        }
+    }
+
+    fn retry_steps(&self, verdict: &HistoryVerdict) -> u64 {
+        if self.checker.pace == Pace::Exhaustive {
             return u64::MAX;
         }
-        MIN_COUNTING_STEPS + self.verdict_steps(verdict) / VERDICT_STEPS_PER_COUNTING_STEP
+        MIN_RETRY_STEPS + self.verdict_steps(verdict) * RETRY_STEPS_PER_VERDICT_STEP
     }
 
     fn check_levels(&self, verdict: &HistoryVerdict) -> LevelResults {
@@ -360,6 +415,7 @@ impl Task {
             assumed,
             is_exercise,
             checks,
+            retry_steps: self.retry_steps(verdict).into(),
             syntax: checker.syntax,
         };
         hints.find(|| hints.misread_field(checker, parsed, self.source.as_deref()?))

@@ -405,13 +405,14 @@ pub enum Fit {
 
 /// Returns whether a file is large and starts with one JSON object per line.
 fn starts_with_line_records(path: &Path) -> io::Result<bool> {
+    if path.metadata()?.len() <= SMALL_HISTORY_BYTES as u64 {
+        return Ok(false);
+    }
+
     let mut start = Vec::new();
     File::open(path)?.take(CHUNK_BYTES as u64).read_to_end(&mut start)?;
     let line = start.split(|&byte| byte == b'\n').next().unwrap_or_default().trim_ascii();
-    Ok(path.metadata()?.len() > SMALL_HISTORY_BYTES as u64
-        && line.len() < start.len()
-        && line.starts_with(b"{\"")
-        && line.ends_with(b"}"))
+    Ok(line.len() < start.len() && line.starts_with(b"{\"") && line.ends_with(b"}"))
 }
 
 /// Like [`can_parse_file`], for a file that is read for a custom model if `is_raw` is set.

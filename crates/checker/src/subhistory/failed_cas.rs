@@ -38,10 +38,7 @@ impl Subhistory<'_> {
             rejections.into_iter().map(|record| Record { outcome: Outcome::Ok(REJECTED), ..record.clone() });
         let records = self.ids.iter().map(|&id| self.history.record(id).clone()).chain(rejected).collect();
         let history = History { records, ..History::default() };
-        let minimize = std::mem::replace(&mut budget.minimize, false);
-        let result = self.derived(&history).check(budget);
-        budget.minimize = minimize;
-        result.verdict.kind()
+        self.derived(&history).check_without_evidence(budget).verdict.kind()
     }
 }
 

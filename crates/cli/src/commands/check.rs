@@ -51,6 +51,9 @@ pub(crate) const FLAGS: Syntax = Syntax::new(|setting, value| {
 /// larger history, counting takes much longer than the check. The limit does not apply to other data types.
 const MAX_COUNTED_TRANSACTIONS: usize = 500;
 
+/// A longer file name does not widen the column of names.
+const MAX_NAME_WIDTH: usize = 60;
+
 /// Returns the options for rendering a verdict on the command line.
 pub(crate) fn wording(style: Style) -> Wording {
     Wording { style, syntax: FLAGS, interrupted: interrupted() }
@@ -68,6 +71,8 @@ struct Tally {
     sequential: u64,
     client_files: clients::ClientFiles,
     check_time: Duration,
+    /// The width of the column of file names.
+    name_width: usize,
     /// The results for `--junit`.
     cases: junit::Cases,
 }
@@ -82,7 +87,9 @@ pub(crate) fn check(args: &CheckArgs, output: &mut Output) -> Result<Exit, CliEr
     let mut reserved = args.inputs();
     reserved.extend(args.report.iter().chain(&args.certificate).map(PathBuf::as_path));
     let junit = args.junit.as_deref().map(|path| OutputTarget::open(path, &reserved)).transpose()?;
-    let mut tally = Tally { cases: junit::Cases::expecting(args.expect), ..Tally::default() };
+    let widths = args.files.iter().map(|path| text::width(&quote_path(path, output.style)));
+    let name_width = widths.max().unwrap_or(0).min(MAX_NAME_WIDTH);
+    let mut tally = Tally { cases: junit::Cases::expecting(args.expect), name_width, ..Tally::default() };
     let result = check_files(args, &mut tally, output);
     if let Err(CliError::Message(exit, message)) = &result
         && let Some(path) = args.files.get(tally.cases.count()).or(args.files.last())
@@ -338,7 +345,7 @@ fn tally_and_print(
 ) -> Result<(), CliError> {
     let report = report.named(quote_path(path, output.style));
     tally.add(path, &report, args);
-    print_report(path, &report, 0, args, output)?;
+    print_report(path, &report, 0, tally.name_width, args, output)?;
     output.flush()?;
     let html = ReportTarget::open(args.report.as_deref(), &mut Outputs::new(&args.inputs()))?;
     save(path, &report, None, html, args, output)
@@ -370,16 +377,15 @@ fn check_file(
     }
     let printed_notes = input.notes().len();
     // Open the outputs first, so that a bad path does not waste a long check.
-    // Only a single history has outputs, so many files need not each look up all the others.
-    let mut outputs = Outputs::new(&if args.histories() == 1 { args.inputs() } else { Vec::new() });
-    let writes_files = !input.history().is_vacuous();
-    let [certificate, html] =
-        [&args.certificate, &args.report].map(|path| path.as_deref().filter(|_| writes_files));
-    let certificate = certificate.map(|path| outputs.open(path)).transpose()?;
-    let html = ReportTarget::open(html, &mut outputs)?;
+    let (mut certificate, mut html) = (None, None);
+    if (args.certificate.is_some() || args.report.is_some()) && !input.history().is_vacuous() {
+        let mut outputs = Outputs::new(&args.inputs());
+        certificate = args.certificate.as_deref().map(|path| outputs.open(path)).transpose()?;
+        html = ReportTarget::open(args.report.as_deref(), &mut outputs)?;
+    }
 
     let mut report = run_checker(reader, path, args, output, input)?;
-    let printed = print_in_stages(path, &mut report, printed_notes, args, output);
+    let printed = print_in_stages(path, &mut report, printed_notes, tally.name_width, args, output);
     tally.add(path, &report, args);
     printed?;
     let saved = save(path, &report, certificate, html, args, output);
@@ -395,10 +401,11 @@ fn print_in_stages(
     path: &Path,
     report: &mut Report,
     printed_notes: usize,
+    name_width: usize,
     args: &CheckArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    print_report(path, report, printed_notes, args, output)?;
+    print_report(path, report, printed_notes, name_width, args, output)?;
     // Flush the verdict first, so that it neither waits for the levels nor is lost if a file cannot be written.
     output.flush()?;
     if args.levels {
@@ -498,6 +505,7 @@ fn print_report(
     path: &Path,
     report: &Report,
     printed_notes: usize,
+    name_width: usize,
     args: &CheckArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
@@ -513,10 +521,7 @@ fn print_report(
             report.json_lines(&path.display().to_string(), |line| output.json_line(|| line))?;
         }
         args::Format::Human if args.histories() == 1 => output.text(&report.text(style))?,
-        args::Format::Human => {
-            let widths = args.files.iter().map(|path| text::width(&quote_path(path, style)));
-            output.text(&report.list_entry(widths.max().unwrap_or(0).min(60), args.explain, style))?;
-        }
+        args::Format::Human => output.text(&report.list_entry(name_width, args.explain, style))?,
     }
     Ok(())
 }

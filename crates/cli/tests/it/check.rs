@@ -497,7 +497,15 @@ fn only_the_text_limits_the_count_of_anomalies() {
         .map(|flags| dir.anachron(&format!("check h.jsonl{flags}")).run().assert_code(1).stdout);
 
     let (counterexample, count) = brief.split_once("  At least ").expect("the count is cut short");
-    assert!(count.contains("of 1,800 reads were stale") && count.contains("1,799 other objects"), "{brief}");
+    assert!(
+        count.contains("of 1,800 reads were stale") && count.contains("objects are undecided"),
+        "{brief}"
+    );
+    assert!(exhaustive.contains("  1,799 other objects are also not linearizable"), "{exhaustive}");
+    for threads in [1, 7] {
+        let other = dir.anachron(&format!("check h.jsonl --threads {threads}")).run().assert_code(1).stdout;
+        assert_eq!(other.split("checking took").next(), brief.split("checking took").next());
+    }
     assert!(exhaustive.starts_with(&format!("{counterexample}  1,800 of 1,800 reads")), "{exhaustive}");
     assert!(json.contains(r#""wrong":1800"#), "{json}");
 }

@@ -297,7 +297,7 @@ pub(super) fn parse_result(
         | Operation::Push(written)
         | Operation::Insert(written)
         | Operation::PushAt(_, written) => {
-            ensure_same(is_ack(&value) || value == *written)?;
+            ensure_same(value == *written || is_ack(&value))?;
             ok(Reply::Done)
         }
         Operation::CompareAndSet { expected, new } if matches!(value, Value::Null | Value::List(_)) => {

@@ -31,6 +31,11 @@ const ZERO: Value = Value::Integer(0);
 
 /// Returns whether the text begins with nested arrays of dbcop transactions.
 pub(super) fn is_dbcop(text: &str) -> bool {
+    // Most files are ruled out by a search, which is much faster than removing the spaces.
+    if !text[..text.floor_char_boundary(DETECTION_PREFIX_LEN * size_of::<char>())].contains("events") {
+        return false;
+    }
+
     let prefix: String = text.chars().take(DETECTION_PREFIX_LEN).filter(|c| !c.is_whitespace()).collect();
     let sessions = match prefix.split_once(r#""data":[["#) {
         Some((before, sessions)) if before.starts_with('{') => Some(sessions),

@@ -274,7 +274,7 @@ impl Verb {
     pub(super) fn from_alias(name: &str) -> Option<Self> {
         Self::from_name(name).or_else(|| {
             let name = normalize_name(name);
-            let is_name = |known: &&str| normalize_name(known) == name;
+            let is_name = |known: &&str| known.bytes().filter(|byte| !b"_- ".contains(byte)).eq(name.bytes());
             let mut all = VERBS.iter().map(|&(verb, .., names)| (verb, names)).chain(ALIASES);
             all.find(|(_, names)| names.iter().any(is_name)).map(|(verb, _)| verb)
         })

@@ -51,7 +51,7 @@ impl Evidence<'_> {
         let ReportInput { history, judgement: verdict, .. } = self.input;
         let violated = self.input.violation().map(|(subhistory, _)| subhistory.key);
         let shown = violated.or_else(|| first_undecided(verdict).map(|(subhistory, _)| subhistory.key));
-        let list = |kind, label: &str| {
+        let list = |kind, bound: &str, label: &str| {
             let subhistories = verdict.parts.iter();
             let names: Vec<&str> = subhistories
                 .filter(|subhistory| subhistory.verdict.kind() == kind && Some(subhistory.key) != shown)
@@ -69,10 +69,11 @@ impl Evidence<'_> {
             let more = if names.len() > MAX_NAMES { " and more" } else { "" };
             let verb = if names.len() == 1 { "is" } else { "are" };
             let others = count(names.len() as u64, "other object");
-            paragraph("  ", &format!("{others} {verb} {label}: {listed}{more}."), style)
+            paragraph("  ", &format!("{bound}{others} {verb} {label}: {listed}{more}."), style)
         };
-        list(VerdictKind::NotLinearizable, "also not linearizable")
-            + &list(VerdictKind::Undecided, "undecided")
+        let undecided = list(VerdictKind::Undecided, "", "undecided");
+        let bound = if undecided.is_empty() { "" } else { "At least " };
+        list(VerdictKind::NotLinearizable, bound, "also not linearizable") + &undecided
     }
 
     /// Returns a JSON record for each object that did not pass, then the explanation of the first violation and the

@@ -208,7 +208,11 @@ impl Survey {
 
     #[cold]
     fn add_written(&mut self, operation: &Operation) {
-        self.written.extend(operation.arguments().last().map(fingerprint));
+        self.written.extend(match operation {
+            Operation::Read => None,
+            Operation::Write(value) | Operation::CompareAndSet { new: value, .. } => Some(fingerprint(value)),
+            _ => operation.arguments().last().map(fingerprint),
+        });
     }
 
     #[inline(never)]
