@@ -311,7 +311,12 @@ impl Report {
 
 /// Lists the algorithms that checked the objects, and the number of configurations that they searched.
 fn algorithms(verdict: &HistoryVerdict) -> String {
-    let mut names: Vec<&str> = verdict.parts.iter().map(|subhistory| subhistory.road.name()).collect();
+    // After a violation, other objects may be left undecided without any algorithm having checked them.
+    let is_violated = verdict.kind() == VerdictKind::NotLinearizable;
+    let checked = verdict.parts.iter().filter(|part| {
+        !is_violated || part.configurations > 0 || part.verdict.kind() != VerdictKind::Undecided
+    });
+    let mut names: Vec<&str> = checked.map(|subhistory| subhistory.road.name()).collect();
     anachron_sorted::ascending(&mut names);
     names.dedup();
     let configurations = match verdict.configurations() {

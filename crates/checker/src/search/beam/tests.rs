@@ -144,6 +144,23 @@ fn accounts_agree_with_the_naive_search() {
     assert!(verdicts.iter().all(|&count| count > 20), "{verdicts:?}");
 }
 
+#[test]
+fn a_busy_account_is_linearized_in_few_steps() {
+    for seed in 0..3 {
+        let shape = Shape {
+            model: Model::Counter,
+            operations: 400,
+            concurrency: 12,
+            values: 5,
+            keys: 1,
+            unknown_permille: 50,
+            seed,
+        };
+        let result = run(&account(&shape), Model::Counter, &mut Budget::default().configurations(400_000));
+        assert!(matches!(result, Some(SearchResult::Linearizable(_))), "{shape:?}");
+    }
+}
+
 /// These histories are wide enough to overflow the beam, so a pass that discards the only linearization must
 /// not count as exact.
 #[test]
