@@ -156,7 +156,7 @@ impl Search<'_> {
     fn run(&mut self, width: Width, memory: usize, budget: &mut Budget<'_>) -> Result<(), Limit> {
         let mut recent = VecDeque::from([self.with_pending(vec![self.furthest])]);
         // The number of the latest layer, and of the highest that has been empty.
-        let (mut depth, mut obstacle) = (0, 0);
+        let (mut depth, mut obstacle) = (0_usize, 0);
         let mut doublings = 0;
         while (self.furthest.level as usize) < self.odds.levels.len() {
             let layer = recent.back().expect("the oldest layer is never undone");
@@ -179,7 +179,7 @@ impl Search<'_> {
             }
             self.charge(layer.len(), budget)?;
 
-            if depth > obstacle && depth % RECOVERY == 0 {
+            if depth > obstacle && depth.is_multiple_of(RECOVERY) {
                 doublings = doublings.saturating_sub(1);
             }
             depth += 1;
