@@ -8,9 +8,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::history::{Fault, Line, STALE_PERCENT, Workload};
-use crate::{Measurement, Result, measure};
-
-const CHECK: [&str; 3] = ["check", "--threads", "1"];
+use crate::{CHECK, Measurement, Result, measure};
 
 type Access<'a> = Line<'a, Option<i64>>;
 

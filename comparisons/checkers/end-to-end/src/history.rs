@@ -39,6 +39,8 @@ pub enum Fault {
     Retry,
     /// [`STALE_PERCENT`] of its reads miss the last update of their key, so most keys fail.
     Lag,
+    /// One read misses the last update of its key, three quarters of the way through.
+    StaleRead,
 }
 
 #[derive(Clone, Copy)]
@@ -83,6 +85,15 @@ impl Workload {
         }
     }
 
+    /// Decides whether a lagging replica answers the read at `step`.
+    fn lags(&self, step: i64, has_lagged: bool, rng: &mut Rng) -> bool {
+        if self.fault == Fault::Lag {
+            rng.u8(..100) < STALE_PERCENT
+        } else {
+            !has_lagged && step >= self.operations * 3 / 4
+        }
+    }
+
     /// Writes a history.
     pub fn write(&self, seed: u64, is_faulty: bool, out: impl Write) -> io::Result<()> {
         let rng = &mut Rng::with_seed(seed);
@@ -90,9 +101,11 @@ impl Workload {
             (0..self.clients).map(|client| Reverse((delay(rng), 0, client))).collect();
         let (mut states, mut saved, mut lines) = (vec![State::default(); self.keys], Vec::new(), Vec::new());
         let mut lost = 0..0;
-        let mut replica = (is_faulty && self.fault == Fault::Lag).then(|| states.clone());
+        let mut replica =
+            (is_faulty && matches!(self.fault, Fault::Lag | Fault::StaleRead)).then(|| states.clone());
         let rolls_back = is_faulty && self.fault == Fault::Rollback;
         let mut will_retry = is_faulty && self.fault == Fault::Retry;
+        let mut has_lagged = false;
         for step in 1..=self.operations {
             match self.operations * 3 / 4 - step {
                 FORGOTTEN if rolls_back => {
@@ -126,7 +139,8 @@ impl Workload {
             if let Some(replica) = &mut replica {
                 if f != "read" {
                     replica[key].clone_from(&states[key]);
-                } else if rng.u8(..100) < STALE_PERCENT {
+                } else if self.lags(step, has_lagged, rng) {
+                    has_lagged = true;
                     reply = replica[key]
                         .apply(self.model, &Operation::parse(self.model, f, &arg), 0)
                         .unwrap_or(reply);

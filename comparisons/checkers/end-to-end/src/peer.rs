@@ -1,5 +1,7 @@
 //! Checks a file with porcupine-rs, which is a library and has no reader of its own.
 
+mod recorded;
+
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
@@ -46,6 +48,7 @@ enum JepsenAccess {
     Read(Option<i64>),
     Write(Option<i64>),
     CompareAndSet(Option<i64>, Option<i64>),
+    UnansweredCas(Option<i64>, Option<i64>),
 }
 
 impl Model for JepsenRegister {
@@ -62,13 +65,14 @@ impl Model for JepsenRegister {
             JepsenAccess::Read(value) => (value == state, state),
             JepsenAccess::Write(value) => (true, value),
             JepsenAccess::CompareAndSet(expected, new) => (expected == state, new),
+            JepsenAccess::UnansweredCas(expected, new) => (true, if expected == state { new } else { state }),
         }
     }
 }
 
 /// Checks lines such as `{:type :ok, :process 0, :f :cas, :value [7 [1 2]]}`, by splitting them and validating nothing.
 /// Operations that fail are dropped, as Jepsen does. Returns `None` for any other layout, or for an unknown outcome.
-pub fn is_jepsen_linearizable(text: &str) -> Option<bool> {
+fn is_jepsen_linearizable(text: &str) -> Option<bool> {
     let mut by_key: BTreeMap<usize, Vec<porcupine_rs::Operation<JepsenRegister>>> = BTreeMap::new();
     let mut calls = BTreeMap::new();
     for (time, line) in (0..).zip(text.lines()) {
@@ -101,7 +105,7 @@ pub fn is_jepsen_linearizable(text: &str) -> Option<bool> {
 
 /// Checks rows of `client,key,f,arg,ret,call,return` on registers, by splitting them and validating nothing. Returns `None`
 /// for any other layout, or for an unknown outcome.
-pub fn is_csv_linearizable(text: &str) -> Option<bool> {
+fn is_csv_linearizable(text: &str) -> Option<bool> {
     let mut by_key: BTreeMap<usize, Vec<porcupine_rs::Operation<Register>>> = BTreeMap::new();
     for row in text.lines().skip(1) {
         let mut cells = row.split(',');
@@ -144,7 +148,19 @@ impl<S: Object> Model for Specification<S> {
     }
 }
 
-pub fn is_linearizable(model: &str, text: &str) -> serde_json::Result<bool> {
+/// Checks a file. `reader` names a layout, or the model of JSON Lines.
+pub fn is_linearizable(reader: &str, text: &str) -> crate::Result<bool> {
+    let passes = match reader {
+        "jepsen" => is_jepsen_linearizable(text),
+        "csv" => is_csv_linearizable(text),
+        "porcupine" => recorded::is_store_linearizable(text),
+        "knossos" => recorded::is_register_linearizable(text),
+        model => Some(is_json_linearizable(model, text)?),
+    };
+    Ok(passes.ok_or("the peer cannot read this layout")?)
+}
+
+fn is_json_linearizable(model: &str, text: &str) -> serde_json::Result<bool> {
     if model == "register" {
         return check::<Register, Option<i64>>(text, |line| match line.f {
             "read" => Access::Read(line.ret.unwrap_or(0)),
