@@ -64,6 +64,26 @@ pub use source::{Source, ensure_memory, strategy_warning};
 /// The JSON Schema of scenario files.
 pub const SCHEMA: &str = embedded!("scenarios/schema.json");
 
+/// The top-level fields, in canonical form, that cannot affect a run or its verdict. All other fields are
+/// assumed to affect them.
+pub(crate) const DESCRIPTION_FIELDS: [&str; 15] = [
+    "$schema",
+    "number",
+    "title",
+    "course",
+    "theme",
+    "lesson",
+    "story",
+    "notice",
+    "why",
+    "rule",
+    "cure",
+    "in_practice",
+    "question",
+    "answer",
+    "source",
+];
+
 /// A scenario file that is compiled into the library.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]

@@ -14,31 +14,11 @@ use serde_json::{Map, Value as Json};
 
 use super::header::Case;
 use super::options::change;
-use crate::scenarios::{Error, Source};
+use crate::scenarios::{DESCRIPTION_FIELDS, Error, Source};
 
 /// Each line has comma-separated scenario IDs, and an object that maps JSON pointers to their text in early development builds.
 /// When a description is reworded for the first time, its old text must be added here; the test below checks that.
 const RELEASED_DESCRIPTIONS: &str = include_str!("descriptions-0.1.0.txt");
-
-/// The top-level fields, in canonical form, that cannot affect a run or its verdict. All other fields are
-/// assumed to affect them.
-const DESCRIPTION_FIELDS: [&str; 15] = [
-    "$schema",
-    "number",
-    "title",
-    "course",
-    "theme",
-    "lesson",
-    "story",
-    "notice",
-    "why",
-    "rule",
-    "cure",
-    "in_practice",
-    "question",
-    "answer",
-    "source",
-];
 
 pub(super) struct Hashes {
     pub text: String,

@@ -15,29 +15,11 @@ use serde_json::{Value as Json, json};
 use super::lines::Lines;
 use super::results::add_results;
 use super::{Entry, Origin, VariantEntry, paths};
-use crate::scenarios::Source;
+use crate::scenarios::{DESCRIPTION_FIELDS, Source};
 use crate::studies::catalogue::VariantResult;
 
-/// The fields of a scenario that no run of `catalogue` depends on, by their stored names.
-const DESCRIPTIVE_FIELDS: [&str; 17] = [
-    "id",
-    "number",
-    "title",
-    "course",
-    "theme",
-    "lesson",
-    "story",
-    "notice",
-    "why",
-    "rule",
-    "cure",
-    "in_practice",
-    "question",
-    "answer",
-    "source",
-    "settings",
-    "claims",
-];
+/// The fields of a scenario that are not descriptions, but that no run of `catalogue` depends on.
+const UNUSED_FIELDS: [&str; 3] = ["id", "settings", "claims"];
 
 /// The lists of a variant whose order has no meaning.
 const VARIANT_SETS: [&str; 4] = ["/strategy/weakenings", "/expect/holds", "/expect/breaks", "/expect/keeps"];
@@ -92,7 +74,7 @@ fn scenario_lines(source: &Source, mut file: Json) -> Lines {
 }
 
 fn remove_prose(file: &mut Json) {
-    for field in DESCRIPTIVE_FIELDS {
+    for field in DESCRIPTION_FIELDS.into_iter().chain(UNUSED_FIELDS) {
         take(file, field);
     }
     for fault in file.get_mut("faults").and_then(Json::as_array_mut).into_iter().flatten() {
