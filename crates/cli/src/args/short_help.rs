@@ -4,18 +4,18 @@ use clap::{Arg, Command};
 
 /// The options that `-h` shows for each command, in order. A command that is not listed shows all its own options.
 const COMMON_OPTIONS: [(&str, &str); 14] = [
-    ("run", "variant seed strategy nodes faults chaos set verbose report expect strict"),
-    ("sweep", "strategy seed-count chaos nodes faults vary metric plot report out strict"),
+    ("run", "variant seed strategy nodes faults chaos set verbose report strict"),
+    ("sweep", "strategy seed-count chaos nodes faults vary metric plot out"),
     ("campaign", "chaos seed-count time inject-bug cases bin report junit out resume strict"),
     ("compare", "strategy nodes latency loss faults set seed-count plot"),
     ("merge", "out variant metric plot label report junit strict"),
     ("shrink", "variant seed strategy chaos set inject-bug out max-runs"),
     ("explore", "variant set inject-bug timeouts crashes out budget"),
-    ("check", "model initial expect levels mapping strict report certificate junit budget"),
+    ("check", "model initial expect levels strict report budget"),
     ("verify", "expect input-format mapping"),
     ("catalogue", "baseline update-baseline strict claims junit report max-seeds bin"),
     ("new", "node crate clone strategy nodes clients model faults set"),
-    ("test", "bin workload nodes time-limit rate nemesis seed seed-count report shrink"),
+    ("test", "bin workload nodes time-limit nemesis seed seed-count report shrink"),
     ("cluster", "seed seed-count time guided expect report logs shrink strict"),
     ("grade", "bin case verbose junit gradescope timeout"),
 ];

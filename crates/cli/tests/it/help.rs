@@ -27,7 +27,7 @@ fn short_help_fits_on_a_screen() {
     let commands = overview[0]["commands"].as_array().expect("a list");
     assert!(commands.len() > 20);
     for command in commands.iter().map(|name| name.as_str().expect("a name")).chain(["--ascii"]) {
-        let help = anachron(&format!("{command} -h")).run().assert_code(0).stdout;
+        let help = anachron(&format!("{command} -h")).env("COLUMNS", "80").run().assert_code(0).stdout;
         assert!(help.lines().count() <= 40, "{help}");
     }
 }
