@@ -1,7 +1,8 @@
 //! CPU time of the small example that `anachron run` prints after a failure: `cargo bench -p anachron-cli --bench examples -- SEEDS`.
 //!
 //! Each of the README's strategies runs with `--chaos` and 1,000 seeds, unless another number is given. A sweep finds the seeds
-//! that fail, because only those get an example. The time is that of the whole command, so it is an upper bound.
+//! that fail, because only those get an example. An example's time is that of the command, less that of the same run with
+//! `--output jsonl`, which has no example. It includes the rest of the text, so it is an upper bound.
 
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // the benchmark starts processes
 
@@ -23,6 +24,13 @@ fn anachron(arguments: &str) -> Output {
         .args(arguments.split(' '))
         .output()
         .expect("the process starts")
+}
+
+/// Returns the output of a command and its CPU seconds.
+fn timed(arguments: &str) -> (Output, f64) {
+    let before = children_cpu_seconds();
+    let output = anachron(arguments);
+    (output, children_cpu_seconds() - before)
 }
 
 fn failing_seeds(subject: &str, seeds: u64) -> Vec<u64> {
@@ -49,9 +57,10 @@ fn main() -> ExitCode {
         let mut times = Vec::new();
         let mut examples = 0;
         for seed in failing_seeds(subject, seeds) {
-            let before = children_cpu_seconds();
-            let run = anachron(&format!("run --strategy {subject} --chaos --seed {seed}"));
-            times.push((children_cpu_seconds() - before, seed));
+            let command = format!("run --strategy {subject} --chaos --seed {seed}");
+            let (run, with_example) = timed(&command);
+            let (_, without_example) = timed(&format!("{command} --output jsonl"));
+            times.push((with_example - without_example, seed));
             examples += u32::from(String::from_utf8_lossy(&run.stdout).contains("\nExample: "));
         }
 
