@@ -10,6 +10,7 @@
 //! a new one. [`crate::disks`] describes what happens to its files.
 
 mod adaptation;
+mod probes;
 mod routing;
 mod setup;
 
@@ -32,7 +33,9 @@ use crate::process::{Process, RunOutput};
 use crate::shared_state::{ProgramConfig, SharedState};
 use crate::stderr::{LogLine, STATE_PREFIX, diagnostics};
 use crate::storm::Window;
+use crate::storm::growth::{MessageKey, Step};
 pub(crate) use adaptation::Adaptation;
+use probes::ProbeQueue;
 use routing::{MAX_BATCHED_DEPTH, Task, parse_client};
 pub use setup::NO_VIRTUAL_TIME_HINT;
 pub(crate) use setup::{MAX_SETUP_TIME, SetupMode, Startup};
@@ -70,8 +73,8 @@ pub struct Message {
     journal_ref: JournalRef,
     /// The message's position in its causal chain. See [`crate::storm`].
     depth: u64,
-    /// The number of hops since a timer or a client's request. See [`crate::storm`].
-    generation: u8,
+    /// The key of a message from a node to a node. See [`crate::storm::growth`].
+    key: Option<MessageKey>,
 }
 
 impl PartialEq for Message {
@@ -134,8 +137,8 @@ pub struct Program {
     inputs: Vec<JournalRef>,
     /// The greatest chain depth among `inputs`.
     depth: u64,
-    /// The generations of the inputs that the program is still handling. Which of them caused an output is unknown, so they take turns.
-    generations: VecDeque<u8>,
+    /// The inputs that the program is still handling, and its outputs since the first of them.
+    storm_step: Step,
     /// The depths of the inputs that a stalled program has not answered yet, because it writes that output in a
     /// later step. Which input caused that output is a guess, so these are capped at [`MAX_BATCHED_DEPTH`].
     stalled_depths: Vec<u64>,
@@ -155,6 +158,7 @@ pub struct Program {
     /// The arrival time of the last message on each [`routing::LocalLink`], if links preserve order.
     local_arrivals: [VirtualTime; 3],
     storm_window: Window,
+    probes: ProbeQueue,
     last_lines: LastLines,
     /// The state that the program last reported in an `@state` line.
     state: Option<Body>,
@@ -182,7 +186,7 @@ impl Program {
         process.write(message.envelope.encode(shared.last_message_id).as_bytes());
         self.inputs.push(message.journal_ref);
         self.depth = self.depth.max(message.depth);
-        self.generations.push_back(message.generation);
+        self.storm_step.inputs.push(message.key);
         if self.unfinished_inputs.len() == MAX_BATCH_SIZE {
             self.unfinished_inputs.pop_front();
         }
@@ -247,7 +251,7 @@ impl Program {
             } else {
                 self.stalled_depths.clear();
                 self.unfinished_inputs.clear();
-                self.generations.clear();
+                self.shared.lock().storms.growth.on_step(std::mem::take(&mut self.storm_step));
             }
             self.inputs.clear();
             self.depth = 0;
@@ -270,6 +274,7 @@ impl Program {
                 self.terminate(describe_kill(reason, is_lockstep), IDLE_INVARIANT, cx);
             }
         }
+        self.deliver_probes(cx);
     }
 
     /// Passes a step's messages and disk accesses to the simulator. A crash at the first write cancels the messages after it.
@@ -449,7 +454,7 @@ impl Replica for Program {
             held_requests: Vec::new(),
             inputs: Vec::new(),
             depth: 0,
-            generations: VecDeque::new(),
+            storm_step: Step::default(),
             stalled_depths: Vec::new(),
             unfinished_inputs: VecDeque::new(),
             incarnation: 0,
@@ -460,6 +465,7 @@ impl Replica for Program {
             last_task: 0,
             local_arrivals: [VirtualTime::ZERO; 3],
             storm_window: Window::default(),
+            probes: ProbeQueue::default(),
             last_lines: LastLines::default(),
             state: None,
         };

@@ -116,6 +116,11 @@ impl Process {
         matches!(self, Self::Supervised(process) if process.supervisor.is_stalled())
     }
 
+    /// Like [`is_stalled`](Self::is_stalled), but includes a thread that may be busy-waiting.
+    pub(crate) fn is_delayed(&self) -> bool {
+        matches!(self, Self::Supervised(process) if process.supervisor.is_delayed())
+    }
+
     /// Returns what the threads are waiting for, if a supervisor knows that.
     pub(crate) fn describe_threads(&self) -> Vec<String> {
         if let Self::Supervised(process) = self { process.supervisor.describe_threads() } else { Vec::new() }

@@ -275,8 +275,13 @@ impl Supervisor {
 
     /// Returns whether the scheduler has stalled a thread, so that the program's work on its input is not finished.
     pub fn is_stalled(&self) -> bool {
-        !self.scheduler.is_spinning()
-            && self.threads.waits().any(|wait| matches!(wait.condition, Condition::Delay))
+        !self.scheduler.is_spinning() && self.is_delayed()
+    }
+
+    /// Returns whether a thread is stalled, or must let virtual time pass because it has been busy.
+    #[doc(hidden)]
+    pub fn is_delayed(&self) -> bool {
+        self.threads.waits().any(|wait| matches!(wait.condition, Condition::Delay))
     }
 
     /// Handles or completes the system call of one runnable thread. Returns false if none is runnable.

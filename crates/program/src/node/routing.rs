@@ -13,12 +13,13 @@ use crate::consumer::{FINAL_POLL_LIMIT, REQUEST_TIMEOUT};
 use crate::journal::{JournalRef, Origin};
 use crate::message::{Body, Envelope, truncate};
 use crate::service::Services;
+use crate::storm::growth::MessageKey;
 
 /// The chain depth beyond which messages are not batched. The cause of a batch's output is ambiguous, so
 /// storm detection would otherwise join unrelated chains.
 pub(super) const MAX_BATCHED_DEPTH: u64 = 32;
 
-/// The time for which a node's threads are not stalled after a message beyond [`MAX_BATCHED_DEPTH`]. A stall batches
+/// The time for which a node's threads are not stalled after a message that must not be batched. A stall batches
 /// the messages that arrive during it, and so would hide a loop.
 const STALL_FREE_TIME: VirtualDuration = VirtualDuration::millis(50);
 
@@ -113,9 +114,6 @@ impl Program {
         let is_fast = self.config.latency.mean() <= MAX_LOOP_LATENCY_NS;
         let cause_depth = self.depth.max(self.stalled_depths.pop().unwrap_or(0));
         let depth = if is_fast { cause_depth + 1 } else { 0 };
-        let cause_generation = self.generations.pop_front();
-        self.generations.extend(cause_generation);
-        let generation = cause_generation.unwrap_or(0).saturating_add(1);
         if !dest.is_client() {
             let mut shared = self.shared.lock();
             if shared.journal.stats.servers.sent < SAMPLED_MESSAGES {
@@ -123,15 +121,16 @@ impl Program {
             }
         }
         // A live run needs no storm detection, because real time bounds its number of messages.
+        let mut key = None;
         if !dest.is_client() && !self.is_live() {
+            key = matches!(dest, Address::Node(_)).then(|| MessageKey::new(&envelope));
+            self.storm_step.outputs.extend(key);
             let window = (&mut self.storm_window, cx.now());
             let verdict = {
                 let shared = &mut *self.shared.lock();
                 let nodes = cx.nodes() as u64;
                 let verdict = shared.storms.on_message(&envelope, depth, window, nodes, &shared.disruptions);
-                verdict.and_then(|()| {
-                    shared.storms.check_growth(&envelope, generation, &self.storm_window, nodes)
-                })
+                verdict.and(key.map_or(Ok(()), |key| shared.storms.growth.on_send(key, &envelope, cx.now())))
             };
             if let Err(text) = verdict {
                 self.shared.lock().is_aborted = true;
@@ -143,7 +142,7 @@ impl Program {
         let involves_client = src.is_client() || dest.is_client();
         let origin = Origin { sender: &self.me, causes: &self.inputs, involves_client };
         let journal_ref = self.shared.lock().journal.send(&envelope, &origin);
-        self.transmit(dest, Message { envelope, journal_ref, depth, generation }, cx);
+        self.transmit(dest, Message { envelope, journal_ref, depth, key }, cx);
     }
 
     fn transmit(&mut self, dest: Address, message: Message, cx: &mut Context<'_, Self>) {
@@ -248,7 +247,7 @@ impl Program {
             journal_ref: shared.journal.send(&envelope, &origin),
             envelope,
             depth: request.depth + 1,
-            generation: request.generation,
+            key: None,
         };
         drop(shared);
         match requester {
@@ -264,16 +263,15 @@ impl Program {
 
     /// Gives the program a message from a node or service.
     pub(super) fn deliver(&mut self, message: Message, cx: &mut Context<'_, Self>) {
+        let is_probe =
+            message.key.is_some_and(|key| self.shared.lock().storms.take_probe(key, &self.storm_window));
         if self.phase == Phase::Booted {
             self.held_messages.push(message);
+        } else if is_probe || !self.probes.messages.is_empty() {
+            self.probes.messages.push_back(message);
+            self.deliver_probes(cx);
         } else if message.depth > MAX_BATCHED_DEPTH {
-            let now = self.clocks(cx);
-            if let Some(process) = &mut self.process {
-                process.suppress_stalls(now.monotonic.saturating_add(STALL_FREE_TIME.0));
-            }
-            if self.is_read_scheduled {
-                self.run(cx);
-            }
+            self.end_batch(cx);
             self.write(&message);
             self.run(cx);
         } else {
@@ -282,12 +280,23 @@ impl Program {
         }
     }
 
+    /// Lets the program read its pending input, and keeps stalls from batching the next input.
+    pub(super) fn end_batch(&mut self, cx: &mut Context<'_, Self>) {
+        let now = self.clocks(cx);
+        if let Some(process) = &mut self.process {
+            process.suppress_stalls(now.monotonic.saturating_add(STALL_FREE_TIME.0));
+        }
+        if self.is_read_scheduled {
+            self.run(cx);
+        }
+    }
+
     /// Builds a message from a client to this node and records it in the journal. The caller writes it to the program.
     pub(super) fn client_message(&self, client: &str, body: Body, causes: &[JournalRef]) -> Message {
         let envelope = Envelope { src: client.into(), dest: Arc::clone(&self.me), body };
         let origin = Origin { sender: &envelope.src, causes, involves_client: true };
         let journal_ref = self.shared.lock().journal.send(&envelope, &origin);
-        Message { envelope, journal_ref, depth: 0, generation: 0 }
+        Message { envelope, journal_ref, depth: 0, key: None }
     }
 
     fn write_client_message(

@@ -1,24 +1,33 @@
 """Nodes as a newcomer writes them. The argument selects one.
 
-`flood` forwards a broadcast even if it has seen the value, and `deduplicate` does not. `fixed-roles` is a correct store in which
-n0 passes requests to n3.
+`flood` forwards a broadcast even if it has seen the value, and `deduplicate` does not. `threaded-flood` starts a thread for each
+message, and `seven-hops` is a flood that ends. `fixed-roles` is a correct store in which n0 passes requests to n3.
 """
 
 import json
 import sys
+import threading
 
 design = sys.argv[1]
 peers, values, store = [], set(), {}
+output_lock = threading.Lock()
 
 
 def send(source, destination, body):
-    print(json.dumps({"src": source, "dest": destination, "body": body}), flush=True)
+    with output_lock:
+        print(json.dumps({"src": source, "dest": destination, "body": body}), flush=True)
 
 
 def broadcast(me, body):
     if body["type"] == "read":
         return {"messages": sorted(values)}
-    if body["type"] == "broadcast" and (design == "flood" or body["message"] not in values):
+    if body["type"] == "broadcast" and design == "seven-hops":
+        values.add(body["message"])
+        hops = body.get("hops", 0)
+        if hops < 7:
+            for peer in peers:
+                send(me, peer, {"type": "broadcast", "message": body["message"], "hops": hops + 1})
+    elif body["type"] == "broadcast" and (design != "deduplicate" or body["message"] not in values):
         values.add(body["message"])
         for peer in peers:
             send(me, peer, {"type": "broadcast", "message": body["message"]})
@@ -35,18 +44,25 @@ def apply(body):
     return {}
 
 
-for line in sys.stdin:
+def handle(line: str) -> None:
     message = json.loads(line)
     me, body = message["dest"], message["body"]
     client = body.get("client", message["src"])
     if body["type"] == "init":
-        peers, result = [node for node in body["node_ids"] if node != me], {}
+        peers[:], result = [node for node in body["node_ids"] if node != me], {}
     elif design != "fixed-roles":
         result = broadcast(me, body)
     elif me == "n3":
         result = apply(body)
     else:
         send(me, "n3" if me == "n0" else "n0", {**body, "client": client})
-        continue
+        return
     if "msg_id" in body:
         send(me, client, {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], **result})
+
+
+for line in sys.stdin:
+    if design == "threaded-flood":
+        threading.Thread(target=handle, args=(line,)).start()
+    else:
+        handle(line)

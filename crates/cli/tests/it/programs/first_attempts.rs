@@ -103,12 +103,22 @@ fn trial_has_the_nodes_of_the_search() {
 #[test]
 fn flood_without_deduplication_is_stopped_by_its_growth() {
     let node = source_path("first_attempts.py");
-    // Without latency, a node reads its inputs in large batches, and only the limit on the rate may stop it.
-    for latency in [1, 20] {
+    for (design, latency) in [("flood", 0), ("flood", 1), ("flood", 20), ("threaded-flood", 0)] {
         let flags = format!("-w broadcast --nodes 5 --time-limit 3 --rate 3 --latency {latency}");
-        let Some(flood) = test_python(&node, &flags, "flood") else { return };
+        let Some(flood) = test_python(&node, &flags, design) else { return };
         let flood = flood.assert_code(6);
-        assert!(has_phrase(&flood.stdout, "Messages kept causing more messages"), "{}", flood.stdout);
+        assert!(has_phrase(&flood.stdout, "each copy causes several more"), "{}", flood.stdout);
         test_python(&node, &flags, "deduplicate").unwrap().assert_code(0);
+    }
+}
+
+#[test]
+fn flood_with_a_limit_on_its_hops_is_no_storm() {
+    for latency in [0, 20] {
+        let flags = format!("-w broadcast --nodes 5 --time-limit 1 --rate 3 --latency {latency}");
+        let Some(output) = test_python(&source_path("first_attempts.py"), &flags, "seven-hops") else {
+            return;
+        };
+        output.assert_code(0);
     }
 }
