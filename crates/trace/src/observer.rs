@@ -98,6 +98,12 @@ pub trait Observer {
         let _ = (state, is_reached);
     }
 
+    /// Called for each fault with which an ambush reacts to a cue, as opposed to those that prepare for one.
+    #[doc(hidden)]
+    fn on_cued_fault(&mut self, begins: VirtualTime) {
+        let _ = begins;
+    }
+
     /// Returns whether the observer wants [`on_version_fact`](Self::on_version_fact). Called once, at the start of the run.
     #[doc(hidden)]
     fn wants_version_facts(&self) -> bool {

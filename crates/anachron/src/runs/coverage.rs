@@ -60,7 +60,7 @@ impl Report<'_> {
 
         // The other notes are about what a search has not reached, which one run cannot be expected to.
         let notes = self.coverage.notes().into_iter();
-        let notes = notes.filter(|note| note.name == "crashes" || note.is_observation());
+        let notes = notes.filter(|note| note.name == "crashes" || self.coverage.is_observation(note));
         notes.fold(summary, |text, note| {
             text + &paragraph("Note: ", &format!("{}; {}", note.text, note.hint), style)
         })

@@ -16,6 +16,9 @@ pub(crate) struct SearchNote {
     hint: String,
     /// Whether it makes a pass doubtful, so that `--strict` fails.
     is_warning: bool,
+    /// Whether it reports a failure that no guarantee forbids. The sweep files of earlier releases do not say.
+    #[serde(default)]
+    is_observation: Option<bool>,
     /// The runs that it is about, unless it is about the whole search.
     runs: Option<Runs>,
 }
@@ -33,8 +36,19 @@ impl SearchNote {
             text: text.to_owned(),
             hint: hint.to_owned(),
             is_warning: false,
+            is_observation: Some(false),
             runs: None,
         }
+    }
+
+    /// Creates a note on a failure that no guarantee forbids.
+    pub(crate) fn observation(name: &str, text: &str, hint: &str) -> Self {
+        Self { is_observation: Some(true), ..Self::new(name, text, hint) }
+    }
+
+    fn is_observation(&self) -> bool {
+        // The wording of the releases that stored no kind can no longer change.
+        self.is_observation.unwrap_or_else(|| self.text.starts_with("observed"))
     }
 
     pub(crate) fn into_warning(self) -> Self {
@@ -100,10 +114,16 @@ impl Coverage {
         Some(SearchNote::new("idle-hooks", &text, hint).describe(self.runs))
     }
 
+    /// Returns whether one of the [`notes`](Self::notes) reports a failure that no guarantee forbids.
+    #[doc(hidden)]
+    pub fn is_observation(&self, note: &CoverageWarning) -> bool {
+        self.notes.iter().any(|own| own.name == note.name && own.is_observation())
+    }
+
     /// Returns the first seed whose run has shown a failure that no guarantee forbids.
     #[doc(hidden)]
     pub fn observed_seed(&self) -> Option<u64> {
-        let observations = self.notes.iter().filter(|note| note.describe(self.runs).is_observation());
+        let observations = self.notes.iter().filter(|note| note.is_observation());
         observations.filter_map(|note| note.runs).map(|runs| runs.first_seed).min()
     }
 
@@ -135,6 +155,7 @@ impl Coverage {
             if runs.first_seed < sum.first_seed {
                 sum.first_seed = runs.first_seed;
                 known.text.clone_from(&note.text);
+                known.is_observation = note.is_observation;
             }
         }
     }

@@ -41,12 +41,6 @@ pub struct CoverageWarning {
 }
 
 impl CoverageWarning {
-    /// Returns whether this note reports a failure that no guarantee forbids.
-    #[doc(hidden)]
-    pub fn is_observation(&self) -> bool {
-        self.text.starts_with("observed")
-    }
-
     /// Returns whether a fault or command had no effect in the run.
     #[doc(hidden)]
     pub fn is_about_idle_fault(&self) -> bool {

@@ -282,6 +282,7 @@ impl Simulation<'_> {
 
         for (fault, end) in faults {
             self.add_fault(ambush.schedule(fault, [at, end], Some(sighting)));
+            self.observer.on_cued_fault(at);
         }
         until
     }

@@ -102,8 +102,11 @@ impl Review {
             let excused: Assessment = findings.filter(|finding| finding.kind != Kind::Panic).collect();
             if let Some(finding) = excused.cause() {
                 let text = format!("observed outside the fault model: {}", finding.text);
-                let note =
-                    SearchNote::new(&format!("excused {}", finding.rule), &text, "the faults may explain it");
+                let note = SearchNote::observation(
+                    &format!("excused {}", finding.rule),
+                    &text,
+                    "the faults may explain it",
+                );
                 coverage.add_note(&note.about_seed(environment.seed));
             }
         }
@@ -115,7 +118,8 @@ impl Review {
         if self.may_stall && is_stalled {
             let text =
                 "observed, but not promised by these options: operations stall after the faults have ended";
-            let note = SearchNote::new("stall", text, "to require progress, use the options of a mode");
+            let note =
+                SearchNote::observation("stall", text, "to require progress, use the options of a mode");
             coverage.add_note(&note.about_seed(environment.seed));
         }
 
@@ -134,7 +138,7 @@ impl Review {
                 }
             }
             let text = format!("observed, but not claimed by the strategy: {seen}");
-            let note = SearchNote::new(name, &text, "unless that is by design, it is a bug");
+            let note = SearchNote::observation(name, &text, "unless that is by design, it is a bug");
             coverage.add_note(&note.about_seed(environment.seed));
         }
     }

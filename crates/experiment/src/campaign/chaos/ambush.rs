@@ -167,14 +167,12 @@ impl Chaos<'_> {
 
         let mut cues = Cues::default();
         let faults = self.rehearse(&draft.scenario, seed, limits, &mut cues).unwrap_or_default();
-        let has_cue = |scheduled: &&ScheduledFault| scheduled.label.contains(" after ");
-        let last_cue = faults.iter().rfind(has_cue).map(|scheduled| scheduled.at);
         // A fault's position selects its random numbers, so sorting them would change the run.
         draft.scenario.faults.extend(faults);
-        if let Some(at) = last_cue.filter(|_| ends_abruptly) {
+        if let Some(at) = cues.last_reaction.filter(|_| ends_abruptly) {
             end_early(draft, at + flight_time);
         }
-        cues.0
+        cues.kinds
     }
 
     /// Simulates a scenario until the end of its ambush, and returns the faults of that. The result is `None` if the strategy
@@ -217,9 +215,13 @@ fn end_early(draft: &mut Draft, end: VirtualTime) {
     }
 }
 
-/// Collects the kinds of cue in a rehearsal.
+/// Collects the cues in a rehearsal.
 #[derive(Default)]
-struct Cues(Vec<(&'static str, bool)>);
+struct Cues {
+    kinds: Vec<(&'static str, bool)>,
+    /// The start of the last fault that followed a cue.
+    last_reaction: Option<VirtualTime>,
+}
 
 impl Observer for Cues {
     fn attention(&self) -> TraceLevel {
@@ -228,9 +230,13 @@ impl Observer for Cues {
 
     fn observe(&mut self, _: Event) {}
 
+    fn on_cued_fault(&mut self, begins: VirtualTime) {
+        self.last_reaction = Some(begins);
+    }
+
     fn sometimes(&mut self, state: &'static str, _: bool) {
-        if AMBUSH_CUES.contains(&state) && !self.0.contains(&(state, true)) {
-            self.0.push((state, true));
+        if AMBUSH_CUES.contains(&state) && !self.kinds.contains(&(state, true)) {
+            self.kinds.push((state, true));
         }
     }
 }
