@@ -67,7 +67,7 @@ impl VersionRules {
 pub enum DeliveryOrder {
     /// None.
     Any,
-    /// The earlier writes of the same coordinator.
+    /// The earlier writes of the same coordinator since it booted. A node that has lost records in a crash becomes a new sender.
     Fifo,
     /// All that its coordinator had applied.
     Causal,

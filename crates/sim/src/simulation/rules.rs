@@ -92,8 +92,8 @@ pub(super) const CAUSAL_SUPERSESSION: Rule = Rule {
 
 pub(super) const DELIVERY_ORDER: Rule = Rule {
     name: "Delivery Order",
-    says: "Under FIFO delivery, a node applies a write only after the earlier writes of the same leader. Under causal delivery, it \
-        applies a write only after all that its leader had applied.",
+    says: "Under FIFO delivery, a node applies a write only after the earlier writes that its leader has made since it booted. \
+        Under causal delivery, it applies a write only after all that its leader had applied.",
     source: "Birman, Schiper and Stephenson 1991",
 };
 

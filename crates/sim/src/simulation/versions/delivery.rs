@@ -1,6 +1,6 @@
 //! Checks that nodes apply writes in FIFO or causal order (Birman, Schiper and Stephenson 1991).
 //!
-//! A write's dependencies are taken from what its coordinator stores, and not from the vector that the coordinator sends.
+//! A write's dependencies are taken from what its coordinator has written or stores, and not from the vector that the coordinator sends.
 
 use anachron_vocabulary::{Key, NodeId};
 use anachron_world::DeliveryOrder;
@@ -11,16 +11,14 @@ use super::{Breach, DELIVERY_ORDER, VersionAudit};
 impl VersionAudit {
     /// Returns the versions that every node must apply before the next write of `coordinator`.
     pub(super) fn dependencies_at(&self, coordinator: NodeId) -> Vec<(Key, VersionIndex)> {
+        let node = &self.nodes[coordinator.index()];
         let mut dependencies = Vec::new();
-        if self.rules.delivery == DeliveryOrder::Any {
-            return dependencies;
-        }
-
-        for (&key, history) in &self.keys {
-            for &index in self.nodes[coordinator.index()].storage.register(key) {
-                let is_own_write = history.lineage.origin(index).coordinator == coordinator;
-                if is_own_write || self.rules.delivery == DeliveryOrder::Causal {
-                    dependencies.push((key, index));
+        match self.rules.delivery {
+            DeliveryOrder::Any => {}
+            DeliveryOrder::Fifo => dependencies.extend(node.last_writes.clone()),
+            DeliveryOrder::Causal => {
+                for &key in self.keys.keys() {
+                    dependencies.extend(node.storage.register(key).iter().map(|&index| (key, index)));
                 }
             }
         }

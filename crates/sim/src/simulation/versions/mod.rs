@@ -61,6 +61,8 @@ struct Node {
     timestamp: Option<Clock>,
     /// The versions that the node has created and not yet synced, each with the position at which it is durable.
     unsynced: Vec<(Key, u64, Position)>,
+    /// The version of each key that the node has created last.
+    last_writes: BTreeMap<Key, VersionIndex>,
     unacknowledged: BTreeMap<RequestId, Acknowledgement>,
     reads: BTreeMap<RequestId, OpenRead>,
     /// The number of reads that the node has answered with a repair in the background.
@@ -226,7 +228,7 @@ impl VersionAudit {
             let dependencies = self.dependencies_at(node);
             let lineage = &mut self.history(key).lineage;
             let is_first_use = lineage.find(version).is_none();
-            lineage.add(
+            let index = lineage.add(
                 version,
                 Origin {
                     request: request.clone(),
@@ -239,6 +241,7 @@ impl VersionAudit {
             );
             let state = &mut self.nodes[node.index()];
             state.observe(version);
+            state.last_writes.insert(key, index);
             if is_first_use && step.appended > step.synced {
                 state.unsynced.push((key, version.id, step.appended));
             }
