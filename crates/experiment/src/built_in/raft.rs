@@ -183,20 +183,20 @@ fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
         start.command(TransferLeadership { to: leader }).expect_leader(leader).expect_write(follower, 1);
 
     let without_leader = start.clone().command(RemoveNode { node: leader }).expect_voters(&nodes[1..]);
-    let lagging = start.clone().isolate(follower).expect_write(leader, 2);
+    let isolated = start.clone().isolate(follower);
     let transfer = TransferLeadership { to: follower };
     let mut drills = vec![
         without_leader.command(AddVoter { node: leader }).expect_voters(nodes),
         start.clone().command(SetVoters { voters: nodes[..2].to_vec() }).expect_voters(&nodes[..2]),
-        // A transfer to a node that does not respond is abandoned.
-        lagging.clone().command(transfer.clone()).expect_write(leader, 3),
+        // A transfer to a node that does not respond is abandoned. The leader has then given up any lease.
+        isolated.clone().command(transfer.clone()).expect_write(leader, 2).expect_read(leader, Some(2)),
         // A deposed leader ends the requests that it cannot commit.
         start.clone().isolate(leader).submit(leader, 2).wait().heal().expect_response(),
     ];
 
     // Without pre-votes, the returning node deposes the leader. Otherwise it needs a few heartbeats to catch up.
     if subject.is("pre_vote", "true") && heartbeat.saturating_mul(4) < longest_timeout {
-        drills.push(lagging.heal().command(transfer).expect_leader(follower));
+        drills.push(isolated.expect_write(leader, 2).heal().command(transfer).expect_leader(follower));
     }
 
     // With a drift of 10%, a lease lasts for over four fifths of the timeout, and it may be two heartbeats old.

@@ -109,6 +109,11 @@ impl<W> PendingRequests<W> {
         self.pending.values()
     }
 
+    /// Like [`iter`](Self::iter), for changing the requests.
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = &mut PendingRequest<W>> {
+        self.pending.values_mut()
+    }
+
     /// Records that the journal is durable up to `position`.
     pub fn on_synced(&mut self, position: Position) {
         self.synced = position;

@@ -56,6 +56,7 @@ impl<V: Versioning> Leaderless<V> {
         let mut responses: Vec<_> = read.responders.iter().map(|&node| (node, read.merged.clone())).collect();
         responses.push((from, versions.clone()));
         read.merged.merge(versions, self.config.order());
+        read.merged = self.without_buried_values(read.key, &read.merged);
         self.repair(id, read.key, &read.merged, &responses, cx);
         self.await_late_responses(id, read.key, read.merged, &responses);
     }

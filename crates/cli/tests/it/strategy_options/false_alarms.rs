@@ -220,6 +220,15 @@ fn a_retried_read_does_not_count_the_hint_of_its_earlier_attempt() {
 }
 
 #[test]
+fn a_read_that_outlasts_a_purge_does_not_repair_with_the_deleted_value() {
+    for (seed, options) in [(31, "r=3 read_repair=blocking"), (484, "r=1 read_repair=all-replicas")] {
+        let options = format!(" {options} tombstone_grace=20ms").replace(' ', " --set strategy.options.");
+        let search = "campaign lamport-one --nodes 3 --keys 6 --model key-value --chaos=3";
+        anachron(&format!("{search} --seed {seed}{options}")).run().assert_code(0);
+    }
+}
+
+#[test]
 fn what_the_options_do_not_promise_is_reported() {
     let campaign = |arguments: &str| {
         let output = anachron(&format!("campaign {arguments} --chaos --seed-count 20")).run().assert_code(0);
