@@ -7,13 +7,13 @@ use std::time::Duration;
 use anachron_program::{JournalEntry, operation_stats, summarize_message};
 use anachron_report::number::count;
 use anachron_report::text::truncate;
-use anachron_report::{Style, Window, timeline};
+use anachron_report::{Style, TimelineInput, Window, custom, timeline};
 use anachron_vocabulary::{OperationId, Outcome, VirtualTime};
 
 use super::availability::virtual_time;
 use super::invariants::summarize_state;
 use super::report::indented;
-use super::{Error, TestRun};
+use super::{Error, TestRun, Workload};
 use crate::check::Limits;
 
 /// The maximum numbers of lines for messages, for log lines and for the nodes' states.
@@ -39,7 +39,7 @@ impl TestRun<'_> {
         // The timeline needs no verdict.
         let limits = Limits { time: Some(Duration::ZERO), ..self.test.limits };
         let timeline = self.with_report(limits, |report| {
-            timeline(&report.report_input().timeline_input(Window::Between(from, to), style))
+            self.draw(&report.report_input().timeline_input(Window::Between(from, to), style))
         })?;
         let section = |title: &str, lines: Vec<String>| {
             let lines: String = lines.iter().map(|line| indented(line, style)).collect();
@@ -52,6 +52,19 @@ impl TestRun<'_> {
             section("Last reported states", self.last_states(end)),
             self.render_faults(call..=end, style)
         ))
+    }
+
+    fn draw(&self, input: &TimelineInput<'_>) -> String {
+        if self.test.workload != Workload::UniqueIds {
+            return timeline(input);
+        }
+
+        // The history records each `generate` as a dequeue.
+        let mut history = input.history.clone();
+        for record in &mut history.records {
+            record.operation = custom::operation("generate", false);
+        }
+        timeline(&TimelineInput { history: &history, ..*input })
     }
 
     /// Suggests leaving out the kinds of operation that never succeeded, if the rest still make a test.
