@@ -187,8 +187,9 @@ impl Compiler<'_> {
     /// Reads the nodes after `reaching`, with any exceptions.
     pub(super) fn read_reached_nodes(&self, words: &mut Words<'_>) -> Result<Vec<NodeId>, LineError> {
         let (first, unread) = (words.peek(0), words.rest().len());
-        let mut nodes = self.read_nodes(words).map_err(|error| { error.with_hint("list the nodes by name, or write `reaching nobody`, `reaching all` or `reaching all except …`")
-        })?;
+        let hint =
+            "list the nodes by name, or write `reaching nobody`, `reaching all` or `reaching all except …`";
+        let mut nodes = self.read_nodes(words).map_err(|error| error.with_hint(hint))?;
         if let (Some(word), [node]) = (first, &nodes[..])
             && unread - words.rest().len() == 1
             && word.text.parse::<usize>().is_ok_and(|number| number > 1)

@@ -235,8 +235,8 @@ fn unknown_step(words: &Words<'_>, nodes: &[String]) -> LineError {
     };
     let protocol_verbs = ["sends", "receives", "replicates", "broadcasts", "votes", "accepts", "commits"];
     if let Some(verb) = words.rest().iter().find(|word| word.is_any(&protocol_verbs)) {
-        return verb.error(format!("unknown operation `{}`",
-            verb.excerpt())).with_hint("the strategy sends the messages; a step holds them back with `reaching`, and `deliver` releases them");
+        let hint = "the strategy sends the messages; a step holds them back with `reaching`, and `deliver` releases them";
+        return verb.error(format!("unknown operation `{}`", verb.excerpt())).with_hint(hint);
     }
 
     if first.is_any(&["reconnect", "rejoin", "unisolate"]) || second.is_any(&["reconnects", "rejoins"]) {
