@@ -14,11 +14,8 @@ pub(crate) fn start() {
     *recorded() = Some(Vec::new());
 }
 
-/// Records a message, unless it is an error, which a report shows among its results.
 pub(crate) fn record(message: &str) {
-    if let Some(caveats) = recorded().as_mut()
-        && !message.starts_with("error: ")
-    {
+    if let Some(caveats) = recorded().as_mut() {
         caveats.push(message.to_owned());
     }
 }

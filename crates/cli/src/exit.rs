@@ -10,7 +10,7 @@ use anachron::sweeps::{Criterion, Results, Row};
 use anachron_report::{Style, text};
 
 use crate::commands::sweep::note_warnings;
-use crate::output::note;
+use crate::output::{self, note};
 
 /// An exit code. Scripts rely on the numbers, so they never change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -190,7 +190,11 @@ impl CliError {
         match self {
             Self::Message(exit, message) => {
                 // An interrupt is not an error, so its message has no `error:` prefix.
-                note(&if exit == Exit::Interrupted { message } else { format!("error: {message}") });
+                if exit == Exit::Interrupted {
+                    note(&message);
+                } else {
+                    output::error(&message);
+                }
                 exit
             }
             Self::BrokenPipe => Exit::BrokenPipe,

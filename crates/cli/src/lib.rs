@@ -100,7 +100,7 @@ pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
     #[cfg(unix)]
     allocator::configure(!custom.is_empty());
     anachron::strategy::watchdog::on_give_up(|step| {
-        output::note(&format!("error: {step}"));
+        output::error(&step.to_string());
         output::note("hint: replay that seed with `run` in a debugger, and interrupt it to see the loop");
         std::process::exit(Exit::Undecided as i32);
     });

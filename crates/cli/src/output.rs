@@ -151,6 +151,13 @@ pub(crate) fn note(message: &str) {
     status(message);
 }
 
+/// Prints an error to stderr. It is no caveat, because a report shows it among its results.
+pub(crate) fn error(message: &str) {
+    if !IS_MUTED.load(Ordering::Relaxed) {
+        status(&format!("error: {message}"));
+    }
+}
+
 /// Prints a message only to stderr, as suits progress and timings. It may quote untrusted input, so control characters are escaped.
 pub(crate) fn status(message: &str) {
     let style = Style { ascii: ASCII_NOTES.load(Ordering::Relaxed), ..Style::default() };

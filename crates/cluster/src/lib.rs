@@ -189,6 +189,9 @@ pub struct Outcome {
     pub damages: Vec<(VirtualTime, NodeId, Option<String>)>,
     /// The name of each action whose command has exited, and whether it succeeded.
     pub actions: Vec<(String, bool)>,
+    /// For each exit of a server that is no failure, its time, its host and whether it causes a restart.
+    #[doc(hidden)]
+    pub allowed_exits: Vec<(VirtualTime, NodeId, bool)>,
     /// The packets between hosts, in the order in which they were sent.
     pub traffic: Vec<PacketRecord>,
     /// Those packets in the pcap format, if [`Options::captures_packets`] is set.

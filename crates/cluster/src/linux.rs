@@ -100,6 +100,8 @@ struct Progress {
     new_accesses: Vec<(&'static str, PathBuf)>,
     /// The unfinished log lines of the machines that have been dropped since the last event.
     last_words: Vec<EventKind>,
+    /// The allowed exits since the last event. A machine has only its local clock, so the [`Recorder`] adds their time.
+    new_exits: Vec<(NodeId, bool)>,
 }
 
 impl Progress {
@@ -164,6 +166,7 @@ pub(crate) fn simulate(
         capture,
         now: (VirtualTime::ZERO, 0),
         report_end: 0,
+        allowed_exits: Vec::new(),
     };
     let stage = || cluster.progress.borrow().stage();
     let simulated = cluster.faults.borrow().for_simulator(environment);
@@ -195,6 +198,7 @@ pub(crate) fn simulate(
         actions,
         traffic,
         capture: recorder.capture.map(Capture::into_bytes).unwrap_or_default(),
+        allowed_exits: recorder.allowed_exits,
         calls: recorder.calls,
         file_accesses: recorder.file_accesses,
         start,
@@ -298,12 +302,18 @@ struct Recorder<'a> {
     now: (VirtualTime, u64),
     /// The number of events up to which log lines may belong to a sanitizer's report.
     report_end: usize,
+    allowed_exits: Vec<(VirtualTime, NodeId, bool)>,
 }
 
 impl Recorder<'_> {
     fn collect_last_words(&mut self) {
         let ((time, step), progress) = (self.now, &mut *self.cluster.progress.borrow_mut());
         self.events.extend(progress.last_words.drain(..).map(|what| Event { time, step, what }));
+    }
+
+    fn collect_exits(&mut self, time: VirtualTime) {
+        let exits = &mut self.cluster.progress.borrow_mut().new_exits;
+        self.allowed_exits.extend(exits.drain(..).map(|(node, restarts)| (time, node, restarts)));
     }
 
     /// Decides whether to keep a log line.
@@ -340,6 +350,7 @@ impl Observer for Recorder<'_> {
         let (time, step) = (event.time, event.step);
         self.now = (time, step);
         self.collect_last_words();
+        self.collect_exits(time);
         self.cluster.faults.borrow_mut().now = time;
         let is_real = self.cluster.faults.borrow_mut().observe(&mut event.what);
         match event.what {

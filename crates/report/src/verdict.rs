@@ -25,6 +25,10 @@ pub use crate::renamed::verdict::*;
 use crate::style::{Ink, Style};
 use crate::text::{escape, pad, sanitize, truncate, width, wrap};
 
+/// The badge of a violation.
+#[doc(hidden)]
+pub const NOT_LINEARIZABLE: &str = "NOT LINEARIZABLE";
+
 /// The maximum length of a linearization that is printed in full.
 const MAX_FULL_LINEARIZATION: usize = 20;
 /// The number of leading operations printed from a longer linearization.
@@ -111,7 +115,7 @@ pub fn violation(details: &Violation<'_>, style: Style) -> String {
 /// Like [`violation`], with a table of operations before the steps.
 pub(crate) fn violation_with_listing(details: &Violation<'_>, listing: &Listing, style: Style) -> String {
     let glyphs = style.glyphs();
-    let badge = style.paint(Ink::Violation, &format!("{} NOT LINEARIZABLE", glyphs.fail));
+    let badge = style.paint(Ink::Violation, &format!("{} {NOT_LINEARIZABLE}", glyphs.fail));
     let headline = truncate(&sanitize(details.headline, style), MAX_SENTENCE_WIDTH, style);
     let headline = Headline::new(&headline);
     let anomaly = headline.title.map(|title| format!(": {}", uncapitalized(title)));

@@ -10,8 +10,9 @@ use anachron_world::Fault;
 
 use super::ClusterRun;
 use super::output::shared_files_warning;
-use super::run::log_lines;
 use crate::runs::Status;
+
+const LOG_HINT: &str = "`--log FILE` shows the details of a single run";
 
 impl ClusterRun {
     /// Returns whether the run has faults that target the leader, and none of them has found one.
@@ -62,45 +63,44 @@ impl ClusterRun {
     fn with_warnings(&self, mut coverage: Coverage) -> Coverage {
         let missed = self.missed_faults();
         let early_end = self.outcome.finish.filter(|_| missed > 0).map(|finish| {
-            format!(
-                "the test ended at {}, before {missed} of its {} had started\n\
-                 hint: set `duration` to about the length of the test, or run the test in a loop",
+            let text = format!(
+                "the test ended at {}, before {missed} of its {} had started",
                 self.format_time(finish),
                 count(self.scenario.faults.len() as u64, "fault")
-            )
+            );
+            (text, "set `duration` to about the length of the test, or run the test in a loop")
         });
         let warnings = [
-            ("assertion-records", self.assertions.warning(&self.scenario)),
+            ("assertion-records", self.assertions.warning(&self.scenario).map(|text| (text, LOG_HINT))),
             ("early-end", early_end),
             ("recovery", self.recovery_warning()),
             ("outside-files", shared_files_warning(&self.outcome)),
         ];
         for (name, warning) in warnings {
-            let Some(warning) = warning else { continue };
-            let (text, hint) = warning
-                .split_once("\nhint: ")
-                .unwrap_or((&warning, "`--log FILE` shows the details of a single run"));
-            coverage.warn(name, text.trim_start_matches("warning: "), hint);
+            let Some((text, hint)) = warning else { continue };
+            coverage.warn(name, &text, hint);
         }
         coverage
     }
 
-    /// Returns a warning if the servers were not seen to recover, although that is no failure.
-    fn recovery_warning(&self) -> Option<String> {
+    /// Returns a warning and its hint if the servers were not seen to recover, although that is no failure.
+    fn recovery_warning(&self) -> Option<(String, &'static str)> {
         let finish =
             self.outcome.finish.filter(|_| self.outcome.termination.is_none() && self.until.is_none())?;
         let mut exits = SortedSet::new();
-        let looping = log_lines(&self.outcome).find(|(time, node, line)| {
-            *time > finish && line.ends_with("and will be started again]") && !exits.insert(*node)
-        });
+        let looping = self
+            .outcome
+            .allowed_exits
+            .iter()
+            .find(|(time, node, restarts)| *time > finish && *restarts && !exits.insert(*node));
         match looping {
-            Some((_, node, _)) => Some(format!(
-                "{} kept exiting after the test, which `restart = true` allows",
-                self.scenario.node_name(node)
-            )),
+            Some(&(_, node, _)) => {
+                let name = self.scenario.node_name(node);
+                Some((format!("{name} kept exiting after the test, which `restart = true` allows"), LOG_HINT))
+            }
             None => self.outcome.recovery.is_none().then(|| {
-                "the run ended before the servers were seen to recover\nhint: raise `recovery_timeout`"
-                    .to_owned()
+                let text = "the run ended before the servers were seen to recover";
+                (text.to_owned(), "raise `recovery_timeout`")
             }),
         }
     }

@@ -156,7 +156,7 @@ impl Assertions {
     pub(super) fn warning(&self, scenario: &Scenario) -> Option<String> {
         let MalformedRecord { node, text } = self.malformed.first()?;
         Some(format!(
-            "warning: {} could not be read in full; the first is from {}: {}",
+            "{} could not be read in full; the first is from {}: {}",
             count(self.malformed_count(), "assertion record"),
             scenario.node_name(*node),
             quote(text)

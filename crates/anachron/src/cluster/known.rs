@@ -140,12 +140,10 @@ impl ClusterRun {
 
     /// Returns the time of a host's last boot, or of the last exit after which its server was started again.
     fn last_start(&self, host: NodeId) -> VirtualTime {
-        let start = self.outcome.events.iter().rfind(|event| match &event.what {
-            EventKind::Booted { node, .. } => *node == host,
-            EventKind::Note { node, text } => *node == host && text.starts_with("[the server "),
-            _ => false,
-        });
-        start.map_or(VirtualTime::ZERO, |event| event.time)
+        let mut events = self.outcome.events.iter();
+        let boot = events.rfind(|event| matches!(event.what, EventKind::Booted { node, .. } if node == host));
+        let exit = self.outcome.allowed_exits.iter().rfind(|(_, node, _)| *node == host);
+        boot.map(|event| event.time).max(exit.map(|&(time, ..)| time)).unwrap_or(VirtualTime::ZERO)
     }
 }
 

@@ -38,15 +38,15 @@ pub(super) fn unsupported_notes(outcome: &Outcome) -> impl Iterator<Item = Strin
     unsupported.into_iter().chain(outcome.limitations.iter().map(|text| format!("note: {text}")))
 }
 
-/// Returns a warning about the machine's files that programs have tried to change, if there are any.
-pub(super) fn shared_files_warning(outcome: &Outcome) -> Option<String> {
+/// Returns a warning and a hint about the machine's files that programs have tried to change, if there are any.
+pub(super) fn shared_files_warning(outcome: &Outcome) -> Option<(String, &'static str)> {
     let paths =
         outcome.outside_writes.iter().take(5).map(|path| format!("`{}`", printable(&display_path(path))));
     let paths = paths.reduce(|text, path| format!("{text}, {path}"))?;
-    Some(format!(
-        "warning: programs tried to change files outside their hosts' disks: {paths}\n\
-         hint: all hosts and runs share such files, and faults do not affect them; move them to `$DATA`, or give each host its own \
-         with `root = \"/\"` at the top of the cluster file"
+    Some((
+        format!("programs tried to change files outside their hosts' disks: {paths}"),
+        "all hosts and runs share such files, and faults do not affect them; move them to `$DATA`, or give each host its own \
+         with `root = \"/\"` at the top of the cluster file",
     ))
 }
 

@@ -549,6 +549,7 @@ fn classify(
             nodes.iter().map(|&node| log_excerpt(outcome, node, &hosts[node.index()])).collect();
         // A run with a history gets these remarks anyway.
         let shared = shared_files_warning(outcome).filter(|_| outcome.history.trim().is_empty());
+        let shared = shared.map(|(text, hint)| format!("warning: {text}\nhint: {hint}"));
         let remarks = unsupported_notes(outcome).chain(shared);
         Err(Breakage { problem, details: remarks.fold(logs, |text, remark| text + &remark + "\n") + hint })
     };

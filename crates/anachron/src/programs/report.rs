@@ -22,8 +22,6 @@ use super::{Error, TestRun, Workload};
 use crate::check::analysis::{Evidence, Wording};
 use crate::runs::Status;
 
-const NOT_LINEARIZABLE: &str = "NOT LINEARIZABLE";
-
 /// The maximum number of incorrect responses that the text describes. The rest are only counted.
 const MAX_FINDINGS: usize = 3;
 /// The number of messages that are kept when a long list of causes is shortened.
@@ -121,7 +119,7 @@ impl TestRun<'_> {
             Verdict::ConsistencyViolation(Some(violated)) => {
                 format!("violates {}", violated.model).to_uppercase()
             }
-            _ => NOT_LINEARIZABLE.to_owned(),
+            _ => verdict::NOT_LINEARIZABLE.to_owned(),
         }
     }
 
@@ -168,7 +166,7 @@ impl TestRun<'_> {
             let input = ReportInput { explanation: explanation.or(input.explanation), ..input };
             let text = Evidence { input, content: &input.content(style) }.text(wording);
             let (verdict, evidence) = verdict::split(&text);
-            let verdict = verdict.replacen(NOT_LINEARIZABLE, &self.violation_badge(), 1);
+            let verdict = verdict.replacen(verdict::NOT_LINEARIZABLE, &self.violation_badge(), 1);
             let model = violated
                 .map(|violated| paragraph("  ", &format!("This violates {}.", violated.model), style));
             let warning =

@@ -146,7 +146,7 @@ fn check_files(args: &CheckArgs, tally: &mut Tally, output: &mut Output) -> Resu
             Err(CliError::Message(Exit::Usage, message)) => {
                 tally.unreadable += 1;
                 tally.cases.push(path, Exit::Usage, &message, &[]);
-                note(&format!("error: {message}"));
+                crate::output::error(&message);
             }
             result => result?,
         }

@@ -377,7 +377,7 @@ impl Machine {
         let follows_disk_error =
             disk_error.is_some_and(|time| self.clocks(cx).monotonic < time + DISK_ERROR_GRACE.0);
         if !exit.exceeded_limit && (self.is_stopping || self.cluster.faults.borrow().has_left(self.node)) {
-            cx.note(|| format!("[the server {}]", exit.description));
+            self.allow_exit(&exit.description, false, cx);
             self.apply_faults(cx);
         } else if is_setup && exit.code == Some(0) {
             let result = self.start(true, cx);
@@ -387,21 +387,27 @@ impl Machine {
             self.await_recovery(cx);
         } else if self.has_client_exited() && exit.code == Some(0) && exit.command == Command::FirstStart {
             // A test may shut its servers down.
-            cx.note(|| format!("[the server {}]", exit.description));
+            self.allow_exit(&exit.description, false, cx);
         } else if !exit.exceeded_limit && (may_exit || follows_disk_error) {
             // Stopping is the safe response to a disk error (Rebello et al. 2020).
-            cx.note(|| format!("[the server {}, and will be started again]", exit.description));
+            self.allow_exit(&exit.description, true, cx);
             cx.set_timer(Timer::Start, RESTART_DELAY);
         } else if self.cluster.faults.borrow().is_damaged(self.node) {
-            cx.note(|| {
-                format!("[the server {}, which is allowed because its files are damaged]", exit.description)
-            });
+            let description = format!("{}, which is allowed because its files are damaged", exit.description);
+            self.allow_exit(&description, false, cx);
         } else {
             // A node has only its local clock, so the `Recorder` sets `exit.time` when it observes this
             // violation.
             cx.report_violation("a command keeps running", exit.description.clone());
             self.cluster.progress.borrow_mut().termination.get_or_insert(exit);
         }
+    }
+
+    /// Records and logs an exit of the server that is no failure.
+    fn allow_exit(&self, description: &str, restarts: bool, cx: Cx<'_, '_>) {
+        self.cluster.progress.borrow_mut().new_exits.push((self.node, restarts));
+        let sequel = if restarts { ", and will be started again" } else { "" };
+        cx.note(|| format!("[the server {description}{sequel}]"));
     }
 
     fn has_client_exited(&self) -> bool {

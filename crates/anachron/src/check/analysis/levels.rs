@@ -22,9 +22,6 @@ use crate::check::Setting;
 /// The maximum length of an order that is listed in full. Longer ones are summarized.
 const MAX_ORDER_LEN: usize = 12;
 
-/// The prefix of an evidence line that lists operations with no valid order.
-const NO_ORDER_PREFIX: &str = "these operations";
-
 /// Checks a history against every weaker consistency level, calling `on_level` at the start of each group of levels.
 pub fn check_levels(
     history: &History,
@@ -119,7 +116,7 @@ impl Levels<'_> {
         // The evidence for a staleness bound shows that the next smaller bound is violated.
         if let Some(line) = lines.first_mut()
             && self.staleness_bound(level).is_some()
-            && line.starts_with(NO_ORDER_PREFIX)
+            && matches!(self.results.evidence(level), Some(Evidence::Clash(_)))
         {
             *line = format!("with a smaller bound, {line}");
         }

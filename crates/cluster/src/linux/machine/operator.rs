@@ -86,7 +86,7 @@ impl Machine {
     pub(super) fn on_stop_limit(&mut self, cx: Cx<'_, '_>) {
         if self.is_stopping && self.program.is_some() {
             self.end_program(cx);
-            cx.note(|| format!("[the server was killed {STOP_LIMIT} after SIGTERM]"));
+            self.allow_exit(&format!("was killed {STOP_LIMIT} after SIGTERM"), false, cx);
             self.host.advance(self.clocks(cx));
             self.apply_faults(cx);
         }
