@@ -67,6 +67,8 @@ const FIRST_PASS_BUDGET: u64 = 4_000;
 /// With [`Minimize::EarliestOfFew`], the objects that do not pass may take [`FIRST_PASS_BUDGET`] steps together, plus one for this
 /// many operations of the history.
 const OPERATIONS_PER_FAILING_STEP: u64 = 64;
+/// The most operations of one object that count as such steps, so that its length alone does not leave the others undecided.
+const MAX_COUNTED_OPERATIONS: u64 = FIRST_PASS_BUDGET / 2;
 
 /// The memory that the process needs in addition to the search tables: code, threads and a small history.
 const PROCESS_OVERHEAD_BYTES: usize = 16 << 20;
@@ -103,7 +105,7 @@ pub enum Minimize {
     Every,
     /// At least that of [`HistoryVerdict::first_violation`]. Any other may consist of its entire object.
     Earliest,
-    /// Like `Earliest`. If many objects fail, those whose violation could only come later are left undecided.
+    /// Like `Earliest`. If failing objects take many steps, those whose violation could only come later are left undecided.
     EarliestOfFew,
 }
 
@@ -225,7 +227,8 @@ impl Failures {
     fn add(&self, object: &SubhistoryVerdict) {
         let kind = object.verdict.kind();
         if kind != VerdictKind::Linearizable {
-            self.steps.fetch_add(object.operations as u64 + object.configurations, Ordering::Relaxed);
+            let operations = (object.operations as u64).min(MAX_COUNTED_OPERATIONS);
+            self.steps.fetch_add(operations + object.configurations, Ordering::Relaxed);
             self.has_violation.fetch_or(kind == VerdictKind::NotLinearizable, Ordering::Relaxed);
         }
     }

@@ -490,6 +490,23 @@ fn stale_keys(keys: usize) -> String {
 }
 
 #[test]
+fn one_long_failing_key_leaves_no_other_undecided() {
+    let writes = (0..5_000).map(|value| ("a", "write", "arg", value));
+    let operations = writes.chain([("a", "read", "ret", 0), ("b", "write", "arg", 0)]);
+    let mut lines = String::new();
+    for (step, (key, f, field, value)) in operations.enumerate() {
+        let call = 2 * step;
+        let line = json!({ "client": 0, "key": key, "f": f, field: value, "call": call, "return": call + 1 });
+        writeln!(lines, "{line}").expect("writing to a String cannot fail");
+    }
+
+    let dir = TestDir::new();
+    dir.write("h.jsonl", lines);
+    let text = dir.anachron("check h.jsonl").run().assert_code(1).stdout;
+    assert!(!text.contains("undecided"), "{text}");
+}
+
+#[test]
 fn only_the_text_limits_the_count_of_anomalies() {
     let dir = TestDir::new();
     dir.write("h.jsonl", stale_keys(1_800));
@@ -501,6 +518,7 @@ fn only_the_text_limits_the_count_of_anomalies() {
         count.contains("of 1,800 reads were stale") && count.contains("objects are undecided"),
         "{brief}"
     );
+    assert!(count.contains("--exhaustive") && !exhaustive.contains("--exhaustive"), "{brief}");
     assert!(exhaustive.contains("  1,799 other objects are also not linearizable"), "{exhaustive}");
     for threads in [1, 7] {
         let other = dir.anachron(&format!("check h.jsonl --threads {threads}")).run().assert_code(1).stdout;

@@ -1,6 +1,6 @@
 //! Renders a verdict with its evidence, for both recorded histories and simulated runs.
 
-use anachron_checker::{HistoryVerdict, Progress, SubhistoryVerdict, Verdict, VerdictKind};
+use anachron_checker::{HistoryVerdict, Limit, Progress, SubhistoryVerdict, Verdict, VerdictKind};
 use anachron_report::number::count;
 use anachron_report::text::paragraph;
 use anachron_report::verdict::{self, Undecided};
@@ -8,6 +8,7 @@ use anachron_report::{Cause, ReportContent, ReportInput, Style, jsonl, text};
 use anachron_vocabulary::OperationId;
 
 use super::Wording;
+use crate::check::Setting;
 
 /// The maximum number of objects that are listed by name.
 const MAX_NAMES: usize = 5;
@@ -24,7 +25,7 @@ pub struct Evidence<'a> {
 impl Evidence<'_> {
     /// Renders the verdict, the evidence for one object, and the names of the first few other objects that did not pass.
     pub fn text(&self, wording: Wording) -> String {
-        self.main_object(wording) + &self.other_objects(wording.style)
+        self.main_object(wording) + &self.other_objects(wording.style) + &self.skipped_objects(wording)
     }
 
     fn main_object(&self, wording: Wording) -> String {
@@ -74,6 +75,20 @@ impl Evidence<'_> {
         let undecided = list(VerdictKind::Undecided, "", "undecided");
         let bound = if undecided.is_empty() { "" } else { "At least " };
         list(VerdictKind::NotLinearizable, bound, "also not linearizable") + &undecided
+    }
+
+    /// Says how to check the objects that a brief check has skipped after a violation, if there are any.
+    fn skipped_objects(&self, wording: Wording) -> String {
+        let has_skipped = self.input.judgement.parts.iter().any(|part| {
+            part.configurations == 0
+                && matches!(part.verdict, Verdict::Undecided(Progress { limit: Limit::Configurations, .. }))
+        });
+        if !has_skipped || self.input.violation().is_none() {
+            return String::new();
+        }
+
+        let flag = wording.syntax.quote(Setting::Exhaustive, "");
+        paragraph("  ", &format!("Use {flag} to check the objects that were skipped."), wording.style)
     }
 
     /// Returns a JSON record for each object that did not pass, then the explanation of the first violation and the

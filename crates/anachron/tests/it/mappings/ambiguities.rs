@@ -44,7 +44,7 @@ fn assert_only_second_is_qualified(agreeing: &str, differing: &str, assumed: Ver
     match Checker::new().strict(true).check_str(differing) {
         Ok(report) => assert_eq!(report.verdict(), Verdict::Violation, "{report}"),
         Err(error) => {
-            assert!(matches!(error, Error::Unchecked(_)) || !report.ignored_fields().is_empty(), "{error}")
+            assert!(matches!(error, Error::Unchecked(_)) || !report.ignored_fields().is_empty(), "{error}");
         }
     }
 }
