@@ -102,10 +102,9 @@ def main() -> None:
     for mutant in all_mutants()[arguments.start :][: arguments.count]:
         outcome = audit(arguments.anachron, mutant, arguments.seeds, mutant.number in harmless)
         print(mutant.number, outcome, mutant.place, mutant.code, sep="\t", flush=True)
-        if outcome not in MISSES:
-            found[mutant.path.parent.name] += 1
-        elif mutant.number not in harmless:
-            missed[mutant.path.parent.name] += 1
+        if mutant.number not in harmless:
+            counts = missed if outcome in MISSES else found
+            counts[mutant.path.parent.name] += 1
 
     for strategy in STRATEGIES:
         print(f"{strategy}: found {found[strategy]} of {found[strategy] + missed[strategy]} harmful mutants")

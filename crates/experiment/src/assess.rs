@@ -30,7 +30,7 @@ pub use driver::{Retry, SeedSearch, Subject, assess_with_retry};
 pub use evidence::Evidence;
 pub use policy::{Policy, UNANSWERED};
 pub use promised::{DRILL, Promised};
-pub(crate) use promised::{Review, may_lose_synced_data};
+pub(crate) use promised::{Review, choose_drill, may_lose_synced_data};
 pub use requirements::Requirements;
 pub(crate) use simulation::Checked;
 

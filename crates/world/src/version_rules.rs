@@ -50,7 +50,7 @@ impl VersionRules {
         (0..self.replicas).map(move |offset| NodeId::from_index((key.index() + offset) % self.nodes))
     }
 
-    /// Returns whether a node is among those.
+    /// Returns whether a node stores a key.
     pub fn is_replica(&self, node: NodeId, key: Key) -> bool {
         self.replicas_of(key).any(|replica| replica == node)
     }
@@ -65,11 +65,11 @@ impl VersionRules {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[doc(hidden)]
 pub enum DeliveryOrder {
-    /// None.
+    /// A node may apply writes in any order.
     Any,
     /// The earlier writes of the same coordinator since it booted. A node that has lost records in a crash becomes a new sender.
     Fifo,
-    /// All that its coordinator had applied.
+    /// All the writes that its coordinator had applied.
     Causal,
 }
 
@@ -89,11 +89,11 @@ pub enum Supersession {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[doc(hidden)]
 pub enum CausalContext {
-    /// Those that its coordinator stores.
+    /// The versions that its coordinator stores.
     Stored,
-    /// Those that its client has read through this coordinator since that booted.
+    /// The versions that its client has read through this coordinator since that booted.
     ReadHere,
-    /// Those of its client's last read.
+    /// The result of its client's last read.
     LastRead,
 }
 
@@ -101,7 +101,7 @@ pub enum CausalContext {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[doc(hidden)]
 pub enum Precision {
-    /// It does not.
+    /// A write supersedes exactly its causal past.
     Exact,
     /// A write may also supersede the earlier writes of its coordinator.
     OrdersCoordinator,
@@ -115,7 +115,7 @@ pub enum Precision {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[doc(hidden)]
 pub enum Repair {
-    /// Nothing.
+    /// It leaves them stale.
     Never,
     /// It sends its result to the stale members of its quorum.
     Quorum,

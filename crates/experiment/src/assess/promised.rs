@@ -15,6 +15,7 @@ use super::{Kind, Requirements};
 use crate::strategy::mode::{Consistency, Convergence, Level, Retries, Violation};
 use crate::strategy::{Declared, Mode, Promises, Purpose};
 pub use drills::DRILL;
+pub(crate) use drills::choose_drill;
 pub(crate) use history::may_lose_synced_data;
 pub(crate) use review::Review;
 

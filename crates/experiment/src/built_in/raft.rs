@@ -182,17 +182,21 @@ fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
     let start =
         start.command(TransferLeadership { to: leader }).expect_leader(leader).expect_write(follower, 1);
 
-    let without_leader = start.clone().command(RemoveNode { node: leader }).expect_voters(&nodes[1..]);
+    let mut drills = membership_drills(&start, nodes);
+
+    // A leader refuses writes and changes during a transfer, and abandons one whose target does not respond.
     let isolated = start.clone().isolate(follower);
     let transfer = TransferLeadership { to: follower };
-    let mut drills = vec![
-        without_leader.command(AddVoter { node: leader }).expect_voters(nodes),
-        start.clone().command(SetVoters { voters: nodes[..2].to_vec() }).expect_voters(&nodes[..2]),
-        // A transfer to a node that does not respond is abandoned. The leader has then given up any lease.
-        isolated.clone().command(transfer.clone()).expect_write(leader, 2).expect_read(leader, Some(2)),
-        // A deposed leader ends the requests that it cannot commit.
-        start.clone().isolate(leader).submit(leader, 2).wait().heal().expect_response(),
-    ];
+    let refusing =
+        isolated.clone().command(transfer.clone()).submit(leader, 2).command(RemoveNode { node: follower });
+    drills.push(refusing.expect_voters(nodes).expect_read(leader, Some(1)).expect_write(leader, 3));
+
+    // An isolated leader ends its requests when it steps down, which without `check_quorum` is only after healing.
+    let mut deposed = start.clone().isolate(leader).submit(leader, 2);
+    if !CHECK_QUORUM.is_met(subject) {
+        deposed = deposed.expect_leader(leader).heal();
+    }
+    drills.push(deposed.expect_response());
 
     // Without pre-votes, the returning node deposes the leader. Otherwise it needs a few heartbeats to catch up.
     if subject.is("pre_vote", "true") && heartbeat.saturating_mul(4) < longest_timeout {
@@ -208,6 +212,21 @@ fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
         drills.push(start.isolate(leader).expect_read(leader, Some(1)));
     }
     drills
+}
+
+/// Returns the drills that change the members of a cluster whose leader is the first of `nodes`.
+fn membership_drills(start: &Drill, nodes: &[NodeId]) -> Vec<Drill> {
+    let leader = nodes[0];
+    let without_leader = start.clone().command(RemoveNode { node: leader }).expect_voters(&nodes[1..]);
+    let alone = start.clone().command(SetVoters { voters: vec![leader] }).expect_voters(&[leader]);
+
+    // A new node votes only once it has caught up, however long that takes.
+    let waiting = alone.isolate(nodes[1]).command(AddVoter { node: nodes[1] }).expect_voters(&[leader]);
+    let grown = waiting.heal().expect_voters(&nodes[..2]).command(AddVoter { node: nodes[2] });
+    vec![
+        without_leader.command(AddVoter { node: leader }).expect_voters(nodes),
+        grown.expect_voters(&nodes[..3]),
+    ]
 }
 
 fn rules(subject: Subject<'_>) -> Rules {

@@ -119,19 +119,29 @@ fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
     let rejoined = diverged.promote(standby).expect_leader(standby).heal().expect_response();
     let value = if subject.is("rejoin", "merge") { 2 } else { 1 };
 
+    // The outcome survives a restart and another truncation, and does not undo a later write.
+    let restarted =
+        rejoined.clone().promote(leader).expect_leader(leader).isolate(leader).restart(leader).wait();
     let mut drills = vec![
-        rejoined.clone().promote(leader).expect_leader(leader).expect_read(leader, Some(value)),
-        rejoined
-            .restart(leader)
-            .wait()
-            .promote(leader)
-            .expect_leader(leader)
-            .expect_read(leader, Some(value)),
+        expect_stored(rejoined.clone(), leader, value),
+        expect_stored(restarted.promote(standby).expect_leader(standby).heal().wait(), leader, value),
+        expect_stored(rejoined.expect_write(standby, 3).restart(leader).wait(), leader, 3),
     ];
+
+    // A follower that has lost an entry after acknowledging it gets that entry again.
+    if !WAITS_FOR_DISK.is_met(subject) {
+        let forgetful = start.clone().stall_disk(standby).expect_write(leader, 2).heal().restart(standby);
+        drills.push(expect_stored(forgetful.expect_write(leader, 3).wait(), standby, 3));
+    }
     if subject.is("reads", "any") {
         drills.push(start.isolate(standby).expect_read(standby, Some(1)));
     }
     drills
+}
+
+/// Checks the value on a node, by making it the leader and reading there.
+fn expect_stored(drill: Drill, node: NodeId, value: i64) -> Drill {
+    drill.promote(node).expect_leader(node).expect_read(node, Some(value))
 }
 
 fn base_mode(subject: Subject<'_>) -> &'static str {

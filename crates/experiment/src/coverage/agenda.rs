@@ -14,6 +14,7 @@ use anachron_scenario::{Check, Scenario};
 use serde::{Deserialize, Serialize};
 
 use super::{Coverage, SearchNote};
+use crate::assess::choose_drill;
 use crate::strategy::{Declared, Promises, Survives};
 
 /// The situations and the checks of a strategy, each with the best status that it had in any run.
@@ -103,6 +104,11 @@ impl Agenda {
             if status != Status::Off || of_modes.iter().any(check.is_promised) {
                 agenda.checks.insert(check.name.to_owned(), status);
             }
+        }
+
+        if subject.description.drills.is_some() && subject.variant.strategy.weakenings.is_empty() {
+            let has_drill = promises.recovers && choose_drill(declared, scenario, subject.variant).is_some();
+            agenda.checks.insert("drills".to_owned(), if has_drill { Status::On } else { Status::Idle });
         }
         Some(agenda)
     }

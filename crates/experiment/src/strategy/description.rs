@@ -48,6 +48,8 @@ use super::{Declared, OptionError, Options, Strategy, StrategyEntry};
 #[doc(inline)]
 pub use crate::option_docs;
 
+type ListDrills = fn(Subject<'_>, &[NodeId]) -> Vec<Drill>;
+
 /// The description of a protocol. It accompanies the configured strategy, under whichever name that is registered.
 #[derive(Clone, Copy)]
 pub struct Description {
@@ -59,7 +61,7 @@ pub struct Description {
     pub(crate) features: &'static [FeatureDraw],
     pub(crate) situations: &'static [Situation],
     pub(crate) duties: fn(&Options<'_>) -> Result<Duties, OptionError>,
-    pub(crate) drills: fn(Subject<'_>, &[NodeId]) -> Vec<Drill>,
+    pub(crate) drills: Option<ListDrills>,
     pub(crate) data_type: fn(&anachron_scenario::Strategy) -> DataType,
     pub(crate) roles: fn(Subject<'_>) -> Roles,
     pub(crate) routing: Routing,
@@ -89,7 +91,7 @@ impl Description {
             features: &[],
             situations: &[],
             duties: |_| Ok(Duties::NONE),
-            drills: |_, _| Vec::new(),
+            drills: None,
             data_type: |_| DataType::StateMachine,
             roles: |_| Roles::Replicas,
             routing: Routing::Leader,
@@ -136,7 +138,7 @@ impl Description {
     /// Lists the drills that a configuration must pass, given its nodes in a random order. Each seed of `--chaos` runs one of them.
     #[must_use]
     pub const fn drills(self, drills: fn(Subject<'_>, &[NodeId]) -> Vec<Drill>) -> Self {
-        Self { drills, ..self }
+        Self { drills: Some(drills), ..self }
     }
 
     /// Says what the replicas store, which selects the operations of a search.

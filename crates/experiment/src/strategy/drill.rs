@@ -25,6 +25,7 @@ pub struct Drill {
 #[derive(Clone, Debug)]
 pub(crate) enum DrillStep {
     Isolate(NodeId),
+    StallDisk(NodeId),
     Heal,
     Restart(NodeId),
     Promote(NodeId),
@@ -39,7 +40,8 @@ pub(crate) enum DrillStep {
 }
 
 impl Drill {
-    /// Starts a drill. A correct cluster must be able to start, and to pass any one check, within `period`.
+    /// Starts a drill. A correct cluster must be able to start, and to pass any one check, within `period`. A drill whose
+    /// period exceeds 30 seconds does not run.
     pub fn new(period: VirtualDuration) -> Self {
         Self { period, steps: Vec::new() }
     }
@@ -54,7 +56,12 @@ impl Drill {
         self.then(DrillStep::Isolate(node))
     }
 
-    /// Restores all links.
+    /// Keeps the syncs that a node starts from finishing, so that a restart loses its latest records.
+    pub fn stall_disk(self, node: NodeId) -> Self {
+        self.then(DrillStep::StallDisk(node))
+    }
+
+    /// Restores all links and disks.
     pub fn heal(self) -> Self {
         self.then(DrillStep::Heal)
     }

@@ -389,7 +389,7 @@ impl Simulation<'_> {
 
         let mut violations = Vec::new();
         replicas.claims(from, to, message, &mut |claim| {
-            violations.extend(support.violation(from, claim, self.now))
+            violations.extend(support.violation(from, claim, self.now));
         });
         if let Some(text) = violations.first() {
             self.report_obligation(from, LEASE_SUPPORT, text);

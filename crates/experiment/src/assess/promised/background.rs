@@ -13,6 +13,8 @@ use anachron_vocabulary::{Key, NodeId, Operation, Ratio, VirtualDuration, Virtua
 use super::progress::finding;
 use crate::Experiment;
 use crate::assess::Finding;
+use crate::coverage::SearchNote;
+use crate::strategy::Declared;
 
 /// The number of handoff intervals or grace periods that the work may take. A purge needs four.
 const ROUNDS: u64 = 20;
@@ -23,24 +25,46 @@ const SLACK: VirtualDuration = VirtualDuration::secs(30);
 /// Work with a longer interval is not checked, because simulating its rounds would take too long.
 const MAX_INTERVAL: VirtualDuration = VirtualDuration::secs(10);
 
+/// Returns whether work that is tried at this interval must finish within [`ROUNDS`], and can be simulated for that long.
+fn is_checkable(interval: VirtualDuration, environment: &Environment) -> bool {
+    // The network's own loss outlasts the faults, and could defeat every round.
+    let max_loss = Ratio::new(1, 5).expect("a fifth is a probability");
+    let mut links =
+        environment.special_links.iter().map(|special| &special.link).chain([&environment.network]);
+    interval <= MAX_INTERVAL && !links.any(|link| max_loss.is_less_than(link.drop))
+}
+
+/// Returns a note for each kind of work that the options ask for, but that [`unfinished_work`] leaves out.
+pub(super) fn unchecked_notes(declared: Declared, environment: &Environment) -> Vec<SearchNote> {
+    let mut notes = Vec::new();
+    let Some(rules) = declared.duties.versions else { return notes };
+    for (name, interval) in [("handoffs", rules.handoff_interval), ("purges", rules.tombstone_grace)] {
+        if interval.is_some_and(|interval| !is_checkable(interval, environment)) {
+            let hint = "to check it, use an interval of at most 10 s and a loss of at most 20%";
+            notes.push(SearchNote::new(name, &format!("not checked: that {name} finish"), hint));
+        }
+    }
+    notes
+}
+
 /// Returns a hint or a tombstone that a node has at the end of the workload, and never gets rid of.
 pub(super) fn unfinished_work(
     experiment: &Experiment,
     environment: &Environment,
     run: &Run,
 ) -> Option<Finding> {
-    let rules = experiment.strategy.declared().duties.versions?;
+    let mut rules = experiment.strategy.declared().duties.versions?;
     let has_deletes = run.history.records.iter().any(|record| record.operation == Operation::Delete);
-    let interval =
-        if has_deletes { rules.handoff_interval.max(rules.tombstone_grace) } else { rules.handoff_interval }?;
-    if interval > MAX_INTERVAL || is_lossy(environment) {
-        return None;
-    }
+    rules.handoff_interval.take_if(|interval| !is_checkable(*interval, environment));
+    rules.tombstone_grace.take_if(|grace| !has_deletes || !is_checkable(*grace, environment));
+    let interval = rules.handoff_interval.max(rules.tombstone_grace)?;
 
+    // The longer run stops as soon as the work is done, so only a failure pays for its length.
     let mut longer = environment.clone();
     let settle = &mut longer.afterwards.as_mut()?.settle;
     *settle = *settle + interval.saturating_mul(ROUNDS) + SLACK;
     let allowed = *settle;
+    longer.step_limit = longer.step_limit.saturating_mul(ROUNDS);
 
     let healed = VirtualTime::ZERO + environment.duration;
     let is_done = AtomicBool::new(false);
@@ -58,14 +82,6 @@ pub(super) fn unfinished_work(
     let node = &experiment.nodes[work.node.index()];
     let text = format!("{node} has stored a {what} since {since}, and still does {allowed} after healing");
     Some(Finding { nodes: vec![work.node], ..finding(rule, healed, text) })
-}
-
-/// Returns whether the network's own loss, which outlasts the faults, could defeat every round.
-fn is_lossy(environment: &Environment) -> bool {
-    let max_loss = Ratio::new(1, 5).expect("a fifth is a probability");
-    let mut links =
-        environment.special_links.iter().map(|special| &special.link).chain([&environment.network]);
-    links.any(|link| max_loss.is_less_than(link.drop))
 }
 
 /// A version that a node must hand off or purge.
@@ -91,18 +107,26 @@ impl Backlog<'_> {
     fn work_in(&self, node: NodeId, stored: &[(Key, Option<NodeId>, AuditedVersion)]) -> Vec<Work> {
         let mut work = Vec::new();
         for &(key, hint_for, ref version) in stored {
-            // A tombstone stays for as long as it has a value as its sibling.
-            let mut register =
-                stored.iter().filter(|(other, hint_for, _)| *other == key && hint_for.is_none());
-            let awaits_purge = self.rules.tombstone_grace.is_some()
-                && self.rules.is_replica(node, key)
-                && register.all(|(.., sibling)| sibling.is_tombstone);
-            if hint_for.is_some() || awaits_purge {
+            let is_work = match hint_for {
+                Some(_) => self.rules.handoff_interval.is_some(),
+                None => {
+                    self.rules.tombstone_grace.is_some()
+                        && self.rules.is_replica(node, key)
+                        && is_deleted(stored, key)
+                }
+            };
+            if is_work {
                 work.push(Work { node, key, hint_for, version: version.id });
             }
         }
         work
     }
+}
+
+/// Returns whether a register has only tombstones. One that has a value as its sibling is not purged.
+fn is_deleted(stored: &[(Key, Option<NodeId>, AuditedVersion)], key: Key) -> bool {
+    let mut register = stored.iter().filter(|(other, hint_for, _)| *other == key && hint_for.is_none());
+    register.all(|(.., version)| version.is_tombstone)
 }
 
 impl Observer for Backlog<'_> {

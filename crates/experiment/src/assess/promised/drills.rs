@@ -20,6 +20,7 @@ use anachron_vocabulary::{
 use super::progress::finding;
 use crate::Experiment;
 use crate::assess::Finding;
+use crate::run::with_storm_limit;
 use crate::strategy::Declared;
 use crate::strategy::drill::{Drill, DrillStep};
 use crate::swarm::{Rng, Stream};
@@ -34,17 +35,20 @@ const LATENCY: Distribution = Distribution::Constant(VirtualDuration::micros(10)
 /// The time after an action, in which a few round trips finish.
 const ACTION_TIME: VirtualDuration = VirtualDuration::micros(200);
 
+/// A time that outlasts any drill.
+const FOREVER: VirtualDuration = VirtualDuration::secs(1_000_000);
+
 /// The number of attempts that a client spreads over a period.
 const ATTEMPTS: u32 = 20;
 
 /// The factor by which the period grows before a failure counts, so that a series of split votes is no false alarm.
 const PATIENCE: u64 = 10;
 
-/// A drill takes a few thousand steps, unless its options combine very long and very short timers.
-const STEP_LIMIT: u64 = 500_000;
+/// A longer period would take too many heartbeats to simulate.
+const MAX_PERIOD: VirtualDuration = VirtualDuration::secs(30);
 
 /// Returns the drill that a variant's seed selects, if its scenario is checked against its options.
-pub(super) fn choose(declared: Declared, scenario: &Scenario, variant: &Variant) -> Option<Drill> {
+pub(crate) fn choose_drill(declared: Declared, scenario: &Scenario, variant: &Variant) -> Option<Drill> {
     let subject = declared.subject(scenario, variant)?;
     if scenario.checked_against() != Against::Options || scenario.has_steps() {
         return None;
@@ -57,13 +61,16 @@ pub(super) fn choose(declared: Declared, scenario: &Scenario, variant: &Variant)
     let mut rng = Rng::unscaled(variant.seed, Stream::Drill);
     let mut nodes: Vec<NodeId> = scenario.node_ids().collect();
     rng.shuffle(&mut nodes);
-    let drills = (subject.description.drills)(subject, &nodes);
+    let mut drills = subject.description.drills?(subject, &nodes);
+    drills.retain(|drill| drill.period <= MAX_PERIOD);
     (!drills.is_empty()).then(|| rng.pick(&drills))
 }
 
 /// Returns the failure of an experiment's drill.
 pub(super) fn check(experiment: &Experiment, seed: u64) -> Option<Finding> {
     let drill = experiment.review.drill.as_ref()?;
+
+    // Only a drill that fails is repeated with more time, and only the second failure counts.
     first_failure(experiment, seed, &drill.steps, drill.period)?;
     let failed = first_failure(experiment, seed, &drill.steps, drill.period.saturating_mul(PATIENCE))?;
 
@@ -89,10 +96,8 @@ fn first_failure(
     }
 
     let mut leaders = Leaders::default();
-    let run = experiment.strategy.run_until(&environment, &mut leaders, &AtomicBool::new(false));
-    if run.step_limit_reached {
-        return None;
-    }
+    let run =
+        experiment.strategy.run_until(&with_storm_limit(&environment), &mut leaders, &AtomicBool::new(false));
     steps.iter().zip(ends).position(|(step, end)| !holds(step, end, &run.history, &leaders))
 }
 
@@ -112,7 +117,7 @@ fn idle_cluster(original: &Environment, seed: u64, period: VirtualDuration) -> E
         faults: Vec::new(),
         operator: Vec::new(),
         duration: period,
-        step_limit: STEP_LIMIT,
+        step_limit: u64::MAX,
         afterwards: None,
     }
 }
@@ -125,6 +130,11 @@ fn append_step(environment: &mut Environment, step: &DrillStep, period: VirtualD
         DrillStep::Isolate(node) => {
             let others = nodes.filter(|&other| other != node).map(Endpoint::Node).collect();
             let fault = Fault::Partition { groups: vec![vec![Endpoint::Node(node)], others] };
+            environment.faults.push(ScheduledFault { at, until: None, fault, label: String::new() });
+            ACTION_TIME
+        }
+        DrillStep::StallDisk(node) => {
+            let fault = Fault::SlowDisk { node, extra: Distribution::Constant(FOREVER) };
             environment.faults.push(ScheduledFault { at, until: None, fault, label: String::new() });
             ACTION_TIME
         }
@@ -185,7 +195,7 @@ fn add_client(
         name: format!("drill{index}"),
         workload: Workload::Script(vec![ScriptedOperation { at, key: Key(0), operation, node: None }]),
         choice: NodeChoice::Leader(vec![node]),
-        timeout: period.saturating_mul(1_000),
+        timeout: FOREVER,
         retry: Retry {
             attempts: ATTEMPTS,
             backoff: Distribution::Constant(VirtualDuration(period.0 / u64::from(ATTEMPTS))),
@@ -225,6 +235,7 @@ fn describe(step: &DrillStep, names: &[String]) -> String {
     let name = |node: &NodeId| names[node.index()].as_str();
     match step {
         DrillStep::Isolate(node) => format!("isolate {}", name(node)),
+        DrillStep::StallDisk(node) => format!("stall the disk of {}", name(node)),
         DrillStep::Heal => "heal".to_owned(),
         DrillStep::Restart(node) => format!("restart {}", name(node)),
         DrillStep::Promote(node) => format!("promote {}", name(node)),

@@ -7,7 +7,7 @@ use anachron_scenario::{Check, Checks, Scenario, Variant};
 use anachron_sim::{Environment, Run};
 use anachron_trace::NoopObserver;
 
-use super::{Promised, drills};
+use super::{Promised, background, choose_drill};
 use crate::assess::{Assessment, Evidence, Finding, Kind};
 use crate::campaign::{incomplete_after_healing, with_longer_deadlines};
 use crate::coverage::{Agenda, Coverage, SearchNote};
@@ -48,7 +48,7 @@ impl Review {
         let may_stall = checks.is_some()
             && declared.promises(scenario, variant).is_some_and(|promises| !promises.recovers);
         let includes_obligations = Promised::includes_obligations(scenario);
-        let drill = drills::choose(declared, scenario, variant);
+        let drill = choose_drill(declared, scenario, variant);
         Self { checks, includes_obligations, accepts_excess, may_stall, drill, ..Self::default() }
     }
 
@@ -109,6 +109,10 @@ impl Review {
                 );
                 coverage.add_note(&note.about_seed(environment.seed));
             }
+        }
+
+        for note in background::unchecked_notes(declared, environment) {
+            coverage.add_note(&note);
         }
 
         let run = &result.run;
