@@ -182,7 +182,8 @@ fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
     let start =
         start.command(TransferLeadership { to: leader }).expect_leader(leader).expect_write(follower, 1);
 
-    let mut drills = membership_drills(&start, nodes);
+    let without_leader = start.clone().command(RemoveNode { node: leader }).expect_voters(&nodes[1..]);
+    let mut drills = vec![without_leader.command(AddVoter { node: leader }).expect_voters(nodes)];
 
     // A leader refuses writes and changes during a transfer, and abandons one whose target does not respond.
     let isolated = start.clone().isolate(follower);
@@ -198,9 +199,14 @@ fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
     }
     drills.push(deposed.expect_response());
 
-    // Without pre-votes, the returning node deposes the leader. Otherwise it needs a few heartbeats to catch up.
-    if subject.is("pre_vote", "true") && heartbeat.saturating_mul(4) < longest_timeout {
-        drills.push(isolated.expect_write(leader, 2).heal().command(transfer).expect_leader(follower));
+    // Without pre-votes, a node that returns may depose the leader, which then forgets its commands (dissertation, section 9.6).
+    if subject.is("pre_vote", "true") {
+        drills.push(shrink_and_grow(start.clone(), nodes));
+
+        // A target that lags needs a few heartbeats to catch up.
+        if heartbeat.saturating_mul(4) < longest_timeout {
+            drills.push(isolated.expect_write(leader, 2).heal().command(transfer).expect_leader(follower));
+        }
     }
 
     // With a drift of 10%, a lease lasts for over four fifths of the timeout, and it may be two heartbeats old.
@@ -214,19 +220,15 @@ fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
     drills
 }
 
-/// Returns the drills that change the members of a cluster whose leader is the first of `nodes`.
-fn membership_drills(start: &Drill, nodes: &[NodeId]) -> Vec<Drill> {
+/// Reduces the voters to the leader, which is the first of `nodes`, and then adds two.
+fn shrink_and_grow(start: Drill, nodes: &[NodeId]) -> Drill {
     let leader = nodes[0];
-    let without_leader = start.clone().command(RemoveNode { node: leader }).expect_voters(&nodes[1..]);
-    let alone = start.clone().command(SetVoters { voters: vec![leader] }).expect_voters(&[leader]);
+    let alone = start.command(SetVoters { voters: vec![leader] }).expect_voters(&[leader]);
 
     // A new node votes only once it has caught up, however long that takes.
     let waiting = alone.isolate(nodes[1]).command(AddVoter { node: nodes[1] }).expect_voters(&[leader]);
     let grown = waiting.heal().expect_voters(&nodes[..2]).command(AddVoter { node: nodes[2] });
-    vec![
-        without_leader.command(AddVoter { node: leader }).expect_voters(nodes),
-        grown.expect_voters(&nodes[..3]),
-    ]
+    grown.expect_voters(&nodes[..3])
 }
 
 fn rules(subject: Subject<'_>) -> Rules {
