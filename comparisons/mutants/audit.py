@@ -70,12 +70,11 @@ def harmless_mutants() -> set[int]:
         return {int(row["mutant"]) for row in rows if row["class"] != "harmful"}
 
 
-def audit(anachron: str, mutant: Mutant, seeds: int, is_harmless: bool) -> str:
-    """Share the seeds among the modes. If a harmful mutant survives that, give each mode all the seeds."""
+def audit(anachron: str, mutant: Mutant, seeds: int) -> str:
+    """Share the seeds among the modes. If the mutant survives that, give each mode all the seeds."""
     modes = MODES[mutant.path.parent.name]
     # Results are printed in batches, so a short search finds a mutant whose failing runs are slow.
-    budgets = [10, seeds // len(modes)] if is_harmless else [10, seeds // len(modes), seeds]
-    for budget in budgets:
+    for budget in [10, seeds // len(modes), seeds]:
         outcome = search(anachron, modes, budget, mutant)
         if outcome not in (SURVIVED, NOT_REACHED):
             break
@@ -83,11 +82,11 @@ def audit(anachron: str, mutant: Mutant, seeds: int, is_harmless: bool) -> str:
 
 
 def main() -> None:
-    """Print a row for each mutant, and then the scores."""
+    """Print a row for each mutant that may be harmful, and then the scores."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("anachron")
     parser.add_argument("--start", type=int, default=0, help="the position of the first mutant")
-    parser.add_argument("--count", type=int, default=400)
+    parser.add_argument("--count", type=int, default=432)
     parser.add_argument("--seeds", type=int, default=1000)
     arguments = parser.parse_args()
 
@@ -100,11 +99,12 @@ def main() -> None:
     found: Counter[str] = Counter()
     missed: Counter[str] = Counter()
     for mutant in all_mutants()[arguments.start :][: arguments.count]:
-        outcome = audit(arguments.anachron, mutant, arguments.seeds, mutant.number in harmless)
+        if mutant.number in harmless:
+            continue
+        outcome = audit(arguments.anachron, mutant, arguments.seeds)
         print(mutant.number, outcome, mutant.place, mutant.code, sep="\t", flush=True)
-        if mutant.number not in harmless:
-            counts = missed if outcome in MISSES else found
-            counts[mutant.path.parent.name] += 1
+        counts = missed if outcome in MISSES else found
+        counts[mutant.path.parent.name] += 1
 
     for strategy in STRATEGIES:
         print(f"{strategy}: found {found[strategy]} of {found[strategy] + missed[strategy]} harmful mutants")

@@ -18,7 +18,7 @@ from pathlib import Path
 SOURCES = Path("crates/replication/src")
 STRATEGIES = ["single_leader", "leaderless", "multi_leader", "raft"]
 
-# These files and lines configure, describe or deliberately break a protocol, or serve another strategy.
+# These files and lines configure or describe a protocol, select an injected bug, or serve another strategy.
 OTHER_FILES = re.compile(r"audit|config|consensus_log|footprint|messages|testing|\w+_bugs")
 OTHER_FUNCTIONS = re.compile(r"claim\w*|fmt|show|state|upholds")
 OTHER_LINES = re.compile(
