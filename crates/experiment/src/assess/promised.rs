@@ -112,7 +112,7 @@ impl Requirements {
         let mut mode = *mode;
         mode.at_rest = match mode.at_rest {
             Convergence::MajorityAgrees if !has_probes => Convergence::MayDiffer,
-            Convergence::AllAgree if promises.is_some_and(|promises| !promises.catches_up) => {
+            Convergence::AllAgree if promises.is_some_and(|promises| !promises.converges_when_idle()) => {
                 Convergence::MayDiffer
             }
             convergence => convergence,

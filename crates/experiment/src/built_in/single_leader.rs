@@ -91,6 +91,8 @@ fn promises(subject: Subject<'_>) -> Promises {
     promises.ordered_updates = ordered_updates;
     promises.ordered_per_node = ordered_updates;
     promises.catches_up = catches_up;
+    // Without heartbeats, the leader does not learn that a follower has lost entries which it had acknowledged.
+    promises.needs_write_to_catch_up = !elects && !syncs && subject.loses_memory();
     promises.stable_leader = elects && is_fenced;
     promises.tolerates_minority = elects && is_fenced && copies <= electors;
     promises.spare_nodes = if elects { nodes.saturating_sub(copies.max(electors)) } else { 0 };

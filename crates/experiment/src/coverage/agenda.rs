@@ -56,7 +56,7 @@ const OPTIONAL_CHECKS: [OptionalCheck; 8] = [
         is_promised: |it| it.writes_survive > Survives::Nothing,
         has_evidence: |_| true,
     },
-    OptionalCheck { name: "convergence", is_promised: |it| it.catches_up, has_evidence: heals },
+    OptionalCheck { name: "convergence", is_promised: Promises::converges_when_idle, has_evidence: heals },
     OptionalCheck { name: "recovery after the faults", is_promised: |it| it.recovers, has_evidence: heals },
     OptionalCheck {
         name: "leader stability",

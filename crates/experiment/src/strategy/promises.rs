@@ -23,8 +23,10 @@ pub struct Promises {
     pub fresh_reads: bool,
     /// A write supersedes the writes that the same node has already acknowledged.
     pub ordered_per_node: bool,
-    /// After healing, the replicas converge without further operations.
+    /// After healing, the replicas converge.
     pub catches_up: bool,
+    /// A replica that lags may be noticed only at the next write, so an idle cluster need not converge.
+    pub needs_write_to_catch_up: bool,
     /// A leader with healthy links to a majority stays in office, unless an operator intervenes.
     pub stable_leader: bool,
     /// Operations finish while only the mode's [required links](super::mode::RequiredLinks) are healthy.
@@ -70,6 +72,7 @@ impl Promises {
         fresh_reads: false,
         ordered_per_node: false,
         catches_up: false,
+        needs_write_to_catch_up: false,
         stable_leader: false,
         tolerates_minority: false,
         spare_nodes: 0,
@@ -94,6 +97,10 @@ impl Promises {
             deduplicates: true,
             ..Self::NONE
         }
+    }
+
+    pub(crate) fn converges_when_idle(&self) -> bool {
+        self.catches_up && !self.needs_write_to_catch_up
     }
 
     /// Adds a leader that a majority of `voters` elects. Unless it `checks_quorum`, a node with faulty links can disrupt it.

@@ -21,7 +21,7 @@ fn scenario(mode: &str, options: &Json) -> Json {
         "cluster": {"nodes": 4, "network": {"latency": {"uniform": {"low": "1ms", "high": "15ms"}}, "fifo": false}},
         "duration": "1s",
         "clients": [{
-            "name": "c", "count": 3, "node": "random",
+            "name": "c", "count": 3, "node": {"round-robin": ["n1", "n2", "n3", "n4"]},
             "workload": {"operations": 20, "keys": 3, "think_time": "5ms", "mix": {"read": 2, "write": 2, "delete": 1}},
         }],
         "faults": [{"at": "100ms", "until": "700ms", "partition": [["n2"], ["n1", "n3", "n4"]]}],

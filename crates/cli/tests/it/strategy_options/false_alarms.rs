@@ -200,6 +200,13 @@ fn the_data_type_the_roles_and_the_fault_model_follow_the_options() {
             "lamport-one --nodes 3 --latency 20ms --seeds 55887..55888",
             "n=1 r=1 w=1 quorums=sloppy hint_after=40ms resend_interval=5ms read_repair=all-replicas",
         ),
+        // The only lock server keeps its state in memory, so it must not crash.
+        ("lease-lock-viewstamped --nodes 3 --seeds 12333..12334", "lock_nodes=1 resource=checks-token"),
+        // A follower loses the last entries, and no heartbeat reveals that.
+        (
+            "single-leader-manual-failover --nodes 5 --seeds 61986..61987",
+            "heartbeat_interval=5ms replication_delay=50ms sessions=false",
+        ),
         // No clock may drift.
         ("raft-lease --seeds 0..20", "clock_drift_bound_ppm=0"),
     ];

@@ -8,7 +8,7 @@ use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, Ratio, VirtualTime}
 
 use super::liveness::{peers, schedule};
 use super::{Chaos, Draft, Theme};
-use crate::strategy::mode::Cluster;
+use crate::strategy::mode::{Cluster, Crashes};
 use crate::swarm::{Kind, Rng, Stream};
 
 /// The share of runs in which the node is deposed and elected again, instead of restarted.
@@ -31,6 +31,13 @@ impl Chaos<'_> {
         let mut node = rng.node(limits.targets);
         if self.full.mode.cluster == Cluster::Locks && rng.percent(RESOURCE_PERCENT) {
             node = NodeId(self.full.server_count(scenario));
+        }
+        // A service of one or two servers that keep their state in memory cannot spare any, so its resource restarts.
+        let servers = self.lock_servers(scenario);
+        let is_vital =
+            self.full.mode.crashes == Crashes::MinorityRestarts && servers < 3 && node.index() < servers;
+        if self.full.mode.cluster == Cluster::Locks && is_vital {
+            node = NodeId::from_index(servers);
         }
         let reelects = rng.percent(REELECTION_PERCENT) && limits.kinds.contains(&Kind::Promote);
         let is_pivot = rng.percent(PIVOT_PERCENT);

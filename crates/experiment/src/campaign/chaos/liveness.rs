@@ -117,7 +117,7 @@ impl Chaos<'_> {
     }
 
     /// Returns the number of lock servers that the options select, or else of the nodes that are not auxiliary.
-    fn lock_servers(&self, scenario: &Scenario) -> usize {
+    pub(super) fn lock_servers(&self, scenario: &Scenario) -> usize {
         let declared = self.full.declared.lock_servers(scenario, &scenario.variants[0]);
         declared.unwrap_or(self.full.server_count(scenario).into())
     }
