@@ -52,6 +52,19 @@ impl OperatorCommand {
             Self::SetVoters { voters } => voters,
         }
     }
+
+    /// Describes the command, given the names of its [nodes](Self::nodes).
+    #[doc(hidden)]
+    pub fn describe(&self, nodes: &str) -> String {
+        match self {
+            Self::TransferLeadership { .. } => format!("transfer leadership to {nodes}"),
+            Self::AddLearner { .. } => format!("add {nodes} as a learner"),
+            Self::AddVoter { .. } => format!("add {nodes} as a voter"),
+            Self::RemoveNode { .. } => format!("remove {nodes}"),
+            Self::SetVoters { .. } => format!("make {nodes} the voters"),
+            Self::Promote => "take over as leader".to_owned(),
+        }
+    }
 }
 
 impl fmt::Debug for OperatorCommand {

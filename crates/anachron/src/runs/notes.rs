@@ -94,7 +94,8 @@ impl Report<'_> {
     fn step_down_note(&self) -> Option<String> {
         let strategy = &self.variant().strategy;
         let entry = self.source().strategies.iter().find(|entry| entry.name == strategy.name)?;
-        entry.options.iter().find(|option| option.name == "check_quorum")?;
+        let quorum_check = entry.declared().option_for(Purpose::QuorumCheck)?;
+        entry.options.iter().find(|option| option.name == quorum_check)?;
 
         let mut terms: Vec<Option<u64>> = vec![None; self.nodes.len()];
         let mut stepped_down: Vec<Option<VirtualTime>> = vec![None; self.nodes.len()];

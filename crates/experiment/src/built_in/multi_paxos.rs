@@ -43,7 +43,7 @@ const OPTIONS: &[OptionRow] = &[
         OptionRow::new("heartbeat_interval", ValueType::Duration, "how often the leader sends heartbeats and resends unacknowledged messages").default("50ms").drawn_since(1, HEARTBEAT).purpose(Purpose::Heartbeat),
         OptionRow::new("check_quorum", ValueType::Flag, "whether a node runs a pre-vote before phase 1 and a leader steps down when it loses \
          contact with a majority; if disabled, a single failed link can block progress until it \
-         recovers").default("true").drawn_since(1, FLAG),
+         recovers").default("true").drawn_since(1, FLAG).purpose(Purpose::QuorumCheck),
         OptionRow::new("initial_leader", ValueType::Node, "a node that starts phase 1 immediately on its first boot").drawn_since(1, FIRST_CANDIDATE).purpose(Purpose::InitialLeader),
         OptionRow::new("decisions_per_message", ValueType::Number(1, 1_000_000), "maximum number of decisions per catch-up message").default("64").drawn_since(1, BATCH_SIZE),
     ];

@@ -70,7 +70,8 @@ const OPTIONS: &[OptionRow] = &[
          receive blocks progress until its links recover",
     )
     .default("true")
-    .drawn_since(1, FLAG),
+    .drawn_since(1, FLAG)
+    .purpose(Purpose::QuorumCheck),
     OptionRow::new(
         "clock_drift_bound_ppm",
         ValueType::Number(0, 999_999),

@@ -79,7 +79,8 @@ const OPTIONS: &[OptionRow] = &[
          majority",
     )
     .default("true")
-    .drawn_since(1, FLAG),
+    .drawn_since(1, FLAG)
+    .purpose(Purpose::QuorumCheck),
     OptionRow::new(
         "resend_interval",
         ValueType::Duration,

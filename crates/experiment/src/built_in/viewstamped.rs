@@ -66,7 +66,8 @@ const OPTIONS: &[OptionRow] = &[
          until it recovers",
     )
     .default("true")
-    .drawn_since(1, FLAG),
+    .drawn_since(1, FLAG)
+    .purpose(Purpose::QuorumCheck),
 ];
 
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)

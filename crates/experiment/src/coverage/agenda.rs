@@ -106,6 +106,10 @@ impl Agenda {
             }
         }
 
+        if subject.description.entry.declared().duties.versions.is_some() {
+            let status = if declared.duties.versions.is_some() { Status::On } else { Status::Off };
+            agenda.checks.insert("retention and delivery order of versions".to_owned(), status);
+        }
         if subject.description.drills.is_some() && subject.variant.strategy.weakenings.is_empty() {
             let has_drill = promises.recovers && choose_drill(declared, scenario, subject.variant).is_some();
             agenda.checks.insert("drills".to_owned(), if has_drill { Status::On } else { Status::Idle });

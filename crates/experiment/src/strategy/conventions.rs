@@ -26,6 +26,7 @@ pub(super) fn option_for(purpose: Purpose) -> Option<&'static str> {
         Purpose::ReplicationDelay => "replication_delay",
         Purpose::Siblings => "siblings",
         Purpose::ReadRepair => "read_repair",
+        Purpose::QuorumCheck => "check_quorum",
         Purpose::SuspicionTimeout => return None,
     })
 }

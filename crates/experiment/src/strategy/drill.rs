@@ -39,6 +39,14 @@ pub(crate) enum DrillStep {
     ExpectVoters(Vec<NodeId>),
 }
 
+impl DrillStep {
+    /// Returns whether the step takes almost no time and checks nothing.
+    pub(crate) fn is_action(&self) -> bool {
+        use DrillStep::{Command, Heal, Isolate, Promote, Restart, StallDisk, Submit};
+        matches!(self, Isolate(_) | StallDisk(_) | Heal | Restart(_) | Promote(_) | Command(_) | Submit(..))
+    }
+}
+
 impl Drill {
     /// Starts a drill. A correct cluster must be able to start, and to pass any one check, within `period`. A drill whose
     /// period exceeds 30 seconds does not run.

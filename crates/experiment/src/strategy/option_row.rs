@@ -100,6 +100,8 @@ pub enum Purpose {
     Siblings,
     /// Which replicas a read repairs, or `never`. A note on diverged replicas may suggest `all-replicas`.
     ReadRepair,
+    /// Whether a leader steps down when it loses its majority. A note on a rejected request may mention that.
+    QuorumCheck,
 }
 
 impl OptionRow {

@@ -6,7 +6,10 @@ use std::sync::atomic::AtomicBool;
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::Assessor;
 use anachron_experiment::check::Limits;
+use anachron_experiment::strategy::Configured;
+use anachron_node::{Context, Disk, OperatorCommand, Replica, Request, View};
 use anachron_scenario::Scenario;
+use anachron_vocabulary::{Key, NodeId, Value};
 use serde_json::{Value as Json, json};
 
 const SEEDS: u64 = 12;
@@ -109,6 +112,11 @@ fn no_node_may_vote_during_a_lease() {
     let mut file = scenario("raft-lease", &json!({}));
     file["operator"] = json!([{"at": "300ms", "promote": "n3"}]);
     assert_caught(&file, &json!({"reads": "read-index"}), "Lease Support");
+
+    // A transfer ends only the lease of its own term.
+    file["strategy"]["options"]["initial_leader"] = "n1".into();
+    file["operator"] = json!([{"at": "120ms", "transfer": "n4"}, {"at": "400ms", "promote": "n3"}]);
+    assert_caught(&file, &json!({"reads": "read-index"}), "Lease Support");
 }
 
 #[test]
@@ -124,4 +132,53 @@ fn a_lock_request_must_end_after_healing() {
     file["clients"] = json!([{"name": "A", "node": "n4", "workload": {"operations": 2, "start": "500ms"}}]);
     file["faults"] = json!([]);
     assert_caught(&file, &json!({"resend_interval": "1h"}), "drill");
+}
+
+/// A node that does nothing until an operator gives it a command.
+struct Allergic;
+
+impl Replica for Allergic {
+    type Config = ();
+    type Message = ();
+    type Timer = ();
+    type Record = ();
+
+    fn boot((): &(), _: Disk<'_, ()>, _: &mut Context<'_, Self>) -> Self {
+        Self
+    }
+
+    fn on_client(&mut self, _: Request, _: &mut Context<'_, Self>) {}
+
+    fn on_message(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+
+    fn on_timer(&mut self, (): (), _: &mut Context<'_, Self>) {}
+
+    fn on_operator(&mut self, _: OperatorCommand, _: &mut Context<'_, Self>) {
+        panic!("no commands");
+    }
+
+    fn view(&self) -> View {
+        View::default()
+    }
+
+    fn contents(&self) -> Vec<(Key, Value)> {
+        Vec::new()
+    }
+}
+
+#[test]
+fn a_panic_in_a_drill_is_reported() {
+    let scenario = Scenario::parse(&scenario("raft-read-index", &json!({})).to_string()).unwrap();
+    let variant = &scenario.variants[0];
+    let mut experiment = Experiment::new(&scenario, variant).unwrap();
+    let nodes = experiment.strategy.declared().attach(Box::new(Configured::<Allergic>(())));
+    experiment.strategy = Experiment::with_strategy(nodes, &scenario, variant).unwrap().strategy;
+
+    let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 0);
+    let drill = run.assessment.findings().iter().find(|finding| finding.rule == "drill").unwrap();
+    assert!(
+        drill.text.contains("transfer leadership to n") && drill.text.ends_with("no commands"),
+        "{}",
+        drill.text
+    );
 }

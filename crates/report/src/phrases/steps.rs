@@ -147,15 +147,7 @@ impl Phrases<'_> {
     }
 
     fn command(&self, command: &OperatorCommand) -> String {
-        let nodes = self.nodes(command.nodes());
-        match command {
-            OperatorCommand::TransferLeadership { .. } => format!("transfer leadership to {nodes}"),
-            OperatorCommand::AddLearner { .. } => format!("add {nodes} as a learner"),
-            OperatorCommand::AddVoter { .. } => format!("add {nodes} as a voter"),
-            OperatorCommand::RemoveNode { .. } => format!("remove {nodes}"),
-            OperatorCommand::SetVoters { .. } => format!("make {nodes} the voters"),
-            OperatorCommand::Promote => "take over as leader".to_owned(),
-        }
+        command.describe(&self.nodes(command.nodes()))
     }
 
     /// Returns a verb phrase for each change to a node's role, commit index and published state.
@@ -316,7 +308,7 @@ impl Phrases<'_> {
                 EventKind::Return { id, outcome, .. } => effects.push(self.result(step, *id, outcome)),
                 EventKind::Appended { .. } if !self.is_exact => effects.push("writes to its disk".to_owned()),
                 EventKind::Note { text, .. } if self.is_exact && notes < MAX_OUTPUTS => {
-                    effects.push(format!("logs {}", self.quoted(text)));
+                    effects.push(format!("notes {}", self.quoted(text)));
                     notes += 1;
                 }
                 EventKind::Broken { text, .. } if !self.is_exact => {

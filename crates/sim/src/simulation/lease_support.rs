@@ -12,6 +12,8 @@ pub(super) struct LeaseSupport {
     /// The true time for which even the fastest clock keeps its node from voting.
     duration: VirtualDuration,
     accepted: Vec<Option<Heartbeat>>,
+    /// The terms whose leaders have given up their leases.
+    surrendered_terms: Vec<u64>,
 }
 
 #[derive(Clone, Copy)]
@@ -23,7 +25,12 @@ struct Heartbeat {
 
 impl LeaseSupport {
     pub(super) fn new(heartbeat: &'static str, duration: VirtualDuration, nodes: usize) -> Self {
-        Self { heartbeat, duration, accepted: vec![None; nodes] }
+        Self { heartbeat, duration, accepted: vec![None; nodes], surrendered_terms: Vec::new() }
+    }
+
+    /// Records that the leader of a term hands over, after which nothing relies on its heartbeats.
+    pub(super) fn on_transfer(&mut self, term: u64) {
+        self.surrendered_terms.push(term);
     }
 
     /// Records a message that reaches a node whose term is `own_term`.
@@ -51,7 +58,10 @@ impl LeaseSupport {
         };
         let heartbeat = self.accepted[node.index()]?;
         let elapsed = now.since(heartbeat.arrived);
-        if term <= heartbeat.term || elapsed >= self.duration {
+        if term <= heartbeat.term
+            || elapsed >= self.duration
+            || self.surrendered_terms.contains(&heartbeat.term)
+        {
             return None;
         }
 

@@ -126,14 +126,16 @@ impl Obligations {
         }
     }
 
-    /// Records a command that a node has not ignored.
-    pub(super) fn on_command(&mut self, command: &OperatorCommand) {
-        self.has_changed_members |=
-            !matches!(command, OperatorCommand::Promote | OperatorCommand::TransferLeadership { .. });
-
-        // A leader gives up its lease when it hands over, which it may also do after a change of the members.
-        if *command != OperatorCommand::Promote {
-            self.lease_support = None;
+    /// Records a command that a node has accepted in `term`.
+    pub(super) fn on_command(&mut self, command: &OperatorCommand, term: u64) {
+        match (command, &mut self.lease_support) {
+            (OperatorCommand::TransferLeadership { .. }, Some(support)) => support.on_transfer(term),
+            (OperatorCommand::TransferLeadership { .. } | OperatorCommand::Promote, _) => {}
+            _ => {
+                self.has_changed_members = true;
+                // The change may remove the leader of any later term, which then hands over too.
+                self.lease_support = None;
+            }
         }
     }
 

@@ -160,7 +160,7 @@ fn lost_data(trace: &Trace, position: usize) -> String {
 /// Returns the verb phrases for the notes and messages among a step's events.
 pub(super) fn of_outputs(trace: &Trace, events: &[Json]) -> Vec<String> {
     let notes = events.iter().filter(|event| event["what"] == "note");
-    let mut clauses: Vec<_> = notes.map(|note| format!("logs `{}{CUT}`", text(&note["text"]))).collect();
+    let mut clauses: Vec<_> = notes.map(|note| format!("notes `{}{CUT}`", text(&note["text"]))).collect();
 
     let sent: Vec<&Json> = events.iter().filter(|event| event["what"] == "sent").collect();
     let field = if sent.len() == 1 { "label" } else { "type" };

@@ -136,6 +136,18 @@ fn no_combination_with_fallbacks_or_purges_gives_a_false_alarm() {
             format!("quorums={}", random.pick(&["strict", "sloppy"])),
             format!("hint_after={}ms", random.pick(&[10, 40, 100])),
         ];
+        if mode != "lamport-one" && random.below(2) == 0 {
+            let schemes = [
+                "lamport",
+                "wall-clock",
+                "hybrid",
+                "version-vector",
+                "server-vector",
+                "client-vector",
+                "dotted",
+            ];
+            options.push(format!("versions={}", random.pick(&schemes)));
+        }
         if random.below(2) == 0 {
             options.push(format!("tombstone_grace={}ms --model key-value", random.pick(&[20, 60, 200])));
         }

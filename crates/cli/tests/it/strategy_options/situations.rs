@@ -16,7 +16,8 @@ fn run(command: &str) -> (i32, String) {
 /// Returns the number of situations that a search has reached, and the number that it has named instead.
 fn account(entry: &StrategyEntry, command: &str) -> [usize; 2] {
     let output = anachron(&format!("{command} -v --width 1000")).run();
-    if output.code == 2 {
+    // Some values need another option, but a mode must always run.
+    if output.code == 2 && command.contains("--set") {
         return [0, 0];
     }
     assert!([0, 5].contains(&output.code), "{command}\n{}", output.stdout);

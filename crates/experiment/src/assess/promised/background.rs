@@ -53,49 +53,74 @@ pub(super) fn unfinished_work(
     environment: &Environment,
     run: &Run,
 ) -> Option<Finding> {
-    let mut rules = experiment.strategy.declared().duties.versions?;
+    let rules = experiment.strategy.declared().duties.versions?;
     let has_deletes = run.history.records.iter().any(|record| record.operation == Operation::Delete);
-    rules.handoff_interval.take_if(|interval| !is_checkable(*interval, environment));
-    rules.tombstone_grace.take_if(|grace| !has_deletes || !is_checkable(*grace, environment));
-    let interval = rules.handoff_interval.max(rules.tombstone_grace)?;
+    let intervals = Intervals {
+        handoff: rules.handoff_interval.filter(|&interval| is_checkable(interval, environment)),
+        purge: rules.tombstone_grace.filter(|&grace| has_deletes && is_checkable(grace, environment)),
+    };
+    let longer = with_time_to_finish(environment, intervals)?;
 
     // The longer run stops as soon as the work is done, so only a failure pays for its length.
-    let mut longer = environment.clone();
-    let settle = &mut longer.afterwards.as_mut()?.settle;
-    *settle = *settle + interval.saturating_mul(ROUNDS) + SLACK;
-    let allowed = *settle;
-    longer.step_limit = longer.step_limit.saturating_mul(ROUNDS);
-
     let healed = VirtualTime::ZERO + environment.duration;
     let is_done = AtomicBool::new(false);
-    let mut backlog = Backlog { rules, healed, work: BTreeMap::new(), is_done: &is_done };
+    let mut backlog = Backlog { rules, intervals, healed, work: BTreeMap::new(), is_done: &is_done };
     if experiment.strategy.run_until(&longer, &mut backlog, &is_done).ending != Ending::TimeUp {
         return None;
     }
 
     let (work, &since) = backlog.work.first_key_value()?;
     let key = &environment.keys[work.key.index()];
-    let (rule, what) = match work.hint_for {
-        Some(replica) => ("handoff", format!("hint of {key} for {}", experiment.nodes[replica.index()])),
-        None => ("purge", format!("tombstone of {key}")),
+    let (rule, what) = match work.task {
+        Task::Handoff { replica } => {
+            ("handoff", format!("hint of {key} for {}", experiment.nodes[replica.index()]))
+        }
+        Task::Purge => ("purge", format!("tombstone of {key}")),
     };
-    let node = &experiment.nodes[work.node.index()];
+    let (node, allowed) = (&experiment.nodes[work.node.index()], longer.afterwards?.settle);
     let text = format!("{node} has stored a {what} since {since}, and still does {allowed} after healing");
     Some(Finding { nodes: vec![work.node], ..finding(rule, healed, text) })
 }
 
-/// A version that a node must hand off or purge.
+/// The interval at which each kind of work is tried, or `None` if it is not checked.
+#[derive(Clone, Copy)]
+struct Intervals {
+    handoff: Option<VirtualDuration>,
+    purge: Option<VirtualDuration>,
+}
+
+/// Lengthens the time after healing. Returns `None` if there is no work to check, or the faults never heal.
+fn with_time_to_finish(environment: &Environment, intervals: Intervals) -> Option<Environment> {
+    let interval = intervals.handoff.max(intervals.purge)?;
+    let mut longer = environment.clone();
+    let afterwards = longer.afterwards.as_mut()?;
+    afterwards.settle = afterwards.settle + interval.saturating_mul(ROUNDS) + SLACK;
+    longer.step_limit = longer.step_limit.saturating_mul(ROUNDS);
+    Some(longer)
+}
+
+/// A version that a node must get rid of.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Work {
     node: NodeId,
     key: Key,
-    /// The replica that a hint is for, or `None` for a tombstone.
-    hint_for: Option<NodeId>,
+    task: Task,
     version: u64,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Task {
+    Purge,
+    Handoff { replica: NodeId },
+}
+
+/// A key, the replica for which a node keeps it as a hint, and one of its versions.
+type StoredVersion = (Key, Option<NodeId>, AuditedVersion);
+
+/// Follows what the nodes store, and keeps the work that they have yet to do.
 struct Backlog<'a> {
     rules: VersionRules,
+    intervals: Intervals,
     healed: VirtualTime,
     /// The work that arose before healing, each with its time. Gossip may bring a purged tombstone back, so later work does not count.
     work: BTreeMap<Work, VirtualTime>,
@@ -104,27 +129,26 @@ struct Backlog<'a> {
 }
 
 impl Backlog<'_> {
-    fn work_in(&self, node: NodeId, stored: &[(Key, Option<NodeId>, AuditedVersion)]) -> Vec<Work> {
+    fn work_in(&self, node: NodeId, stored: &[StoredVersion]) -> Vec<Work> {
+        let must_purge = |key| {
+            self.intervals.purge.is_some() && self.rules.is_replica(node, key) && is_deleted(stored, key)
+        };
+
         let mut work = Vec::new();
         for &(key, hint_for, ref version) in stored {
-            let is_work = match hint_for {
-                Some(_) => self.rules.handoff_interval.is_some(),
-                None => {
-                    self.rules.tombstone_grace.is_some()
-                        && self.rules.is_replica(node, key)
-                        && is_deleted(stored, key)
-                }
+            let task = match hint_for {
+                Some(replica) if self.intervals.handoff.is_some() => Task::Handoff { replica },
+                None if must_purge(key) => Task::Purge,
+                _ => continue,
             };
-            if is_work {
-                work.push(Work { node, key, hint_for, version: version.id });
-            }
+            work.push(Work { node, key, task, version: version.id });
         }
         work
     }
 }
 
 /// Returns whether a register has only tombstones. One that has a value as its sibling is not purged.
-fn is_deleted(stored: &[(Key, Option<NodeId>, AuditedVersion)], key: Key) -> bool {
+fn is_deleted(stored: &[StoredVersion], key: Key) -> bool {
     let mut register = stored.iter().filter(|(other, hint_for, _)| *other == key && hint_for.is_none());
     register.all(|(.., version)| version.is_tombstone)
 }

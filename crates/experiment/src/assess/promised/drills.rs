@@ -4,18 +4,15 @@
 //! a drill on a new cluster with these options fails at its last step: isolate n1; isolate n2; a write of 2 at n3 succeeds
 //! ```
 
+mod environment;
+
 use std::sync::atomic::AtomicBool;
 
 use anachron_history::{History, Record};
 use anachron_scenario::{Against, Scenario, Variant};
-use anachron_sim::{
-    AfterTimeout, ClientPlan, DiskSettings, Distribution, Environment, Fault, Link, NodeChoice,
-    OperatorAction, Retry, ScheduledFault, ScriptedOperation, UnsyncedTail, Workload,
-};
+use anachron_sim::PANIC_INVARIANT;
 use anachron_trace::{Audit, Event, EventKind, Observer, TraceLevel};
-use anachron_vocabulary::{
-    Endpoint, Key, NodeId, Operation, OperatorCommand, Outcome, Reply, VirtualDuration, VirtualTime,
-};
+use anachron_vocabulary::{NodeId, Outcome, Reply, VirtualDuration, VirtualTime};
 
 use super::progress::finding;
 use crate::Experiment;
@@ -24,22 +21,11 @@ use crate::run::with_storm_limit;
 use crate::strategy::Declared;
 use crate::strategy::drill::{Drill, DrillStep};
 use crate::swarm::{Rng, Stream};
+use environment::{append_step, idle_cluster};
 
 /// The rule of a finding about a drill. The trace of the seed's own run says nothing about it.
 #[doc(hidden)]
 pub const DRILL: &str = "drill";
-
-/// The time that a message or a sync takes, which is far below any timeout.
-const LATENCY: Distribution = Distribution::Constant(VirtualDuration::micros(10));
-
-/// The time after an action, in which a few round trips finish.
-const ACTION_TIME: VirtualDuration = VirtualDuration::micros(200);
-
-/// A time that outlasts any drill.
-const FOREVER: VirtualDuration = VirtualDuration::secs(1_000_000);
-
-/// The number of attempts that a client spreads over a period.
-const ATTEMPTS: u32 = 20;
 
 /// The factor by which the period grows before a failure counts, so that a series of split votes is no false alarm.
 const PATIENCE: u64 = 10;
@@ -72,22 +58,33 @@ pub(super) fn check(experiment: &Experiment, seed: u64) -> Option<Finding> {
 
     // Only a drill that fails is repeated with more time, and only the second failure counts.
     first_failure(experiment, seed, &drill.steps, drill.period)?;
-    let failed = first_failure(experiment, seed, &drill.steps, drill.period.saturating_mul(PATIENCE))?;
+    let failure = first_failure(experiment, seed, &drill.steps, drill.period.saturating_mul(PATIENCE))?;
 
-    let steps: Vec<String> =
-        drill.steps[..=failed].iter().map(|step| describe(step, &experiment.nodes)).collect();
-    let text =
-        format!("a drill on a new cluster with these options fails at its last step: {}", steps.join("; "));
+    let names = &experiment.nodes;
+    let steps: Vec<String> = drill.steps[..=failure.step].iter().map(|step| describe(step, names)).collect();
+    let panic = failure.panic.map(|panic| format!(", because {} {}", names[panic.node.index()], panic.value));
+    let text = format!(
+        "a drill on a new cluster with these options fails at its last step: {}{}",
+        steps.join("; "),
+        panic.unwrap_or_default()
+    );
     Some(finding(DRILL, VirtualTime::ZERO, text))
 }
 
-/// Simulates the steps, and returns the index of the first that fails.
+struct Failure {
+    /// The index of the step.
+    step: usize,
+    /// The panic that has ended the simulation in that step.
+    panic: Option<Change<String>>,
+}
+
+/// Simulates the steps, and returns the first that fails.
 fn first_failure(
     experiment: &Experiment,
     seed: u64,
     steps: &[DrillStep],
     period: VirtualDuration,
-) -> Option<usize> {
+) -> Option<Failure> {
     let mut environment = idle_cluster(&experiment.world, seed, period);
     let mut ends = Vec::new();
     for step in steps {
@@ -95,120 +92,20 @@ fn first_failure(
         ends.push(VirtualTime::ZERO + environment.duration);
     }
 
-    let mut leaders = Leaders::default();
+    let mut nodes = NodeLog::default();
     let run =
-        experiment.strategy.run_until(&with_storm_limit(&environment), &mut leaders, &AtomicBool::new(false));
-    steps.iter().zip(ends).position(|(step, end)| !holds(step, end, &run.history, &leaders))
-}
-
-/// Returns an environment in which the nodes of `original` only start.
-fn idle_cluster(original: &Environment, seed: u64, period: VirtualDuration) -> Environment {
-    let disk = DiskSettings { write: Distribution::ZERO, sync: LATENCY };
-    Environment {
-        seed,
-        nodes: original.nodes,
-        network: Link::reliable(LATENCY),
-        client_network: Link::reliable(LATENCY),
-        special_links: Vec::new(),
-        clocks: Vec::new(),
-        disks: vec![disk; original.nodes.into()],
-        clients: Vec::new(),
-        keys: original.keys.clone(),
-        faults: Vec::new(),
-        operator: Vec::new(),
-        duration: period,
-        step_limit: u64::MAX,
-        afterwards: None,
+        experiment.strategy.run_until(&with_storm_limit(&environment), &mut nodes, &AtomicBool::new(false));
+    for (index, (step, end)) in steps.iter().zip(ends).enumerate() {
+        let panic = nodes.panic.take_if(|panic| panic.at < end);
+        if panic.is_some() || !holds(step, end, &run.history, &nodes) {
+            return Some(Failure { step: index, panic });
+        }
     }
+    None
 }
 
-/// Starts a step at the end of an environment, and lengthens the environment by the step's time.
-fn append_step(environment: &mut Environment, step: &DrillStep, period: VirtualDuration) {
-    let at = VirtualTime::ZERO + environment.duration;
-    let nodes = (0..environment.nodes).map(NodeId);
-    let length = match *step {
-        DrillStep::Isolate(node) => {
-            let others = nodes.filter(|&other| other != node).map(Endpoint::Node).collect();
-            let fault = Fault::Partition { groups: vec![vec![Endpoint::Node(node)], others] };
-            environment.faults.push(ScheduledFault { at, until: None, fault, label: String::new() });
-            ACTION_TIME
-        }
-        DrillStep::StallDisk(node) => {
-            let fault = Fault::SlowDisk { node, extra: Distribution::Constant(FOREVER) };
-            environment.faults.push(ScheduledFault { at, until: None, fault, label: String::new() });
-            ACTION_TIME
-        }
-        DrillStep::Heal => {
-            for fault in &mut environment.faults {
-                fault.until.get_or_insert(at);
-            }
-            ACTION_TIME
-        }
-        DrillStep::Restart(node) => {
-            let fault = Fault::Crash { node, tail: UnsyncedTail::Lose, wipe: false };
-            let until = Some(at + ACTION_TIME);
-            environment.faults.push(ScheduledFault { at, until, fault, label: String::new() });
-            ACTION_TIME
-        }
-        DrillStep::Promote(node) => {
-            environment.operator.push(OperatorAction { at, node, command: OperatorCommand::Promote });
-            ACTION_TIME
-        }
-        DrillStep::Command(ref command) => {
-            environment.operator.extend(nodes.map(|node| OperatorAction {
-                at,
-                node,
-                command: command.clone(),
-            }));
-            ACTION_TIME
-        }
-        DrillStep::Submit(node, value) => {
-            add_client(environment, node, Operation::Write(value.into()), period).retry.attempts = 1;
-            ACTION_TIME
-        }
-        DrillStep::ExpectWrite(node, value) => {
-            add_client(environment, node, Operation::Write(value.into()), period);
-            period
-        }
-        DrillStep::ExpectRead(node, _) => {
-            add_client(environment, node, Operation::Read, period);
-            period
-        }
-        DrillStep::Wait
-        | DrillStep::ExpectResponse
-        | DrillStep::ExpectLeader(_)
-        | DrillStep::ExpectVoters(_) => period,
-    };
-    environment.duration = environment.duration + length;
-}
-
-/// Adds a client that calls one operation at the end of an environment, and never times out.
-fn add_client(
-    environment: &mut Environment,
-    node: NodeId,
-    operation: Operation,
-    period: VirtualDuration,
-) -> &mut ClientPlan {
-    let at = VirtualTime::ZERO + environment.duration;
-    let index = environment.clients.len();
-    environment.clients.push(ClientPlan {
-        name: format!("drill{index}"),
-        workload: Workload::Script(vec![ScriptedOperation { at, key: Key(0), operation, node: None }]),
-        choice: NodeChoice::Leader(vec![node]),
-        timeout: FOREVER,
-        retry: Retry {
-            attempts: ATTEMPTS,
-            backoff: Distribution::Constant(VirtualDuration(period.0 / u64::from(ATTEMPTS))),
-            after_timeout: AfterTimeout::GiveUp,
-            ask_again_for_lock: None,
-            deadline: None,
-        },
-    });
-    &mut environment.clients[index]
-}
-
-/// Returns whether a step that ends at `end` has passed. An action always has.
-fn holds(step: &DrillStep, end: VirtualTime, history: &History, leaders: &Leaders) -> bool {
+/// Returns whether a step that ends at `end` has passed.
+fn holds(step: &DrillStep, end: VirtualTime, history: &History, nodes: &NodeLog) -> bool {
     let mut called = history.records.iter().filter(|record| record.call.0.unsigned_abs() < end.0);
     match step {
         DrillStep::ExpectWrite(..) | DrillStep::ExpectRead(_, None) => {
@@ -219,11 +116,11 @@ fn holds(step: &DrillStep, end: VirtualTime, history: &History, leaders: &Leader
             called.next_back().and_then(|record| outcome_by(record, end)) == Some(&expected)
         }
         DrillStep::ExpectResponse => called.all(|record| outcome_by(record, end).is_some()),
-        DrillStep::ExpectLeader(node) => leaders.leads(*node, end),
+        DrillStep::ExpectLeader(node) => nodes.leads(*node, end),
         DrillStep::ExpectVoters(voters) => {
-            voters.iter().any(|&node| leaders.leads(node, end) && leaders.has_voters(node, end, voters))
+            voters.iter().any(|&node| nodes.leads(node, end) && nodes.has_voters(node, end, voters))
         }
-        _ => true,
+        _ => step.is_action() || matches!(step, DrillStep::Wait),
     }
 }
 
@@ -233,13 +130,14 @@ fn outcome_by(record: &Record, time: VirtualTime) -> Option<&Outcome> {
 
 fn describe(step: &DrillStep, names: &[String]) -> String {
     let name = |node: &NodeId| names[node.index()].as_str();
+    let list = |nodes: &[NodeId]| nodes.iter().map(name).collect::<Vec<_>>().join(", ");
     match step {
         DrillStep::Isolate(node) => format!("isolate {}", name(node)),
         DrillStep::StallDisk(node) => format!("stall the disk of {}", name(node)),
         DrillStep::Heal => "heal".to_owned(),
         DrillStep::Restart(node) => format!("restart {}", name(node)),
         DrillStep::Promote(node) => format!("promote {}", name(node)),
-        DrillStep::Command(command) => format!("{command:?}"),
+        DrillStep::Command(command) => command.describe(&list(command.nodes())),
         DrillStep::Submit(node, value) => format!("send a write of {value} to {}", name(node)),
         DrillStep::Wait => "wait".to_owned(),
         DrillStep::ExpectWrite(node, value) => format!("a write of {value} at {} succeeds", name(node)),
@@ -247,19 +145,17 @@ fn describe(step: &DrillStep, names: &[String]) -> String {
         DrillStep::ExpectRead(node, Some(value)) => format!("a read at {} returns {value}", name(node)),
         DrillStep::ExpectResponse => "each write has a response".to_owned(),
         DrillStep::ExpectLeader(node) => format!("{} leads", name(node)),
-        DrillStep::ExpectVoters(voters) => {
-            let voters: Vec<&str> = voters.iter().map(name).collect();
-            format!("the voters, of which one leads, are {}", voters.join(", "))
-        }
+        DrillStep::ExpectVoters(voters) => format!("the voters, of which one leads, are {}", list(voters)),
     }
 }
 
-/// The changes of the nodes' roles and voters, in order of time.
+/// The changes of the nodes' roles and voters, in order of time, and any panic.
 #[derive(Default)]
-struct Leaders {
+struct NodeLog {
     roles: Vec<Change<bool>>,
     /// Joint consensus has two sets of voters.
     voters: Vec<Change<Vec<Vec<NodeId>>>>,
+    panic: Option<Change<String>>,
 }
 
 struct Change<T> {
@@ -272,7 +168,7 @@ fn value_before<T>(changes: &[Change<T>], node: NodeId, time: VirtualTime) -> Op
     changes.iter().rfind(|change| change.node == node && change.at < time).map(|change| &change.value)
 }
 
-impl Leaders {
+impl NodeLog {
     fn leads(&self, node: NodeId, time: VirtualTime) -> bool {
         value_before(&self.roles, node, time) == Some(&true)
     }
@@ -283,7 +179,7 @@ impl Leaders {
     }
 }
 
-impl Observer for Leaders {
+impl Observer for NodeLog {
     fn attention(&self) -> TraceLevel {
         TraceLevel::Invariants
     }
@@ -293,8 +189,13 @@ impl Observer for Leaders {
     }
 
     fn observe(&mut self, event: Event) {
-        if let EventKind::Role { node, leads, .. } = event.what {
-            self.roles.push(Change { at: event.time, node, value: leads });
+        let at = event.time;
+        match event.what {
+            EventKind::Role { node, leads, .. } => self.roles.push(Change { at, node, value: leads }),
+            EventKind::Broken { node, invariant: PANIC_INVARIANT, text } => {
+                self.panic = Some(Change { at, node, value: text });
+            }
+            _ => {}
         }
     }
 

@@ -1,0 +1,114 @@
+//! Turns the steps of a drill into the faults, commands and clients of a simulation.
+
+use anachron_sim::{
+    AfterTimeout, ClientPlan, DiskSettings, Distribution, Environment, Fault, Link, NodeChoice,
+    OperatorAction, Retry, ScheduledFault, ScriptedOperation, UnsyncedTail, Workload,
+};
+use anachron_vocabulary::{Endpoint, Key, NodeId, Operation, OperatorCommand, VirtualDuration, VirtualTime};
+
+use crate::strategy::drill::DrillStep;
+
+/// The time that a message or a sync takes, which is far below any timeout.
+const LATENCY: Distribution = Distribution::Constant(VirtualDuration::micros(10));
+
+/// The time after an action, in which a few round trips finish.
+const ACTION_TIME: VirtualDuration = VirtualDuration::micros(200);
+
+/// A time that outlasts any drill.
+const FOREVER: VirtualDuration = VirtualDuration::secs(1_000_000);
+
+/// The number of attempts that a client spreads over a period.
+const ATTEMPTS: u32 = 20;
+
+/// Returns an environment in which the nodes of `original` only start.
+pub(super) fn idle_cluster(original: &Environment, seed: u64, period: VirtualDuration) -> Environment {
+    let disk = DiskSettings { write: Distribution::ZERO, sync: LATENCY };
+    Environment {
+        seed,
+        nodes: original.nodes,
+        network: Link::reliable(LATENCY),
+        client_network: Link::reliable(LATENCY),
+        special_links: Vec::new(),
+        clocks: Vec::new(),
+        disks: vec![disk; original.nodes.into()],
+        clients: Vec::new(),
+        keys: original.keys.clone(),
+        faults: Vec::new(),
+        operator: Vec::new(),
+        duration: period,
+        step_limit: u64::MAX,
+        afterwards: None,
+    }
+}
+
+/// Starts a step at the end of an environment, and lengthens the environment by the step's time.
+pub(super) fn append_step(environment: &mut Environment, step: &DrillStep, period: VirtualDuration) {
+    let at = VirtualTime::ZERO + environment.duration;
+    let nodes = (0..environment.nodes).map(NodeId);
+    let mut add_fault =
+        |fault, until| environment.faults.push(ScheduledFault { at, until, fault, label: String::new() });
+
+    match *step {
+        DrillStep::Isolate(node) => {
+            let others = nodes.filter(|&other| other != node).map(Endpoint::Node).collect();
+            add_fault(Fault::Partition { groups: vec![vec![Endpoint::Node(node)], others] }, None);
+        }
+        DrillStep::StallDisk(node) => {
+            add_fault(Fault::SlowDisk { node, extra: Distribution::Constant(FOREVER) }, None);
+        }
+        DrillStep::Restart(node) => {
+            add_fault(Fault::Crash { node, tail: UnsyncedTail::Lose, wipe: false }, Some(at + ACTION_TIME));
+        }
+        DrillStep::Heal => {
+            for fault in &mut environment.faults {
+                fault.until.get_or_insert(at);
+            }
+        }
+        DrillStep::Promote(node) => {
+            environment.operator.push(OperatorAction { at, node, command: OperatorCommand::Promote });
+        }
+        DrillStep::Command(ref command) => {
+            let actions = nodes.map(|node| OperatorAction { at, node, command: command.clone() });
+            environment.operator.extend(actions);
+        }
+        DrillStep::Submit(node, value) => {
+            add_client(environment, node, Operation::Write(value.into()), period).retry.attempts = 1;
+        }
+        DrillStep::ExpectWrite(node, value) => {
+            add_client(environment, node, Operation::Write(value.into()), period);
+        }
+        DrillStep::ExpectRead(node, _) => {
+            add_client(environment, node, Operation::Read, period);
+        }
+        DrillStep::Wait
+        | DrillStep::ExpectResponse
+        | DrillStep::ExpectLeader(_)
+        | DrillStep::ExpectVoters(_) => {}
+    }
+    environment.duration = environment.duration + if step.is_action() { ACTION_TIME } else { period };
+}
+
+/// Adds a client that calls one operation at the end of an environment, and never times out.
+fn add_client(
+    environment: &mut Environment,
+    node: NodeId,
+    operation: Operation,
+    period: VirtualDuration,
+) -> &mut ClientPlan {
+    let at = VirtualTime::ZERO + environment.duration;
+    let index = environment.clients.len();
+    environment.clients.push(ClientPlan {
+        name: format!("drill{index}"),
+        workload: Workload::Script(vec![ScriptedOperation { at, key: Key(0), operation, node: None }]),
+        choice: NodeChoice::Leader(vec![node]),
+        timeout: FOREVER,
+        retry: Retry {
+            attempts: ATTEMPTS,
+            backoff: Distribution::Constant(VirtualDuration(period.0 / u64::from(ATTEMPTS))),
+            after_timeout: AfterTimeout::GiveUp,
+            ask_again_for_lock: None,
+            deadline: None,
+        },
+    });
+    &mut environment.clients[index]
+}
