@@ -11,6 +11,7 @@
 //! The verdict always comes first. A blank line separates it from the evidence, so a caller can [`split`] the
 //! text there and insert a timeline. The length of the text is bounded, whatever the size of the history.
 
+use anachron_checker::explain::Explanation;
 use anachron_history::{History, Timestamp};
 use anachron_vocabulary::{Key, OperationId, Outcome, VirtualTime};
 
@@ -59,7 +60,7 @@ pub struct Violation<'a> {
     pub cause: &'a [CauseLine],
 }
 
-/// The two parts of a headline. The released `Explanation` and [`Violation`] hold them in one string, which only this type splits.
+/// The two parts of a headline.
 pub(crate) struct Headline<'a> {
     /// The name of the anomaly, such as `Stale read`.
     title: Option<&'a str>,
@@ -68,10 +69,8 @@ pub(crate) struct Headline<'a> {
 
 impl<'a> Headline<'a> {
     pub(crate) fn new(headline: &'a str) -> Self {
-        match headline.split_once(": ") {
-            Some((title, summary)) => Self { title: Some(title), summary },
-            None => Self { title: None, summary: headline },
-        }
+        let (title, summary) = Explanation::split_headline(headline);
+        Self { title, summary }
     }
 
     pub(crate) fn sentence(&self) -> String {

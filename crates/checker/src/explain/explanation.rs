@@ -54,7 +54,13 @@ impl Explanation {
     /// This is the [title of the kind](AnomalyKind::title), unless the history identifies a more specific
     /// anomaly, such as a Kafka poll that skips messages.
     pub fn title(&self) -> &str {
-        self.headline.split_once(": ").map_or(self.kind.title(), |(title, _)| title)
+        Self::split_headline(&self.headline).0.unwrap_or(self.kind.title())
+    }
+
+    /// Returns the title and the summary of a headline, which released types hold in one string.
+    #[doc(hidden)]
+    pub fn split_headline(headline: &str) -> (Option<&str>, &str) {
+        headline.split_once(": ").map_or((None, headline), |(title, summary)| (Some(title), summary))
     }
 
     /// Computes and attaches the [`Extent`] of the violation.

@@ -43,9 +43,32 @@ impl<'a> Interval<'a> {
         if !matches!(self.step.action, StepAction::Wait(_)) {
             let held = self.sent_where(|message| self.is_held(message));
             clauses.extend((!held.is_empty()).then(|| self.say(&Statement::InFlight(held))));
-            let cut = self.sent_where(|message| self.is_cut(message));
-            clauses.extend((!cut.is_empty()).then(|| self.say(&Statement::CutOff(cut))));
+            self.describe_cuts(account);
         }
+    }
+
+    fn describe_cuts(&self, account: &mut StepAccount) {
+        let cut = self.sent_where(|message| self.is_cut(message));
+        let (missing, unreached): (Vec<_>, Vec<_>) = cut.into_iter().partition(|message| {
+            let input = message.receiving_peer().and_then(|node| self.latest_input(node));
+            input.is_some_and(|input| self.contains(input.at))
+        });
+
+        if !missing.is_empty() {
+            let clause = self.say(&Statement::Missing(missing));
+            account.clauses.extend((account.obstacle.as_ref() != Some(&clause)).then_some(clause));
+        }
+        account.clauses.extend((!unreached.is_empty()).then(|| self.say(&Statement::CutOff(unreached))));
+    }
+
+    /// Describes a step about which there is nothing else to say. A node with a log may still have applied an entry.
+    pub(super) fn describe_quiet_step(&self) -> Vec<String> {
+        let values: Vec<_> = self.trace.nodes().flat_map(|node| self.value_changes(node)).collect();
+        if values.is_empty() {
+            let is_idle = self.trace.nodes().all(|node| self.net_changes(node).is_empty());
+            return vec![if is_idle { "nothing changes" } else { "no value or leader changes" }.to_owned()];
+        }
+        self.say_acts(&values)
     }
 
     fn is_held(&self, message: &Message<'_>) -> bool {
@@ -104,23 +127,34 @@ impl<'a> Interval<'a> {
         Some(Act { input: self.latest_input(node)?, action })
     }
 
-    /// Describes the changes to a node's log or, without logs, to its values.
-    pub(super) fn data_changes(&self, node: NodeId) -> Vec<Act<'a>> {
-        let Some(input) = self.latest_input(node) else { return Vec::new() };
-        let mut changes: SortedMap<Property, (Option<&Datum>, Option<&Datum>)> = SortedMap::new();
+    /// Returns the properties of a node that differ after the step, each with its old and new value.
+    fn net_changes(&self, node: NodeId) -> SortedMap<Property, (Option<&'a Datum>, Option<&'a Datum>)> {
+        let mut changes = SortedMap::new();
         let inputs = self.inputs().iter().filter(|input| input.node() == Some(node));
         for &(property, before, after) in inputs.flat_map(|input| &input.changes) {
             changes.entry(property).or_insert((before, after)).1 = after;
         }
         changes.retain(|_, (before, after)| before != after);
+        changes
+    }
 
-        // A node of a chain forgets an entry once it has applied it, and a lock's resource has no log.
-        let values: Vec<_> = changes
+    fn value_changes(&self, node: NodeId) -> Vec<Act<'a>> {
+        let Some(input) = self.latest_input(node) else { return Vec::new() };
+        self.net_changes(node)
             .iter()
             .filter_map(|(&property, &(_, after))| Some((property, after?)))
             .filter(|&(property, datum)| states::object(&self.phrases, property, datum).is_some())
             .map(|(property, datum)| Act { input, action: Action::Stores(property, datum) })
-            .collect();
+            .collect()
+    }
+
+    /// Describes the changes to a node's log or, without logs, to its values.
+    pub(super) fn data_changes(&self, node: NodeId) -> Vec<Act<'a>> {
+        let Some(input) = self.latest_input(node) else { return Vec::new() };
+        let changes = self.net_changes(node);
+
+        // A node of a chain forgets an entry once it has applied it, and a lock's resource has no log.
+        let values = self.value_changes(node);
         let has_logged =
             changes.keys().any(|property| matches!(property, Property::Entry(_) | Property::Accepted(_)));
         if !has_logged && !values.is_empty() && states::log_end(&self.phrases, node, self.after()).is_none() {

@@ -11,12 +11,12 @@ use anachron_node::{Datum, Property};
 use anachron_vocabulary::{NodeId, Operation, OperationId};
 
 use super::Interval;
-use super::statement::Stage;
-use crate::trace_index::{Fate, Step};
+use super::statement::{Holders, Stage};
+use crate::trace_index::Fate;
 
 impl<'a> Interval<'a> {
     /// Returns each stage at which some nodes have an update, with the last input of each.
-    pub(super) fn holders(&self, id: OperationId, record: &Record) -> Vec<(Stage, Vec<&'a Step<'a>>)> {
+    pub(super) fn holders(&self, id: OperationId, record: &Record) -> Vec<Holders<'a>> {
         let mut groups = Vec::new();
         for stage in [Stage::Accepted, Stage::Logged, Stage::Stored, Stage::Sibling] {
             let mut nodes: Vec<NodeId> =
@@ -29,7 +29,8 @@ impl<'a> Interval<'a> {
             if stage == Stage::Logged {
                 nodes = self.trace.nodes().filter(|&node| self.has_logged(node, id)).collect();
             }
-            groups.push((stage, nodes.into_iter().filter_map(|node| self.latest_input(node)).collect()));
+            let inputs = nodes.into_iter().filter_map(|node| self.latest_input(node)).collect();
+            groups.push(Holders { stage, inputs });
         }
         groups
     }

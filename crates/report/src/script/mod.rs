@@ -145,7 +145,7 @@ impl<'a> Interval<'a> {
         match self.step.action {
             StepAction::Show => account.table = states::table(&self.phrases, self.after()),
             StepAction::Promote(node) | StepAction::Timeout(node) => {
-                self.say_election(node, self.defeat(node).as_ref(), &mut account);
+                self.say_election(node, self.election_failure(node).as_ref(), &mut account);
             }
             _ => {}
         }
@@ -162,7 +162,7 @@ impl<'a> Interval<'a> {
         account.details.extend(self.say_acts(&self.lease_events()));
 
         if account.clauses.is_empty() && account.details.is_empty() && account.table.is_empty() {
-            account.clauses.push("nothing changes".to_owned());
+            account.clauses = self.describe_quiet_step();
         }
         account
     }

@@ -142,10 +142,16 @@ impl<'a> Interval<'a> {
             message.receiving_peer().is_some() && !message.arrived().is_some_and(|at| self.contains(at))
         });
 
+        let mut replies = stuck.clone();
+        replies.retain(|message| message.receiving_peer() == Some(receiver));
+        let lacks_majority = self.traits.needs_majority && !has_majority;
+
         if has_majority && let Some(record) = self.earlier_update(receiver, id) {
             Obstacle::EarlierUpdate(record)
+        } else if !replies.is_empty() && !lacks_majority {
+            Obstacle::Missing(replies)
         } else if stuck.is_empty() || reached.len() == total || self.traits.needs_majority && has_majority {
-            Obstacle::Waiting
+            Obstacle::Unknown
         } else if self.trace.has_log && !self.traits.needs_majority {
             Obstacle::Undelivered(stuck)
         } else {

@@ -9,7 +9,7 @@ use anachron_vocabulary::NodeId;
 use anachron_world::script::StepAction;
 
 use super::Interval;
-use super::statement::{Ground, Rejection};
+use super::statement::{Rejection, RejectionReason};
 use crate::trace_index::{Message, Step, compare, versions};
 
 /// The arrival of a message from another node.
@@ -136,7 +136,7 @@ impl<'a> Interval<'a> {
             return None;
         }
 
-        Some(Rejection { message, receiver, ground: Ground::Outdated { term, own } })
+        Some(Rejection { message, receiver, reason: RejectionReason::Outdated { term, own } })
     }
 
     /// Explains log entries that do not continue the receiver's log.
@@ -164,8 +164,8 @@ impl<'a> Interval<'a> {
             }
             _ => return None,
         };
-        let ground = Ground::Mismatched { previous, terms, response: self.response(arrival) };
-        Some(Rejection { message, receiver, ground })
+        let reason = RejectionReason::Mismatched { previous, terms, response: self.response(arrival) };
+        Some(Rejection { message, receiver, reason })
     }
 
     /// Explains a version that is older than the one that the receiver stores.
@@ -188,7 +188,7 @@ impl<'a> Interval<'a> {
         if !is_superseded || versions(Some(offered)).is_empty() {
             return None;
         }
-        let ground = Ground::Superseded { property: *property, offered, stored };
-        Some(Rejection { message, receiver, ground })
+        let reason = RejectionReason::Superseded { property: *property, offered, stored };
+        Some(Rejection { message, receiver, reason })
     }
 }

@@ -1,7 +1,14 @@
 //! What the account of a step can say.
 //!
 //! A statement that something happened borrows the inputs, messages, operations or reported state that prove it. The few cases without
-//! any say that the step's part of the trace lacks something. Only `wording` turns statements into text.
+//! any say that the step's part of the trace lacks something. Only `wording` turns statements into text:
+//!
+//! ```text
+//! Statement::InFlight(messages)                     in flight to n2 and n3
+//! Act { input, action: Action::Logs(entries) }      n2 logs X=5
+//! ```
+//!
+//! An *input* is a [`Step`] of the trace, in which one node handles one message, timer or fault. A *step* is a line of the script.
 
 use anachron_history::Record;
 use anachron_node::{Clock, Datum, Holder, Property};
@@ -16,7 +23,10 @@ pub(super) enum Statement<'a> {
     /// These messages of earlier steps were delivered or lost.
     Released(Vec<&'a Message<'a>>),
     InFlight(Vec<&'a Message<'a>>),
+    /// These messages were lost on cut links, and their receivers have taken no part in the step.
     CutOff(Vec<&'a Message<'a>>),
+    /// These messages have not arrived, although their receivers may have got others.
+    Missing(Vec<&'a Message<'a>>),
     FaultBegins(&'a FaultSpan<'a>),
     /// A fault has ended in this input.
     FaultEnds(&'a Step<'a>),
@@ -88,16 +98,25 @@ pub(super) enum Obstacle<'a> {
     FewNodes(Vec<&'a Step<'a>>),
     /// These messages have not arrived.
     Undelivered(Vec<&'a Message<'a>>),
-    /// No message that this step has held back explains it.
-    Waiting,
+    /// These messages to the request's receiver have not arrived.
+    Missing(Vec<&'a Message<'a>>),
+    /// The trace shows no reason.
+    Unknown,
 }
 
 /// Where an operation's update is after a step.
 pub(super) struct Spread<'a> {
     /// The timestamp or version vector that the operation got.
     pub(super) version: Option<&'a Clock>,
-    /// The last input of each node at a stage, or `None` if the operation updates nothing.
-    pub(super) holders: Option<Vec<(Stage, Vec<&'a Step<'a>>)>>,
+    /// The nodes at each stage, or `None` if the operation updates nothing.
+    pub(super) holders: Option<Vec<Holders<'a>>>,
+}
+
+/// The nodes that have come equally far with an update.
+pub(super) struct Holders<'a> {
+    pub(super) stage: Stage,
+    /// The last input of each.
+    pub(super) inputs: Vec<&'a Step<'a>>,
 }
 
 /// How far a node has come with an update.
@@ -113,7 +132,7 @@ pub(super) enum Stage {
 }
 
 /// Why a promotion or a timeout has not made its node the leader.
-pub(super) enum Defeat<'a> {
+pub(super) enum ElectionFailure<'a> {
     /// The node is down or paused since this input.
     Outage(&'a Step<'a>),
     /// The node led before the step, and still does after this input.
@@ -168,11 +187,11 @@ pub(super) enum Decision<'a> {
 pub(super) struct Rejection<'a> {
     pub(super) message: &'a Message<'a>,
     pub(super) receiver: NodeId,
-    pub(super) ground: Ground<'a>,
+    pub(super) reason: RejectionReason<'a>,
 }
 
 /// The part of its receiver's state that rules a message out.
-pub(super) enum Ground<'a> {
+pub(super) enum RejectionReason<'a> {
     /// The message's term or ballot is older than the receiver's own.
     Outdated {
         term: &'a Datum,

@@ -5,7 +5,7 @@ use anachron_trace::{Endpoint, EventKind};
 use anachron_vocabulary::NodeId;
 
 use super::rejections::term_of;
-use super::statement::{Act, Action, Answer, Decision, Defeat, Phase, Statement};
+use super::statement::{Act, Action, Answer, Decision, ElectionFailure, Phase, Statement};
 use super::{Interval, group, states};
 use crate::trace_index::{Message, Step, grants_vote};
 
@@ -41,7 +41,7 @@ impl<'a> Answer<'a> {
 
 impl<'a> Interval<'a> {
     /// Returns why a promotion or a timeout has failed, if it has.
-    pub(super) fn defeat(&self, node: NodeId) -> Option<Defeat<'a>> {
+    pub(super) fn election_failure(&self, node: NodeId) -> Option<ElectionFailure<'a>> {
         let [before, after] = [self.before(), self.after()].map(|at| self.trace.status(node, at));
         if after.is_leader && (!before.is_leader || after.term > before.term) {
             return None;
@@ -54,28 +54,28 @@ impl<'a> Interval<'a> {
         });
         let has_started = has_timer || self.has_event(|event| matches!(event, EventKind::Operator { .. }));
         Some(if let Some(input) = self.outage(node) {
-            Defeat::Outage(input)
+            ElectionFailure::Outage(input)
         } else if before.is_leader && after.is_leader {
-            self.latest_input(node).map_or(Defeat::Unknown, Defeat::AlreadyLeads)
+            self.latest_input(node).map_or(ElectionFailure::Unknown, ElectionFailure::AlreadyLeads)
         } else if self.trace.leaders.is_empty()
             && self.script.start.is_none()
             && (ignored.is_some() || !has_started)
         {
-            Defeat::Leaderless
+            ElectionFailure::Leaderless
         } else if self.traits.has_manual_failover && !has_started {
-            Defeat::ManualFailover
+            ElectionFailure::ManualFailover
         } else if ignored.is_some() || !has_started {
-            ignored.map_or(Defeat::NoTimer, Defeat::Ignored)
+            ignored.map_or(ElectionFailure::NoTimer, ElectionFailure::Ignored)
         } else {
-            self.reason_for_defeat(node).unwrap_or(Defeat::Unknown)
+            self.reason_for_failure(node).unwrap_or(ElectionFailure::Unknown)
         })
     }
 
     /// Says how far a candidate has come, or whose turn it is.
-    fn reason_for_defeat(&self, node: NodeId) -> Option<Defeat<'a>> {
+    fn reason_for_failure(&self, node: NodeId) -> Option<ElectionFailure<'a>> {
         let turn = self.logs_for_view_change().find_map(|log| Some((log, term_of(log)?)));
         if let Some((log, view)) = turn.filter(|(log, _)| log.to != Endpoint::Node(node)) {
-            return Some(Defeat::OtherPrimary { log, view });
+            return Some(ElectionFailure::OtherPrimary { log, view });
         }
 
         let [before, after] = [self.before(), self.after()].map(|at| self.trace.status(node, at));
@@ -94,7 +94,7 @@ impl<'a> Interval<'a> {
             answer.candidate == node && answer.phase == phase && answer.is_granted() && has_arrived
         });
         let asked = own().filter(|message| message.step == last.step && message.summary == last.summary);
-        Some(Defeat::FewVotes { phase, requests: asked.collect(), grants: supporters })
+        Some(ElectionFailure::FewVotes { phase, requests: asked.collect(), grants: supporters })
     }
 
     /// Returns the answers that nodes have given to candidates, in order.

@@ -50,6 +50,7 @@ impl<'a> Interval<'a> {
             Statement::Released(messages) => count_released(messages),
             Statement::InFlight(messages) => format!("in flight to {}", self.receivers(messages)),
             Statement::CutOff(messages) => format!("cut off from {}", self.receivers(messages)),
+            Statement::Missing(messages) => self.say_missing(messages),
             Statement::FaultBegins(fault) => self.say_fault(fault),
             Statement::FaultEnds(input) => {
                 let step = &self.script.steps[self.number_at(input.at) - 1];
@@ -139,6 +140,16 @@ impl<'a> Interval<'a> {
     fn receivers(&self, messages: &[&Message<'_>]) -> String {
         let receivers: SortedSet<_> = messages.iter().map(|message| message.to).collect();
         list(&receivers.into_iter().map(|receiver| self.phrases.endpoint(receiver)).collect::<Vec<_>>())
+    }
+
+    /// Names the senders whose messages each receiver lacks: `n1 lacks messages from n2 and n3`.
+    fn say_missing(&self, messages: &[&Message<'_>]) -> String {
+        let senders = group(messages.iter().filter_map(|message| Some((message.sender()?, message.to))));
+        let clauses = senders.iter().map(|(receiver, senders)| {
+            let noun = if senders.len() == 1 { "a message" } else { "messages" };
+            format!("{} lacks {noun} from {}", self.phrases.endpoint(*receiver), self.phrases.nodes(senders))
+        });
+        clauses.collect::<Vec<_>>().join("; ")
     }
 
     fn list_updates(&self, entries: &[&Datum]) -> String {

@@ -171,6 +171,7 @@ impl<'a> StepChecker<'a> {
         verdict
             .or_else(|| self.about_election(node, predicate))
             .or_else(|| self.about_rejection(node, predicate))
+            .or_else(|| self.lacks_messages(node, predicate))
             == Some(true)
     }
 
@@ -452,11 +453,22 @@ impl<'a> StepChecker<'a> {
         Some(match predicate {
             "is down" => self.states(node)[1].is_down,
             "cannot tell the outcome" => self.sent().any(|message| message.summary.kind == "unknown"),
-            "needs an earlier message or a `wait`" => {
+            "has not responded, and only a `wait` lets time pass" => {
                 is_reached(node) && self.sent_by(node, "ok").next().is_none()
             }
-            _ => return None,
+            _ => return self.lacks_messages(node, predicate),
         })
+    }
+
+    fn lacks_messages(&self, node: usize, predicate: &str) -> Option<bool> {
+        let [_, senders] = parts(predicate, "lacks * from *")?;
+        let has_sent_in_vain = |sender| {
+            let mut sent = self.sent().filter(|message| message.from == endpoint(sender));
+            sent.any(|message| {
+                message.to == endpoint(node) && (!self.has_ended(message) || message.loss.is_some())
+            })
+        };
+        Some(self.nodes(senders)?.into_iter().all(has_sent_in_vain))
     }
 
     fn about_network(&self, statement: &str) -> Option<bool> {
@@ -499,9 +511,14 @@ impl<'a> StepChecker<'a> {
             .any(|event| matches!(event, EventKind::FaultBegins { cuts, .. } if !cuts.is_empty()));
         Some(match statement {
             "no such message is in flight" => lost.is_empty() && delivered.is_empty(),
-            "nothing changes" => (0..self.replay.states.len()).all(|node| {
+            "nothing changes" | "no value or leader changes" => (0..self.replay.states.len()).all(|node| {
                 let [before, after] = self.states(node);
+                let mut changed =
+                    after.facts.iter().filter(|&(property, datum)| before.facts.get(property) != Some(datum));
                 (before.leads, before.is_down) == (after.leads, after.is_down)
+                    && changed.all(|(property, _)| {
+                        statement != "nothing changes" && !matches!(property, Property::Value(_))
+                    })
             }),
             "the sides cannot talk" | "messages in that direction are lost" => begins,
             "all links work" => self.events().any(|event| matches!(event, EventKind::FaultEnds { .. })),

@@ -5,7 +5,7 @@ use anachron_vocabulary::NodeId;
 
 use super::Predicate;
 use crate::phrases::list;
-use crate::script::statement::{Answer, Decision, Defeat, Ground, Phase, Rejection};
+use crate::script::statement::{Answer, Decision, ElectionFailure, Phase, Rejection, RejectionReason};
 use crate::script::{Interval, StepAccount, group, states};
 use crate::trace_index::{Message, Step};
 
@@ -14,48 +14,45 @@ impl<'a> Interval<'a> {
     pub(in crate::script) fn say_election(
         &self,
         node: NodeId,
-        defeat: Option<&Defeat<'_>>,
+        failure: Option<&ElectionFailure<'_>>,
         account: &mut StepAccount,
     ) {
         let name = self.phrases.node(node);
-        let Some(defeat) = defeat else {
+        let Some(failure) = failure else {
             account.result = format!("makes {name} the leader");
             return;
         };
         account.result = format!("does not make {name} the leader");
 
-        let result = match defeat {
-            Defeat::AlreadyLeads(input) => format!("{name} is already a {}", input.after.role),
-            Defeat::OtherPrimary { .. } | Defeat::FewVotes { .. } | Defeat::Unknown => {
+        let outcome = match failure {
+            ElectionFailure::AlreadyLeads(input) => format!("{name} is already a {}", input.after.role),
+            ElectionFailure::OtherPrimary { .. }
+            | ElectionFailure::FewVotes { .. }
+            | ElectionFailure::Unknown => {
                 format!("{name} is not elected")
             }
             _ => "cannot happen".to_owned(),
         };
-        let advice = match defeat {
-            Defeat::ManualFailover => format!("; use `promote {name}`, or the option `failover=automatic`"),
-            Defeat::Ignored(_) | Defeat::NoTimer => "; timers detect failures during a `wait`".to_owned(),
-            _ => String::new(),
-        };
-        let reason = self.say_reason(&name, defeat);
+        let reason = self.say_reason(&name, failure);
         let explanation = reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
-        account.clauses.push(format!("{result}{explanation}{advice}"));
+        account.clauses.push(format!("{outcome}{explanation}{}", advice(&name, failure)));
 
         let was_leader = self.trace.status(node, self.before()).is_leader;
-        account.obstacle = reason.or(was_leader.then_some(result));
+        account.obstacle = reason.or(was_leader.then_some(outcome));
     }
 
-    fn say_reason(&self, name: &str, defeat: &Defeat<'_>) -> Option<String> {
-        Some(match defeat {
-            Defeat::AlreadyLeads(_) | Defeat::Unknown => return None,
-            Defeat::Outage(input) => self.say_outage(input),
-            Defeat::Leaderless => "this strategy has no leader".to_owned(),
-            Defeat::ManualFailover => "failover is manual".to_owned(),
-            Defeat::Ignored(reason) => reason.clone(),
-            Defeat::NoTimer => format!("{name} has no election timer running"),
-            Defeat::OtherPrimary { log, view } => {
+    fn say_reason(&self, name: &str, failure: &ElectionFailure<'_>) -> Option<String> {
+        Some(match failure {
+            ElectionFailure::AlreadyLeads(_) | ElectionFailure::Unknown => return None,
+            ElectionFailure::Outage(input) => self.say_outage(input),
+            ElectionFailure::Leaderless => "this strategy has no leader".to_owned(),
+            ElectionFailure::ManualFailover => "failover is manual".to_owned(),
+            ElectionFailure::Ignored(reason) => reason.clone(),
+            ElectionFailure::NoTimer => format!("{name} has no election timer running"),
+            ElectionFailure::OtherPrimary { log, view } => {
                 format!("the primary of {} is {}", self.term(view), self.phrases.endpoint(log.to))
             }
-            Defeat::FewVotes { phase, requests, grants } => {
+            ElectionFailure::FewVotes { phase, requests, grants } => {
                 let noun = match phase {
                     Phase::PreVote => "pre-votes",
                     Phase::Vote => "votes",
@@ -105,19 +102,21 @@ impl<'a> Interval<'a> {
 
     /// Returns a sentence for each group of nodes that rejected alike.
     pub(in crate::script) fn say_rejections(&self, rejections: &[Rejection<'a>]) -> Vec<String> {
-        let groups = group(rejections.iter().map(|rejection| (rejection.receiver, self.rejects(rejection))));
+        let groups = group(
+            rejections.iter().map(|rejection| (rejection.receiver, self.describe_rejection(rejection))),
+        );
         groups.iter().map(|(predicate, nodes)| self.sentence(nodes, predicate)).collect()
     }
 
-    fn rejects(&self, rejection: &Rejection<'a>) -> Predicate {
-        let message = self.named(rejection.message);
-        match &rejection.ground {
-            Ground::Outdated { term, own } => {
+    fn describe_rejection(&self, rejection: &Rejection<'a>) -> Predicate {
+        let message = self.name_message(rejection.message);
+        match &rejection.reason {
+            RejectionReason::Outdated { term, own } => {
                 let state = if matches!(own, Datum::Number(_)) { "reached" } else { "promised" };
                 Predicate::regular("reject", &format!("{message} from {}", self.term(term)))
                     .because(&format!("it has {state} {}", self.term(own)))
             }
-            Ground::Mismatched { previous, terms, response } => {
+            RejectionReason::Mismatched { previous, terms, response } => {
                 let reason = match terms {
                     Some([own, theirs]) => {
                         format!("its entry {previous} is from {}, not {theirs}", self.phrases.term(*own))
@@ -132,7 +131,7 @@ impl<'a> Interval<'a> {
                 let phrase = format!("cannot use {message}");
                 Predicate { singular: phrase.clone(), plural: phrase }.because(&reason)
             }
-            Ground::Superseded { property, offered, stored } => {
+            RejectionReason::Superseded { property, offered, stored } => {
                 let [offered, stored] = [offered, stored]
                     .map(|datum| states::object(&self.phrases, *property, datum).unwrap_or_default());
                 Predicate::regular("ignore", &offered).because(&format!("it has the newer {stored}"))
@@ -141,7 +140,7 @@ impl<'a> Interval<'a> {
     }
 
     /// Names a message by its sender, its type and the clients' updates in it: `n1's Accept with X=5`.
-    fn named(&self, message: &'a Message<'a>) -> String {
+    fn name_message(&self, message: &'a Message<'a>) -> String {
         let name = format!("{}'s {}", self.phrases.endpoint(message.from), self.kind(message));
         match self.updates_in(message) {
             updates if updates.is_empty() => name,
@@ -151,5 +150,18 @@ impl<'a> Interval<'a> {
 
     fn sentence(&self, nodes: &[NodeId], predicate: &Predicate) -> String {
         format!("{} {}", self.phrases.nodes(nodes), predicate.agreeing_with(nodes))
+    }
+}
+
+/// Returns a clause that says what to write instead, with its separator, or nothing.
+fn advice(name: &str, failure: &ElectionFailure<'_>) -> String {
+    match failure {
+        ElectionFailure::ManualFailover => {
+            format!("; use `promote {name}`, or the option `failover=automatic`")
+        }
+        ElectionFailure::Ignored(_) | ElectionFailure::NoTimer => {
+            "; timers detect failures during a `wait`".to_owned()
+        }
+        _ => String::new(),
     }
 }

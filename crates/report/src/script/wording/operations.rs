@@ -4,7 +4,7 @@ use anachron_history::Record;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, Outcome, Reply};
 
-use crate::script::statement::{Attempt, Obstacle, Spread, Stage};
+use crate::script::statement::{Attempt, Holders, Obstacle, Spread, Stage};
 use crate::script::{Interval, StepAccount, states};
 use crate::trace_index::{Message, virtual_time};
 
@@ -68,7 +68,8 @@ impl Interval<'_> {
                     messages.iter().filter_map(|message| message.receiving_peer()).collect();
                 format!("it has not reached {}", self.nodes(&Vec::from_iter(nodes)))
             }
-            Obstacle::Waiting => format!("{name} needs an earlier message or a `wait`"),
+            Obstacle::Missing(messages) => self.say_missing(messages),
+            Obstacle::Unknown => format!("{name} has not responded, and only a `wait` lets time pass"),
         }
     }
 
@@ -78,7 +79,7 @@ impl Interval<'_> {
         let Some(holders) = &spread.holders else { return Vec::from_iter(version) };
 
         let mut clauses = Vec::new();
-        for (stage, inputs) in holders {
+        for Holders { stage, inputs } in holders {
             let words = match stage {
                 Stage::Accepted => "accepted by",
                 Stage::Logged => "logged on",

@@ -161,6 +161,21 @@ fn a_logged_write_is_not_called_stored() {
 }
 
 #[test]
+fn a_wait_in_which_followers_apply_a_write_says_so() {
+    let parts = descriptions("strategy raft\nA writes X=1\nwait 1s").remove(1).1;
+    assert_eq!(parts, ["n2 and n3 store X=1"]);
+}
+
+#[test]
+fn a_lost_reply_is_named_as_the_obstacle() {
+    for header in ["abd\ncrash n3", "lamport r=2 w=2\ncrash n3", "single-leader replication=synchronous"] {
+        let parts = descriptions(&format!("strategy {header}\ncut n2 to n1\nA writes X=2")).pop().unwrap().1;
+        assert_eq!(parts[0], "stays open: n1 lacks a message from n2", "{header}");
+        assert!(parts[1..].iter().all(|part| !part.contains("from n")), "{parts:?}");
+    }
+}
+
+#[test]
 fn an_open_write_is_not_blamed_on_a_minority() {
     for strategy in ["multi-paxos", "total-order"] {
         let steps = "A writes X=1 reaching nobody: stays open\ndrop all\ncrash n3\nB writes X=2";
