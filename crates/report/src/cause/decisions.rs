@@ -39,7 +39,7 @@ pub fn decisions(input: &TimelineInput<'_>) -> Vec<CauseLine> {
     found.into_iter().map(|(step, text)| CauseLine { at: trace.steps[step].at, text }).collect()
 }
 
-impl Chain<'_> {
+impl<'a> Chain<'a> {
     fn sender_name(&self, step: usize) -> Option<String> {
         self.trace
             .delivered_in(&self.trace.steps[step])

@@ -93,7 +93,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Says how a node's clock deviated in a period, if it did.
-    pub(super) fn clock_rate(&self, node: NodeId, period: &Period, is_wall: bool) -> Option<Clause> {
+    pub(super) fn clock_rate(&self, node: NodeId, period: &Period, is_wall: bool) -> Option<Clause<'a>> {
         let (faults, name) = (self.clock_faults(node, period, is_wall), self.name(node));
         let environment = self.environment?;
         let rate = |ppm: i32| {
@@ -179,7 +179,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Says that a node crashed or was paused between two steps, if it did or was.
-    pub(super) fn outage(&self, node: NodeId, first: usize, last: usize) -> Option<Clause> {
+    pub(super) fn outage(&self, node: NodeId, first: usize, last: usize) -> Option<Clause<'a>> {
         let (trace, name) = (self.trace, self.name(node));
         let latest = trace.steps_of(node, ..=first).next_back().map_or(first, |(index, _)| index);
         let (index, step) =
@@ -198,7 +198,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Says that a client was paused or down in a period, if it was.
-    pub(super) fn client_outage(&self, client: ClientId, period: &Period) -> Option<Clause> {
+    pub(super) fn client_outage(&self, client: ClientId, period: &Period) -> Option<Clause<'a>> {
         let faults = self.find_views(
             period,
             |view| {
@@ -228,7 +228,7 @@ impl<'a> Chain<'a> {
         first: usize,
         last: usize,
         is_match: impl Fn(&Message<'_>) -> bool,
-    ) -> Option<Clause> {
+    ) -> Option<Clause<'a>> {
         let until = self.trace.steps[last].at;
         let (dropped, mut delayed): (Vec<&Message<'_>>, Vec<&Message<'_>>) =
             (self.messages_between(first, last).filter(|message| is_match(message)))
@@ -253,7 +253,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Says what kept one node from hearing from another between two steps, if anything did.
-    pub(super) fn silence(&self, from: NodeId, to: NodeId, first: usize, last: usize) -> Option<Clause> {
+    pub(super) fn silence(&self, from: NodeId, to: NodeId, first: usize, last: usize) -> Option<Clause<'a>> {
         let on_link = |from, to| {
             self.obstruction(first, last, |message| {
                 (message.sender(), message.receiving_peer()) == (Some(from), Some(to))
@@ -344,7 +344,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Says what a fault did that only a replay has shown to matter.
-    fn first_effect(&self, fault: usize) -> Clause {
+    fn first_effect(&self, fault: usize) -> Clause<'a> {
         let (trace, span) = (self.trace, &self.trace.faults[fault]);
         let first = trace.steps.partition_point(|step| step.at <= span.at).saturating_sub(1);
         let last = trace.early_steps().len() - 1;
@@ -353,7 +353,7 @@ impl<'a> Chain<'a> {
         let effect = effect
             .or_else(|| self.obstruction(first, last, |message| self.faults_on(message).contains(&fault)));
         match effect {
-            Some(effect) => Clause::new(effect.text(), Faults::from([fault])),
+            Some(effect) => effect.attribute_to(fault),
             None => self.phrases.fault_line(span).into(),
         }
     }
@@ -368,7 +368,7 @@ impl<'a> Chain<'a> {
                 .find(|(_, step)| step.after.down);
             if let Some((step, crash)) =
                 stop.and_then(|(step, _)| Some((step, self.outage(node, step, step)?)))
-                && !self.lines.iter().any(|line| line.clause.includes(&crash))
+                && !self.has_line_with(&crash)
             {
                 self.add(Priority::Fault, step, crash);
             }

@@ -166,7 +166,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Says that a running leader with a deviating clock sent nothing between two steps, if that is so.
-    fn late_heartbeat(&self, leader: NodeId, first: usize, last: usize) -> Option<Clause> {
+    fn late_heartbeat(&self, leader: NodeId, first: usize, last: usize) -> Option<Clause<'a>> {
         let sent = self.messages_between(0, last).rfind(|message| message.sender() == Some(leader))?.sent;
         if sent > self.trace.steps[first].at || self.outage(leader, first, last).is_some() {
             return None;
@@ -193,7 +193,7 @@ impl<'a> Chain<'a> {
         Some(format!(
             "{} was {adverb} {} in {}",
             self.name(other),
-            super::chain::role_noun(status.role),
+            super::statement::names::role_noun(status.role),
             self.phrases.term(status.term)
         ))
     }

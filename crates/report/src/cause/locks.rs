@@ -385,7 +385,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Says why a lease that was last requested in step `renewed` had lapsed by step `noticed`.
-    fn lapse(&self, key: Key, tenure: &Tenure, renewed: usize, noticed: usize, ttl: u64) -> Clause {
+    fn lapse(&self, key: Key, tenure: &Tenure, renewed: usize, noticed: usize, ttl: u64) -> Clause<'a> {
         let (trace, worker, start) = (self.trace, tenure.worker, self.trace.steps[renewed].at);
         let end = trace.steps.partition_point(|step| step.at.0 <= start.0 + ttl) - 1;
         let period = start..=trace.steps[end].at;

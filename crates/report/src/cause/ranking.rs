@@ -272,7 +272,7 @@ impl<'a> Chain<'a> {
         self.add(Priority::Stamp, later.step, self.stamped(later).and(behind).and(knowledge));
     }
 
-    fn stamped(&self, Stamp { update, version, node, step }: Stamp<'_>) -> Clause {
+    fn stamped(&self, Stamp { update, version, node, step }: Stamp<'_>) -> Clause<'a> {
         let request =
             self.trace.receipts(update, node, step).rfind(|(_, message)| message.sender().is_none());
         let delay = request.map(|(_, request)| {
@@ -292,7 +292,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Says how far the wall clock that issued a timestamp was off, if it was off in this direction.
-    fn skew(&self, stamp: Stamp<'_>, direction: Ordering) -> Option<Clause> {
+    fn skew(&self, stamp: Stamp<'_>, direction: Ordering) -> Option<Clause<'a>> {
         let Clock::Wall { nanoseconds, counter: 0, .. } = stamp.version.clock else { return None };
         let (request, _) = self.trace.receipts(stamp.update, stamp.node, stamp.step).next_back()?;
         let at = self.trace.steps[request].at;

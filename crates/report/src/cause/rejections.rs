@@ -43,7 +43,7 @@ pub(super) fn lines(input: &TimelineInput<'_>, detail: Detail) -> Vec<CauseLine>
     chain.finish(if detail == Detail::Brief { BRIEF_LINES } else { USUAL_LINES })
 }
 
-impl Chain<'_> {
+impl<'a> Chain<'a> {
     /// Adds lines for the attempts at operation `id` that were rejected, redirected or unanswered or whose
     /// response was lost, and for the node that finally responded.
     fn add_rejections(&mut self, id: OperationId) {

@@ -9,8 +9,9 @@
 //! n2's copy had not held the value of op2    the nodes report their values
 //! ```
 //!
-//! `wording` turns a statement into a clause.
+//! Each public submodule has the statements about one other topic, with their [`Wording`].
 
+pub(super) mod names;
 mod wording;
 
 use anachron_node::{Datum, Property};
@@ -18,6 +19,7 @@ use anachron_trace::EventKind;
 use anachron_vocabulary::{NodeId, Operation, OperationId};
 
 use crate::trace_index::{Basis, Fate, Message, Observation, TraceIndex, virtual_time};
+pub(super) use wording::Wording;
 
 /// A claim about a node and an operation.
 pub(super) struct Statement<'a> {

@@ -27,7 +27,7 @@ pub(super) fn can_affect(update: &Record, other: &Record) -> bool {
         || conflict(update, other).is_some()
 }
 
-impl Chain<'_> {
+impl<'a> Chain<'a> {
     /// Adds a transaction that committed although another had changed what it read. Returns whether there is one.
     pub(super) fn add_transaction_conflict(&mut self, observations: &[Observation]) -> bool {
         let (trace, record) =

@@ -97,15 +97,15 @@ impl<'a> Chain<'a> {
     fn add_rollback(&mut self, update: OperationId, node: NodeId, last: usize) {
         let Some(rollback) = Statement::rollback(self.trace, update, node, last) else { return };
         if !matches!(self.trace.update(update).fate(node, last), Fate::LostInCrash { .. }) {
-            self.add_at_restart(node, &rollback);
+            self.add_at_restart(node, rollback);
         }
     }
 
     /// Adds a statement about a node's restart, with the faults that took the node down.
-    fn add_at_restart(&mut self, node: NodeId, statement: &Statement<'_>) {
+    fn add_at_restart(&mut self, node: NodeId, statement: Statement<'a>) {
         let boot = statement.step();
         let faults = self.outage(node, boot.saturating_sub(1), boot).unwrap_or_default().faults;
-        self.add(Priority::Replication, boot, Clause::new(self.say(statement), faults));
+        self.add(Priority::Replication, boot, Clause::new(statement, faults));
     }
 
     /// Adds the reason why the nodes that had an update were not part of a read's quorum.
@@ -199,7 +199,7 @@ impl<'a> Chain<'a> {
             Fate::Overwritten { step } if trace.steps[step].is_boot() => self.add_unrecovered(id, node, step),
             Fate::Overwritten { .. } => {
                 if let Some(statement) = Statement::not_held(trace, id, node, last) {
-                    self.add(Priority::Replication, last, self.say(&statement));
+                    self.add(Priority::Replication, last, statement);
                 }
             }
             Fate::Unstored { step } => self.add_unstored(id, node, step, last),
@@ -229,7 +229,7 @@ impl<'a> Chain<'a> {
                     && !received.any(|message| message.summary.carries.iter().any(announces));
                 let rule =
                     is_uninformed.then(|| format!("no message had announced the commit to {name} yet"));
-                self.add(Priority::Replication, last, Clause::from(self.say(&waiting)).and(rule).and(reason));
+                self.add(Priority::Replication, last, Clause::from(waiting).and(rule).and(reason));
             }
             Fate::Truncated { step, index } => {
                 self.add(Priority::Replication, step, self.truncation(id, node, step, index));
@@ -264,7 +264,7 @@ impl<'a> Chain<'a> {
     /// Adds that a node's state lacked an update after a restart, without saying what was on its disk.
     fn add_unrecovered(&mut self, id: OperationId, node: NodeId, boot: usize) {
         if let Some(statement) = Statement::missing_at_restart(self.trace, id, node, boot) {
-            self.add_at_restart(node, &statement);
+            self.add_at_restart(node, statement);
         }
     }
 
@@ -275,7 +275,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Describes a restart after which a node lacked something that it had stored since the step at index `since`.
-    pub(super) fn restart_without(&self, node: NodeId, boot: usize, what: &str, since: usize) -> Clause {
+    pub(super) fn restart_without(&self, node: NodeId, boot: usize, what: &str, since: usize) -> Clause<'a> {
         let (trace, text) = (self.trace, format!("{} restarted without {what}", self.name(node)));
         let crash = trace.steps_of(node, ..boot).rfind(|(_, step)| step.after.down && !step.before.down);
         let Some((_, crash)) = crash else { return text.into() };
@@ -485,7 +485,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Describes the outage of a node that was down at the end of one of `messages`, and had restarted by the step at index `last`.
-    fn restart_after(&self, messages: &[&Message<'_>], node: NodeId, last: usize) -> Option<Clause> {
+    fn restart_after(&self, messages: &[&Message<'_>], node: NodeId, last: usize) -> Option<Clause<'a>> {
         let trace = self.trace;
         messages.iter().rev().find_map(|message| {
             let (down, _) = trace
@@ -505,7 +505,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Says that a leader had sent a follower entries before step `first`, and had not heard from it since, by step `last`.
-    fn backlog(&self, leader: NodeId, node: NodeId, first: usize, last: usize) -> Option<Clause> {
+    fn backlog(&self, leader: NodeId, node: NodeId, first: usize, last: usize) -> Option<Clause<'a>> {
         let trace = self.trace;
         let mut steps = trace.steps_of(leader, ..=last);
         let (heard, _) = steps.rfind(|(_, step)| {
@@ -527,7 +527,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Says that a leader's replication delay held an update back until the step at index `last`, or until it left office.
-    fn replication_delay(&self, id: OperationId, leader: NodeId, last: usize) -> Option<(usize, Clause)> {
+    fn replication_delay(&self, id: OperationId, leader: NodeId, last: usize) -> Option<(usize, Clause<'a>)> {
         let trace = self.trace;
         let &(logged, _) = trace.update(id).fates(leader, last).first()?;
         let index = trace.steps[logged].changes.iter().find_map(|change| match change.0 {
@@ -581,7 +581,7 @@ impl<'a> Chain<'a> {
             Some(absence) if absence.is_unreached() && (reason.is_some() || !carriers.is_empty()) => {
                 format!("no node had sent {label} to {name}")
             }
-            Some(absence) => self.say(&absence),
+            Some(absence) => super::statement::Wording::say(&absence, self),
             None => {
                 let on_link = |message: &Message<'_>| {
                     (message.sender(), message.receiving_peer()) == (server, Some(node))
@@ -591,7 +591,7 @@ impl<'a> Chain<'a> {
                         Priority::Replication,
                         last,
                         Clause::new(
-                            format!("since {label} was called, {}", obstruction.text()),
+                            format!("since {label} was called, {}", self.text(&obstruction)),
                             obstruction.faults,
                         ),
                     );

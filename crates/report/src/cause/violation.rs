@@ -30,7 +30,7 @@ pub(super) struct Miss {
     witness: OperationId,
 }
 
-impl Chain<'_> {
+impl<'a> Chain<'a> {
     pub(super) fn add_violation(&mut self) {
         let (trace, numbered) = (self.trace, self.input.marks.numbered);
         let observations = self.observations();
@@ -209,7 +209,7 @@ impl Chain<'_> {
             && self.lines.is_empty()
             && let Some(change) = Statement::last_change(trace, last)
         {
-            self.add(Priority::Replication, change.step(), self.say(&change));
+            self.add(Priority::Replication, change.step(), change);
         }
         for (rank, (observation, Miss { update, witness })) in chosen.into_iter().enumerate() {
             self.add_response(observation);
@@ -295,27 +295,12 @@ impl Chain<'_> {
         }
     }
 
-    /// Describes a response without its source: `n1 served op3 (read x=5) as leader in term 2`.
-    pub(super) fn response(&self, id: OperationId, node: NodeId, step: usize) -> String {
-        let record = self.input.history.record(id);
-        let verb = match (&record.operation, &record.outcome) {
-            (_, Outcome::Failed) => "rejected",
-            (operation, _) if operation.is_read() => "served",
-            (_, Outcome::Ok(Reply::Answer(false))) => "returned false for",
-            (Operation::Acquire, _) => "granted",
-            (Operation::Transaction(_), _) => "committed",
-            _ => "acknowledged",
-        };
-        let role = self.role(self.trace.steps[step].after);
-        format!("{} {verb} {}{role}", self.name(node), self.short_label(id))
-    }
-
     fn add_acknowledgement(&mut self, priority: Priority, response: &Observation) {
-        let text = self.say(&Statement::acknowledgement(self.trace, response));
+        let acknowledgement = Statement::acknowledgement(self.trace, response);
         self.add(
             priority,
             response.step,
-            Clause::from(text)
+            Clause::from(acknowledgement)
                 .and(self.inherited_entry(response))
                 .and(self.configuration(response))
                 .and(self.newer_leader(response)),
@@ -325,7 +310,6 @@ impl Chain<'_> {
     /// Adds a response, and where its value came from.
     pub(super) fn add_response(&mut self, observation: &Observation) {
         let (trace, &Observation { id, node, step, .. }) = (self.trace, observation);
-        let text = self.say(&Statement::response(trace, observation));
         let is_pending = |&origin: &OperationId| {
             let is_acknowledged = self.took_effect(origin)
                 && trace.observation(origin).is_none_or(|response| response.step <= step);
@@ -339,13 +323,13 @@ impl Chain<'_> {
         // If the source is unknown, the copies that might be it are evidence for or against that.
         let mut own_copy = None;
         if proven_copies(trace, observation).is_none() {
-            own_copy = Statement::own_copy(trace, id, node, step).map(|copy| self.say(&copy));
+            own_copy = Statement::own_copy(trace, id, node, step);
             self.add_answer(observation);
         }
 
         let successor = self.newer_leader(observation);
         let configuration = successor.as_ref().and_then(|_| self.configuration(observation));
-        let clause = Clause::from(text)
+        let clause = Clause::from(Statement::response(trace, observation))
             .and(unacknowledged)
             .and(own_copy)
             .and(successor)
@@ -358,12 +342,11 @@ impl Chain<'_> {
     fn add_answer(&mut self, read: &Observation) {
         let Some(answer) = Statement::answer(self.trace, read) else { return };
         let copy = Statement::own_copy(self.trace, read.id, read.copies[0].0, answer.step());
-        let clause = Clause::from(self.say(&answer)).and(copy.map(|copy| self.say(&copy)));
-        self.add(Priority::Replication, answer.step(), clause);
+        self.add(Priority::Replication, answer.step(), Clause::from(answer).and(copy));
     }
 
     /// Says that a deposed leader relied on its lease, if it did.
-    fn lease(&self, &Observation { node, step, .. }: &Observation) -> Option<Clause> {
+    fn lease(&self, &Observation { node, step, .. }: &Observation) -> Option<Clause<'a>> {
         let trace = self.trace;
         let left = trace.steps[step]
             .facts()

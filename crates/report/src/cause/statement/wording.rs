@@ -1,42 +1,54 @@
-//! Puts a [`Statement`] into words.
+//! Puts a clause into words, and has the wording of a [`Statement`].
 
 use anachron_node::Datum;
-use anachron_vocabulary::{NodeId, OperationId};
+use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply};
 
 use super::{Claim, Progress, Spread, Statement};
-use crate::cause::chain::Chain;
+use crate::cause::chain::{Chain, Clause};
 
-impl Chain<'_> {
-    pub(in crate::cause) fn say(&self, statement: &Statement<'_>) -> String {
-        let &Statement { node, operation, step, ref claim } = statement;
-        let (name, label) = (self.name(node), self.short_label(operation));
-        let step_taken = &self.trace.steps[step];
+/// The words for a statement.
+pub(in crate::cause) trait Wording {
+    fn say(&self, chain: &Chain<'_>) -> String;
+}
+
+/// A finding of a replay is already text, because the trace has no evidence for it.
+impl Wording for String {
+    fn say(&self, _: &Chain<'_>) -> String {
+        self.clone()
+    }
+}
+
+impl Wording for Statement<'_> {
+    fn say(&self, chain: &Chain<'_>) -> String {
+        let &Statement { node, operation, step, ref claim } = self;
+        let (name, label) = (chain.name(node), chain.short_label(operation));
+        let step_taken = &chain.trace.steps[step];
 
         match *claim {
-            Claim::Acknowledged(ref spread) => self.response(operation, node, step) + &self.spread(spread),
+            Claim::Acknowledged(ref spread) => chain.response(operation, node, step) + &chain.spread(spread),
             Claim::Responded { ref copies, origin, is_unwritten } => {
-                self.response(operation, node, step)
-                    + &self.source(node, copies)
-                    + &self.origin(origin, is_unwritten)
+                chain.response(operation, node, step)
+                    + &chain.source(node, copies)
+                    + &chain.origin(origin, is_unwritten)
             }
             Claim::OwnCopy(None) => "its own copy held no written value".to_owned(),
-            Claim::OwnCopy(stored) => format!("its own copy held {}", self.stored(stored)),
+            Claim::OwnCopy(stored) => format!("its own copy held {}", chain.stored(stored)),
             Claim::Answered(message) => {
                 let (kind, receiver) =
-                    (self.phrases.quoted(&message.summary.kind), self.phrases.endpoint(message.to));
+                    (chain.phrases.quoted(&message.summary.kind), chain.phrases.endpoint(message.to));
                 format!("{name} sent {kind} about {label} to {receiver}")
             }
             Claim::LastChange(before, after) => {
-                let key = self.phrases.object(self.trace.history.record(operation).key, "register");
+                let key = chain.phrases.object(chain.trace.history.record(operation).key, "register");
                 format!(
                     "{name} last changed {key} here, from {} to {}",
-                    self.stored(before),
-                    self.stored(after)
+                    chain.stored(before),
+                    chain.stored(after)
                 )
             }
             Claim::Unreached => {
-                let age = step_taken.at.since(self.trace.steps[self.called(operation)].at);
-                format!("{label} had not reached {name} yet, {} after it was called", self.duration(age.0))
+                let age = step_taken.at.since(chain.trace.steps[chain.called(operation)].at);
+                format!("{label} had not reached {name} yet, {} after it was called", chain.duration(age.0))
             }
             Claim::Unlogged => format!("{label} was not in {name}'s log"),
             Claim::NeverHeld => format!("{name}'s copy had not held the value of {label}"),
@@ -55,11 +67,34 @@ impl Chain<'_> {
             Claim::CopyRolledBack(before, after) => {
                 format!(
                     "{name} restarted, which changed its copy from {} to {}",
-                    self.stored(before),
-                    self.stored(after)
+                    chain.stored(before),
+                    chain.stored(after)
                 )
             }
         }
+    }
+}
+
+impl Chain<'_> {
+    /// Joins the statements of a clause, and appends its citations.
+    pub(in crate::cause) fn text(&self, clause: &Clause<'_>) -> String {
+        let parts: Vec<String> = clause.parts.iter().map(|(statement, _)| statement.say(self)).collect();
+        clause.citations.iter().fold(parts.join("; "), |text, citation| format!("{text} [{citation}]"))
+    }
+
+    /// Describes a response without its source: `n1 served op3 (read x=5) as leader in term 2`.
+    pub(in crate::cause) fn response(&self, id: OperationId, node: NodeId, step: usize) -> String {
+        let record = self.input.history.record(id);
+        let verb = match (&record.operation, &record.outcome) {
+            (_, Outcome::Failed) => "rejected",
+            (operation, _) if operation.is_read() => "served",
+            (_, Outcome::Ok(Reply::Answer(false))) => "returned false for",
+            (Operation::Acquire, _) => "granted",
+            (Operation::Transaction(_), _) => "committed",
+            _ => "acknowledged",
+        };
+        let role = self.role(self.trace.steps[step].after);
+        format!("{} {verb} {}{role}", self.name(node), self.short_label(id))
     }
 
     fn spread(&self, spread: &Spread) -> String {

@@ -1,0 +1,115 @@
+//! Names the nodes, operations, roles and values that statements mention.
+
+use anachron_vocabulary::{NodeId, OperationId, Value};
+
+use crate::cause::chain::{Chain, MAX_VALUE_WIDTH};
+use crate::cause::{CauseLine, Detail};
+use crate::describe::record_phrase;
+use crate::text::{format_value, truncate};
+use crate::trace_index::{Message, Status, Step};
+
+/// Encloses an operation's label in a line until the lines are in order. Untrusted text has this character escaped.
+const MENTION: char = '\0';
+
+impl Chain<'_> {
+    /// Describes each numbered operation where it is first mentioned, and removes the marks.
+    pub(in crate::cause) fn introduce_operations(&self, lines: &mut [CauseLine]) {
+        for &id in self.input.marks.numbered {
+            let mention = self.short_label(id);
+            if let Some(line) = lines.iter_mut().find(|line| line.text.contains(&mention)) {
+                line.text = line.text.replacen(&mention, &self.operation(id), 1);
+            }
+        }
+        for line in lines {
+            line.text.retain(|character| character != MENTION);
+        }
+    }
+
+    pub(in crate::cause) fn name(&self, node: NodeId) -> String {
+        self.phrases.node(node)
+    }
+
+    /// Names the node that took a step.
+    pub(super) fn actor(&self, step: &Step<'_>) -> String {
+        step.node().map(|node| self.name(node)).unwrap_or_default()
+    }
+
+    pub(super) fn sender(&self, message: &Message<'_>) -> String {
+        self.phrases.endpoint(message.from)
+    }
+
+    pub(super) fn receiver(&self, message: &Message<'_>) -> String {
+        self.phrases.endpoint(message.to)
+    }
+
+    fn label(&self, id: OperationId) -> Option<String> {
+        let position = self.input.marks.numbered.iter().position(|&numbered| numbered == id)?;
+        Some(self.input.style.mark(position + 1))
+    }
+
+    /// Returns `op2 (write x=2)`, or only `op2` with [`Detail::Brief`]. An operation without a number is
+    /// identified by its client and its description instead.
+    pub(in crate::cause) fn operation(&self, id: OperationId) -> String {
+        let history = self.input.history;
+        let phrase = record_phrase(history, &self.phrases.record(id), self.input.style);
+        match self.label(id) {
+            Some(label) if self.detail == Detail::Brief => label,
+            Some(label) => format!("{label} ({phrase})"),
+            None => {
+                let client = history.record(id).client;
+                let name = self
+                    .phrases
+                    .namesake(client)
+                    .unwrap_or_else(|| self.phrases.shorten(history.client_name(client)));
+                format!("{name}'s `{phrase}`")
+            }
+        }
+    }
+
+    /// Returns `op2`, or describes an operation that has no number.
+    pub(in crate::cause) fn short_label(&self, id: OperationId) -> String {
+        match self.label(id) {
+            Some(label) if self.marks_mentions => format!("{MENTION}{label}{MENTION}"),
+            _ => self.passing_label(id),
+        }
+    }
+
+    /// Like [`Self::short_label`], for a mention that never introduces the operation.
+    pub(in crate::cause) fn passing_label(&self, id: OperationId) -> String {
+        self.label(id).unwrap_or_else(|| self.operation(id))
+    }
+
+    /// Formats a node's role: ` as leader in term 2`. Empty with [`Detail::Brief`], and for a node that has
+    /// no term and is not the leader.
+    pub(in crate::cause) fn role(&self, status: Status) -> String {
+        let has_one_term = self.trace.leaders.iter().all(|leader| leader.term == status.term);
+        match status.term {
+            _ if self.detail == Detail::Brief || status.role.is_empty() => String::new(),
+            0 if status.is_leader || matches!(status.role, "middle" | "tail") => {
+                format!(" as {}", role_noun(status.role))
+            }
+            0 => String::new(),
+            _ if has_one_term => format!(" as {}", role_noun(status.role)),
+            term => format!(" as {} in {}", role_noun(status.role), self.phrases.term(term)),
+        }
+    }
+
+    /// Formats a stored value.
+    pub(in crate::cause) fn value(&self, value: &Value) -> String {
+        truncate(
+            &format_value(&self.phrases.worded(value), self.input.style),
+            MAX_VALUE_WIDTH,
+            self.input.style,
+        )
+    }
+
+    /// Formats a duration in nanoseconds.
+    pub(in crate::cause) fn duration(&self, nanoseconds: u64) -> String {
+        self.phrases.duration(nanoseconds)
+    }
+}
+
+/// Turns a role into a noun.
+pub(in crate::cause) fn role_noun(role: &str) -> String {
+    if matches!(role, "middle" | "joining") { format!("{role} node") } else { role.to_owned() }
+}
