@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use anachron_sorted::SortedSet;
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{ClientId, NodeId, OperationId, VirtualTime};
 use anachron_world::{Fault, FaultView};
@@ -11,6 +10,7 @@ use anachron_world::{Fault, FaultView};
 use super::Priority;
 use super::chain::{Chain, Clause};
 use super::settings::Setting;
+use super::statement::faults::{Deviation, Forgotten, Hindrance};
 use crate::trace_index::{Delivery, FaultSpan, Message};
 
 /// Indices into [`TraceIndex::faults`](crate::trace_index::TraceIndex::faults), followed by those of [`Chain::settings`].
@@ -24,13 +24,12 @@ fn stops(view: FaultView<'_>, node: NodeId) -> bool {
         || matches!(view, FaultView::Plain(Fault::Rot { node: target, .. }) if *target == node)
 }
 
-/// Lists the reasons why messages were lost: `link cut, receiver down`. Empty if none was lost by `until`.
-pub(super) fn loss_reasons(messages: &[&Message<'_>], until: VirtualTime) -> String {
+/// Returns the reasons why messages were lost by `until`.
+pub(super) fn loss_reasons(messages: &[&Message<'_>], until: VirtualTime) -> Vec<Loss> {
     let occurs = |loss: &Loss| {
         messages.iter().any(|message| matches!(message.delivery, Delivery::Lost { at, reason } if at <= until && reason == *loss))
     };
-    let reasons = [Loss::Cut, Loss::Dropped, Loss::ReceiverDown].into_iter().filter(occurs);
-    reasons.map(|reason| reason.to_string()).collect::<Vec<_>>().join(", ")
+    [Loss::Cut, Loss::Dropped, Loss::ReceiverDown].into_iter().filter(occurs).collect()
 }
 
 impl<'a> Chain<'a> {
@@ -94,34 +93,27 @@ impl<'a> Chain<'a> {
 
     /// Says how a node's clock deviated in a period, if it did.
     pub(super) fn clock_rate(&self, node: NodeId, period: &Period, is_wall: bool) -> Option<Clause<'a>> {
-        let (faults, name) = (self.clock_faults(node, period, is_wall), self.name(node));
+        let faults = self.clock_faults(node, period, is_wall);
         let environment = self.environment?;
-        let rate = |ppm: i32| {
-            format!("ran {}% {}", f64::from(ppm.unsigned_abs()) / 1e4, if ppm < 0 { "slow" } else { "fast" })
-        };
         let parts = faults
             .iter()
             .filter_map(|&fault| self.trace.faults.get(fault)?.number)
             .flat_map(|number| environment.faults[number].fault.parts());
         let length = period.end().since(*period.start()).0;
-        let drift = |ppm: i32| (length / 1_000_000 * u64::from(ppm.unsigned_abs()), rate(ppm));
+        let drift = |ppm: i32| (length / 1_000_000 * u64::from(ppm.unsigned_abs()), Deviation::Drift(ppm));
         // Each deviation has an estimate of its size, and the largest is described.
         let deviations = parts.filter(|part| part.nodes() == [node]).filter_map(|part| match *part {
-            Fault::ClockStep { by, .. } if is_wall => Some((
-                by.unsigned_abs(),
-                format!(
-                    "had jumped {} by {}",
-                    if by < 0 { "back" } else { "forward" },
-                    self.duration(by.unsigned_abs())
-                ),
-            )),
+            Fault::ClockStep { by, .. } if is_wall => Some((by.unsigned_abs(), Deviation::Jump(by))),
             Fault::ClockDrift { ppm, .. } => Some(drift(ppm)),
-            Fault::ClockFreeze { .. } => Some((length, "was frozen".to_owned())),
+            Fault::ClockFreeze { .. } => Some((length, Deviation::Freeze)),
             _ => None,
         });
         let configured = environment.clocks.get(node.index()).filter(|clock| clock.drift_ppm != 0);
-        let (_, text) = deviations.chain(configured.map(|clock| drift(clock.drift_ppm))).max()?;
-        Some(Clause::new(format!("{name}'s clock {text}"), faults))
+        let all: Vec<_> = deviations.chain(configured.map(|clock| drift(clock.drift_ppm))).collect();
+        let largest = all.iter().map(|&(size, _)| size).max()?;
+        let deviations =
+            all.into_iter().filter_map(|(size, deviation)| (size == largest).then_some(deviation));
+        Some(Clause::new(Hindrance::Clock(node, deviations.collect()), faults))
     }
 
     /// Returns the faults that slowed a message down on its link.
@@ -180,21 +172,38 @@ impl<'a> Chain<'a> {
 
     /// Says that a node crashed or was paused between two steps, if it did or was.
     pub(super) fn outage(&self, node: NodeId, first: usize, last: usize) -> Option<Clause<'a>> {
-        let (trace, name) = (self.trace, self.name(node));
+        let trace = self.trace;
         let latest = trace.steps_of(node, ..=first).next_back().map_or(first, |(index, _)| index);
         let (index, step) =
             trace.steps_of(node, latest..=last).find(|(_, step)| step.after.down || step.after.paused)?;
-        let (at, period) = (self.phrases.time(step.at), step.at..=step.at);
+        let period = step.at..=step.at;
         if step.after.down {
-            return Some(Clause::new(format!("{name} crashed at {at}"), self.crash_faults(node, &period)));
+            return Some(Clause::new(Hindrance::Crashed(step), self.crash_faults(node, &period)));
         }
         let end = trace.steps_of(node, index..).find(|(_, step)| !step.after.paused);
         let crash = end
             .filter(|&(end, step)| end <= last && step.after.down)
             .and_then(|(end, _)| self.outage(node, end, end));
-        let end = end.map(|(_, step)| format!(" to {}", self.phrases.time(step.at))).unwrap_or_default();
         let faults = self.on_node(node, &period, |fault| matches!(fault, Fault::Pause { .. }));
-        Some(Clause::new(format!("{name} was paused from {at}{end}"), faults).and(crash))
+        Some(Clause::new(Hindrance::Paused(step, end.map(|(_, step)| step)), faults).and(crash))
+    }
+
+    /// Describes a restart after which a node lacked something that it had stored since the step at index `since`.
+    pub(super) fn restart_without(
+        &self,
+        node: NodeId,
+        boot: usize,
+        what: Forgotten,
+        since: usize,
+    ) -> Clause<'a> {
+        let trace = self.trace;
+        let mut steps = trace.steps_of(node, ..boot).map(|(_, step)| step);
+        let crash = steps.rfind(|step| step.after.down && !step.before.down);
+        let statement = Hindrance::RestartedWithout { what, boot: &trace.steps[boot], crash };
+        let Some(crash) = crash else { return statement.into() };
+        let mut faults = self.crash_faults(node, &(crash.at..=trace.steps[boot].at));
+        faults.extend(self.disk_faults(node, &(trace.steps[since].at..=crash.at)));
+        Clause::new(statement, faults)
     }
 
     /// Says that a client was paused or down in a period, if it was.
@@ -207,8 +216,7 @@ impl<'a> Chain<'a> {
             },
             |_| false,
         );
-        (!faults.is_empty())
-            .then(|| Clause::new(format!("client {} was unresponsive", self.phrases.client(client)), faults))
+        (!faults.is_empty()).then(|| Clause::new(Hindrance::Unresponsive(client), faults))
     }
 
     /// Returns the messages that were on their way at some time between two steps.
@@ -230,7 +238,7 @@ impl<'a> Chain<'a> {
         is_match: impl Fn(&Message<'_>) -> bool,
     ) -> Option<Clause<'a>> {
         let until = self.trace.steps[last].at;
-        let (dropped, mut delayed): (Vec<&Message<'_>>, Vec<&Message<'_>>) =
+        let (dropped, mut delayed): (Vec<&'a Message<'a>>, Vec<&'a Message<'a>>) =
             (self.messages_between(first, last).filter(|message| is_match(message)))
                 .partition(|message| message.arrived().is_none() && message.ended() <= until);
         delayed.retain(|message| {
@@ -239,17 +247,9 @@ impl<'a> Chain<'a> {
         let mut messages = if dropped.is_empty() { delayed } else { dropped };
         let from = messages.first()?.from;
         messages.retain(|message| message.from == from);
-        let receivers: SortedSet<Endpoint> = messages.iter().map(|message| message.to).collect();
-        let to = crate::phrases::list(
-            &receivers.into_iter().map(|to| self.phrases.endpoint(to)).collect::<Vec<_>>(),
-        );
-        let (subject, verb) = if messages.len() == 1 { ("a message", "was") } else { ("messages", "were") };
-        let fate = match loss_reasons(&messages, until) {
-            reasons if reasons.is_empty() => "delayed".to_owned(),
-            reasons => format!("lost ({reasons})"),
-        };
-        let text = format!("{subject} from {} to {to} {verb} {fate}", self.phrases.endpoint(from));
-        Some(Clause::new(text, messages.iter().flat_map(|message| self.faults_on(message)).collect()))
+        let faults = messages.iter().flat_map(|message| self.faults_on(message)).collect();
+        let reasons = loss_reasons(&messages, until);
+        Some(Clause::new(Hindrance::Obstructed(messages, reasons), faults))
     }
 
     /// Says what kept one node from hearing from another between two steps, if anything did.
@@ -277,36 +277,16 @@ impl<'a> Chain<'a> {
         let is_read = self.trace.history.record(id).operation.is_read();
         for message in self.trace.messages.for_operation(id).filter(|message| message.sent <= end) {
             if message.receiving_peer().is_none() || is_read {
-                self.reserve_message(message, &format!("a message for {}", self.short_label(id)));
+                let detour = Clause::new(Hindrance::Detour(id, message), self.faults_on(message));
+                self.reserve.push((message.sent, detour));
             }
         }
-    }
-
-    fn reserve_message(&mut self, message: &Message<'_>, subject: &str) {
-        let [from, to] = [message.from, message.to].map(|endpoint| self.phrases.endpoint(endpoint));
-        let fate = match message.delivery {
-            Delivery::Lost { reason, .. } => format!("lost ({reason})"),
-            Delivery::Delivered { at, .. } => format!("delayed until {}", self.phrases.time(at)),
-            Delivery::InFlight => "delayed".to_owned(),
-        };
-        self.reserve.push((
-            message.sent,
-            Clause::new(format!("{subject} from {from} to {to} was {fate}"), self.faults_on(message)),
-        ));
     }
 
     /// Returns the faults that acted on the data's path.
     pub(super) fn faults_on_path(&self) -> Faults {
         let clauses = self.lines.iter().map(|line| &line.clause);
         clauses.flat_map(|clause| clause.faults.iter().copied()).collect()
-    }
-
-    /// Names a fault by its label, and by its start if another has the same label.
-    pub(super) fn fault_name(&self, fault: usize) -> String {
-        let span = &self.trace.faults[fault];
-        let is_ambiguous = self.trace.faults.iter().filter(|other| other.label == span.label).count() > 1;
-        let start = if is_ambiguous { format!(" at {}", self.phrases.time(span.at)) } else { String::new() };
-        format!("`{}`{start}", self.phrases.text(span.label))
     }
 
     /// Names the cited faults in the lines that they brought about, and adds a line for each that has none.
@@ -325,20 +305,8 @@ impl<'a> Chain<'a> {
         let mut lines = std::mem::take(&mut self.lines);
         for clause in lines.iter_mut().map(|line| &mut line.clause) {
             clause.restrict_to(cited);
-            let Clause { citations, faults, .. } = clause;
-            faults.retain(|fault| cited.contains(fault));
-            let names: Vec<String> =
-                faults.range(..self.trace.faults.len()).map(|&fault| self.fault_name(fault)).collect();
-            if !names.is_empty() {
-                citations.push(format!(
-                    "fault{} {}",
-                    if names.len() > 1 { "s" } else { "" },
-                    names.join(", ")
-                ));
-            }
-            for setting in faults.iter().filter_map(|&index| self.setting(index)) {
-                citations.push(self.setting_name(setting));
-            }
+            clause.faults.retain(|fault| cited.contains(fault));
+            clause.citations.extend(self.citations(&clause.faults));
         }
         self.lines = lines;
     }
@@ -354,7 +322,7 @@ impl<'a> Chain<'a> {
             .or_else(|| self.obstruction(first, last, |message| self.faults_on(message).contains(&fault)));
         match effect {
             Some(effect) => effect.attribute_to(fault),
-            None => self.phrases.fault_line(span).into(),
+            None => Hindrance::Fault(span).into(),
         }
     }
 
@@ -383,7 +351,7 @@ impl<'a> Chain<'a> {
                 && fault.until.is_none_or(|end| end >= since)
                 && !cited.contains(&index)
             {
-                self.add_at(Priority::Background, fault.at, self.phrases.fault_line(fault));
+                self.add_at(Priority::Background, fault.at, Hindrance::Fault(fault));
             }
         }
     }

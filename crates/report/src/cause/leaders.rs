@@ -5,6 +5,7 @@ use anachron_vocabulary::{NodeId, OperationId};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
+use super::statement::faults::Forgotten;
 use crate::trace_index::{Fate, Observation, RoleChange};
 
 impl<'a> Chain<'a> {
@@ -160,7 +161,11 @@ impl<'a> Chain<'a> {
         for voter in trace.voters(rival).into_iter().filter(|voter| voters.contains(voter)) {
             let mut boots = trace.steps_of(voter, ..step).filter(|(_, step)| step.is_boot());
             if let Some((boot, _)) = boots.rfind(|(_, step)| step.change(Property::VotedFor) == Some(None)) {
-                self.add(Priority::Leadership, boot, self.restart_without(voter, boot, "its vote", since));
+                self.add(
+                    Priority::Leadership,
+                    boot,
+                    self.restart_without(voter, boot, Forgotten::Vote, since),
+                );
             }
         }
     }

@@ -5,6 +5,7 @@ use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Value};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
+use super::statement::faults::Forgotten;
 use crate::trace_index::{Fate, Message, Observation, Step, virtual_time};
 
 /// A period in which a worker holds a lock for an operation. Steps are indices into the trace's steps.
@@ -183,7 +184,7 @@ impl<'a> Chain<'a> {
             self.add(
                 Priority::Replication,
                 boot,
-                self.restart_without(resource, boot, "its highest token", read),
+                self.restart_without(resource, boot, Forgotten::HighestToken, read),
             );
         }
         self.add(
@@ -280,7 +281,7 @@ impl<'a> Chain<'a> {
                     self.add(
                         Priority::Replication,
                         boot,
-                        self.restart_without(node, boot, &label, first.requested),
+                        self.restart_without(node, boot, Forgotten::Grant(first.worker), first.requested),
                     );
                 }
                 Some((index, step))

@@ -11,6 +11,7 @@
 //!
 //! Each public submodule has the statements about one other topic, with their [`Wording`].
 
+pub(super) mod faults;
 pub(super) mod names;
 mod wording;
 

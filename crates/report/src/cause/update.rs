@@ -7,6 +7,7 @@ use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use super::Priority;
 use super::chain::{Chain, Clause};
 use super::faults::{Faults, loss_reasons};
+use super::statement::faults::{Forgotten, Hindrance};
 use super::statement::{Statement, is_lost_from_disk, proven_copies};
 use crate::trace_index::{Delivery, Fate, Message, Observation, versions, virtual_time};
 
@@ -185,7 +186,7 @@ impl<'a> Chain<'a> {
             return;
         }
         self.followed.push((id, node, fate));
-        let (trace, name, label) = (self.trace, self.name(node), self.short_label(id));
+        let (trace, name) = (self.trace, self.name(node));
         match fate {
             Fate::Held | Fate::Unknown => {}
             Fate::Absent => self.add_absence(id, node, last),
@@ -243,7 +244,7 @@ impl<'a> Chain<'a> {
                 self.add_unrecovered(id, node, step);
             }
             Fate::LostInCrash { step } => {
-                let clause = self.restart_without(node, step, &label, self.called(id));
+                let clause = self.restart_without(node, step, Forgotten::Update(id), self.called(id));
                 let update = trace.update(id);
                 let is_resend = |message: &Message<'_>| {
                     message.receiving_peer() == Some(node)
@@ -272,18 +273,6 @@ impl<'a> Chain<'a> {
     pub(super) fn called(&self, id: OperationId) -> usize {
         let at = virtual_time(self.trace.history.record(id).call.0);
         self.trace.steps.partition_point(|step| step.at < at).min(self.trace.steps.len() - 1)
-    }
-
-    /// Describes a restart after which a node lacked something that it had stored since the step at index `since`.
-    pub(super) fn restart_without(&self, node: NodeId, boot: usize, what: &str, since: usize) -> Clause<'a> {
-        let (trace, text) = (self.trace, format!("{} restarted without {what}", self.name(node)));
-        let crash = trace.steps_of(node, ..boot).rfind(|(_, step)| step.after.down && !step.before.down);
-        let Some((_, crash)) = crash else { return text.into() };
-        let loss =
-            self.phrases.data_loss(crash).map(|data| format!(" in which it lost {data}")).unwrap_or_default();
-        let mut faults = self.crash_faults(node, &(crash.at..=trace.steps[boot].at));
-        faults.extend(self.disk_faults(node, &(trace.steps[since].at..=crash.at)));
-        Clause::new(format!("{text}, after a crash at {}{loss}", self.phrases.time(crash.at)), faults)
     }
 
     /// Adds an update that arrived and was neither logged nor stored.
@@ -401,15 +390,17 @@ impl<'a> Chain<'a> {
         } else {
             carriers.iter().filter(is_lost).count()
         };
-        let reasons =
-            loss_reasons(&carriers, if losses == carriers.len() { VirtualTime::MAX } else { until });
+        let reasons = super::statement::faults::list_losses(&loss_reasons(
+            &carriers,
+            if losses == carriers.len() { VirtualTime::MAX } else { until },
+        ));
         let fate = match (losses, carriers.len()) {
             (0, _) => match carriers.iter().filter_map(|message| message.arrived()).min() {
                 Some(at) => format!("it did not arrive until {}", self.phrases.time(at)),
                 None if carriers.iter().all(|message| is_lost(&message)) => format!(
                     "it was in flight at {}, and then lost ({})",
                     self.phrases.time(until),
-                    loss_reasons(&carriers, VirtualTime::MAX)
+                    super::statement::faults::list_losses(&loss_reasons(&carriers, VirtualTime::MAX))
                 ),
                 None => format!("it was still in flight at {}", self.phrases.time(until)),
             },
@@ -497,7 +488,7 @@ impl<'a> Chain<'a> {
                 .iter()
                 .any(|message| matches!(message.delivery, Delivery::Lost { reason: Loss::ReceiverDown, .. }))
             {
-                Some(format!("{} restarted at {}", self.name(node), self.phrases.time(step.at)).into())
+                Some(Hindrance::Restarted(step).into())
             } else {
                 self.outage(node, down, boot)
             }
