@@ -7,49 +7,10 @@ use anachron_vocabulary::{NodeId, Operation, OperationId, VirtualTime};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
-use crate::describe;
-use crate::trace_index::{Fate, Message, Observation, Stamp, compare, is_tie, versions};
-
-fn noun(clock: &Clock) -> &'static str {
-    if matches!(clock, Clock::Vector(_) | Clock::Dotted { .. }) { "vector" } else { "timestamp" }
-}
+use super::statement::ranking::{Contest, Ranking};
+use crate::trace_index::{Fate, Observation, Stamp, compare, is_tie, versions};
 
 impl<'a> Chain<'a> {
-    fn clock(&self, version: &Version) -> String {
-        if !self.trace.script_steps.is_empty() {
-            return self.phrases.reading(&version.clock);
-        }
-        self.phrases.text(&describe::clock(&version.clock, &self.trace.names()))
-    }
-
-    pub(super) fn version(&self, version: &Version) -> String {
-        version.value.as_ref().map_or_else(|| "a tombstone".to_owned(), |value| self.value(value))
-    }
-
-    /// Compares a version with another: `1, whose timestamp (1, n3) is greater than (1, n1)`.
-    pub(super) fn against(&self, version: &Version, other: &Version) -> String {
-        let relation = match compare(&version.clock, &other.clock) {
-            Some(Ordering::Greater) if noun(&version.clock) == "vector" => "dominates",
-            Some(Ordering::Greater) => "is greater than",
-            Some(Ordering::Equal) => "equals",
-            Some(Ordering::Less) if is_tie(&version.clock, &other.clock) => "ties with",
-            Some(Ordering::Less) => "is less than",
-            None => "is concurrent with",
-        };
-        let tiebreak = match version.clock.cmp(&other.clock) {
-            Ordering::Greater if is_tie(&version.clock, &other.clock) => " by node ID",
-            Ordering::Less if is_tie(&version.clock, &other.clock) => " but for node ID",
-            _ => "",
-        };
-        format!(
-            "{}, whose {} {} {relation} {}{tiebreak}",
-            self.version(version),
-            noun(&version.clock),
-            self.clock(version),
-            self.clock(other)
-        )
-    }
-
     pub(super) fn has_greater_clock(&self, update: OperationId, other: OperationId) -> bool {
         let clocks = self.trace.clock_of(update).zip(self.trace.clock_of(other));
         clocks.is_some_and(|(first, second)| compare(first, second) == Some(Ordering::Greater))
@@ -87,13 +48,7 @@ impl<'a> Chain<'a> {
     pub(super) fn add_outranked(&mut self, id: OperationId, node: NodeId, step: usize) {
         let stored = self.trace.fact(node, Property::Value(self.trace.history.record(id).key), step);
         let Some((own, rival)) = self.contest(id, versions(stored), step) else { return };
-        let text = format!(
-            "{} received {} but kept {}",
-            self.name(node),
-            self.version(own.version),
-            self.against(rival, own.version)
-        );
-        self.add(Priority::Contest, step, text);
+        self.add(Priority::Contest, step, Ranking::Kept(Contest { node, loser: own.version, winner: rival }));
     }
 
     /// Explains why a read returned another version, although an update had reached one of its copies.
@@ -121,21 +76,14 @@ impl<'a> Chain<'a> {
     }
 
     /// Adds a read's preference for one version over another, unless the cause already has one.
-    fn add_choice(&mut self, observation: &Observation, other: &Version, returned: &Version) {
+    fn add_choice(&mut self, observation: &Observation, other: &'a Version, returned: &'a Version) {
         if self.choices.contains(&observation.id) {
             return;
         }
         self.choices.push(observation.id);
-        let text = format!(
-            "{} found {} but chose {}",
-            self.name(observation.node),
-            self.version(other),
-            self.against(returned, other)
-        );
-        let policy = compare(&returned.clock, &other.clock).is_none().then(|| {
-            "the read returned only one of the siblings, though neither supersedes the other".to_owned()
-        });
-        self.add(Priority::Replication, observation.step, Clause::from(text).and(policy));
+        let choice = Ranking::Chose(Contest { node: observation.node, loser: other, winner: returned });
+        let policy = compare(&returned.clock, &other.clock).is_none().then_some(Ranking::HidSibling);
+        self.add(Priority::Replication, observation.step, Clause::from(choice).and(policy));
     }
 
     /// Adds a sibling that a read found and did not return, if there is one.
@@ -155,25 +103,18 @@ impl<'a> Chain<'a> {
     /// Adds the step in which an update first reached a consulted copy, if that came after the step at index `since`.
     fn add_late_arrival(&mut self, id: OperationId, since: usize, observation: &Observation) {
         let (trace, update) = (self.trace, self.trace.update(id));
-        let arrivals = observation
-            .copies
-            .iter()
-            .filter_map(|&(node, last)| Some((update.fates(node, last).first()?.0, node)));
-        if let Some((step, node)) = arrivals.min().filter(|&(step, _)| step > since)
-            && let Some(sender) = trace.delivered_in(&trace.steps[step]).and_then(Message::sender)
+        let arrivals =
+            observation.copies.iter().filter_map(|&(node, last)| Some(update.fates(node, last).first()?.0));
+        if let Some(step) = arrivals.min().filter(|&step| step > since)
+            && let Some(message) = trace.delivered_in(&trace.steps[step])
+            && message.sender().is_some()
         {
-            let text = format!(
-                "{} received {} only now, from {}",
-                self.name(node),
-                self.short_label(id),
-                self.name(sender)
-            );
-            self.add(Priority::Stamp, step, text);
+            self.add(Priority::Stamp, step, Ranking::LateArrival(id, message));
         }
     }
 
     /// Adds the step in which a node that stored nothing took an old version from a node that lacked the update.
-    fn add_return(&mut self, id: OperationId, old: &Version, (node, last): (NodeId, usize)) {
+    fn add_return(&mut self, id: OperationId, old: &'a Version, (node, last): (NodeId, usize)) {
         let (trace, property) = (self.trace, Property::Value(self.trace.history.record(id).key));
         let Fate::Overwritten { step: since } = trace.update(id).fate(node, last) else { return };
         let mut steps = trace.steps_of(node, since + 1..=last);
@@ -187,16 +128,7 @@ impl<'a> Chain<'a> {
         else {
             return;
         };
-        self.add(
-            Priority::Replication,
-            index,
-            format!(
-                "{} stored the older value {} from {}",
-                self.name(node),
-                self.version(old),
-                self.name(sender)
-            ),
-        );
+        self.add(Priority::Replication, index, Ranking::StoredOlder(old, message));
         self.add_fate(id, sender, trace.step_index(message.position));
     }
 
@@ -222,13 +154,8 @@ impl<'a> Chain<'a> {
         });
         current.dedup();
         let [older, .., newer] = current[..] else { return false };
-        let text = format!(
-            "{} combined {} with its sibling {}",
-            self.name(observation.node),
-            self.version(older),
-            self.against(newer, older)
-        );
-        self.add(Priority::Replication, observation.step, text);
+        let contest = Contest { node: observation.node, loser: older, winner: newer };
+        self.add(Priority::Replication, observation.step, Ranking::Combined(contest));
         if let (Some(older), Some(newer)) = (trace.stamp(record.key, older), trace.stamp(record.key, newer)) {
             self.add_stamps(newer, older);
         }
@@ -236,7 +163,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Adds how two versions got their clocks, and why `own` does not supersede `other`.
-    fn add_stamps(&mut self, own: Stamp<'_>, other: Stamp<'_>) {
+    fn add_stamps(&mut self, own: Stamp<'a>, other: Stamp<'a>) {
         let trace = self.trace;
         let is_repeated = trace.stamps_of(other.update).any(|stamp| stamp.step < other.step);
         let (earlier, later) = if own.step < other.step { (own, other) } else { (other, own) };
@@ -257,50 +184,34 @@ impl<'a> Chain<'a> {
             earlier.step,
             self.stamped(earlier).and(ahead),
         );
-        let (name, label) = (self.name(later.node), self.short_label(earlier.update));
         let knowledge = match trace.update(earlier.update).fate(later.node, later.step.saturating_sub(1)) {
             _ if is_skewed => None,
             Fate::Absent | Fate::Unstored { .. } | Fate::LostInCrash { .. } => {
                 self.add_fate(earlier.update, later.node, later.step.saturating_sub(1));
-                Some(format!("{name} did not have {label}"))
+                Some(Ranking::Lacked { earlier, later })
             }
-            _ if noun(&later.version.clock) == "vector" => {
-                Some(format!("{name} had received {label}, but it was not in this write's causal context"))
-            }
-            _ => Some(format!("{name} had received {label}, but its clock had not advanced past it")),
+            _ => Some(Ranking::Ignored { earlier, later }),
         };
         self.add(Priority::Stamp, later.step, self.stamped(later).and(behind).and(knowledge));
     }
 
-    fn stamped(&self, Stamp { update, version, node, step }: Stamp<'_>) -> Clause<'a> {
-        let request =
-            self.trace.receipts(update, node, step).rfind(|(_, message)| message.sender().is_none());
-        let delay = request.map(|(_, request)| {
-            Clause::new(
-                format!("the request had been held up since {}", self.phrases.time(request.sent)),
-                self.faults_on(request),
-            )
-        });
-        let text = format!(
-            "{} gave {} the {} {}",
-            self.name(node),
-            self.short_label(update),
-            noun(&version.clock),
-            self.clock(version)
-        );
-        Clause::from(text).and(delay.filter(|delay| !delay.faults.is_empty()))
+    fn stamped(&self, stamp: Stamp<'a>) -> Clause<'a> {
+        let request = self
+            .trace
+            .receipts(stamp.update, stamp.node, stamp.step)
+            .rfind(|(_, message)| message.sender().is_none());
+        let delay =
+            request.map(|(_, request)| Clause::new(Ranking::HeldUp(request), self.faults_on(request)));
+        Clause::from(Ranking::Stamped(stamp)).and(delay.filter(|delay| !delay.faults.is_empty()))
     }
 
     /// Says how far the wall clock that issued a timestamp was off, if it was off in this direction.
-    fn skew(&self, stamp: Stamp<'_>, direction: Ordering) -> Option<Clause<'a>> {
+    fn skew(&self, stamp: Stamp<'a>, direction: Ordering) -> Option<Clause<'a>> {
         let Clock::Wall { nanoseconds, counter: 0, .. } = stamp.version.clock else { return None };
         let (request, _) = self.trace.receipts(stamp.update, stamp.node, stamp.step).next_back()?;
         let at = self.trace.steps[request].at;
         let skew = nanoseconds.saturating_sub_unsigned(at.0);
-        let word = if skew > 0 { "ahead" } else { "behind" };
-        let text =
-            format!("{}'s clock was {} {word}", self.name(stamp.node), self.duration(skew.unsigned_abs()));
-        (skew.cmp(&0) == direction)
-            .then(|| Clause::new(text, self.clock_faults(stamp.node, &(VirtualTime::ZERO..=at), true)))
+        let faults = self.clock_faults(stamp.node, &(VirtualTime::ZERO..=at), true);
+        (skew.cmp(&0) == direction).then(|| Clause::new(Ranking::Skewed(stamp, skew), faults))
     }
 }

@@ -13,6 +13,7 @@
 
 pub(super) mod faults;
 pub(super) mod names;
+pub(super) mod ranking;
 mod wording;
 
 use anachron_node::{Datum, Property};
