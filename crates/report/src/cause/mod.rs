@@ -7,6 +7,7 @@
 //!
 //! `python/tests/cause_oracle.py` checks each form of sentence against the trace, and rejects any form that it does not know.
 
+mod absence;
 mod chain;
 mod decisions;
 mod faults;

@@ -11,9 +11,11 @@
 //!
 //! Each public submodule has the statements about one other topic, with their [`Wording`].
 
+pub(super) mod absence;
 pub(super) mod faults;
 pub(super) mod names;
 pub(super) mod ranking;
+pub(super) mod update;
 mod wording;
 
 use anachron_node::{Datum, Property};
@@ -52,6 +54,8 @@ enum Claim<'a> {
     LastChange(Option<&'a Datum>, Option<&'a Datum>),
     /// The node cannot have heard of the update.
     Unreached,
+    /// No node had sent the update to the node.
+    Unsent,
     /// The update had never been in the node's log.
     Unlogged,
     /// The node's copy had never held the update's value.
@@ -155,9 +159,9 @@ impl<'a> Statement<'a> {
         self.step
     }
 
-    /// Returns whether this says that a node cannot have heard of an update.
-    pub(super) fn is_unreached(&self) -> bool {
-        matches!(self.claim, Claim::Unreached)
+    /// Restates that a node cannot have heard of an update as a claim about the senders. Any other claim stays as it is.
+    pub(super) fn into_unsent(self) -> Self {
+        if matches!(self.claim, Claim::Unreached) { Self { claim: Claim::Unsent, ..self } } else { self }
     }
 
     /// States the response to an update, and how far the update had spread.

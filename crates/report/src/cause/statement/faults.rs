@@ -140,6 +140,6 @@ impl Chain<'_> {
 }
 
 /// Lists the reasons why messages were lost: `link cut, receiver down`.
-pub(in crate::cause) fn list_losses(reasons: &[Loss]) -> String {
+pub(super) fn list_losses(reasons: &[Loss]) -> String {
     reasons.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }

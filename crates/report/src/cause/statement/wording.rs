@@ -50,6 +50,7 @@ impl Wording for Statement<'_> {
                 let age = step_taken.at.since(chain.trace.steps[chain.called(operation)].at);
                 format!("{label} had not reached {name} yet, {} after it was called", chain.duration(age.0))
             }
+            Claim::Unsent => format!("no node had sent {label} to {name}"),
             Claim::Unlogged => format!("{label} was not in {name}'s log"),
             Claim::NeverHeld => format!("{name}'s copy had not held the value of {label}"),
             Claim::NotHeld => format!("{name}'s copy did not hold the value of {label}"),

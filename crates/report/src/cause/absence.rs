@@ -1,0 +1,205 @@
+//! Explains why an update had not reached a node.
+
+use anachron_node::{Datum, Property};
+use anachron_trace::Loss;
+use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
+
+use super::Priority;
+use super::chain::{Chain, Clause};
+use super::faults::{Faults, loss_reasons};
+use super::statement::Statement;
+use super::statement::absence::{Holdup, Transit};
+use super::statement::faults::Hindrance;
+use crate::trace_index::{Delivery, Message};
+
+impl<'a> Chain<'a> {
+    /// Adds the reason why an update had not reached a node by the step at index `last`.
+    pub(super) fn add_absence(&mut self, id: OperationId, node: NodeId, last: usize) {
+        let (trace, update, until) = (self.trace, self.trace.update(id), self.trace.steps[last].at);
+        let all: Vec<_> =
+            self.messages_between(0, last).filter(|message| update.is_carried_by(message)).collect();
+        let carriers: Vec<_> =
+            all.iter().copied().filter(|message| message.receiving_peer() == Some(node)).collect();
+        let Some(&first) = carriers.first() else { return self.add_unsent(id, node, last, &all) };
+        let is_lost = |message: &&&Message<'_>| matches!(message.delivery, Delivery::Lost { .. });
+        // If nothing had been lost yet, the update would have been late in any case.
+        let losses = if loss_reasons(&carriers, until).is_empty() {
+            0
+        } else {
+            carriers.iter().filter(is_lost).count()
+        };
+        let reasons =
+            loss_reasons(&carriers, if losses == carriers.len() { VirtualTime::MAX } else { until });
+        let holdup = match (losses, carriers.len()) {
+            (0, _) => match carriers.iter().filter_map(|message| message.arrived()).min() {
+                Some(at) => Holdup::Late(at),
+                None if carriers.iter().all(|message| is_lost(&message)) => {
+                    Holdup::LostLater(loss_reasons(&carriers, VirtualTime::MAX))
+                }
+                None => Holdup::InFlight,
+            },
+            // Messages that waited for a paused node are handled in order when it resumes.
+            _ if carriers.iter().any(|message| message.arrived() == Some(until)) => Holdup::Queued(reasons),
+            (1, 1) => Holdup::Lost(reasons),
+            (_, all) if losses == all => Holdup::AllLost(reasons),
+            _ => Holdup::LostOrInFlight(reasons),
+        };
+        // A message that is lost only later was not held up by that fault.
+        let faults: Faults = carriers
+            .iter()
+            .flat_map(|message| {
+                if message.ended() > until && is_lost(&message) {
+                    self.delays_on(message)
+                } else {
+                    self.faults_on(message)
+                }
+            })
+            .collect();
+        let spans = faults.iter().filter_map(|&fault| trace.faults.get(fault));
+        let has_healed = spans.clone().all(|span| span.until.is_some_and(|end| end < until));
+        let is_only_attempt = trace.trusts_summaries || !trace.possibly_informed(id, last).contains(&node);
+        let no_retry =
+            (has_healed && is_only_attempt && losses == carriers.len()).then(|| match carriers[..] {
+                [_, .., latest] => Transit::LastAttempt(latest),
+                _ => Transit::NotResent(until),
+            });
+        let sent = trace.step_index(first.position);
+        let relay = carriers
+            .iter()
+            .find(|message| message.from != first.from)
+            .map(|&message| Transit::Relayed(message));
+        let healed = spans.filter_map(|span| span.until).max().filter(|_| no_retry.is_some());
+        let hindrance = healed.and_then(|healed| {
+            let since = trace.steps.partition_point(|step| step.at <= healed).min(last);
+            self.silence(first.sender()?, node, since, last)
+        });
+        let restart = self.restart_after(&carriers, node, last);
+        // A node that has just resumed has had no chance to catch up.
+        let pause = trace
+            .steps_of(node, ..last)
+            .rfind(|(_, step)| step.at < until)
+            .filter(|(_, step)| step.after.paused);
+        self.add(
+            Priority::Replication,
+            sent,
+            Clause::new(Transit::Undelivered { id, first, holdup, until }, faults)
+                .and(relay)
+                .and(no_retry)
+                .and(pause.and_then(|(step, _)| self.outage(node, step, last)).or(hindrance))
+                .and(restart),
+        );
+    }
+
+    /// Describes the outage of a node that was down at the end of one of `messages`, and had restarted by the step at index `last`.
+    fn restart_after(&self, messages: &[&Message<'_>], node: NodeId, last: usize) -> Option<Clause<'a>> {
+        let trace = self.trace;
+        messages.iter().rev().find_map(|message| {
+            let (down, _) = trace
+                .steps_of(node, ..=last)
+                .rfind(|(_, step)| step.at <= message.ended())
+                .filter(|(_, step)| step.after.down)?;
+            let (boot, step) = trace.steps_of(node, down..=last).find(|(_, step)| step.is_boot())?;
+            if messages
+                .iter()
+                .any(|message| matches!(message.delivery, Delivery::Lost { reason: Loss::ReceiverDown, .. }))
+            {
+                Some(Hindrance::Restarted(step).into())
+            } else {
+                self.outage(node, down, boot)
+            }
+        })
+    }
+
+    /// Says that a leader had sent a follower entries before step `first`, and had not heard from it since, by step `last`.
+    fn backlog(&self, leader: NodeId, node: NodeId, first: usize, last: usize) -> Option<Clause<'a>> {
+        let trace = self.trace;
+        let mut steps = trace.steps_of(leader, ..=last);
+        let (heard, _) = steps.rfind(|(_, step)| {
+            !step.after.is_leader
+                || trace.delivered_in(step).is_some_and(|message| message.sender() == Some(node))
+        })?;
+        let unanswered = trace.steps_of(leader, heard..first.max(heard)).find(|(_, step)| {
+            step.sent().filter_map(|id| trace.messages.get(id)).any(|message| {
+                message.receiving_peer() == Some(node)
+                    && message.summary.carries.iter().any(|(_, datum)| matches!(datum, Datum::Entry(_)))
+            })
+        })?;
+        let backlog = Transit::Backlog(unanswered.1, node);
+        Some(Clause::from(backlog).and(self.silence(leader, node, unanswered.0, last)))
+    }
+
+    /// Says that a leader's replication delay held an update back until the step at index `last`, or until it left office.
+    fn replication_delay(&self, id: OperationId, leader: NodeId, last: usize) -> Option<(usize, Clause<'a>)> {
+        let trace = self.trace;
+        let &(logged, _) = trace.update(id).fates(leader, last).first()?;
+        let index = trace.steps[logged].changes.iter().find_map(|change| match change.0 {
+            Property::Entry(index) => Some(index),
+            _ => None,
+        })?;
+        let end =
+            trace.steps_of(leader, logged..=last).find(|(_, step)| step.after.down || !step.after.is_leader);
+        let in_office = end.map_or(last, |(end, _)| end.saturating_sub(1));
+        let first_delayed = trace.fact(leader, Property::FIRST_DELAYED_ENTRY, in_office)?;
+        if !matches!(*first_delayed, Datum::Number(first) if first <= index) {
+            return None;
+        }
+        let step = end.map_or(last, |(end, _)| end);
+        let ending = self
+            .outage(leader, logged, step)
+            .or_else(|| end.map(|(_, step)| Transit::SteppedDown(step).into()));
+        Some((step, Clause::from(Transit::Delayed(id, &trace.steps[logged])).and(ending)))
+    }
+
+    /// Adds the reason why no message had carried an update to a node. `carriers` took it to other nodes.
+    fn add_unsent(&mut self, id: OperationId, node: NodeId, last: usize, carriers: &[&Message<'_>]) {
+        let (trace, first) = (self.trace, self.called(id));
+        let leader = if let Some(&Datum::Node(leader)) = trace.fact(node, Property::Follows, last) {
+            Some(leader)
+        } else {
+            None
+        };
+        let holders = self.trace.reached(id, last).unwrap_or_default();
+        let server = trace.messages.served_by(trace.history, id).map(|served| served.node);
+        if carriers.is_empty()
+            && let Some((step, clause)) = server.and_then(|server| self.replication_delay(id, server, last))
+        {
+            return self.add(Priority::Replication, step, clause);
+        }
+        let sources =
+            leader.into_iter().chain(server).filter(|source| !trace.has_payloads || holders.contains(source));
+        let mut sources = sources.chain(holders.iter().copied()).filter(|&source| source != node);
+        let reason = sources.find_map(|source| {
+            // Not every protocol waits for one acknowledgement before it sends more.
+            let backlog = trace.trusts_summaries.then(|| self.backlog(source, node, first, last));
+            backlog.flatten().or_else(|| self.silence(source, node, first, last))
+        });
+        let absence = match Statement::absence(trace, id, node, last) {
+            Some(absence) if reason.is_some() || !carriers.is_empty() => absence.into_unsent(),
+            Some(absence) => absence,
+            None => {
+                let on_link = |message: &Message<'_>| {
+                    (message.sender(), message.receiving_peer()) == (server, Some(node))
+                };
+                if let Some(obstruction) = self.obstruction(first, last, on_link) {
+                    let faults = obstruction.faults.clone();
+                    self.add(
+                        Priority::Replication,
+                        last,
+                        Clause::new(Transit::SinceCall(id, obstruction), faults),
+                    );
+                }
+                return;
+            }
+        };
+        // The update may have been held up on its way to the node that would have passed it on.
+        let mut relays = carriers
+            .iter()
+            .filter_map(|message| message.receiving_peer())
+            .filter(|relay| !holders.contains(relay));
+        let relay = relays.next().filter(|_| reason.is_none());
+        self.add(Priority::Replication, last, Clause::from(absence).and(reason));
+        if let Some(relay) = relay {
+            self.add_fate(id, relay, last);
+        }
+    }
+}
