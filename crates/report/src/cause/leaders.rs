@@ -1,11 +1,12 @@
 //! Describes the changes of leader that lie between an update and a result that misses it.
 
-use anachron_node::{Datum, Property};
-use anachron_vocabulary::{NodeId, OperationId};
+use anachron_node::{Datum, Property, StepFact};
+use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
 use super::statement::faults::Forgotten;
+use super::statement::leaders::Leadership;
 use crate::trace_index::{Fate, Observation, RoleChange};
 
 impl<'a> Chain<'a> {
@@ -60,14 +61,17 @@ impl<'a> Chain<'a> {
             if let Some((leader, step)) =
                 resumption.filter(|&(_, step)| step > elected && trace.status_after(node, last).is_leader)
             {
-                let text = format!("{} restarted and resumed its role as {}", self.name(node), leader.role);
                 let successor = self.election(last, |other| other.term > leader.term);
                 // It was still the rightful leader, so its restart explains nothing.
                 if successor.is_some_and(|(_, elected)| elected > step) {
                     continue;
                 }
                 let ignorance = successor.and_then(|(other, _)| self.silence(other.node, node, step, last));
-                self.add(Priority::Leadership, step, Clause::from(text).and(ignorance));
+                self.add(
+                    Priority::Leadership,
+                    step,
+                    Clause::from(Leadership::Resumed(leader)).and(ignorance),
+                );
             }
         }
         if first.1 > second.1 && is_leader {
@@ -77,11 +81,11 @@ impl<'a> Chain<'a> {
                 && first.1 < last
                 && trace.status_after(node, last).term < first.0.term
             {
-                let text = format!("{} did not learn of the promotion", self.name(node));
+                let reason = self.silence(first.0.node, node, first.1, last);
                 self.add(
                     Priority::Leadership,
                     first.1,
-                    Clause::from(text).and(self.silence(first.0.node, node, first.1, last)),
+                    Clause::from(Leadership::Uninformed(node)).and(reason),
                 );
             }
         } else if first.1 < second.1 {
@@ -117,26 +121,17 @@ impl<'a> Chain<'a> {
     /// Adds an election or promotion, the update that its winner lacked, and why the previous leader was replaced.
     pub(super) fn add_election(
         &mut self,
-        (leader, step): (&RoleChange, usize),
+        (leader, step): (&'a RoleChange, usize),
         missing: Option<OperationId>,
     ) {
-        let (trace, &RoleChange { at, node, role, term, .. }) = (self.trace, leader);
+        let (trace, &RoleChange { at, node, term, .. }) = (self.trace, leader);
         if self.elections.contains(&step) {
             return;
         }
         self.elections.push(step);
-        let (name, is_promoted) = (self.name(node), trace.operator_commands.contains(&(at, node)));
-        let mut parts = vec![if is_promoted {
-            format!("an operator promoted {name} to {role}")
-        } else {
-            format!("{name} became {role}")
-        }];
-        parts.extend((term > 0).then(|| format!(" in {}", self.phrases.term(term))));
+        let is_promoted = trace.operator_commands.contains(&(at, node));
         let voters = trace.voters(leader);
-        parts.extend(
-            (!voters.is_empty()).then(|| format!(" with the votes of {}", self.phrases.nodes(&voters))),
-        );
-        parts.extend(missing.map(|update| format!(", although it lacked {}", self.short_label(update))));
+        let election = Leadership::Elected { leader, is_promoted, voters: voters.clone(), missing };
         let previous = self.election(step.saturating_sub(1), |_| true);
         let reason = previous.filter(|_| !is_promoted).and_then(|(previous, since)| {
             if previous.node == node {
@@ -152,7 +147,7 @@ impl<'a> Chain<'a> {
             self.late_heartbeat(previous.node, contact, step)
                 .or_else(|| self.silence(previous.node, node, contact, step))
         });
-        self.add(Priority::Leadership, step, Clause::from(parts.concat()).and(reason));
+        self.add(Priority::Leadership, step, Clause::from(election).and(reason));
         let Some((rival, since)) =
             previous.filter(|(previous, _)| previous.term == term && previous.node != node)
         else {
@@ -172,17 +167,19 @@ impl<'a> Chain<'a> {
 
     /// Says that a running leader with a deviating clock sent nothing between two steps, if that is so.
     fn late_heartbeat(&self, leader: NodeId, first: usize, last: usize) -> Option<Clause<'a>> {
-        let sent = self.messages_between(0, last).rfind(|message| message.sender() == Some(leader))?.sent;
-        if sent > self.trace.steps[first].at || self.outage(leader, first, last).is_some() {
+        let latest = self.messages_between(0, last).rfind(|message| message.sender() == Some(leader))?;
+        if latest.sent > self.trace.steps[first].at || self.outage(leader, first, last).is_some() {
             return None;
         }
-        let rate = self.clock_rate(leader, &(sent..=self.trace.steps[last].at), false)?;
-        let text = format!("{} had sent nothing since {}", self.name(leader), self.phrases.time(sent));
-        Some(Clause::from(text).and(Some(rate)))
+        let rate = self.clock_rate(leader, &(latest.sent..=self.trace.steps[last].at), false)?;
+        Some(Clause::from(Leadership::SilentSince(latest)).and(Some(rate)))
     }
 
     /// Says that another node had taken over when a leader, or a member of a chain, responded.
-    pub(super) fn newer_leader(&self, &Observation { node, step, .. }: &Observation) -> Option<String> {
+    pub(super) fn newer_leader(
+        &self,
+        &Observation { node, step, .. }: &Observation,
+    ) -> Option<Leadership<'a>> {
         let (trace, own) = (self.trace, self.trace.steps[step].after);
         let is_in_chain = matches!(trace.fact(node, Property::Members, step), Some(Datum::Nodes(_)));
         let others = trace
@@ -194,42 +191,50 @@ impl<'a> Chain<'a> {
                 || is_in_chain && other.term > own.term && (other.is_leader || other.role == own.role)
         });
         let (other, status) = rivals.max_by_key(|(_, status)| (status.term, status.role == own.role))?;
-        let adverb = if status.term > own.term { "already" } else { "also" };
-        Some(format!(
-            "{} was {adverb} {} in {}",
-            self.name(other),
-            super::statement::names::role_noun(status.role),
-            self.phrases.term(status.term)
-        ))
+        Some(Leadership::Rival { node: other, status, own_term: own.term })
     }
 
     /// Says that a leader acknowledged an entry of an earlier term, if it did.
     pub(super) fn inherited_entry(
         &self,
         &Observation { id, node, step, .. }: &Observation,
-    ) -> Option<String> {
+    ) -> Option<Leadership<'a>> {
         let (trace, current) = (self.trace, &self.trace.steps[step]);
         let Datum::Entry(entry) =
             trace.fact(node, Property::Entry(trace.log_index(node, id, current.at)?), step)?
         else {
             return None;
         };
-        (1..current.after.term)
-            .contains(&entry.term)
-            .then(|| format!("its entry was from {}", self.phrases.term(entry.term)))
+        (1..current.after.term).contains(&entry.term).then_some(Leadership::Inherited(entry))
     }
 
     /// Names the replicas that a node counted on when it responded, if they have changed during the run.
-    pub(super) fn configuration(&self, &Observation { node, step, .. }: &Observation) -> Option<String> {
-        [(Property::InSync, "in-sync set"), (Property::Members, "configuration")].into_iter().find_map(
-            |(property, noun)| {
-                let mut steps = self.trace.steps_of(node, ..=step).filter(|(_, step)| !step.is_boot());
-                let datum = self
-                    .trace
-                    .fact(node, property, step)
-                    .filter(|_| steps.any(|(_, step)| step.change(property).is_some()))?;
-                Some(format!("{}'s {noun} was {}", self.name(node), self.phrases.datum(datum)))
-            },
-        )
+    pub(super) fn configuration(
+        &self,
+        &Observation { node, step, .. }: &Observation,
+    ) -> Option<Leadership<'a>> {
+        [Property::InSync, Property::Members].into_iter().find_map(|property| {
+            let mut steps = self.trace.steps_of(node, ..=step).filter(|(_, step)| !step.is_boot());
+            let datum = self
+                .trace
+                .fact(node, property, step)
+                .filter(|_| steps.any(|(_, step)| step.change(property).is_some()))?;
+            Some(Leadership::Replicas(node, property, datum))
+        })
+    }
+
+    /// Says that a deposed leader relied on its lease, if it did.
+    pub(super) fn lease(&self, &Observation { node, step, .. }: &Observation) -> Option<Clause<'a>> {
+        let trace = self.trace;
+        let left = trace.steps[step]
+            .facts()
+            .find_map(|fact| if let StepFact::LeaseRead(left) = fact { Some(left.0) } else { None })?;
+        self.election(step, |leader| leader.term > trace.steps[step].after.term)?;
+        let renewal = trace.steps_of(node, ..=step).rfind(|(_, step)| step.change(Property::Lease).is_some());
+        let renewed = renewal.map_or(VirtualTime::ZERO, |(_, step)| step.at);
+        // Leases are normally measured by the monotonic clock.
+        let clock = |is_wall| self.clock_rate(node, &(renewed..=trace.steps[step].at), is_wall);
+        let lease = Leadership::TrustedLease { node, renewed, left };
+        Some(Clause::from(lease).and(clock(false).or_else(|| clock(true))))
     }
 }

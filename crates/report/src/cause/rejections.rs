@@ -10,6 +10,7 @@ use anachron_trace::Loss;
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, VirtualTime};
 
 use super::chain::{Chain, USUAL_LINES};
+use super::statement::leaders::Leadership;
 use super::{CauseLine, Detail, Priority};
 use crate::text::format_value;
 use crate::timeline::TimelineInput;
@@ -225,20 +226,12 @@ impl<'a> Chain<'a> {
         let leaders = &self.trace.leaders;
         for &node in nodes {
             let latest = leaders.iter().rfind(|leader| leader.node == node && leader.at > leaders[0].at);
-            let Some(&RoleChange { at, role, term, .. }) = latest else { continue };
-            let in_term = if term > 0 && self.detail == Detail::Full {
-                format!(" in {}", self.phrases.term(term))
-            } else {
-                String::new()
-            };
-            let text = if self.trace.operator_commands.contains(&(at, node)) {
-                format!("an operator promoted {} to {role}{in_term}", self.name(node))
-            } else {
-                format!("{} became {role}{in_term}", self.name(node))
-            };
+            let Some(leader @ &RoleChange { at, term, .. }) = latest else { continue };
+            let is_promoted = self.trace.operator_commands.contains(&(at, node));
+            let election = Leadership::Elected { leader, is_promoted, voters: Vec::new(), missing: None };
             // If a leader with a higher term already existed, this change matters less to the report.
             let is_stale = leaders.iter().any(|other| other.at < at && other.term > term);
-            self.add_at(if is_stale { Priority::Background } else { Priority::Leadership }, at, text);
+            self.add_at(if is_stale { Priority::Background } else { Priority::Leadership }, at, election);
         }
     }
 

@@ -13,7 +13,8 @@
 
 pub(super) mod absence;
 pub(super) mod faults;
-pub(super) mod names;
+pub(super) mod leaders;
+mod names;
 pub(super) mod ranking;
 pub(super) mod update;
 mod wording;

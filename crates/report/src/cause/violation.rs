@@ -1,6 +1,5 @@
 //! Works backwards from the results of a counterexample to the updates that they missed.
 
-use anachron_node::{Property, StepFact};
 use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 
 use super::chain::{Chain, Clause};
@@ -343,30 +342,6 @@ impl<'a> Chain<'a> {
         let Some(answer) = Statement::answer(self.trace, read) else { return };
         let copy = Statement::own_copy(self.trace, read.id, read.copies[0].0, answer.step());
         self.add(Priority::Replication, answer.step(), Clause::from(answer).and(copy));
-    }
-
-    /// Says that a deposed leader relied on its lease, if it did.
-    fn lease(&self, &Observation { node, step, .. }: &Observation) -> Option<Clause<'a>> {
-        let trace = self.trace;
-        let left = trace.steps[step]
-            .facts()
-            .find_map(|fact| if let StepFact::LeaseRead(left) = fact { Some(left.0) } else { None })?;
-        self.election(step, |leader| leader.term > trace.steps[step].after.term)?;
-        let renewal = trace.steps_of(node, ..=step).rfind(|(_, step)| step.change(Property::Lease).is_some());
-        let renewed = renewal.map_or(VirtualTime::ZERO, |(_, step)| step.at);
-        let left = if left > u64::MAX / 4 {
-            "no end".to_owned()
-        } else {
-            format!("{} left by its own clock", self.duration(left))
-        };
-        let text = format!(
-            "{} trusted its lease from {}, which had {left}",
-            self.name(node),
-            self.phrases.time(renewed)
-        );
-        // Leases are normally measured by the monotonic clock.
-        let clock = |is_wall| self.clock_rate(node, &(renewed..=trace.steps[step].at), is_wall);
-        Some(Clause::from(text).and(clock(false).or_else(|| clock(true))))
     }
 
     /// Adds the rejection of an update whose value was returned all the same. Returns whether there is one.

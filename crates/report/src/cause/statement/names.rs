@@ -110,6 +110,6 @@ impl Chain<'_> {
 }
 
 /// Turns a role into a noun.
-pub(in crate::cause) fn role_noun(role: &str) -> String {
+pub(super) fn role_noun(role: &str) -> String {
     if matches!(role, "middle" | "joining") { format!("{role} node") } else { role.to_owned() }
 }
