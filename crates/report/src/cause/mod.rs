@@ -17,6 +17,8 @@ mod mechanism;
 mod ranking;
 mod rejections;
 mod replay;
+mod responses;
+mod retries;
 mod settings;
 mod statement;
 mod transactions;

@@ -16,6 +16,7 @@ pub(super) mod faults;
 pub(super) mod leaders;
 mod names;
 pub(super) mod ranking;
+pub(super) mod results;
 pub(super) mod update;
 mod wording;
 
@@ -186,21 +187,26 @@ impl<'a> Statement<'a> {
         Self { node, operation: id, step, claim: Claim::Acknowledged(spread) }
     }
 
+    /// States a response without its source.
+    pub(super) fn bare_response(&Observation { id, node, step, .. }: &Observation) -> Self {
+        let claim = Claim::Responded { copies: Vec::new(), origin: None, is_unwritten: false };
+        Self { node, operation: id, step, claim }
+    }
+
     /// States a response and, for a read, where its value came from.
     pub(super) fn response(trace: &TraceIndex<'a>, observation: &Observation) -> Self {
         let &Observation { id, node, step, .. } = observation;
         let operation = &trace.history.record(id).operation;
-        let claim = if operation.is_read() && trace.has_state {
-            let copies = proven_copies(trace, observation).unwrap_or_default();
-            let origin = trace.origin(observation);
-            let is_unwritten = *operation == Operation::Read
-                && origin.is_none()
-                && !copies.is_empty()
-                && trace.stored(observation).all(|stored| stored.is_none());
-            Claim::Responded { copies, origin, is_unwritten }
-        } else {
-            Claim::Responded { copies: Vec::new(), origin: None, is_unwritten: false }
-        };
+        if !operation.is_read() || !trace.has_state {
+            return Self::bare_response(observation);
+        }
+        let copies = proven_copies(trace, observation).unwrap_or_default();
+        let origin = trace.origin(observation);
+        let is_unwritten = *operation == Operation::Read
+            && origin.is_none()
+            && !copies.is_empty()
+            && trace.stored(observation).all(|stored| stored.is_none());
+        let claim = Claim::Responded { copies, origin, is_unwritten };
         Self { node, operation: id, step, claim }
     }
 

@@ -6,6 +6,8 @@ use anachron_vocabulary::{Operation, Step};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
+use super::statement::Statement;
+use super::statement::results::Execution;
 use crate::trace_index::Observation;
 
 /// Returns a register that one transaction writes and another reads.
@@ -27,7 +29,7 @@ pub(super) fn can_affect(update: &Record, other: &Record) -> bool {
         || conflict(update, other).is_some()
 }
 
-impl<'a> Chain<'a> {
+impl Chain<'_> {
     /// Adds a transaction that committed although another had changed what it read. Returns whether there is one.
     pub(super) fn add_transaction_conflict(&mut self, observations: &[Observation]) -> bool {
         let (trace, record) =
@@ -43,7 +45,7 @@ impl<'a> Chain<'a> {
             })
         });
         let Some((earlier, later, register, checks_writes)) = found else { return false };
-        let (label, (node, step)) = (self.short_label(earlier.id), later.copies[0]);
+        let (node, step) = later.copies[0];
         let state = |(node, step)| {
             let mut events = trace.steps_of(node, ..=step).rev().flat_map(|(_, step)| step.events);
             events.find_map(|event| {
@@ -54,34 +56,18 @@ impl<'a> Chain<'a> {
                 }
             })
         };
-        let snapshot = if self.trace.is_traced(earlier.id) && state(earlier.copies[0]) == state((node, step))
-        {
-            "the same snapshot as"
-        } else {
-            "a snapshot without"
-        };
-        self.add(
-            Priority::Replication,
-            step,
-            format!("{} gave {} {snapshot} {label}", self.name(node), self.short_label(later.id)),
-        );
+        let is_same = self.trace.is_traced(earlier.id) && state(earlier.copies[0]) == state((node, step));
+        let snapshot = Execution::Snapshot { node, reader: later.id, update: earlier.id, is_same };
+        self.add(Priority::Replication, step, snapshot);
         if earlier.step < step {
             self.follow(earlier.id, earlier, later);
         }
-        self.add(
-            Priority::Acknowledgement,
-            earlier.step,
-            self.response(earlier.id, earlier.node, earlier.step),
-        );
-        let checked = if checks_writes { "only the keys that it wrote" } else { "nothing" };
-        let text = format!(
-            "{label} had changed {} since the snapshot, but the commit checked {checked}",
-            self.phrases.shorten(register)
-        );
+        self.add(Priority::Acknowledgement, earlier.step, Statement::bare_response(earlier));
+        let unchecked = Execution::Unvalidated { update: earlier.id, register, checks_writes };
         self.add(
             Priority::Response,
             later.step,
-            Clause::from(self.response(later.id, later.node, later.step)).and(Some(text)),
+            Clause::from(Statement::bare_response(later)).and(Some(unchecked)),
         );
         true
     }

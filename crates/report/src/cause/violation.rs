@@ -1,11 +1,11 @@
 //! Works backwards from the results of a counterexample to the updates that they missed.
 
-use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
+use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Value};
 
-use super::chain::{Chain, Clause};
-use super::statement::{Statement, proven_copies};
+use super::chain::Chain;
+use super::statement::Statement;
+use super::statement::results::Execution;
 use super::{Involved, Priority};
-use crate::phrases::list;
 use crate::timeline::TimelineInput;
 use crate::trace_index::{Fate, Observation, TraceIndex, virtual_time};
 
@@ -198,8 +198,8 @@ impl<'a> Chain<'a> {
             && let [later, earlier, ..] = observations
             && let Some(lines) = self.opposite_orders(earlier, later)
         {
-            for (step, text) in lines {
-                self.add(Priority::Replication, step, text);
+            for (step, order) in lines {
+                self.add(Priority::Replication, step, order);
             }
             self.add_response(earlier);
         }
@@ -244,7 +244,11 @@ impl<'a> Chain<'a> {
     }
 
     /// Describes the first two appends that the nodes behind two reads of a list applied in opposite orders.
-    fn opposite_orders(&self, first: &Observation, second: &Observation) -> Option<[(usize, String); 2]> {
+    fn opposite_orders(
+        &self,
+        first: &Observation,
+        second: &Observation,
+    ) -> Option<[(usize, Execution<'a>); 2]> {
         let history = self.trace.history;
         let elements = |read: &Observation| match &history.record(read.id).outcome {
             Outcome::Ok(Reply::Value(Value::List(elements))) => Some(elements),
@@ -258,15 +262,13 @@ impl<'a> Chain<'a> {
                 record.key == history.record(read.id).key && record.operation == append
             })?;
             let fates = self.trace.update(id).fates(read.node, read.step);
-            fates.iter().find(|(_, fate)| *fate == Fate::Held).map(|&(step, _)| (step, self.short_label(id)))
+            fates.iter().find(|(_, fate)| *fate == Fate::Held).map(|&(step, _)| (step, id))
         };
         let line = |read: &Observation, early: &Value, late: &Value| {
             let (step, early) = applied(read, early)?;
             let (late_step, late) = applied(read, late)?;
-            let time = self.phrases.time(self.trace.steps[late_step].at);
-            (step < late_step).then(|| {
-                (step, format!("{} applied {early} first, and {late} only at {time}", self.name(read.node)))
-            })
+            let order = Execution::InOrder { early, late, step: &self.trace.steps[late_step] };
+            (step < late_step).then_some((step, order))
         };
         Some([line(first, left, right)?, line(second, right, left)?])
     }
@@ -284,165 +286,8 @@ impl<'a> Chain<'a> {
             trace.update(id).fate(witness.node, witness.step) == Fate::Held && self.lacks(observation, id)
         });
         if let Some(id) = hidden {
-            let text = format!(
-                "{} had already executed {}, whose client got no result",
-                self.name(witness.node),
-                self.short_label(id)
-            );
-            self.add(Priority::Replication, witness.step, text);
+            self.add(Priority::Replication, witness.step, Execution::Unreported(witness.node, id));
             self.follow(id, witness, observation);
         }
-    }
-
-    fn add_acknowledgement(&mut self, priority: Priority, response: &Observation) {
-        let acknowledgement = Statement::acknowledgement(self.trace, response);
-        self.add(
-            priority,
-            response.step,
-            Clause::from(acknowledgement)
-                .and(self.inherited_entry(response))
-                .and(self.configuration(response))
-                .and(self.newer_leader(response)),
-        );
-    }
-
-    /// Adds a response, and where its value came from.
-    pub(super) fn add_response(&mut self, observation: &Observation) {
-        let (trace, &Observation { id, node, step, .. }) = (self.trace, observation);
-        let is_pending = |&origin: &OperationId| {
-            let is_acknowledged = self.took_effect(origin)
-                && trace.observation(origin).is_none_or(|response| response.step <= step);
-            !is_acknowledged && trace.history.record(origin).outcome != Outcome::Failed
-        };
-        let origin = trace
-            .origin(observation)
-            .filter(|_| trace.has_state && trace.history.record(id).operation.is_read());
-        let unacknowledged = origin.filter(is_pending).map(|_| "that update had not completed".to_owned());
-
-        // If the source is unknown, the copies that might be it are evidence for or against that.
-        let mut own_copy = None;
-        if proven_copies(trace, observation).is_none() {
-            own_copy = Statement::own_copy(trace, id, node, step);
-            self.add_answer(observation);
-        }
-
-        let successor = self.newer_leader(observation);
-        let configuration = successor.as_ref().and_then(|_| self.configuration(observation));
-        let clause = Clause::from(Statement::response(trace, observation))
-            .and(unacknowledged)
-            .and(own_copy)
-            .and(successor)
-            .and(configuration)
-            .and(self.lease(observation));
-        self.add(Priority::Response, step, clause);
-    }
-
-    /// Adds the message from the peer that may have supplied a read's result.
-    fn add_answer(&mut self, read: &Observation) {
-        let Some(answer) = Statement::answer(self.trace, read) else { return };
-        let copy = Statement::own_copy(self.trace, read.id, read.copies[0].0, answer.step());
-        self.add(Priority::Replication, answer.step(), Clause::from(answer).and(copy));
-    }
-
-    /// Adds the rejection of an update whose value was returned all the same. Returns whether there is one.
-    fn add_failed_origin(&mut self, observation: &Observation) -> bool {
-        let trace = self.trace;
-        let origin =
-            trace.origin(observation).filter(|&id| trace.history.record(id).outcome == Outcome::Failed);
-        let Some(origin) = origin else { return false };
-        for (node, reply) in trace.messages.replies(trace.history.record(origin).client, origin) {
-            let step = trace.step_index(reply.position);
-            let Some(nodes) = trace.reached(origin, step).filter(|nodes| nodes.contains(&node)) else {
-                continue;
-            };
-            let (name, nodes) = (self.name(node), self.phrases.nodes(&nodes));
-            let text = format!(
-                "{name} reported that {} had failed, although it had reached {nodes}",
-                self.short_label(origin)
-            );
-            let is_own = |message: &crate::trace_index::Message<'_>| {
-                message.operations.contains(&origin) && message.receiving_peer().is_some()
-            };
-            self.add(
-                Priority::Acknowledgement,
-                step,
-                Clause::from(text).and(self.obstruction(0, step, is_own)),
-            );
-            break;
-        }
-        true
-    }
-
-    /// Adds the latest update of the counterexample that a consulted node has committed twice. Returns whether there is one.
-    fn add_duplicates(&mut self, observation: &Observation) -> bool {
-        let (trace, (node, step)) = (self.trace, observation.copies[0]);
-        let key = trace.history.record(observation.id).key;
-        let duplicate = |id: OperationId| {
-            let (_, log) = trace.logs().nth(node.index())?;
-            let changes = log.changes(id).take_while(|&(at, _)| at <= trace.steps[step].at);
-            let mut entries: Vec<(u64, VirtualTime)> =
-                changes.flat_map(|(at, indices)| indices.iter().map(move |&index| (index, at))).collect();
-            entries.retain(|&(index, _)| {
-                index <= trace.steps[step].after.commit_index
-                    && !log.discarded.iter().any(|gone| (gone.1, gone.2) == (id, index))
-            });
-            anachron_sorted::ascending(&mut entries);
-            entries.dedup_by_key(|(index, _)| *index);
-            (entries.len() > 1).then_some((id, entries))
-        };
-        let updates =
-            trace.history.iter().filter(|(_, record)| record.key == key && !record.operation.is_read());
-        let is_listed = |id| self.input.marks.numbered.contains(&id);
-        let origin = trace.origin(observation);
-        let found = updates
-            .filter(|&(id, _)| origin.is_none_or(|origin| origin == id))
-            .filter_map(|(id, _)| duplicate(id))
-            .max_by_key(|(id, _)| (is_listed(*id), *id));
-        let Some((id, entries)) = found else {
-            return false;
-        };
-        let indices = list(&entries.iter().map(|(index, _)| index.to_string()).collect::<Vec<_>>());
-        let text = format!(
-            "{} logged {} again, and committed it at indices {indices}",
-            self.name(node),
-            self.short_label(id)
-        );
-        self.add_at(Priority::Replication, entries[1].1, text);
-        self.add_retry(id);
-        true
-    }
-
-    /// Adds the reason why a client repeated a request that a node had accepted.
-    pub(super) fn add_retry(&mut self, id: OperationId) {
-        let (trace, client) = (self.trace, self.trace.history.record(id).client);
-        let requests = || trace.messages.for_operation(id).filter(|message| message.sender().is_none());
-        let is_refusal =
-            |message| trace.messages.get(message).is_some_and(|reply| reply.summary.kind == "refused");
-        let accepted = trace
-            .nodes()
-            .flat_map(|node| trace.receipts(id, node, usize::MAX).map(move |(step, _)| (step, node)));
-        let Some((first, node)) =
-            accepted.filter(|&(step, _)| !trace.steps[step].sent().any(is_refusal)).min()
-        else {
-            return;
-        };
-        let Some(retry) =
-            requests().map(|request| trace.step_index(request.position)).find(|&step| step > first)
-        else {
-            return;
-        };
-        let on_own = |is_result| {
-            self.obstruction(first, retry, |message| {
-                message.operations.contains(&id) && message.is_result() == is_result
-            })
-        };
-        let reason = on_own(true).or_else(|| self.outage(node, first, retry)).or_else(|| on_own(false));
-        let text = format!(
-            "{} retried {}, which {} had already received",
-            self.phrases.client(client),
-            self.short_label(id),
-            self.name(node)
-        );
-        self.add(Priority::Replication, retry, Clause::from(text).and(reason));
     }
 }
