@@ -9,10 +9,11 @@ use anachron_node::{Property, StepFact};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 use super::chain::Chain;
+use super::statement::Wording;
+use super::statement::decisions::{Decision, Discard};
 use super::{CauseLine, Detail};
-use crate::phrases::list;
 use crate::timeline::TimelineInput;
-use crate::trace_index::{Fate, Message, TraceIndex, versions, virtual_time};
+use crate::trace_index::{Fate, Message, Step, TraceIndex, versions, virtual_time};
 
 /// Returns a sentence for each decisive step of a run, whatever its verdict. None depends on what happens later.
 #[doc(hidden)]
@@ -21,7 +22,7 @@ pub fn decisions(input: &TimelineInput<'_>) -> Vec<CauseLine> {
     let trace = TraceIndex::new(input.history, input.events, input.nodes, operations, VirtualTime::MAX);
     let chain = Chain::new(input, &trace, Detail::Full);
     let Some(last) = trace.steps.len().checked_sub(1) else { return Vec::new() };
-    let mut found: Vec<(usize, String)> = Vec::new();
+    let mut found: Vec<(usize, Decision<'_>)> = Vec::new();
     for (id, _) in input.history.iter().filter(|(_, record)| !record.operation.is_read()) {
         let update = trace.update(id);
         for node in trace.nodes() {
@@ -30,32 +31,29 @@ pub fn decisions(input: &TimelineInput<'_>) -> Vec<CauseLine> {
         }
     }
     for (index, step) in trace.steps.iter().enumerate() {
-        let Some(node) = step.node() else { continue };
-        let facts = step.facts().filter_map(|fact| chain.stated_rule(node, index, fact));
-        let sentences = facts.chain(chain.new_siblings(node, index)).chain(chain.late_write(index));
-        found.extend(sentences.map(|text| (index, text)));
+        if step.node().is_none() {
+            continue;
+        }
+        let facts = step.facts().filter_map(|fact| chain.stated_rule(step, fact));
+        let decisions = facts.chain(new_siblings(step)).chain(chain.late_write(index));
+        found.extend(decisions.map(|decision| (index, decision)));
     }
     anachron_sorted::by_key(&mut found, |(step, _)| *step);
-    found.into_iter().map(|(step, text)| CauseLine { at: trace.steps[step].at, text }).collect()
+    found
+        .into_iter()
+        .map(|(step, decision)| CauseLine { at: trace.steps[step].at, text: decision.say(&chain) })
+        .collect()
 }
 
 impl<'a> Chain<'a> {
-    fn sender_name(&self, step: usize) -> Option<String> {
-        self.trace
-            .delivered_in(&self.trace.steps[step])
-            .and_then(Message::sender)
-            .map(|sender| self.name(sender))
-    }
-
     /// Describes the step in which a node gave up an update, unless a later update simply replaced it.
-    fn discard(&self, id: OperationId, node: NodeId, step: usize, fate: Fate) -> Option<String> {
+    fn discard(&self, id: OperationId, node: NodeId, step: usize, fate: Fate) -> Option<Decision<'a>> {
         let (trace, record) = (self.trace, self.trace.history.record(id));
         let reason = match fate {
             Fate::Truncated { .. } => {
-                let source = self.sender_name(step).unwrap_or_else(|| "its leader".to_owned());
-                format!(", because its log must match that of {source}")
+                Discard::Truncated(trace.delivered_in(&trace.steps[step]).and_then(Message::sender))
             }
-            Fate::LostInCrash { .. } => " as it restarts, because it was not on its disk".to_owned(),
+            Fate::LostInCrash { .. } => Discard::Restarted,
             Fate::Outranked { .. } | Fate::Overwritten { .. } => {
                 let stored = versions(trace.fact(node, Property::Value(record.key), step));
                 let (own, rival) = self.contest(id, stored, step)?;
@@ -63,7 +61,7 @@ impl<'a> Chain<'a> {
                 if winner == id || record.precedes(trace.history.record(winner)) {
                     return None;
                 }
-                format!(" in favour of {}", self.against(rival, own.version))
+                Discard::Outranked { own: own.version, rival }
             }
             _ => return None,
         };
@@ -85,52 +83,27 @@ impl<'a> Chain<'a> {
                 }
         };
         let was_last = !matches!(fate, Fate::Outranked { .. }) && !trace.nodes().any(has_copy);
-        Some(format!(
-            "{} discards {}“{}”{reason}.{}",
-            self.name(node),
-            if is_acknowledged { "the acknowledged " } else { "" },
-            self.phrases.request_label(record),
-            if is_acknowledged && was_last { " No running node has it now." } else { "" },
-        ))
+        Some(Decision::Discards { step: &trace.steps[step], record, reason, is_acknowledged, was_last })
     }
 
-    fn stated_rule(&self, node: NodeId, step: usize, fact: StepFact) -> Option<String> {
-        let name = self.name(node);
+    fn stated_rule(&self, step: &'a Step<'a>, fact: StepFact) -> Option<Decision<'a>> {
         Some(match fact {
             StepFact::VoteRefused(reason) => {
-                format!(
-                    "{name} refuses to vote for {}, because {}.",
-                    self.sender_name(step)?,
-                    self.phrases.text(&reason)
-                )
+                let candidate = self.trace.delivered_in(step)?.sender()?;
+                Decision::RefusesVote { step, candidate, reason }
             }
-            StepFact::LeaseRead(_) => {
-                format!("{name} reads without asking other nodes, because by its clock it has a lease.")
-            }
-            StepFact::LockExpired(_, ttl) => {
-                format!(
-                    "{name} considers the lease expired, because by its clock {} passed without a renewal.",
-                    self.duration(ttl.0)
-                )
-            }
+            StepFact::LeaseRead(_) => Decision::ReadsUnderLease(step),
+            StepFact::LockExpired(_, ttl) => Decision::ExpiresLease(step, ttl.0),
             _ => return None,
         })
     }
+}
 
-    /// Describes a step after which a node stores more concurrent versions of a value than before.
-    fn new_siblings(&self, node: NodeId, step: usize) -> Option<String> {
-        self.trace.steps[step].changes.iter().find_map(|&(property, before, after)| {
-            let siblings = versions(after);
-            (matches!(property, Property::Value(_)) && siblings.len() > versions(before).len().max(1)).then(
-                || {
-                    let values: Vec<String> = siblings.iter().map(|version| self.version(version)).collect();
-                    format!(
-                        "{} keeps {} as siblings, because their vectors are concurrent.",
-                        self.name(node),
-                        list(&values)
-                    )
-                },
-            )
-        })
-    }
+/// Describes a step after which a node stores more concurrent versions of a value than before.
+fn new_siblings<'a>(step: &'a Step<'a>) -> Option<Decision<'a>> {
+    step.changes.iter().find_map(|&(property, before, after)| {
+        let siblings = versions(after);
+        (matches!(property, Property::Value(_)) && siblings.len() > versions(before).len().max(1))
+            .then_some(Decision::KeepsSiblings(step, siblings))
+    })
 }

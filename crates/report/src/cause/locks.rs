@@ -5,6 +5,7 @@ use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Value};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
+use super::statement::decisions::Decision;
 use super::statement::faults::Forgotten;
 use crate::trace_index::{Fate, Message, Observation, Step, virtual_time};
 
@@ -196,7 +197,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Describes a step in which the resource receives a write under a lease that has expired and been taken over.
-    pub(super) fn late_write(&self, index: usize) -> Option<String> {
+    pub(super) fn late_write(&self, index: usize) -> Option<Decision<'a>> {
         let (trace, step) = (self.trace, &self.trace.steps[index]);
         if step.after.role != "resource" {
             return None;
@@ -215,20 +216,16 @@ impl<'a> Chain<'a> {
         if !tenure.expires_in(since) || !since.iter().any(takes_over) {
             return None;
         }
-        let (name, worker) = (self.name(step.node()?), self.name(tenure.worker));
+        let resource = step.node()?;
         if step.has(|event| matches!(event, anachron_trace::EventKind::Appended { .. })) {
-            return Some(format!(
-                "{name} accepts a write from {worker}, although {worker}'s lease has expired."
-            ));
+            return Some(Decision::AcceptsLateWrite(message));
         }
-        let &Datum::Value(Value::Integer(highest)) = trace.fact(step.node()?, Property::Fence(key), index)?
+        let &Datum::Value(Value::Integer(highest)) = trace.fact(resource, Property::Fence(key), index)?
         else {
             return None;
         };
         let token = tenure.token.filter(|&token| token < highest)?;
-        Some(format!(
-            "{name} rejects the write from {worker}, because its token {token} is lower than {highest}."
-        ))
+        Some(Decision::RejectsLateWrite { message, token, highest })
     }
 
     /// Adds two grants of a lock, and what became of the first at each node that allowed the second.

@@ -12,6 +12,7 @@
 //! Each public submodule has the statements about one other topic, with their [`Wording`].
 
 pub(super) mod absence;
+pub(super) mod decisions;
 pub(super) mod faults;
 pub(super) mod leaders;
 mod names;

@@ -108,12 +108,12 @@ impl Chain<'_> {
         self.phrases.text(&describe::clock(&version.clock, &self.trace.names()))
     }
 
-    pub(in crate::cause) fn version(&self, version: &Version) -> String {
+    pub(super) fn version(&self, version: &Version) -> String {
         version.value.as_ref().map_or_else(|| "a tombstone".to_owned(), |value| self.value(value))
     }
 
     /// Compares a version with another: `1, whose timestamp (1, n3) is greater than (1, n1)`.
-    pub(in crate::cause) fn against(&self, version: &Version, other: &Version) -> String {
+    pub(super) fn against(&self, version: &Version, other: &Version) -> String {
         let relation = match compare(&version.clock, &other.clock) {
             Some(Ordering::Greater) if is_vector(&version.clock) => "dominates",
             Some(Ordering::Greater) => "is greater than",
