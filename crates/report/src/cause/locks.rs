@@ -1,98 +1,18 @@
 //! Explains how two workers came to hold one lock: the grant, its expiry or loss, the takeover, and any late write.
 
 use anachron_node::{Datum, Property, StepFact};
-use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Value};
+use anachron_vocabulary::{Key, NodeId, Operation, Value};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
+use super::statement::Statement;
 use super::statement::decisions::Decision;
 use super::statement::faults::Forgotten;
+use super::statement::locks::Lock;
+use super::tenure::Tenure;
 use crate::trace_index::{Fate, Message, Observation, Step, virtual_time};
 
-/// A period in which a worker holds a lock for an operation. Steps are indices into the trace's steps.
-struct Tenure {
-    id: OperationId,
-    worker: NodeId,
-    token: Option<i64>,
-    /// The step in which the worker asked for the grant.
-    requested: usize,
-    /// The step in which it learned that it had the lock.
-    granted: usize,
-    /// The records of the grant and its renewals.
-    records: Vec<Value>,
-}
-
-impl Tenure {
-    /// Returns whether some node considers the tenure expired in one of these steps.
-    fn expires_in(&self, steps: &[Step<'_>]) -> bool {
-        steps
-            .iter()
-            .flat_map(Step::facts)
-            .any(|fact| matches!(fact, StepFact::LockExpired(record, _) if self.records.contains(&record)))
-    }
-
-    fn owns(&self, grant: Option<&Datum>) -> bool {
-        matches!(grant, Some(Datum::Value(record)) if self.records.contains(record))
-    }
-}
-
 impl<'a> Chain<'a> {
-    /// Returns the tenure under which a worker acted for an operation in the step at index `last`.
-    fn tenure(&self, id: OperationId, worker: NodeId, last: usize) -> Option<Tenure> {
-        let (trace, property) = (self.trace, Property::Holder(self.trace.history.record(id).key));
-        let client = trace.receipts(id, worker, last).next_back()?.1.summary.requests.first()?.client;
-        let holder = |datum: Option<&'a Datum>| match datum {
-            Some(Datum::Holder(holder)) if holder.client == client && holder.until.is_some() => Some(holder),
-            _ => None,
-        };
-        let grant = |(index, step): (usize, &Step<'a>)| {
-            let &(_, before, after) = step.changes.iter().find(|change| change.0 == property)?;
-            let new = holder(after)?;
-            holder(before).is_none_or(|old| old.token != new.token).then_some((index, new.token))
-        };
-        let is_acquire = trace.history.record(id).operation == Operation::Acquire;
-        let since = if is_acquire { self.called(id).min(last) } else { 0 };
-        // A worker shows only one holder at a time, so for another of its clients only its next message shows the grant.
-        let hidden =
-            |step| (step, trace.steps_of(worker, step..).find_map(grant).and_then(|(_, token)| token));
-        let shown = trace.steps_of(worker, since..=last).rev().find_map(grant);
-        let (granted, token) = if is_acquire {
-            shown.unwrap_or_else(|| hidden(last))
-        } else {
-            self.first_access(id, worker, last).map(hidden).or(shown)?
-        };
-        let ended = trace.steps_of(worker, granted..).find(|(_, step)| step.change(property) == Some(None));
-        let requests = trace.steps_of(worker, ..ended.map_or(usize::MAX, |(index, _)| index)).flat_map(
-            |(index, step)| {
-                step.facts().filter_map(move |fact| match fact {
-                    StepFact::LockRequested(other, record) if other == client => Some((index, record)),
-                    _ => None,
-                })
-            },
-        );
-        let mut requests: Vec<(usize, Value)> = requests.collect();
-        requests.drain(..requests.iter().rposition(|&(index, _)| index < granted)?);
-        let (requested, records) = (requests[0].0, requests.into_iter().map(|(_, record)| record).collect());
-        Some(Tenure { id, worker, token, requested, granted, records })
-    }
-
-    /// Returns the latest step up to `last` in which a lock server's response let a worker read the resource for an update.
-    fn first_access(&self, id: OperationId, worker: NodeId, last: usize) -> Option<usize> {
-        let trace = self.trace;
-        let resource = trace.nodes().find(|&node| trace.status_after(node, last).role == "resource")?;
-        let requests = trace
-            .messages
-            .for_operation(id)
-            .filter(|message| message.sender() == Some(worker) && message.receiving_peer() == Some(resource));
-        requests
-            .map(|message| trace.step_index(message.position))
-            .filter(|&step| {
-                let sender = trace.delivered_in(&trace.steps[step]).and_then(Message::sender);
-                step <= last && sender.is_some_and(|sender| sender != resource)
-            })
-            .max()
-    }
-
     /// Explains a violation in a system of workers and leases. Returns `false` if the counterexample involves no two tenures.
     pub(super) fn add_lock_conflict(&mut self, observation: &Observation) -> bool {
         let (trace, record) = (self.trace, self.trace.history.record(observation.id));
@@ -158,26 +78,14 @@ impl<'a> Chain<'a> {
         let (first, second) =
             if culprit.granted < victim.granted { (&culprit, &victim) } else { (&victim, &culprit) };
         self.add_takeover(key, first, second);
-        let name = self.name(resource);
         let accepted = |tenure: &Tenure, message| {
-            let text = format!(
-                "{name} accepted {} from {}{}",
-                self.short_label(tenure.id),
-                self.name(tenure.worker),
-                token(tenure)
-            );
-            Clause::new(text, self.faults_on(message))
+            Clause::new(Lock::Accepted(tenure.clone(), message), self.faults_on(message))
         };
-        let basis = format!(
-            "{} had read the value at {}, so this erased {}",
-            self.name(culprit.worker),
-            self.phrases.time(trace.steps[read].at),
-            self.short_label(victim.id)
-        );
+        let basis = Lock::Erased { write: message, read: &trace.steps[read], victim: victim.id };
         let unchecked = culprit.token.is_some() && trace.fact(resource, Property::Fence(key), step).is_none();
         let late = accepted(&culprit, message)
             .and(Some(basis))
-            .and(unchecked.then(|| format!("{name} does not check tokens")));
+            .and(unchecked.then_some(Lock::TokensUnchecked(&trace.steps[step])));
         self.add(Priority::Replication, lost.0, accepted(&victim, lost.1));
         self.add(Priority::Replication, step, late);
         let mut boots = trace.steps_of(resource, read..step).filter(|(_, step)| step.is_boot());
@@ -188,11 +96,7 @@ impl<'a> Chain<'a> {
                 self.restart_without(resource, boot, Forgotten::HighestToken, read),
             );
         }
-        self.add(
-            Priority::Background,
-            observation.step,
-            self.response(observation.id, observation.node, observation.step),
-        );
+        self.add(Priority::Background, observation.step, Statement::bare_response(observation));
         Some(())
     }
 
@@ -238,21 +142,10 @@ impl<'a> Chain<'a> {
         for tenure in [first, second] {
             let grantors: Vec<NodeId> =
                 trace.nodes().filter(|&node| stored_in(tenure, node).is_some()).collect();
-            let source = if grantors.is_empty() || trace.has_log {
-                String::new()
-            } else {
-                format!(" from {}", self.phrases.nodes(&grantors))
-            };
-            let text = format!(
-                "{} obtained the lock{source} for {}{}",
-                self.name(tenure.worker),
-                self.owned_label(tenure.id),
-                token(tenure)
-            );
+            let grant = Lock::Obtained(tenure.clone(), grantors);
             let overlap = if tenure.id == second.id { self.unreleased(first, second.granted) } else { None };
-            self.add(Priority::Response, tenure.granted, Clause::from(text).and(overlap));
+            self.add(Priority::Response, tenure.granted, Clause::from(grant).and(overlap));
         }
-        let label = format!("the grant to {}", self.name(first.worker));
         let has_expired = self.add_expiry(key, first, second);
         // Once its time to live has passed, a grant would have expired on every node, whatever else happened to it.
         let age = trace.steps[second.granted].at.since(trace.steps[first.requested].at);
@@ -284,16 +177,11 @@ impl<'a> Chain<'a> {
                 Some((index, step))
                     if !step.facts().any(|fact| matches!(fact, StepFact::LockExpired(..))) =>
                 {
-                    let Some(sender) = trace.delivered_in(step).and_then(Message::sender) else { continue };
-                    self.add(
-                        Priority::Replication,
-                        index,
-                        format!(
-                            "{} removed {label} on a message from {}",
-                            self.name(node),
-                            self.name(sender)
-                        ),
-                    );
+                    if let Some(message) =
+                        trace.delivered_in(step).filter(|message| message.sender().is_some())
+                    {
+                        self.add(Priority::Replication, index, Lock::GrantRemoved(first.worker, message));
+                    }
                 }
                 Some(_) => {}
                 None => unaware.push(node),
@@ -308,12 +196,9 @@ impl<'a> Chain<'a> {
                         message.sender() == Some(first.worker)
                     }
             };
-            let text = format!("{} had not stored {label}", self.phrases.nodes(&unaware));
-            self.add(
-                Priority::Replication,
-                second.requested,
-                Clause::from(text).and(self.obstruction(first.requested, second.granted, is_grant)),
-            );
+            let reason = self.obstruction(first.requested, second.granted, is_grant);
+            let statement = Lock::GrantUnstored(first.worker, unaware);
+            self.add(Priority::Replication, second.requested, Clause::from(statement).and(reason));
         }
         if let Some(election) = self
             .election(second.granted, |_| !has_expired)
@@ -323,182 +208,14 @@ impl<'a> Chain<'a> {
         }
     }
 
-    /// Adds the nodes that considered the first tenure expired, and why its worker had not renewed it. Returns whether any did.
-    fn add_expiry(&mut self, key: Key, first: &Tenure, second: &Tenure) -> bool {
-        let (trace, worker) = (self.trace, self.name(first.worker));
-        let expiry = |node| {
-            trace.steps_of(node, first.requested..=second.granted).rev().find_map(|(index, step)| {
-                step.facts().find_map(|fact| match fact {
-                    StepFact::LockExpired(record, ttl) if first.records.contains(&record) => {
-                        Some((node, index, record, ttl.0))
-                    }
-                    _ => None,
-                })
-            })
-        };
-        let (mut punctual, mut has_expired) = (Vec::new(), false);
-        for (node, step, record, ttl) in trace.nodes().filter_map(expiry) {
-            has_expired = true;
-            let is_request =
-                |fact: StepFact| matches!(fact, StepFact::LockRequested(_, other) if other == record);
-            let renewal = trace
-                .steps_of(first.worker, first.requested..step)
-                .find(|(_, step)| step.facts().any(is_request));
-            let renewed = renewal.map_or(first.requested, |(index, _)| index);
-            let period = trace.steps[renewed].at..=trace.steps[step].at;
-            let age = period.end().since(*period.start()).0;
-            if age >= ttl {
-                punctual.push((step, node, renewed, ttl));
-                continue;
-            }
-            let text = format!(
-                "{} considered {worker}'s lease of {} expired after only {}",
-                self.name(node),
-                self.duration(ttl),
-                self.duration(age)
-            );
-            let clock =
-                self.clock_rate(node, &period, true).or_else(|| self.clock_rate(first.worker, &period, true));
-            self.add(Priority::Replication, step, Clause::from(text).and(clock));
-        }
-        anachron_sorted::ascending(&mut punctual);
-        // A node of Redlock notices an expiry only when it is next asked for the lock.
-        let groups = punctual.chunk_by(|a, b| trace.steps[b.0].at.since(trace.steps[a.0].at).0 < a.3 / 10);
-        for (rank, group) in groups.enumerate() {
-            let (step, _, renewed, ttl) = group[group.len() - 1];
-            let mut nodes: Vec<NodeId> = group.iter().map(|&(_, node, ..)| node).collect();
-            anachron_sorted::ascending(&mut nodes);
-            let text = format!(
-                "{} considered {worker}'s lease of {} expired",
-                self.phrases.nodes(&nodes),
-                self.duration(ttl)
-            );
-            let is_late =
-                trace.steps[step].at.since(trace.steps[renewed].at).0 > ttl + ttl / 2 && !trace.has_log;
-            let delay = is_late.then(|| "a server notices an expiry only when it is next asked".to_owned());
-            let reason = (rank == 0).then(|| self.lapse(key, first, renewed, step, ttl));
-            self.add(Priority::Replication, step, Clause::from(text).and(reason).and(delay));
-        }
-        has_expired
-    }
-
-    /// Says why a lease that was last requested in step `renewed` had lapsed by step `noticed`.
-    fn lapse(&self, key: Key, tenure: &Tenure, renewed: usize, noticed: usize, ttl: u64) -> Clause<'a> {
-        let (trace, worker, start) = (self.trace, tenure.worker, self.trace.steps[renewed].at);
-        let end = trace.steps.partition_point(|step| step.at.0 <= start.0 + ttl) - 1;
-        let period = start..=trace.steps[end].at;
-        let is_own = |message: &Message<'_>| {
-            message
-                .sender()
-                .zip(message.receiving_peer())
-                .is_some_and(|(from, to)| from == worker || to == worker)
-        };
-        let has_given_up = trace.fact(worker, Property::Holder(key), noticed).is_none();
-        let client =
-            self.client_outage(trace.history.record(tenure.id).client, &period).filter(|_| has_given_up);
-        let outage = || self.outage(worker, renewed, end).and_then(|_| self.outage(worker, renewed, noticed));
-        // Only a lease with a token is ever renewed.
-        let hindrance = || {
-            tenure.token.and_then(|_| {
-                self.obstruction(renewed, noticed, is_own).or_else(|| self.clock_rate(worker, &period, false))
-            })
-        };
-        let time = self.phrases.time(start);
-        let text = match tenure.token {
-            None => {
-                format!("it was requested at {time}, and Redlock never renews a lock")
-            }
-            Some(_) if renewed == tenure.requested => {
-                format!("it was requested at {time}, and not renewed after that")
-            }
-            Some(_) => format!("its last renewal was requested at {time}"),
-        };
-        Clause::from(text).and(client.or_else(outage).or_else(hindrance))
-    }
-
-    /// Names an operation with its client, since one worker may serve several.
-    fn owned_label(&self, id: OperationId) -> String {
-        if self.input.marks.numbered.contains(&id) {
-            format!(
-                "{}'s {}",
-                self.phrases.client(self.trace.history.record(id).client),
-                self.short_label(id)
-            )
-        } else {
-            self.short_label(id)
-        }
-    }
-
     /// Says that the client of an acquire had not called a release by a step, if it had not.
-    fn unreleased(&self, tenure: &Tenure, step: usize) -> Option<String> {
+    pub(super) fn unreleased(&self, tenure: &Tenure, step: usize) -> Option<Lock<'a>> {
         let acquire = self.trace.history.record(tenure.id);
         let has_released = self.trace.history.records[tenure.id.index()..].iter().any(|record| {
             (record.client, record.key, &record.operation)
                 == (acquire.client, acquire.key, &Operation::Release)
                 && virtual_time(record.call.0) <= self.trace.steps[step].at
         });
-        (acquire.operation == Operation::Acquire && !has_released)
-            .then(|| format!("{} had not released it", self.phrases.client(acquire.client)))
+        (acquire.operation == Operation::Acquire && !has_released).then_some(Lock::Unreleased(acquire))
     }
-
-    /// Says that a release was called too late for a lease that was never renewed, if it was.
-    fn overrun(&self, tenure: &Tenure, release: OperationId) -> Option<String> {
-        let (trace, record) = (self.trace, self.trace.history.record(release));
-        let ttl =
-            trace.steps[tenure.requested..].iter().flat_map(Step::facts).find_map(|fact| match fact {
-                StepFact::LockExpired(grant, ttl) if grant == tenure.records[0] => Some(ttl),
-                _ => None,
-            })?;
-        let age = virtual_time(record.call.0).since(trace.steps[tenure.requested].at);
-        (tenure.token.is_none() && age.0 >= ttl.0 / 100 * 95).then(|| {
-            let margin = if age < ttl {
-                ", and a worker ends a lease slightly early to allow for clock drift"
-            } else {
-                ""
-            };
-            format!(
-                "{} called it {} after the lock was requested{margin}",
-                self.phrases.client(record.client),
-                self.duration(age.0)
-            )
-        })
-    }
-
-    /// Adds the rejection of a holder's attempt to release its lock, which leaves it a holder in the history.
-    fn add_failed_release(&mut self, tenure: &Tenure) {
-        let (trace, acquire) = (self.trace, self.trace.history.record(tenure.id));
-        let next = trace.history.iter().find(|(id, record)| {
-            *id > tenure.id && (record.client, record.key) == (acquire.client, acquire.key)
-        });
-        let failed = next.filter(|(_, record)| {
-            record.operation == Operation::Release && record.outcome == Outcome::Failed
-        });
-        if let Some(response) = failed.and_then(|(id, _)| trace.observation(id)) {
-            let (since, at) = (trace.steps[tenure.granted].at, trace.steps[response.step].at);
-            let has_restarted = trace
-                .restarts
-                .iter()
-                .any(|&(time, node)| node == tenure.worker && (since..=at).contains(&time));
-            let overrun = self.overrun(tenure, response.id);
-            let has_expired =
-                overrun.is_some() || tenure.expires_in(&trace.steps[tenure.granted..=response.step]);
-            let reason = if has_restarted {
-                " after a restart"
-            } else if has_expired {
-                " after the lease had run out"
-            } else {
-                ""
-            };
-            let text = format!(
-                "{}{reason}, so {} still holds the lock in the history",
-                self.response(response.id, response.node, response.step),
-                self.phrases.client(acquire.client)
-            );
-            self.add(Priority::Rejection, response.step, Clause::from(text).and(overrun));
-        }
-    }
-}
-
-fn token(tenure: &Tenure) -> String {
-    tenure.token.map(|token| format!(", with token {token}")).unwrap_or_default()
 }

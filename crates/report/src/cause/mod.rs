@@ -10,6 +10,7 @@
 mod absence;
 mod chain;
 mod decisions;
+mod expiry;
 mod faults;
 mod leaders;
 mod locks;
@@ -21,6 +22,7 @@ mod responses;
 mod retries;
 mod settings;
 mod statement;
+mod tenure;
 mod transactions;
 mod update;
 mod violation;

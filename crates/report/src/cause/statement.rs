@@ -15,6 +15,7 @@ pub(super) mod absence;
 pub(super) mod decisions;
 pub(super) mod faults;
 pub(super) mod leaders;
+pub(super) mod locks;
 mod names;
 pub(super) mod ranking;
 pub(super) mod results;

@@ -84,7 +84,7 @@ impl Chain<'_> {
     }
 
     /// Describes a response without its source: `n1 served op3 (read x=5) as leader in term 2`.
-    pub(in crate::cause) fn response(&self, id: OperationId, node: NodeId, step: usize) -> String {
+    fn response(&self, id: OperationId, node: NodeId, step: usize) -> String {
         let record = self.input.history.record(id);
         let verb = match (&record.operation, &record.outcome) {
             (_, Outcome::Failed) => "rejected",
