@@ -3,7 +3,7 @@
 //! A counterexample shows that no linearization exists, using only what clients saw. This module adds what the nodes did.
 //! For a [`violation`], it follows the data: where a result came from, and what became of the [`update`] that it should have
 //! reflected. Each line has the [`faults`] that acted on its messages or nodes, and [`replay`] decides which of those are cited.
-//! A [`statement`] about where data was can be made only from its proof in the trace. For a correct run, the module lists the [`rejections`].
+//! The analysis returns each [`statement`] as a typed value with its evidence, and never as text. For a correct run, the module lists the [`rejections`].
 //!
 //! `python/tests/cause_oracle.py` checks each form of sentence against the trace, and rejects any form that it does not know.
 

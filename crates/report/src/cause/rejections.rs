@@ -4,15 +4,15 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use anachron_node::{Datum, Property};
+use anachron_node::{Datum, Holder, Property};
 use anachron_sorted::SortedSet;
 use anachron_trace::Loss;
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, VirtualTime};
 
 use super::chain::{Chain, USUAL_LINES};
 use super::statement::leaders::Leadership;
+use super::statement::rejections::{Incident, Silence};
 use super::{CauseLine, Detail, Priority};
-use crate::text::format_value;
 use crate::timeline::TimelineInput;
 use crate::trace_index::{Delivery, Message, RoleChange, ServedBy, TraceIndex, virtual_time};
 
@@ -54,15 +54,12 @@ impl<'a> Chain<'a> {
         let replies: Vec<_> = messages.replies(record.client, id).collect();
         if record.outcome == Outcome::Failed {
             if let Some(&(node, reply)) = replies.iter().rfind(|(_, reply)| !reply.is_result()) {
-                let (name, operation) = (self.name(node), self.operation(id));
-                let text = match self.stale_token_reason(node, id, reply.sent) {
-                    Some(reason) => format!("{name} reported that {operation} was rejected{reason}"),
-                    None => format!(
-                        "{name} rejected {operation}{}",
-                        self.holder_reason(id, reply).unwrap_or_default()
-                    ),
-                };
-                self.add_at(Priority::Rejection, reply.sent, text);
+                let rejection = self.stale_token(node, id, reply).unwrap_or_else(|| Incident::Rejected {
+                    id,
+                    reply,
+                    holder: self.blocking_holder(id, reply),
+                });
+                self.add_at(Priority::Rejection, reply.sent, rejection);
             }
             return;
         }
@@ -75,11 +72,7 @@ impl<'a> Chain<'a> {
         }
         let lines_before = self.lines.len();
         for (node, at) in messages.lost_results(id) {
-            self.add_at(
-                Priority::Rejection,
-                at,
-                format!("{}'s response to {} was lost", self.name(node), self.operation(id)),
-            );
+            self.add_at(Priority::Rejection, at, Incident::ResponseLost(node, id));
         }
         let mut silent = SortedSet::new();
         for (node, received_at) in
@@ -90,37 +83,22 @@ impl<'a> Chain<'a> {
                 .any(|(from, reply)| *from == node && (received_at..=ended).contains(&reply.sent));
             if !has_responded && silent.insert(node) {
                 let reason = self.reason_for_silence(node, received_at..=ended);
-                let text = format!(
-                    "{} received {} but did not respond{reason}",
-                    self.name(node),
-                    self.operation(id)
-                );
-                self.add_at(Priority::Rejection, received_at, text);
+                self.add_at(Priority::Rejection, received_at, Incident::Unanswered(node, id, reason));
             }
         }
         let Some(ServedBy { node, responded_at: Some(responded_at), .. }) = served else { return };
         let redirect = replies.iter().find(|(from, reply)| *from != node && reply.summary.kind == "refused");
         if self.lines.len() > lines_before {
             if self.detail == Detail::Full {
-                let text = format!(
-                    "{} responded to {}{}",
-                    self.name(node),
-                    self.short_label(id),
-                    self.role(self.trace.status(node, responded_at))
-                );
-                self.add_at(Priority::Response, responded_at, text);
+                let status = self.trace.status(node, responded_at);
+                self.add_at(Priority::Response, responded_at, Incident::Responded(node, id, status));
             }
-        } else if let Some((from, reply)) = redirect.filter(|_| record.operation.is_read()) {
-            let (from, operation, node) = (self.name(*from), self.operation(id), self.name(node));
-            self.add_at(
-                Priority::Forwarding,
-                reply.sent,
-                format!("{from} declined to serve {operation} locally; {node} served it"),
-            );
+        } else if let Some(&(_, reply)) = redirect.filter(|_| record.operation.is_read()) {
+            self.add_at(Priority::Forwarding, reply.sent, Incident::Declined { id, reply, server: node });
         }
     }
 
-    fn reason_for_silence(&self, node: NodeId, period: RangeInclusive<VirtualTime>) -> &'static str {
+    fn reason_for_silence(&self, node: NodeId, period: RangeInclusive<VirtualTime>) -> Silence {
         let is_to_peer = |message: &&Message<'_>| {
             message.sender() == Some(node)
                 && message.receiving_peer().is_some()
@@ -131,28 +109,28 @@ impl<'a> Chain<'a> {
         if sent.peek().is_some()
             && sent.all(|message| matches!(message.delivery, Delivery::Lost { reason: Loss::Cut, .. }))
         {
-            ": it was isolated"
+            Silence::Isolated
         } else if faults.any(|fault| period.contains(&fault.at) && fault.crashed.contains(&node)) {
-            ": it crashed"
+            Silence::Crashed
         } else {
-            ""
+            Silence::Unknown
         }
     }
 
-    /// Returns the reason for the rejection of an acquire or release by a leader that knows the holder of the lock.
-    fn holder_reason(&self, id: OperationId, reply: &Message<'_>) -> Option<String> {
+    /// Returns the holder of the lock, if it is why a leader rejected an acquire or release.
+    fn blocking_holder(&self, id: OperationId, reply: &Message<'_>) -> Option<&'a Holder> {
         let (trace, record, step) =
             (self.trace, self.trace.history.record(id), self.trace.step_index(reply.position));
         let Datum::Holder(holder) = trace.fact(reply.sender()?, Property::Holder(record.key), step)? else {
             return None;
         };
         let is_blocked = record.operation == Operation::Acquire || holder.client != record.client;
-        (is_blocked && trace.steps[step].after.is_leader)
-            .then(|| format!(", because {} held the lock", self.phrases.session(holder.client)))
+        (is_blocked && trace.steps[step].after.is_leader).then_some(holder)
     }
 
-    /// Returns the reason for a rejection if the request carried a stale fencing token.
-    fn stale_token_reason(&self, node: NodeId, id: OperationId, at: VirtualTime) -> Option<String> {
+    /// Describes a rejection, if the request carried a stale fencing token.
+    fn stale_token(&self, node: NodeId, id: OperationId, reply: &'a Message<'a>) -> Option<Incident<'a>> {
+        let at = reply.sent;
         let fence = Property::Fence(self.trace.history.record(id).key);
         let mut earlier = self.trace.steps.iter().rev().skip_while(|step| step.at > at);
         let (resource, seen) = earlier.find_map(|step| {
@@ -165,9 +143,14 @@ impl<'a> Chain<'a> {
             .filter(|message| message.sender() == Some(node) && message.sent <= at);
         let carried = sent.flat_map(|message| &message.summary.carries);
         let (_, token) = carried.filter(|(property, _)| *property == Property::Own("token")).last()?;
-        let (token, seen, resource) = (token.to_string(), seen.to_string(), self.name(resource));
-        (token != seen)
-            .then(|| format!(": it carried token {token}, but {resource} had already seen token {seen}"))
+        // A message and a resource may report the same token as different kinds of datum.
+        (token.to_string() != seen.to_string()).then_some(Incident::StaleToken {
+            id,
+            reply,
+            token,
+            resource,
+            seen,
+        })
     }
 
     /// Adds a line if `id` is a read whose result the responding node learned from another node.
@@ -190,17 +173,10 @@ impl<'a> Chain<'a> {
             let at = message
                 .arrived()
                 .filter(|&at| at <= responded_at && message.receiving_peer() == Some(node))?;
-            message.carries(result).then_some((message.sender()?, at))
+            message.carries(result).then_some((message, at))
         });
-        if let Some((other, at)) = response {
-            let text = format!(
-                "{} queried other nodes before serving {}; {} returned {}",
-                self.name(node),
-                self.operation(id),
-                self.name(other),
-                format_value(result, self.input.style)
-            );
-            self.add_at(Priority::Forwarding, at, text);
+        if let Some((answer, at)) = response {
+            self.add_at(Priority::Forwarding, at, Incident::Queried { id, answer, result });
         }
     }
 
@@ -209,12 +185,7 @@ impl<'a> Chain<'a> {
             let mut seen = SortedSet::new();
             for &(at, id, index) in &log.discarded {
                 if !self.trace.history.record(id).operation.is_read() && seen.insert(id) {
-                    let text = format!(
-                        "{} discarded {} from its log at index {index}",
-                        self.name(node),
-                        self.operation(id)
-                    );
-                    self.add_at(Priority::Discarded, at, text);
+                    self.add_at(Priority::Discarded, at, Incident::Discarded { node, id, index });
                 }
             }
         }
@@ -251,15 +222,10 @@ impl<'a> Chain<'a> {
                 let newer = latest
                     .insert((node, key), id)
                     .filter(|&other| history.record(id).call < history.record(other).call);
-                if let (Some(newer), Some(worker)) = (newer, message.sender()) {
-                    let text = format!(
-                        "{} applied {}, which arrived late from {}, and overwrote {}",
-                        self.name(node),
-                        self.operation(id),
-                        self.name(worker),
-                        self.short_label(newer)
-                    );
-                    self.add_at(Priority::Replication, step.at, text);
+                if let Some(newer) = newer
+                    && message.sender().is_some()
+                {
+                    self.add_at(Priority::Replication, step.at, Incident::LateWrite { id, message, newer });
                 }
             }
         }

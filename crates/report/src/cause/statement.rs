@@ -18,6 +18,7 @@ pub(super) mod leaders;
 pub(super) mod locks;
 mod names;
 pub(super) mod ranking;
+pub(super) mod rejections;
 pub(super) mod results;
 pub(super) mod update;
 mod wording;

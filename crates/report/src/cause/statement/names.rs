@@ -49,7 +49,7 @@ impl Chain<'_> {
 
     /// Returns `op2 (write x=2)`, or only `op2` with [`Detail::Brief`]. An operation without a number is
     /// identified by its client and its description instead.
-    pub(in crate::cause) fn operation(&self, id: OperationId) -> String {
+    pub(super) fn operation(&self, id: OperationId) -> String {
         let history = self.input.history;
         let phrase = record_phrase(history, &self.phrases.record(id), self.input.style);
         match self.label(id) {
@@ -67,7 +67,7 @@ impl Chain<'_> {
     }
 
     /// Returns `op2`, or describes an operation that has no number.
-    pub(in crate::cause) fn short_label(&self, id: OperationId) -> String {
+    pub(super) fn short_label(&self, id: OperationId) -> String {
         match self.label(id) {
             Some(label) if self.marks_mentions => format!("{MENTION}{label}{MENTION}"),
             _ => self.passing_label(id),
@@ -81,7 +81,7 @@ impl Chain<'_> {
 
     /// Formats a node's role: ` as leader in term 2`. Empty with [`Detail::Brief`], and for a node that has
     /// no term and is not the leader.
-    pub(in crate::cause) fn role(&self, status: Status) -> String {
+    pub(super) fn role(&self, status: Status) -> String {
         let has_one_term = self.trace.leaders.iter().all(|leader| leader.term == status.term);
         match status.term {
             _ if self.detail == Detail::Brief || status.role.is_empty() => String::new(),
