@@ -11,6 +11,7 @@ use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use super::chain::Chain;
 use super::statement::Wording;
 use super::statement::decisions::{Decision, Discard};
+use super::statement::is_lost_from_disk;
 use super::{CauseLine, Detail};
 use crate::timeline::TimelineInput;
 use crate::trace_index::{Fate, Message, Step, TraceIndex, versions, virtual_time};
@@ -53,6 +54,7 @@ impl<'a> Chain<'a> {
             Fate::Truncated { .. } => {
                 Discard::Truncated(trace.delivered_in(&trace.steps[step]).and_then(Message::sender))
             }
+            Fate::LostInCrash { .. } if is_lost_from_disk(trace, id, node, step) => Discard::NotOnDisk,
             Fate::LostInCrash { .. } => Discard::Restarted,
             Fate::Outranked { .. } | Fate::Overwritten { .. } => {
                 let stored = versions(trace.fact(node, Property::Value(record.key), step));

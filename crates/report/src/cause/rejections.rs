@@ -144,13 +144,8 @@ impl<'a> Chain<'a> {
         let carried = sent.flat_map(|message| &message.summary.carries);
         let (_, token) = carried.filter(|(property, _)| *property == Property::Own("token")).last()?;
         // A message and a resource may report the same token as different kinds of datum.
-        (token.to_string() != seen.to_string()).then_some(Incident::StaleToken {
-            id,
-            reply,
-            token,
-            resource,
-            seen,
-        })
+        let number = |datum: &Datum| datum.to_string().parse::<u64>().ok();
+        (number(token)? < number(seen)?).then_some(Incident::StaleToken { id, reply, token, resource, seen })
     }
 
     /// Adds a line if `id` is a read whose result the responding node learned from another node.

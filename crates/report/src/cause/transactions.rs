@@ -56,7 +56,8 @@ impl Chain<'_> {
                 }
             })
         };
-        let is_same = self.trace.is_traced(earlier.id) && state(earlier.copies[0]) == state((node, step));
+        let is_same = self.trace.is_traced(earlier.id)
+            && state(earlier.copies[0]).is_some_and(|digest| state((node, step)) == Some(digest));
         let snapshot = Execution::Snapshot { node, reader: later.id, update: earlier.id, is_same };
         self.add(Priority::Replication, step, snapshot);
         if earlier.step < step {

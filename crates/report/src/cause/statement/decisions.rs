@@ -42,6 +42,8 @@ pub(in crate::cause) enum Discard<'a> {
     /// The node truncated its log, on a message from this node if there was one.
     Truncated(Option<NodeId>),
     Restarted,
+    /// The node restarted, and a crash had lost every record that may have held the update.
+    NotOnDisk,
     Outranked {
         own: &'a Version,
         rival: &'a Version,
@@ -75,7 +77,7 @@ impl Wording for Decision<'_> {
             Self::KeepsSiblings(step, siblings) => {
                 let values = list(&siblings.iter().map(|version| chain.version(version)).collect::<Vec<_>>());
                 format!(
-                    "{} keeps {values} as siblings, because their vectors are concurrent.",
+                    "{} keeps {values} as siblings, because it treats their versions as concurrent.",
                     chain.actor(step)
                 )
             }
@@ -100,7 +102,8 @@ impl Discard<'_> {
                 let source = sender.map_or_else(|| "its leader".to_owned(), |sender| chain.name(sender));
                 format!(", because its log must match that of {source}")
             }
-            Self::Restarted => " as it restarts, because it was not on its disk".to_owned(),
+            Self::Restarted => " as it restarts".to_owned(),
+            Self::NotOnDisk => " as it restarts, because it was not on its disk".to_owned(),
             Self::Outranked { own, rival } => format!(" in favour of {}", chain.against(rival, own)),
         }
     }
