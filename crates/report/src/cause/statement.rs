@@ -9,8 +9,18 @@
 //! n2's copy had not held the value of op2    the nodes report their values
 //! ```
 //!
-//! `wording` turns a statement into a clause.
+//! Each public submodule has the statements about one other topic, with their [`Wording`].
 
+pub(super) mod absence;
+pub(super) mod decisions;
+pub(super) mod faults;
+pub(super) mod leaders;
+pub(super) mod locks;
+mod names;
+pub(super) mod ranking;
+pub(super) mod rejections;
+pub(super) mod results;
+pub(super) mod update;
 mod wording;
 
 use anachron_node::{Datum, Property};
@@ -18,6 +28,7 @@ use anachron_trace::EventKind;
 use anachron_vocabulary::{NodeId, Operation, OperationId};
 
 use crate::trace_index::{Basis, Fate, Message, Observation, TraceIndex, virtual_time};
+pub(super) use wording::Wording;
 
 /// A claim about a node and an operation.
 pub(super) struct Statement<'a> {
@@ -48,6 +59,8 @@ enum Claim<'a> {
     LastChange(Option<&'a Datum>, Option<&'a Datum>),
     /// The node cannot have heard of the update.
     Unreached,
+    /// No node had sent the update to the node.
+    Unsent,
     /// The update had never been in the node's log.
     Unlogged,
     /// The node's copy had never held the update's value.
@@ -151,9 +164,9 @@ impl<'a> Statement<'a> {
         self.step
     }
 
-    /// Returns whether this says that a node cannot have heard of an update.
-    pub(super) fn is_unreached(&self) -> bool {
-        matches!(self.claim, Claim::Unreached)
+    /// Restates that a node cannot have heard of an update as a claim about the senders. Any other claim stays as it is.
+    pub(super) fn into_unsent(self) -> Self {
+        if matches!(self.claim, Claim::Unreached) { Self { claim: Claim::Unsent, ..self } } else { self }
     }
 
     /// States the response to an update, and how far the update had spread.
@@ -177,21 +190,26 @@ impl<'a> Statement<'a> {
         Self { node, operation: id, step, claim: Claim::Acknowledged(spread) }
     }
 
+    /// States a response without its source.
+    pub(super) fn bare_response(&Observation { id, node, step, .. }: &Observation) -> Self {
+        let claim = Claim::Responded { copies: Vec::new(), origin: None, is_unwritten: false };
+        Self { node, operation: id, step, claim }
+    }
+
     /// States a response and, for a read, where its value came from.
     pub(super) fn response(trace: &TraceIndex<'a>, observation: &Observation) -> Self {
         let &Observation { id, node, step, .. } = observation;
         let operation = &trace.history.record(id).operation;
-        let claim = if operation.is_read() && trace.has_state {
-            let copies = proven_copies(trace, observation).unwrap_or_default();
-            let origin = trace.origin(observation);
-            let is_unwritten = *operation == Operation::Read
-                && origin.is_none()
-                && !copies.is_empty()
-                && trace.stored(observation).all(|stored| stored.is_none());
-            Claim::Responded { copies, origin, is_unwritten }
-        } else {
-            Claim::Responded { copies: Vec::new(), origin: None, is_unwritten: false }
-        };
+        if !operation.is_read() || !trace.has_state {
+            return Self::bare_response(observation);
+        }
+        let copies = proven_copies(trace, observation).unwrap_or_default();
+        let origin = trace.origin(observation);
+        let is_unwritten = *operation == Operation::Read
+            && origin.is_none()
+            && !copies.is_empty()
+            && trace.stored(observation).all(|stored| stored.is_none());
+        let claim = Claim::Responded { copies, origin, is_unwritten };
         Self { node, operation: id, step, claim }
     }
 
