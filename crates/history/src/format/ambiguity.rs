@@ -123,7 +123,11 @@ impl Ambiguities {
 
     /// Iterates over the rules that declare the history as it was read.
     pub(super) fn rules(&self) -> impl Iterator<Item = &str> {
-        self.settled.iter().chain(self.choose(&[])).map(|chosen| &*chosen.rules)
+        self.settled
+            .iter()
+            .chain(self.choose(&[]))
+            .map(|chosen| &*chosen.rules)
+            .filter(|rules| !rules.is_empty())
     }
 
     pub(super) fn notes(&self) -> impl Iterator<Item = Note> {
@@ -132,7 +136,8 @@ impl Ambiguities {
 
     /// Formats the option that declares every open field, with the other interpretation for those in `switched`.
     pub fn names_option(&self, switched: &[usize]) -> String {
-        names_option(&self.choose(switched).map(|chosen| &*chosen.rules).collect::<Vec<_>>().join(","))
+        let rules = self.choose(switched).map(|chosen| &*chosen.rules).filter(|rules| !rules.is_empty());
+        names_option(&rules.collect::<Vec<_>>().join(","))
     }
 
     /// Returns the options that read the file with the other interpretation of the open fields in `switched`.

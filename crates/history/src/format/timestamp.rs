@@ -14,6 +14,9 @@ use super::json::Json;
 use super::node::{Data, Node};
 use super::template::{Captures, Slot};
 
+/// What Go writes for a `time.Time` that was never set.
+pub(super) const GO_ZERO_TIME: &str = "0001-01-01T00:00:00Z";
+
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
 /// The format of a file's timestamps.

@@ -125,7 +125,17 @@ fn times_with_two_readings_are_checked_with_both() {
             "op,value,start_ms,end_ms,start_us,end_us; write,1,0,1,100,1200; read,«1|»,1,2,1700,2100"
                 .to_owned(),
         ),
+        (
+            Verdict::Pass,
+            "op,value,start,end,start_ms,end_ms,start_us,end_us; write,1,7,7,0,1,100,1200; read,«1|»,7,7,1,2,1700,2100"
+                .to_owned(),
+        ),
         (Verdict::Violation, "op,value,start,response_time; write,1,4,5; read,«1|»,6,9".to_owned()),
+        (Verdict::Violation, format!("op,value,call,return; write,1,0,«3|1»; read,,2,{never}")),
+        (
+            Verdict::Violation,
+            format!("op,value,start_ns,end_ns,start_ms,end_ms; write,1,0,«3|1»,10,«13|11»; read,,2,{never},12,{never}"),
+        ),
         (Verdict::Violation, format!("op,value,start,end; write,1,0,«3|1»; read,,2,{never}")),
         (
             Verdict::Violation,
@@ -178,6 +188,14 @@ fn errors_suggest_a_return_time_a_meaning_or_a_custom_model() {
             "",
             r#"{"op":"write","value":1,"start":30,"response_ms":2}"#.to_owned(),
             "`--names duration=response_ms`",
+        ),
+        ("", r#"{"op":"write","value":1,"start_ms":1,"end_ns":1100000}"#.to_owned(), "in one unit"),
+        ("", r#"{"op":"write","value":1,"start":0.01,"response_time_ms":12.5}"#.to_owned(), "in one unit"),
+        (
+            "",
+            r#"{"Op":"write","Value":1,"Call":"2024-01-01T00:00:03Z","Return":"0001-01-01T00:00:00Z"}"#
+                .to_owned(),
+            "`--names zero-is-unset=Return`",
         ),
         ("", text("inc :value 4 => :value {4 1}"), "`--model-file`"),
         ("as-number=key", text("put 'arg':1"), "a table"),

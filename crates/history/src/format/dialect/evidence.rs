@@ -5,9 +5,11 @@ use anachron_vocabulary::Value;
 use super::{Dialect, ExtraField};
 use crate::format::aliases::ranks;
 use crate::format::details::Role;
+use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::guesses::Observation;
-use crate::format::guesses::times::TimeField;
+use crate::format::guesses::times::{NamedUnit, TimeField, may_name_duration};
 use crate::format::json_fields::{Field, Fields, ReportedOutcome};
+use crate::format::naming::option;
 use crate::format::timestamp::is_time;
 use crate::format::verb::{ResultShape, Verb};
 
@@ -25,7 +27,11 @@ impl Dialect {
 
     /// Records where the current line has its undeclared call or return time, and any of the `extras` that could be that time.
     pub(super) fn observe_time(&mut self, field: Field, fields: &Fields<'_>, extras: &[ExtraField<'_>]) {
-        let Some(chosen) = fields.at(field).filter(|node| node.name != field.name()) else { return };
+        // Porcupine's users also write `call` and `return`, but mean what Porcupine does.
+        let is_native = fields.at(Field::F).is_none_or(|node| node.name == Field::F.name());
+        let Some(chosen) = fields.at(field).filter(|node| node.name != field.name() || !is_native) else {
+            return;
+        };
         let times = &mut self.guesses.times;
         let known = if field == Field::Call { &mut times.call } else { &mut times.end };
         let known = known.get_or_insert_with(|| TimeField { path: chosen.name.to_string(), rival: None });
@@ -33,24 +39,51 @@ impl Dialect {
             return;
         }
 
-        for extra in extras.iter().filter(|extra| !extra.is_used) {
+        let rivals = extras.iter().filter(|extra| {
             let Some(rank) = self.name_info[extra.name as usize].ranks.and_then(|all| all[field as usize])
             else {
-                continue;
+                return false;
             };
-            if !is_time(extra.node)
-                || extra.node.word() == chosen.word()
-                || self.naming.ignores(&extra.node.name)
-            {
-                continue;
-            }
+            let is_candidate =
+                !extra.is_used && is_time(extra.node) && !self.naming.ignores(&extra.node.name);
             // Beside `Call`, a field such as `start` has one of its other meanings.
-            let chosen_rank = ranks(&chosen.name).and_then(|all| all[field as usize]);
-            if !rank.is_weak || chosen_rank.is_none_or(|chosen| chosen.is_weak) {
-                known.rival = Some(extra.node.name.to_string());
-                return;
-            }
+            let chosen_rank = || ranks(&chosen.name).and_then(|all| all[field as usize]);
+            is_candidate
+                && extra.node.word() != chosen.word()
+                && (!rank.is_weak || chosen_rank().is_none_or(|chosen| chosen.is_weak))
+        });
+        // The finest clock orders the most operations.
+        let finest = rivals.min_by_key(|extra| NamedUnit::of(&extra.node.name));
+        known.rival = finest.map(|extra| extra.node.name.to_string());
+    }
+
+    /// Refuses inferred call and return times whose names show that they cannot be compared.
+    pub(super) fn require_one_time_unit(&mut self, fields: &Fields<'_>) -> ParseResult<()> {
+        let times = &mut self.guesses.times;
+        let has_no_rival = |time: &Option<TimeField>| time.as_ref().is_some_and(|time| time.rival.is_none());
+        let (Some(call), Some(end)) = (fields.at(Field::Call), fields.at(Field::Return)) else {
+            return Ok(());
+        };
+        let is_first = !std::mem::replace(&mut times.has_compared_units, true);
+        if !is_first || !has_no_rival(&times.call) || !has_no_rival(&times.end) {
+            return Ok(());
         }
+
+        let differ = match (NamedUnit::of(&call.name), NamedUnit::of(&end.name)) {
+            (_, NamedUnit::Unstated) | (NamedUnit::Unstated, NamedUnit::Seconds) => false,
+            // A decimal without a unit usually counts seconds.
+            (NamedUnit::Unstated, _) => may_name_duration(&end.name) && call.word().contains('.'),
+            (call_unit, end_unit) => call_unit != end_unit,
+        };
+        if !differ {
+            return Ok(());
+        }
+        Err(RawError::expected(end.name_at, format!("a return time in the unit of {}", quoted(&call.name)))
+            .found(quoted(&end.name))
+            .note(format!(
+                "write both times in one unit; if they already are, pass {}",
+                option("return", &end.name)
+            )))
     }
 
     /// Records the current line, which is the response to an operation that has a return time.

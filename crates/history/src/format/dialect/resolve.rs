@@ -17,7 +17,7 @@ use crate::format::node::{Node, Row};
 use crate::format::raw::to_json;
 use crate::format::response::{SuccessFlag, response_time};
 use crate::format::results;
-use crate::format::timestamp::is_time;
+use crate::format::timestamp::{GO_ZERO_TIME, is_time};
 use crate::format::verb::{ArgumentShape, ResultShape, Verb};
 
 impl Dialect {
@@ -45,6 +45,7 @@ impl Dialect {
                 line.dialect.observe_time(field, line.fields, &line.extras);
             }
         }
+        line.dialect.require_one_time_unit(line.fields)?;
         if line.dialect.had_nested_input && line.fields.at(Field::F).is_some() {
             (line.fields.has_nested_input, line.dialect.is_porcupine) = (true, true);
         }
@@ -753,8 +754,16 @@ impl Line<'_, '_> {
                 RawError::expected(extra.node.at, format!("a valid outcome in {name}")).note(format!("map its values with `--names ok=WORD,fail=WORD,unknown=WORD`; if {name} is not the outcome, \
                      pass {}", option("ignore", path)))
             } else {
+                let hint = if extra.node.text() == Some(GO_ZERO_TIME) {
+                    format!(
+                        "if Go's zero time means that the operation did not return, pass {}",
+                        option("zero-is-unset", path)
+                    )
+                } else {
+                    format!("if {name} means something else, pass `--names {standard}=` to ignore it")
+                };
                 RawError::expected(extra.node.at, format!("a valid {} in {name}", field.description()))
-                    .note(format!("if {name} means something else, pass `--names {standard}=` to ignore it"))
+                    .note(hint)
             });
         }
         Ok(())

@@ -57,7 +57,7 @@ impl Guesses {
         }
         decider.stored_words();
         decider.response_time();
-        decider.decisions.open.extend(self.times.ambiguity(history));
+        decider.decisions.open.extend(self.times.ambiguities(history));
         decider.decisions
     }
 

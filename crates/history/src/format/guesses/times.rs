@@ -27,12 +27,22 @@ pub(in crate::format) struct TimeField {
 pub(in crate::format) struct InferredTimes {
     pub(in crate::format) call: Option<TimeField>,
     pub(in crate::format) end: Option<TimeField>,
+    /// Whether a line has had both times. One such line shows their names.
+    pub(in crate::format) has_compared_units: bool,
 }
 
 impl InferredTimes {
-    /// Returns at most one ambiguity, because a mapping can declare the return time only once. A stream has no `history`.
-    pub(super) fn ambiguity(&self, history: Option<&History>) -> Option<Ambiguity> {
-        self.rival_fields().or_else(|| self.infinite_return(history?)).or_else(|| self.duration(history?))
+    /// Returns the open questions about the times. A stream has no `history`.
+    pub(super) fn ambiguities(&self, history: Option<&History>) -> Vec<Ambiguity> {
+        let mut found = Vec::from_iter(self.rival_fields());
+        let Some(history) = history else { return found };
+
+        found.extend(self.infinite_return(history));
+        // A mapping can declare the return time only once.
+        if found.is_empty() {
+            found.extend(self.duration(history));
+        }
+        found
     }
 
     /// Switches both times together, since a second clock usually has a field for each.
@@ -58,7 +68,7 @@ impl InferredTimes {
     /// Porcupine has no unknown outcome, so its users give an unanswered operation the greatest return time.
     fn infinite_return(&self, history: &History) -> Option<Ambiguity> {
         const NEVER: i64 = i64::MAX;
-        let path = &self.end.as_ref()?.path;
+        let TimeField { path, rival } = self.end.as_ref()?;
         if !history
             .records
             .iter()
@@ -68,8 +78,14 @@ impl InferredTimes {
         }
 
         let subject = format!("an operation whose {} is {NEVER}", quoted(path));
-        let declaration = format!("return={}", quote_path(path));
-        let with_timeouts = format!("{declaration},unknown if {} is {NEVER}", quote_path(path));
+        let timeouts = format!("unknown if {} is {NEVER}", quote_path(path));
+        // The choice between two fields already declares the return time.
+        let (declaration, with_timeouts) = match rival {
+            Some(_) => (String::new(), timeouts),
+            None => {
+                (format!("return={}", quote_path(path)), format!("return={},{timeouts}", quote_path(path)))
+            }
+        };
         Some(Ambiguity {
             field: path.clone(),
             assumed: Interpretation::new(format!("{subject} has a result"), declaration),
@@ -124,6 +140,31 @@ pub(in crate::format) fn may_name_duration(name: &str) -> bool {
     let (stem, suffixes) = name.split_at(strip_time_suffixes(&name).len());
     matches!(stem, "response" | "resp")
         && !["at", "ts", "timestamp"].iter().any(|word| suffixes.starts_with(word))
+}
+
+/// The unit that the name of a time states, from the finest to the coarsest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::format) enum NamedUnit {
+    Nanoseconds,
+    Microseconds,
+    Milliseconds,
+    Seconds,
+    Unstated,
+}
+
+impl NamedUnit {
+    pub(in crate::format) fn of(name: &str) -> Self {
+        let name = normalize_name(name);
+        let suffixes = &name[strip_time_suffixes(&name).len()..];
+        let units = [
+            (["nanoseconds", "nanos", "ns"].as_slice(), Self::Nanoseconds),
+            (&["microseconds", "micros", "us"], Self::Microseconds),
+            (&["milliseconds", "millis", "ms"], Self::Milliseconds),
+            (&["seconds"], Self::Seconds),
+        ];
+        let stated = units.into_iter().find(|(words, _)| words.iter().any(|word| suffixes.ends_with(word)));
+        stated.map_or(Self::Unstated, |(_, unit)| unit)
+    }
 }
 
 /// Returns whether the call time has a name whose counterpart is the time of a response.

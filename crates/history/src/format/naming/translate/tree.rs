@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use super::super::rule::position;
 use crate::format::error::{ParseResult, RawError};
 use crate::format::node::{Data, Node};
+use crate::format::timestamp::GO_ZERO_TIME;
 
 /// Paths cannot reach values that are nested more deeply.
 const MAX_DEPTH: usize = 32;
@@ -93,7 +94,7 @@ impl<'a> Tree<'a> {
         match &self.value(node).data {
             Data::Null | Data::Bool(false) | Data::Integer(0) => true,
             Data::Number(text) => text == "0.0",
-            Data::Text(text) => text.is_empty() || text == "0001-01-01T00:00:00Z",
+            Data::Text(text) => text.is_empty() || text == GO_ZERO_TIME,
             Data::Map(children) | Data::List(children) => children.is_empty(),
             _ => false,
         }
