@@ -25,7 +25,7 @@ use crate::{Budget, Limit};
 /// The score for reaching a count that an operation has observed, and for each further one that has.
 const FIRST_OBSERVER: i64 = 9 * UNIT / 2;
 const FURTHER_OBSERVER: i64 = UNIT;
-/// The number of layers by which the search goes back, for each doubling of its width and once more.
+/// After its nth doubling of the width, the search goes back n + 1 times this many layers.
 const REWIND: usize = 24;
 /// Past an obstacle, the width is halved after this many layers.
 const RECOVERY: usize = 8;
@@ -102,10 +102,12 @@ impl Configuration {
                     self.offset += read.offset + std::mem::replace(&mut reward, FURTHER_OBSERVER);
                 }
             }
+            // A required operation that returns at this level must be linearized before the next level starts.
             if self.open & level.expiring & !level.pending != 0 {
                 return;
             }
 
+            // The next level frees the expired slots, and admits the operations that are called in it.
             self.level += 1;
             unexamined = odds.levels.get(self.level as usize).map_or(0, |next| next.admitted);
             self.open = (self.open & !level.expiring) | unexamined;
@@ -114,7 +116,7 @@ impl Configuration {
 }
 
 /// Approximates the score of reaching a configuration in either of two ways, which is `ln(exp(a) + exp(b))`.
-fn either(a: i64, b: i64) -> i64 {
+fn add_odds(a: i64, b: i64) -> i64 {
     const LN_2: i64 = 7 * UNIT / 10;
     a.max(b) + (LN_2 - (a - b).abs() / 3).max(0)
 }
@@ -166,9 +168,7 @@ impl Search<'_> {
                 }
                 doublings += 1;
                 obstacle = depth.max(obstacle);
-                let distance = (REWIND * (doublings + 1)).min(recent.len() - 1);
-                recent.truncate(recent.len() - distance);
-                depth -= distance;
+                depth -= rewind(&mut recent, doublings);
                 continue;
             }
 
@@ -289,13 +289,20 @@ impl Search<'_> {
     }
 }
 
+/// Undoes the latest layers, but never the oldest. Returns their number.
+fn rewind(recent: &mut VecDeque<Vec<Configuration>>, doublings: usize) -> usize {
+    let distance = (REWIND * (doublings + 1)).min(recent.len() - 1);
+    recent.truncate(recent.len() - distance);
+    distance
+}
+
 /// Adds a configuration to a layer, or its odds to those of an equal one. Equal configurations have the same slope.
 fn merge(layer: &mut Vec<Configuration>, positions: &mut IndexTable, new: &Configuration) {
     let key = new.key();
     match positions
         .find_or_insert(hash_of(&key), to_u32(layer.len()), |known| layer[known as usize].key() == key)
     {
-        (known, true) => layer[known as usize].offset = either(layer[known as usize].offset, new.offset),
+        (known, true) => layer[known as usize].offset = add_odds(layer[known as usize].offset, new.offset),
         (_, false) => layer.push(*new),
     }
 }
