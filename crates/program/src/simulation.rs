@@ -291,7 +291,10 @@ impl Observer for Tracker<'_> {
         self.events += 1;
         if let Some(progress) = self.progress.filter(|_| self.events.is_multiple_of(PROGRESS_INTERVAL)) {
             progress(event.time);
-            let message_loop = self.shared.lock().storms.current_loop.clone();
+            let message_loop = {
+                let storms = &mut self.shared.lock().storms;
+                storms.current_loop.clone().or(storms.burst.take())
+            };
             if let Some((on_loop, name)) = self.on_loop.zip(message_loop) {
                 on_loop(&name);
             }

@@ -9,7 +9,7 @@
 //! Both limits grow with the number of client requests. During a fault, a loop may be waiting for the fault to
 //! end, as when it spins on a lock whose holder is paused. Chains then have a separate, larger budget.
 //!
-//! [`growth`] recognizes the usual storm before it reaches either limit.
+//! [`growth`] recognizes the usual storm before it reaches either limit. Any other may still end, so it is only named early, as a *burst*.
 
 pub(crate) mod growth;
 
@@ -31,6 +31,8 @@ const DEEP_MESSAGES_PER_FAULT: u64 = 400_000;
 const SUSPICIOUS_MESSAGES: u64 = 2_000;
 /// The limit on messages per second, which is several times what Maelstrom's network can carry.
 const MESSAGES_PER_SECOND: u64 = 200_000;
+/// The messages per second from which a burst is named, although the run continues.
+const BURST_MESSAGES_PER_SECOND: u64 = 10_000;
 /// The messages per second from which repeated messages may be the start of a storm.
 const SUSPICIOUS_MESSAGES_PER_SECOND: u64 = 1_000;
 /// The additional messages per client request and pair of nodes, which allow for flooding with retries.
@@ -50,6 +52,8 @@ pub(crate) struct StormDetector {
     pub(crate) current_loop: Option<String>,
     /// The first such loop during a fault. Any other loop either ends with a response or fails the run.
     pub(crate) loop_in_fault: Option<String>,
+    /// A description of the latest burst, until it has been reported.
+    pub(crate) burst: Option<String>,
 }
 
 /// One node's view of the current second. Nodes have separate windows because their clocks are unrelated.
@@ -60,7 +64,7 @@ pub(crate) struct Window {
     requests: u64,
     messages: u64,
     /// The number of messages of each type that this node has sent in the window, counted only after the cluster
-    /// has exceeded half of its limit.
+    /// has sent half as many as make a burst.
     kinds: SortedMap<String, u64>,
 }
 
@@ -68,8 +72,8 @@ pub(crate) struct Window {
 #[doc(hidden)]
 pub fn loop_warning(name: &str) -> String {
     format!(
-        "The nodes were caught in {name}: thousands of messages each caused the next, with no pause and no response to a \
-         client. This makes the run slow."
+        "The nodes were caught in {name}, which makes the run slow. Look for a handler that immediately answers or \
+         passes on every such message."
     )
 }
 
@@ -134,14 +138,20 @@ impl StormDetector {
         }
         let messages = self.messages - window.messages;
         let requests = self.requests - window.requests;
-        let limit = MESSAGES_PER_SECOND + requests * nodes * nodes * MESSAGES_PER_REQUEST_AND_PAIR;
-        if messages <= limit / 2 {
+        let excess = messages.saturating_sub(requests * nodes * nodes * MESSAGES_PER_REQUEST_AND_PAIR);
+        if excess <= BURST_MESSAGES_PER_SECOND / 2 {
             return Ok(());
         }
         let kind = envelope.body.kind();
         *window.kinds.entry(kind.to_string()).or_default() += 1;
-        // Wait for a message of the most frequent type, so that the error names that type.
-        if messages <= limit || window.kinds.values().any(|count| *count > window.kinds[&*kind]) {
+        // Wait for a message of the most frequent type, so that the output names that type.
+        if excess <= BURST_MESSAGES_PER_SECOND
+            || window.kinds.values().any(|count| *count > window.kinds[&*kind])
+        {
+            return Ok(());
+        }
+        if excess <= MESSAGES_PER_SECOND {
+            self.burst.get_or_insert_with(|| format!("a burst of `{kind}` messages that may be a storm"));
             return Ok(());
         }
         Err(format!(
@@ -190,6 +200,22 @@ mod tests {
             }
             cluster.0.on_response(10_000);
         }
+    }
+
+    #[test]
+    fn burst_is_named_long_before_the_limit() {
+        let burst = |micros_apart: u64| {
+            let mut cluster = Cluster::default();
+            for index in 0..12_000 {
+                assert_eq!(
+                    cluster.send(if index % 4 == 0 { "ack" } else { "gossip" }, 3, index * micros_apart),
+                    Ok(())
+                );
+            }
+            cluster.0.burst
+        };
+        assert!(burst(10).expect("a burst").contains("`gossip` messages"));
+        assert_eq!(burst(200), None);
     }
 
     #[test]

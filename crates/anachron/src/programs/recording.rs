@@ -86,7 +86,7 @@ pub(super) fn simulate(
         recorder: BoundedRecorder::new(TraceLimits { events, bytes, in_words: true }),
     };
     // The first attempt at a generated scenario sets `stop_if_late`, so a `Start` recording without it is a restart.
-    let is_rescheduled = test.scenario.is_none() && detail == Detail::Start && !stop_if_late;
+    let is_rescheduled = !test.is_live && test.scenario.is_none() && detail == Detail::Start && !stop_if_late;
     let mut strategy = strategy.clone();
     strategy.is_rescheduled = is_rescheduled;
     let mut options = RunOptions::default();

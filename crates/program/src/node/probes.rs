@@ -27,8 +27,9 @@ impl Program {
             return;
         }
 
-        // Each run calls this function again, and must then find the queue empty.
+        // `run` calls this function, so take the queue to prevent recursion.
         let mut messages = std::mem::take(&mut self.probes.messages);
+        // A probe must be the only input of its step, so let the program read any earlier input first.
         self.end_batch(cx);
         while !messages.is_empty()
             && !self.must_wait(cx.now())
@@ -40,6 +41,7 @@ impl Program {
         self.probes.messages = messages;
     }
 
+    /// Returns whether the program is still busy. Starts the deadline if it is, and clears it otherwise.
     fn must_wait(&mut self, now: VirtualTime) -> bool {
         if !self.process.as_ref().is_some_and(Process::is_delayed) {
             self.probes.deadline = None;
