@@ -296,7 +296,7 @@ impl Plotter<'_> {
         // A sweep that stops early, or runs for a fixed time, covers fewer seeds than its range.
         let seeds = self.results.rows().map(|row| row.summary().seeds).min().unwrap_or(0);
         let mut sentences = vec![format!("{} per variant.", count(seeds, "seed"))];
-        if self.header.is_partial {
+        if self.header.is_partial || self.results.is_out_of_time && !self.results.is_complete() {
             sentences.push("The sweep is unfinished.".to_owned());
         }
         let mut values = panels.iter().flat_map(|panel| panel.chart.values()).flatten();
