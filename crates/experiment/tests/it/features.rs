@@ -168,7 +168,7 @@ impl Replica for Allergic {
 
 #[test]
 fn a_panic_in_a_drill_is_reported() {
-    let scenario = Scenario::parse(&scenario("raft-read-index", &json!({})).to_string()).unwrap();
+    let scenario = Scenario::parse(&scenario("single-leader-asynchronous", &json!({})).to_string()).unwrap();
     let variant = &scenario.variants[0];
     let mut experiment = Experiment::new(&scenario, variant).unwrap();
     let nodes = experiment.strategy.declared().attach(Box::new(Configured::<Allergic>(())));
@@ -177,7 +177,7 @@ fn a_panic_in_a_drill_is_reported() {
     let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 0);
     let drill = run.assessment.findings().iter().find(|finding| finding.rule == "drill").unwrap();
     assert!(
-        drill.text.contains("transfer leadership to n") && drill.text.ends_with("no commands"),
+        drill.text.contains("last step: promote n") && drill.text.ends_with("no commands"),
         "{}",
         drill.text
     );

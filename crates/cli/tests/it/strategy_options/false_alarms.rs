@@ -136,7 +136,7 @@ fn no_combination_with_fallbacks_or_purges_gives_a_false_alarm() {
             format!("quorums={}", random.pick(&["strict", "sloppy"])),
             format!("hint_after={}ms", random.pick(&[10, 40, 100])),
         ];
-        if mode != "lamport-one" && random.below(2) == 0 {
+        if *mode != "lamport-one" && random.below(2) == 0 {
             let schemes = [
                 "lamport",
                 "wall-clock",
