@@ -68,7 +68,7 @@ pub(super) const REPLY_COMPLETENESS: Rule = Rule {
 
 pub(super) const DELETE_DURABILITY: Rule = Rule {
     name: "Delete Durability",
-    says: "A value whose tombstone has been purged does not return, unless a message with it has outlasted the grace period.",
+    says: "No node passes on a deleted value after agreeing to purge its tombstone. After the purge, the value does not return, unless a message with it has outlasted the grace period.",
     source: "The options of a leaderless or multi-leader strategy",
 };
 

@@ -166,14 +166,11 @@ impl VersionAudit {
                 (VersionFact::Wrote { .. } | VersionFact::ReadStarted, None) => {}
                 (VersionFact::Read { request, versions }, _) => self.on_read(node, request, &versions)?,
                 (VersionFact::Expired(key, versions), _) => {
-                    let Some(KeyHistory { lineage, expired, .. }) = self.keys.get_mut(&key) else { continue };
-                    let tombstones = lineage.find_all(&versions);
-                    expired.retain(|index| !tombstones.contains(index));
-                    expired
-                        .extend(tombstones.into_iter().filter(|&index| lineage.version(index).is_tombstone));
+                    self.on_expired(node, step.appended, key, &versions)
                 }
                 (VersionFact::Sent { to, request, reply_to, after, versions }, _) => {
                     self.check_durability(node, (to, after), &versions)?;
+                    self.check_withheld((node, to), &versions)?;
                     let versions = versions.into_iter().map(|(_, version)| version);
                     if let Some(id) = request {
                         self.on_repair(node, to, id, &versions.collect::<Vec<_>>());

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use anachron_node::{AuditedVersion, Clock, Position};
 use anachron_vocabulary::{Key, NodeId};
 
+use super::deletes::Consent;
 use super::lineage::VersionIndex;
 use super::{Breach, CAUSAL_SUPERSESSION, TOMBSTONE_PURGE, VERSION_RETENTION, VersionAudit};
 
@@ -33,6 +34,7 @@ pub(super) struct Storage {
     released: BTreeMap<Key, Vec<VersionIndex>>,
     /// The versions that the disk may hold, from a restart until the node says what it has recovered.
     recoverable: Option<Vec<(Key, VersionIndex)>>,
+    pub(super) consents: Vec<Consent>,
     /// The greatest timestamp that has ever been durable here.
     pub(super) durable_timestamp: Option<Clock>,
 }
@@ -68,6 +70,9 @@ impl VersionAudit {
             let greatest = copy.all().filter_map(|index| lineage.version(index).timestamp.clone()).max();
             storage.durable_timestamp = storage.durable_timestamp.take().max(greatest);
             storage.durable.insert(key, copy);
+        }
+        for consent in &mut storage.consents {
+            consent.unsynced.take_if(|position| *position <= synced);
         }
     }
 
@@ -105,7 +110,8 @@ impl VersionAudit {
             }
         }
 
-        if let Some(recoverable) = self.nodes[node.index()].storage.recoverable.take() {
+        let recoverable = self.nodes[node.index()].storage.recoverable.take();
+        if let Some(recoverable) = &recoverable {
             for (&key, copy) in &copies {
                 let mut invented = copy.all().filter(|&index| !recoverable.contains(&(key, index)));
                 invented.try_for_each(|index| self.check_recovered(key, index))?;
@@ -126,6 +132,8 @@ impl VersionAudit {
             let new = copy.register.iter().filter(|index| !before.register.contains(index));
             arrived.extend(new.map(|&index| (key, index)));
         }
+
+        self.release_consents(node, recoverable.is_some());
 
         // One step may apply several writes, so their order is checked once every key is up to date.
         for (key, index) in arrived {

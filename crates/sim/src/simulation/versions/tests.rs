@@ -97,3 +97,25 @@ fn a_late_message_may_undo_a_purged_delete() {
     audit.on_boot(NODE);
     assert_eq!(violation(&mut audit, None, vec![stores(&[version(1, false)])]), None);
 }
+
+#[test]
+fn a_node_that_agrees_to_a_purge_must_withhold_the_value() {
+    let send_value = |audit: &mut VersionAudit| {
+        let versions = vec![(Some(KEY), version(1, false))];
+        let sent =
+            VersionFact::Sent { to: NodeId(1), request: None, reply_to: None, after: Position(1), versions };
+        violation(audit, None, vec![sent])
+    };
+    let mut audit = after_delete();
+    assert_eq!(send_value(&mut audit), None);
+
+    assert_eq!(violation(&mut audit, None, vec![VersionFact::Expired(KEY, vec![version(2, true)])]), None);
+    assert_eq!(send_value(&mut audit), Some(DELETE_DURABILITY));
+    audit.on_boot(NODE);
+    assert_eq!(violation(&mut audit, None, vec![stores(&[version(2, true)])]), None);
+    assert_eq!(send_value(&mut audit), Some(DELETE_DURABILITY));
+
+    // After its own purge, the node cannot tell a late copy from a new write.
+    assert_eq!(violation(&mut audit, None, vec![stores(&[])]), None);
+    assert_eq!(send_value(&mut audit), None);
+}
