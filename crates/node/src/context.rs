@@ -249,7 +249,8 @@ impl<'a, R: Replica> Context<'a, R> {
     }
 
     /// Constructs an effect in place in the buffer. `push` would build it on the stack and then copy it.
-    #[inline]
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // otherwise a sweep takes 1% more instructions
     #[track_caller]
     fn emit(&mut self, effect: impl FnOnce() -> Effect<R>) {
         // A loop that keeps sending would otherwise use up the memory before anything could name it.

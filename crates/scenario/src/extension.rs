@@ -19,6 +19,7 @@ use anachron_vocabulary::VirtualDuration;
 use anachron_world::{
     ClientSettings, FaultPlan, PlanSupplement, RandomEntry, RandomFaults, SimulationSettings, Workload,
 };
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 
@@ -151,6 +152,12 @@ impl Extension {
         scenario.settings.get(KEY).is_some_and(|fields| fields.get(name).is_some())
     }
 
+    /// Decodes one field, which is much faster than decoding all. It must be one that [`Self::of`] does not adjust.
+    pub(crate) fn field<T: DeserializeOwned + Default>(scenario: &Scenario, name: &str) -> T {
+        let json = scenario.settings.get(KEY).and_then(|fields| fields.get(name));
+        json.map(|json| T::deserialize(json).expect("only this module writes the key")).unwrap_or_default()
+    }
+
     /// Returns the fields that are set, and that a file has at its top level.
     pub(crate) fn top_level_fields(self) -> Map<String, Json> {
         Self { clients: BTreeMap::new(), random_faults: StoredSupplement::default(), ..self }.fields()
@@ -239,12 +246,14 @@ impl Scenario {
 
     /// Returns the time at the start of a run that metrics ignore.
     pub fn warm_up(&self) -> VirtualDuration {
-        Extension::of(self).measurement.warm_up.map_or(VirtualDuration::ZERO, |time| time.0)
+        Extension::field::<Measurement>(self, "measurement")
+            .warm_up
+            .map_or(VirtualDuration::ZERO, |time| time.0)
     }
 
     /// Returns the wait for a success at which the system counts as unavailable, if the file sets it.
     pub fn max_wait(&self) -> Option<VirtualDuration> {
-        Extension::of(self).measurement.max_wait.map(|time| time.0)
+        Extension::field::<Measurement>(self, "measurement").max_wait.map(|time| time.0)
     }
 
     /// Returns whether the model is `fencing-lock`: a [`Model::Mutex`] whose grants have increasing tokens.
@@ -259,7 +268,7 @@ impl Scenario {
 
     /// Returns the file's `allow_idle` object: the names of what may have no effect, each with the reason.
     pub fn allowed_idle(&self) -> BTreeMap<String, String> {
-        Extension::of(self).allow_idle
+        Extension::field(self, "allow_idle")
     }
 
     /// Adds an entry to `allow_idle`.
@@ -273,7 +282,7 @@ impl Scenario {
     /// Returns the file's `known_failures` object: the names of variants, each with the check that it must fail.
     #[doc(hidden)]
     pub fn known_failures(&self) -> BTreeMap<String, String> {
-        Extension::of(self).known_failures
+        Extension::field(self, "known_failures")
     }
 
     /// Replaces the `known_failures` object.

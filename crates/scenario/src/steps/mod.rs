@@ -322,6 +322,10 @@ fn to_node(value: &Json, start: usize) -> Node {
 }
 
 impl Scenario {
+    fn step_lines(&self) -> Option<Vec<String>> {
+        Extension::field(self, "steps")
+    }
+
     /// Returns whether the scenario is a script of steps, as opposed to a timed one.
     pub fn has_steps(&self) -> bool {
         Extension::has_field(self, "steps")
@@ -330,14 +334,14 @@ impl Scenario {
     /// Returns the steps, if the scenario is a script.
     #[doc(hidden)]
     pub fn script(&self) -> Option<Script> {
-        let lines = Extension::of(self).steps?;
+        let lines = self.step_lines()?;
         Some(Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes).script)
     }
 
     /// Returns the lines of a script, and the indices of those that choose its strategy or inject its bugs.
     #[doc(hidden)]
     pub fn script_lines(&self) -> (Vec<String>, Vec<usize>) {
-        let lines = Extension::of(self).steps.unwrap_or_default();
+        let lines = self.step_lines().unwrap_or_default();
         let indices = (0..lines.len()).filter(|&index| {
             let keyword = Words::new(&lines[index]).map(|mut words| sentence::read_setup_keyword(&mut words));
             matches!(keyword, Ok(Some("strategy" | "inject")))
@@ -349,7 +353,7 @@ impl Scenario {
     /// Returns the names by which a script's lines refer to its clients.
     #[doc(hidden)]
     pub fn script_clients(&self) -> Vec<String> {
-        let lines = Extension::of(self).steps.unwrap_or_default();
+        let lines = self.step_lines().unwrap_or_default();
         let compiler = Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes);
         compiler.clients.into_iter().map(|client| client.typed).collect()
     }
@@ -360,7 +364,7 @@ impl Scenario {
     /// Returns a message if the steps no longer describe the scenario.
     #[doc(hidden)]
     pub fn validate_steps(&self) -> Result<(), String> {
-        let Some(lines) = Extension::of(self).steps else { return Ok(()) };
+        let Some(lines) = self.step_lines() else { return Ok(()) };
         let compiler = Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes);
 
         let operations = self.clients.iter().map(|client| client.workload.operations());

@@ -27,14 +27,20 @@ pub(super) struct AttemptLog {
     pub(super) attempts: Vec<Attempt>,
     /// For each operation, a position in `attempts` before which it has none.
     first_attempts: Vec<usize>,
-    /// For each node, its side and a position in `attempts` before which the `side_until` of its attempts is final.
-    sides: Vec<(Option<Side>, usize)>,
+    nodes: Vec<NodeState>,
+}
+
+#[derive(Clone, Debug)]
+struct NodeState {
+    side: Option<Side>,
+    /// The positions of the attempts at this node whose `side_until` may still change.
+    open_attempts: Vec<usize>,
 }
 
 impl AttemptLog {
     pub(super) fn new(nodes: usize, reachability: &Reachability) -> Self {
-        let sides = (0..nodes).map(|node| (reachability.side(node), 0)).collect();
-        Self { attempts: Vec::new(), first_attempts: Vec::new(), sides }
+        let new_node = |node| NodeState { side: reachability.side(node), open_attempts: Vec::new() };
+        Self { attempts: Vec::new(), first_attempts: Vec::new(), nodes: (0..nodes).map(new_node).collect() }
     }
 
     /// Logs a request, and returns the side that it was sent to.
@@ -43,28 +49,32 @@ impl AttemptLog {
             self.first_attempts.resize(operation.index() + 1, self.attempts.len());
         }
 
-        let side = self.sides.get(node.index()).and_then(|(side, _)| *side);
+        let mut side = None;
+        if let Some(node) = self.nodes.get_mut(node.index()) {
+            node.open_attempts.push(self.attempts.len());
+            side = node.side;
+        }
         self.attempts.push(Attempt { operation, node, sent, side, side_until: None });
         side
     }
 
     /// Handles a change of the links that are down.
     pub(super) fn update_sides(&mut self, now: VirtualTime, reachability: &Reachability) {
-        for (node, (side, earlier_attempts)) in self.sides.iter_mut().enumerate() {
-            if *side == reachability.side(node) {
+        for (index, node) in self.nodes.iter_mut().enumerate() {
+            let side = reachability.side(index);
+            if std::mem::replace(&mut node.side, side) == side {
                 continue;
             }
 
-            *side = reachability.side(node);
-
             // One fault may end as the next begins, so a change can be undone within the same instant.
-            let start = std::mem::replace(earlier_attempts, self.attempts.len());
-            for (position, attempt) in self.attempts.iter_mut().enumerate().skip(start) {
-                if attempt.node.index() == node && attempt.side_until.is_none_or(|until| until == now) {
-                    attempt.side_until = (attempt.side != *side).then_some(now);
-                    *earlier_attempts = position.min(*earlier_attempts);
+            node.open_attempts.retain(|&position| {
+                let attempt = &mut self.attempts[position];
+                let is_open = attempt.side_until.is_none_or(|until| until == now);
+                if is_open {
+                    attempt.side_until = (attempt.side != side).then_some(now);
                 }
-            }
+                is_open
+            });
         }
     }
 
