@@ -56,8 +56,11 @@ impl Chain<'_> {
                 }
             })
         };
-        let is_same = self.trace.is_traced(earlier.id)
-            && state(earlier.copies[0]).is_some_and(|digest| state((node, step)) == Some(digest));
+        // Two nodes without a digest are both in the initial state, unless the strategy never reports one.
+        let has_digests = state((node, trace.steps.len() - 1)).is_some();
+        let is_same = has_digests
+            && self.trace.is_traced(earlier.id)
+            && state(earlier.copies[0]) == state((node, step));
         let snapshot = Execution::Snapshot { node, reader: later.id, update: earlier.id, is_same };
         self.add(Priority::Replication, step, snapshot);
         if earlier.step < step {
