@@ -166,7 +166,7 @@ impl VersionAudit {
                 (VersionFact::Wrote { .. } | VersionFact::ReadStarted, None) => {}
                 (VersionFact::Read { request, versions }, _) => self.on_read(node, request, &versions)?,
                 (VersionFact::Expired(key, versions), _) => {
-                    self.on_expired(node, step.appended, key, &versions)
+                    self.on_expired(node, step.appended, key, &versions);
                 }
                 (VersionFact::Sent { to, request, reply_to, after, versions }, _) => {
                     self.check_durability(node, (to, after), &versions)?;
