@@ -70,15 +70,18 @@ def harmless_mutants() -> set[int]:
         return {int(row["mutant"]) for row in rows if row["class"] != "harmful"}
 
 
-def audit(anachron: str, mutant: Mutant, seeds: int) -> str:
-    """Share the seeds among the modes. If the mutant survives that, give each mode all the seeds."""
+def audit(anachron: str, mutant: Mutant, seeds: int) -> tuple[str, int]:
+    """Return the outcome, and the seeds per mode of the search that gave it.
+
+    The modes first share the seeds. If the mutant survives that, each mode gets all of them.
+    """
     modes = MODES[mutant.path.parent.name]
     # Results are printed in batches, so a short search finds a mutant whose failing runs are slow.
     for budget in [10, seeds // len(modes), seeds]:
         outcome = search(anachron, modes, budget, mutant)
         if outcome not in (SURVIVED, NOT_REACHED):
             break
-    return outcome
+    return outcome, budget
 
 
 def main() -> None:
@@ -101,8 +104,8 @@ def main() -> None:
     for mutant in all_mutants()[arguments.start :][: arguments.count]:
         if mutant.number in harmless:
             continue
-        outcome = audit(arguments.anachron, mutant, arguments.seeds)
-        print(mutant.number, outcome, mutant.place, mutant.code, sep="\t", flush=True)
+        outcome, budget = audit(arguments.anachron, mutant, arguments.seeds)
+        print(mutant.number, outcome, budget, mutant.place, mutant.code, sep="\t", flush=True)
         counts = missed if outcome in MISSES else found
         counts[mutant.path.parent.name] += 1
 
