@@ -292,8 +292,8 @@ impl Observer for Tracker<'_> {
         if let Some(progress) = self.progress.filter(|_| self.events.is_multiple_of(PROGRESS_INTERVAL)) {
             progress(event.time);
             let message_loop = {
-                let storms = &mut self.shared.lock().storms;
-                storms.current_loop.clone().or(storms.burst.take())
+                let storms = &self.shared.lock().storms;
+                storms.current_loop.as_ref().or(storms.burst.as_ref()).cloned()
             };
             if let Some((on_loop, name)) = self.on_loop.zip(message_loop) {
                 on_loop(&name);

@@ -52,7 +52,7 @@ pub(crate) struct StormDetector {
     pub(crate) current_loop: Option<String>,
     /// The first such loop during a fault. Any other loop either ends with a response or fails the run.
     pub(crate) loop_in_fault: Option<String>,
-    /// A description of the latest burst, until it has been reported.
+    /// A description of the current burst, which lasts until a quieter second has passed.
     pub(crate) burst: Option<String>,
 }
 
@@ -106,6 +106,9 @@ impl StormDetector {
         disruptions: &Disruptions,
     ) -> Result<(), String> {
         if now >= window.end {
+            if self.messages - window.messages <= BURST_MESSAGES_PER_SECOND {
+                self.burst = None;
+            }
             let end = now + VirtualDuration::secs(1);
             *window = Window { end, requests: self.requests, messages: self.messages, ..Window::default() };
         }
