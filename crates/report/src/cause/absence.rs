@@ -21,19 +21,18 @@ impl<'a> Chain<'a> {
         let carriers: Vec<_> =
             all.iter().copied().filter(|message| message.receiving_peer() == Some(node)).collect();
         let Some(&first) = carriers.first() else { return self.add_unsent(id, node, last, &all) };
-        let is_lost = |message: &&&Message<'_>| matches!(message.delivery, Delivery::Lost { .. });
         // If nothing had been lost yet, the update would have been late in any case.
         let losses = if loss_reasons(&carriers, until).is_empty() {
             0
         } else {
-            carriers.iter().filter(is_lost).count()
+            carriers.iter().filter(|message| is_lost(message)).count()
         };
         let reasons =
             loss_reasons(&carriers, if losses == carriers.len() { VirtualTime::MAX } else { until });
         let holdup = match (losses, carriers.len()) {
             (0, _) => match carriers.iter().filter_map(|message| message.arrived()).min() {
                 Some(at) => Holdup::Late(at),
-                None if carriers.iter().all(|message| is_lost(&message)) => {
+                None if carriers.iter().all(|message| is_lost(message)) => {
                     Holdup::LostLater(loss_reasons(&carriers, VirtualTime::MAX))
                 }
                 None => Holdup::InFlight,
@@ -48,7 +47,7 @@ impl<'a> Chain<'a> {
         let faults: Faults = carriers
             .iter()
             .flat_map(|message| {
-                if message.ended() > until && is_lost(&message) {
+                if message.ended() > until && is_lost(message) {
                     self.delays_on(message)
                 } else {
                     self.faults_on(message)
@@ -202,4 +201,8 @@ impl<'a> Chain<'a> {
             self.add_fate(id, relay, last);
         }
     }
+}
+
+fn is_lost(message: &Message<'_>) -> bool {
+    matches!(message.delivery, Delivery::Lost { .. })
 }

@@ -115,7 +115,7 @@ fn a_node_that_agrees_to_a_purge_must_withhold_the_value() {
     assert_eq!(violation(&mut audit, None, vec![stores(&[version(2, true)])]), None);
     assert_eq!(send_value(&mut audit), Some(DELETE_DURABILITY));
 
-    // After its own purge, the node cannot tell a late copy from a new write.
+    // After its own purge, the node cannot tell a delayed copy from a new write.
     assert_eq!(violation(&mut audit, None, vec![stores(&[])]), None);
     assert_eq!(send_value(&mut audit), None);
 }
