@@ -51,7 +51,7 @@ impl KeyHistory {
     fn has_deleted(&self, tombstone: VersionIndex, index: VersionIndex) -> bool {
         !self.lineage.version(index).is_tombstone
             && self.lineage.predates(index, tombstone)
-            && self.lineage.covers(&[tombstone], &[index])
+            && self.lineage.must_supersede(tombstone, index)
     }
 
     fn is_purged_value(&self, index: VersionIndex) -> bool {

@@ -109,6 +109,14 @@ impl Lineage {
         versions.iter().copied().filter(|index| past.contains(index)).collect()
     }
 
+    /// Returns whether every correct replica replaces `second` with `first`. A writer's later version need not replace its earlier one.
+    pub(super) fn must_supersede(&self, first: VersionIndex, second: VersionIndex) -> bool {
+        match (&self.version(first).timestamp, &self.version(second).timestamp) {
+            (Some(newer), Some(older)) => newer > older,
+            _ => self.past(&[first], second, |origin| origin.has_seen_all).contains(&second),
+        }
+    }
+
     /// Returns whether `first` is `second`, or may replace it without having seen it.
     fn outranks(&self, first: VersionIndex, second: VersionIndex) -> bool {
         let [newer, older] = [first, second].map(|index| &self.entries[index]);
