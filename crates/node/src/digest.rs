@@ -18,6 +18,7 @@ pub fn digest<T: Hash + ?Sized>(value: &T) -> u64 {
 struct DigestHasher(u64);
 
 impl DigestHasher {
+    #[inline]
     fn mix(&mut self, input: u64) {
         let product = u128::from(self.0 ^ input) * u128::from(0x9E37_79B9_7F4A_7C15_u64);
         let [low, high] = [product & u128::from(u64::MAX), product >> 64];
@@ -28,7 +29,8 @@ impl DigestHasher {
 
 macro_rules! write_widened {
     ($($method:ident($integer:ty) => $widen:expr;)*) => {
-        $(fn $method(&mut self, number: $integer) {
+        $(#[inline]
+        fn $method(&mut self, number: $integer) {
             let widen: fn($integer) -> u64 = $widen;
             self.mix(widen(number));
         })*

@@ -408,7 +408,11 @@ impl<R: Replica> TypedReplicas<'_, R> {
                 Effect::Broken { invariant, text } => simulation.trace_violation(node, invariant, &text),
             }
         }
-        self.effects = effects;
+        // Dropping the placeholder, which is nearly always empty, would cost a call in every step.
+        let placeholder = std::mem::replace(&mut self.effects, effects);
+        if placeholder.capacity() == 0 {
+            std::mem::forget(placeholder);
+        }
     }
 
     /// Implements [`Replicas::step`], apart from publishing its progress.

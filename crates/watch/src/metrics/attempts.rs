@@ -5,6 +5,9 @@ use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use super::Side;
 use super::reachability::Reachability;
 
+/// The number of attempts for which a log starts with room. Growing from nothing would add 0.5% to a short run.
+const INITIAL_CAPACITY: usize = 512;
+
 /// One request for an operation. A retry or a redirect adds another.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
@@ -39,8 +42,15 @@ struct NodeState {
 
 impl AttemptLog {
     pub(super) fn new(nodes: usize, reachability: &Reachability) -> Self {
-        let new_node = |node| NodeState { side: reachability.side(node), open_attempts: Vec::new() };
-        Self { attempts: Vec::new(), first_attempts: Vec::new(), nodes: (0..nodes).map(new_node).collect() }
+        let new_node = |node| NodeState {
+            side: reachability.side(node),
+            open_attempts: Vec::with_capacity(INITIAL_CAPACITY / nodes),
+        };
+        Self {
+            attempts: Vec::with_capacity(INITIAL_CAPACITY),
+            first_attempts: Vec::with_capacity(INITIAL_CAPACITY),
+            nodes: (0..nodes).map(new_node).collect(),
+        }
     }
 
     /// Logs a request, and returns the side that it was sent to.
