@@ -186,6 +186,10 @@ fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
     let without_leader = start.clone().command(RemoveNode { node: leader }).expect_voters(&nodes[1..]);
     let mut drills = vec![without_leader.command(AddVoter { node: leader }).expect_voters(nodes)];
 
+    // A removed leader steps down by itself, without hearing from its successor (dissertation, section 4.2.2).
+    let removed = start.clone().command(RemoveNode { node: leader }).isolate(leader);
+    drills.push(removed.submit(leader, 2).expect_response());
+
     // A leader refuses writes and changes during a transfer, and abandons one whose target does not respond.
     let isolated = start.clone().isolate(follower);
     let transfer = TransferLeadership { to: follower };
