@@ -74,6 +74,7 @@ const LAMPORT_OPTIONS: &[OptionRow] = OPTIONS.split_at(3).1;
 
 static DESCRIPTION: Description = describe(ENTRY)
     .tagline("Dynamo-style quorums; version vectors or Lamport clocks")
+    .mode_headings(&[("leaderless-siblings", super::VERSION_VECTORS), ("leaderless-majorities", super::VERSION_VECTORS)])
     .prerequisites(&[VERSION_PREREQUISITES, PREREQUISITES])
     .base_mode(base_mode)
     .explore_error(|subject| {
@@ -84,6 +85,7 @@ static DESCRIPTION: Description = describe(ENTRY)
 
 static LAMPORT_DESCRIPTION: Description = describe(LAMPORT)
     .tagline("Last write wins, ordered by Lamport clocks")
+    .mode_headings(&[("lamport-one", super::LAMPORT_CLOCKS), ("lamport-majorities", super::LAMPORT_CLOCKS)])
     .prerequisites(&[LAMPORT_PREREQUISITES, PREREQUISITES])
     .base_mode(|subject| if favours_majorities(subject) { "lamport-majorities" } else { "lamport-one" });
 

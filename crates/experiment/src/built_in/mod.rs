@@ -32,6 +32,10 @@ mod viewstamped;
 use super::strategy::description::{DataType, Need, Range, Remedy, Situation, needs};
 use super::strategy::{self, StrategyEntry};
 
+/// The headings of the modes that order writes by a logical clock.
+const LAMPORT_CLOCKS: &str = "With Lamport clocks";
+const VERSION_VECTORS: &str = "With version vectors";
+
 /// The strategies in the order in which they are listed to users. Append a new one.
 pub(crate) static ENTRIES: &[StrategyEntry] = &[
     single_leader::ENTRY,

@@ -74,6 +74,7 @@ const OPTIONS: &[OptionRow] = &[
 
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("Any node accepts writes; Lamport clocks or version vectors")
+    .mode_headings(&[("multi-leader-lamport", super::LAMPORT_CLOCKS), ("multi-leader-causal", super::LAMPORT_CLOCKS), ("multi-leader-siblings", super::VERSION_VECTORS)])
     .prerequisites(&[PREREQUISITES])
     .features(&[
         FeatureDraw::new(

@@ -93,6 +93,7 @@ const OPTIONS: &[OptionRow] = &[
 
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("All nodes apply the same operations in the same order")
+    .mode_headings(&[("total-order-lamport-1978", super::LAMPORT_CLOCKS)])
     .prerequisites(&[PREREQUISITES])
     .base_mode(base_mode)
     .situations(&[Situation::LEADER_CHANGE.only_if(&[

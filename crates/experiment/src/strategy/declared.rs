@@ -164,6 +164,11 @@ impl Declared {
         Some(self.protocol?.tagline)
     }
 
+    /// Returns the heading under which a list repeats a mode, if there is one.
+    pub fn mode_heading(self, mode: &str) -> Option<&'static str> {
+        self.protocol?.mode_headings.iter().find(|(name, _)| *name == mode).map(|(_, heading)| *heading)
+    }
+
     /// Returns the names of the situations that the guarantees are about.
     pub fn situation_names(self) -> Vec<&'static str> {
         self.protocol

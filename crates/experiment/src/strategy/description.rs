@@ -57,6 +57,7 @@ pub struct Description {
     pub(crate) options: &'static [OptionRow],
     pub(crate) promises: fn(Subject<'_>) -> Promises,
     pub(crate) tagline: &'static str,
+    pub(crate) mode_headings: &'static [(&'static str, &'static str)],
     pub(crate) prerequisites: &'static [&'static [Rule]],
     pub(crate) features: &'static [FeatureDraw],
     pub(crate) situations: &'static [Situation],
@@ -87,6 +88,7 @@ impl Description {
             options,
             promises,
             tagline: entry.summary,
+            mode_headings: &[],
             prerequisites: &[],
             features: &[],
             situations: &[],
@@ -109,6 +111,12 @@ impl Description {
     #[must_use]
     pub const fn tagline(self, tagline: &'static str) -> Self {
         Self { tagline, ..self }
+    }
+
+    /// Pairs names of modes with headings, under which `anachron list --modes` repeats them.
+    #[must_use]
+    pub const fn mode_headings(self, mode_headings: &'static [(&'static str, &'static str)]) -> Self {
+        Self { mode_headings, ..self }
     }
 
     /// Lists what options and injected bugs need in order to act. A run warns about a setting that lacks a prerequisite.

@@ -1,6 +1,6 @@
 //! Lists strategies and their modes, and describes a strategy in full.
 
-use anachron_experiment::campaign::{mode_options, scenario_id};
+use anachron_experiment::campaign::scenario_id;
 use anachron_experiment::cost::{Cost, measure};
 use anachron_experiment::strategy::mode::{Clocks, Cluster, Consistency};
 use anachron_experiment::strategy::{StrategyEntry, modes_in};
@@ -18,17 +18,6 @@ const LOCK_SCOPE: &str =
 /// Returns a description that fits on one line. A custom entry has only its own summary, whichever protocol it runs.
 fn tagline(entry: &StrategyEntry) -> &'static str {
     if is_custom(entry) { entry.summary } else { entry.declared().tagline().unwrap_or(entry.summary) }
-}
-
-/// Returns the kind of logical clock with which a built-in mode orders writes, if it uses one.
-fn logical_clock((entry, mode): StrategyMode) -> Option<&'static str> {
-    let options = (!is_custom(entry)).then(|| mode_options(mode, 3))?;
-    let choice = ["versions", "conflicts", "protocol"].into_iter().find_map(|name| options[name].as_str());
-    match choice.unwrap_or(entry.name) {
-        "dotted" => Some("With version vectors"),
-        "lamport" | "lamport-1978" => Some("With Lamport clocks"),
-        _ => None,
-    }
 }
 
 /// A list of strategies, one per line. The JSON records also describe every mode.
@@ -65,10 +54,12 @@ impl Render for Modes {
                 .map(|(entry, mode)| [mode.name, entry.name, mode.promise.label()].map(str::to_owned)),
         );
         let mut text = table(&rows, style);
-        let clocks = modes_in(self.0).filter_map(|mode| Some((logical_clock(mode)?, mode.1.name.to_owned())));
-        for (clock, modes) in group(clocks) {
+        let with_heading = |(entry, mode): StrategyMode| {
+            Some((entry.declared().mode_heading(mode.name)?, mode.name.to_owned()))
+        };
+        for (heading, modes) in group(modes_in(self.0).filter_map(with_heading)) {
             text += "\n";
-            text += &paragraph(&format!("{clock}: "), &modes.join(", "), style);
+            text += &paragraph(&format!("{heading}: "), &modes.join(", "), style);
         }
         if modes_in(self.0).any(|(_, mode)| mode.cluster == Cluster::Locks) {
             text += "\n";
