@@ -542,10 +542,7 @@ def _(run, nodes, worker, ttl, age):
         assert near(age, elapsed) if age else elapsed >= length
 
 
-@rule(
-    r"(it|its last renewal) was requested at <T>"
-    r"(?:, and (?:not renewed after that|Redlock never renews a lock))?"
-)
+@rule(r"(it|its last renewal) was requested at <T>(?:, and not renewed after that)?")
 def _(run, subject, time):
     record, _ = run.find("step-fact", run.now, property="lock expired")[-1]["is"]
     requests = run.find("step-fact", property="lock requested")
@@ -583,12 +580,6 @@ def _(run, leader, node):
     heard = max((m["arrival"] for m in run.link(node, leader) if m["arrival"] < run.now), default=0)
     sent = [message for message in run.link(leader, node) if heard <= message["at_ns"] < run.now]
     assert any(fact["property"] == "entry" for message in sent for fact in message["carries"])
-
-
-@rule(r"a server notices an expiry only when it is next asked")
-def _(run):
-    for fact in run.find("step-fact", at_ns=run.now, property="lock expired"):
-        assert any(message["arrival"] == run.now for message in run.link(target=fact["node"]))
 
 
 @rule(r"the last was sent by <N> at <T>")

@@ -21,72 +21,55 @@ impl<'a> Chain<'a> {
         let carriers: Vec<_> =
             all.iter().copied().filter(|message| message.receiving_peer() == Some(node)).collect();
         let Some(&first) = carriers.first() else { return self.add_unsent(id, node, last, &all) };
-        // If nothing had been lost yet, the update would have been late in any case.
-        let losses = if loss_reasons(&carriers, until).is_empty() {
-            0
-        } else {
-            carriers.iter().filter(|message| is_lost(message)).count()
-        };
-        let reasons =
-            loss_reasons(&carriers, if losses == carriers.len() { VirtualTime::MAX } else { until });
-        let holdup = match (losses, carriers.len()) {
-            (0, _) => match carriers.iter().filter_map(|message| message.arrived()).min() {
-                Some(at) => Holdup::Late(at),
-                None if carriers.iter().all(|message| is_lost(message)) => {
-                    Holdup::LostLater(loss_reasons(&carriers, VirtualTime::MAX))
-                }
-                None => Holdup::InFlight,
-            },
-            // Messages that waited for a paused node are handled in order when it resumes.
-            _ if carriers.iter().any(|message| message.arrived() == Some(until)) => Holdup::Queued(reasons),
-            (1, 1) => Holdup::Lost(reasons),
-            (_, all) if losses == all => Holdup::AllLost(reasons),
-            _ => Holdup::LostOrInFlight(reasons),
-        };
-        // A message that is lost only later was not held up by that fault.
-        let faults: Faults = carriers
-            .iter()
-            .flat_map(|message| {
-                if message.ended() > until && is_lost(message) {
-                    self.delays_on(message)
-                } else {
-                    self.faults_on(message)
-                }
-            })
-            .collect();
-        let spans = faults.iter().filter_map(|&fault| trace.faults.get(fault));
-        let has_healed = spans.clone().all(|span| span.until.is_some_and(|end| end < until));
-        let is_only_attempt = trace.trusts_summaries || !trace.possibly_informed(id, last).contains(&node);
-        let no_retry =
-            (has_healed && is_only_attempt && losses == carriers.len()).then(|| match carriers[..] {
-                [_, .., latest] => Transit::LastAttempt(latest),
-                _ => Transit::NotResent(until),
-            });
-        let sent = trace.step_index(first.position);
-        let relay = carriers
-            .iter()
-            .find(|message| message.from != first.from)
-            .map(|&message| Transit::Relayed(message));
-        let healed = spans.filter_map(|span| span.until).max().filter(|_| no_retry.is_some());
-        let hindrance = healed.and_then(|healed| {
-            let since = trace.steps.partition_point(|step| step.at <= healed).min(last);
-            self.silence(first.sender()?, node, since, last)
+
+        let holdup = holdup(&carriers, until);
+        let faults = self.faults_before(&carriers, until);
+        let relay = carriers.iter().find(|message| message.from != first.from);
+
+        // A custom strategy may have sent the update again without saying so.
+        let is_final = matches!(holdup, Holdup::Lost(_) | Holdup::AllLost(_)) && trace.trusts_summaries;
+        let no_retry = (is_final && self.have_healed(&faults, until)).then(|| match carriers[..] {
+            [_, .., latest] => Transit::LastAttempt(latest),
+            _ => Transit::NotResent(until),
         });
-        let restart = self.restart_after(&carriers, node, last);
-        // A node that has just resumed has had no chance to catch up.
-        let pause = trace
-            .steps_of(node, ..last)
-            .rfind(|(_, step)| step.at < until)
-            .filter(|(_, step)| step.after.paused);
-        self.add(
-            Priority::Replication,
-            sent,
-            Clause::new(Transit::Undelivered { id, first, holdup, until }, faults)
-                .and(relay)
-                .and(no_retry)
-                .and(pause.and_then(|(step, _)| self.outage(node, step, last)).or(hindrance))
-                .and(restart),
-        );
+        let hindrance = self.recent_pause(node, last).or_else(|| {
+            let sender = first.sender().filter(|_| no_retry.is_some())?;
+            self.silence(sender, node, self.first_step_after(&faults)?.min(last), last)
+        });
+
+        let clause = Clause::new(Transit::Undelivered { id, first, holdup, until }, faults)
+            .and(relay.map(|&message| Transit::Relayed(message)))
+            .and(no_retry)
+            .and(hindrance)
+            .and(self.restart_after(&carriers, node, last));
+        self.add(Priority::Replication, trace.step_index(first.position), clause);
+    }
+
+    /// Returns the faults that held up messages by `until`. The fault that lost one later is not among them.
+    fn faults_before(&self, messages: &[&Message<'_>], until: VirtualTime) -> Faults {
+        let faults = messages.iter().flat_map(|message| {
+            let is_lost_later = message.ended() > until && is_lost(message);
+            if is_lost_later { self.delays_on(message) } else { self.faults_on(message) }
+        });
+        faults.collect()
+    }
+
+    fn have_healed(&self, faults: &Faults, time: VirtualTime) -> bool {
+        let mut spans = faults.iter().filter_map(|&fault| self.trace.faults.get(fault));
+        spans.all(|span| span.until.is_some_and(|end| end < time))
+    }
+
+    /// Returns the index of the first step after the last of these faults has ended.
+    fn first_step_after(&self, faults: &Faults) -> Option<usize> {
+        let healed = faults.iter().filter_map(|&fault| self.trace.faults.get(fault)?.until).max()?;
+        Some(self.trace.steps.partition_point(|step| step.at <= healed))
+    }
+
+    /// Describes a pause that lasted until the step at index `last`, so that the node had no chance to catch up.
+    fn recent_pause(&self, node: NodeId, last: usize) -> Option<Clause<'a>> {
+        let now = self.trace.steps[last].at;
+        let (index, step) = self.trace.steps_of(node, ..last).rfind(|(_, step)| step.at < now)?;
+        if step.after.paused { self.outage(node, index, last) } else { None }
     }
 
     /// Describes the outage of a node that was down at the end of one of `messages`, and had restarted by the step at index `last`.
@@ -173,7 +156,7 @@ impl<'a> Chain<'a> {
             backlog.flatten().or_else(|| self.silence(source, node, first, last))
         });
         let absence = match Statement::absence(trace, id, node, last) {
-            Some(absence) if reason.is_some() || !carriers.is_empty() => absence.into_unsent(),
+            Some(absence) if reason.is_some() || !carriers.is_empty() => absence.into_unsent(trace),
             Some(absence) => absence,
             None => {
                 let on_link = |message: &Message<'_>| {
@@ -200,6 +183,29 @@ impl<'a> Chain<'a> {
         if let Some(relay) = relay {
             self.add_fate(id, relay, last);
         }
+    }
+}
+
+/// Returns what had become of the messages that carried an update to a node, of which none had been handled by `until`.
+fn holdup(carriers: &[&Message<'_>], until: VirtualTime) -> Holdup {
+    let are_all_lost = carriers.iter().all(|message| is_lost(message));
+    let reasons = loss_reasons(carriers, if are_all_lost { VirtualTime::MAX } else { until });
+
+    // If nothing had been lost yet, the update would have been late in any case.
+    if loss_reasons(carriers, until).is_empty() {
+        return match carriers.iter().filter_map(|message| message.arrived()).min() {
+            Some(at) => Holdup::Late(at),
+            None if are_all_lost => Holdup::LostLater(reasons),
+            None => Holdup::InFlight,
+        };
+    }
+
+    // Messages that waited for a paused node are handled in order when it resumes.
+    match carriers {
+        _ if carriers.iter().any(|message| message.arrived() == Some(until)) => Holdup::Queued(reasons),
+        [_] => Holdup::Lost(reasons),
+        _ if are_all_lost => Holdup::AllLost(reasons),
+        _ => Holdup::LostOrInFlight(reasons),
     }
 }
 

@@ -1,5 +1,7 @@
 //! Collects the lines that explain what caused a verdict, and keeps the most important ones.
 
+use std::cell::RefCell;
+
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use anachron_world::Environment;
@@ -87,8 +89,8 @@ pub(super) struct Chain<'a> {
     pub(super) phrases: Phrases<'a>,
     pub(super) detail: Detail,
     pub(super) lines: Vec<Line<'a>>,
-    /// Whether the lines mark their mentions of operations, for [`Self::introduce_operations`].
-    pub(super) marks_mentions: bool,
+    /// The operations that their next mention describes. Empty until the lines are in their final order.
+    pub(super) unmentioned: RefCell<SortedSet<OperationId>>,
     /// Lines that are shown only to cite a fault which no other line has.
     pub(super) reserve: Vec<(VirtualTime, Clause<'a>)>,
     /// The updates that have been followed, each with a node and its fate there.
@@ -112,7 +114,7 @@ impl<'a> Chain<'a> {
             phrases,
             detail,
             lines: Vec::new(),
-            marks_mentions: false,
+            unmentioned: RefCell::default(),
             reserve: Vec::new(),
             followed: Vec::new(),
             lock_effects: SortedSet::new(),

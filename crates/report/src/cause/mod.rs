@@ -171,7 +171,6 @@ impl Cause {
         trace.trusts_summaries = trusts_summaries;
         let trace = &trace;
         let mut chain = Chain::new(input, trace, Detail::Full);
-        chain.marks_mentions = true;
         chain.environment = simulation.as_ref().map(|(environment, _)| *environment);
         chain.settings = chain.environment.map(settings::Setting::all_in).unwrap_or_default();
         chain.add_violation();
@@ -188,8 +187,8 @@ impl Cause {
         let mechanism = Mechanism::new(&chain, &cited);
         chain.cite(&cited);
         let citing_times = chain.citing_times();
-        let mut lines = chain.finish(MAX_CAUSE_LINES);
-        chain.introduce_operations(&mut lines);
+        chain.unmentioned.replace(chain.input.marks.numbered.iter().copied().collect());
+        let lines = chain.finish(MAX_CAUSE_LINES);
         let (topics, replays) = replays.into_iter().unzip();
         Self { lines, faults, fault_numbers, replays, topics, citing_times, mechanism }
     }

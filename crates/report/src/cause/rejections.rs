@@ -104,12 +104,14 @@ impl<'a> Chain<'a> {
                 && message.receiving_peer().is_some()
                 && period.contains(&message.sent)
         };
-        let mut sent = self.trace.messages.all.iter().filter(is_to_peer).peekable();
+        let sent: Vec<_> = self.trace.messages.all.iter().filter(is_to_peer).collect();
+        let is_cut =
+            |message: &&Message<'_>| matches!(message.delivery, Delivery::Lost { reason: Loss::Cut, .. });
         let mut faults = self.trace.faults.iter();
-        if sent.peek().is_some()
-            && sent.all(|message| matches!(message.delivery, Delivery::Lost { reason: Loss::Cut, .. }))
-        {
-            Silence::Isolated
+        if !sent.is_empty() && sent.iter().all(is_cut) {
+            let has_tried =
+                |peer| peer == node || sent.iter().any(|message| message.receiving_peer() == Some(peer));
+            if self.trace.nodes().all(has_tried) { Silence::Isolated } else { Silence::Unheard }
         } else if faults.any(|fault| period.contains(&fault.at) && fault.crashed.contains(&node)) {
             Silence::Crashed
         } else {

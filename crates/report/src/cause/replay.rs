@@ -13,6 +13,7 @@ use anachron_world::{Distribution, Environment, Fault, Link, Workload};
 use super::chain::{Chain, Clause, MAX_VALUE_WIDTH};
 use super::faults::Faults;
 use super::settings::links;
+use super::statement::faults::Hindrance;
 use super::{BugReplay, Priority, Rerun};
 use crate::phrases::number;
 use crate::timeline::is_violation_in_large_history;
@@ -110,8 +111,7 @@ pub(super) fn test(
     cited.extend(settings);
     for bug in cited_bugs {
         if let Some((at, node)) = bug.first_effect.filter(|&(at, _)| at <= chain.trace.until) {
-            let mut clause =
-                Clause::from(format!("{} first deviated from the correct protocol", chain.name(node)));
+            let mut clause = Clause::from(Hindrance::FirstDeviation(node));
             clause.citations.push(format!("bug `{}`", bug.name));
             chain.add_at(Priority::InjectedBug, at, clause);
         }

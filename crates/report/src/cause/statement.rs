@@ -137,9 +137,16 @@ fn value_of(trace: &TraceIndex<'_>, id: OperationId) -> Property {
     Property::Value(trace.history.record(id).key)
 }
 
+/// Returns whether a missing value means an empty copy. A custom strategy may report its state without its values.
+fn reports_values(trace: &TraceIndex<'_>) -> bool {
+    let mut changes = trace.steps.iter().flat_map(|step| &step.changes);
+    trace.has_state
+        && (trace.trusts_summaries || changes.any(|(property, ..)| matches!(property, Property::Value(_))))
+}
+
 /// Returns whether a node's copy after a step shows that it lacks the value of an update.
 fn lacks_value(trace: &TraceIndex<'_>, id: OperationId, node: NodeId, step: usize) -> bool {
-    trace.has_state
+    reports_values(trace)
         && trace.written(id).is_some()
         && !trace.includes(trace.fact(node, value_of(trace, id), step), id)
 }
@@ -164,9 +171,11 @@ impl<'a> Statement<'a> {
         self.step
     }
 
-    /// Restates that a node cannot have heard of an update as a claim about the senders. Any other claim stays as it is.
-    pub(super) fn into_unsent(self) -> Self {
-        if matches!(self.claim, Claim::Unreached) { Self { claim: Claim::Unsent, ..self } } else { self }
+    /// Restates that a node cannot have heard of an update as a claim about the senders. That needs complete summaries,
+    /// because a lost message may have carried the update without saying so. Any other claim stays as it is.
+    pub(super) fn into_unsent(self, trace: &TraceIndex<'_>) -> Self {
+        let is_proven = trace.trusts_summaries && matches!(self.claim, Claim::Unreached);
+        if is_proven { Self { claim: Claim::Unsent, ..self } } else { self }
     }
 
     /// States the response to an update, and how far the update had spread.
@@ -207,6 +216,7 @@ impl<'a> Statement<'a> {
         let origin = trace.origin(observation);
         let is_unwritten = *operation == Operation::Read
             && origin.is_none()
+            && reports_values(trace)
             && !copies.is_empty()
             && trace.stored(observation).all(|stored| stored.is_none());
         let claim = Claim::Responded { copies, origin, is_unwritten };
@@ -224,7 +234,7 @@ impl<'a> Statement<'a> {
         let is_other = match stored {
             Some(Datum::Value(value)) => Some(value) != trace.result(id),
             Some(_) => false,
-            None => trace.has_state,
+            None => reports_values(trace),
         };
         let is_plain = trace.history.record(id).operation == Operation::Read;
         (is_plain && is_other).then_some(Self { node, operation: id, step, claim: Claim::OwnCopy(stored) })

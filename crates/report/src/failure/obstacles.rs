@@ -38,8 +38,11 @@ fn missing_majority<'a>(phrases: &Phrases<'a>, since: VirtualTime) -> Option<Cir
 /// Describes each lock of the history that is held from before `since` to the end of the trace, and who wanted it meanwhile.
 fn held_locks<'a>(phrases: &Phrases<'a>, since: VirtualTime) -> Vec<Circumstance<'a>> {
     let (trace, history) = (phrases.trace, phrases.history);
-    let client =
-        |datum: Option<&Datum>| if let Datum::Holder(holder) = datum? { Some(holder.client) } else { None };
+    // A lease may have expired although its worker still shows it.
+    let client = |datum: Option<&Datum>| match datum? {
+        Datum::Holder(holder) if holder.until.is_none() => Some(holder.client),
+        _ => None,
+    };
     let mut holders: BTreeMap<Key, _> = BTreeMap::new();
     for node in trace.nodes().filter(|&node| !trace.status(node, VirtualTime::MAX).down) {
         for (property, datum) in trace.facts(node) {

@@ -218,7 +218,9 @@ fn describe_changes(phrases: &Phrases<'_>, step: &Step<'_>) -> String {
 
     let name = phrases.actor(step);
     match (changes.is_empty(), step.is_boot()) {
-        (true, _) => format!("The promise rests on state that {name} does not report."),
+        (true, _) => {
+            format!("The step that breaks the promise changes no term, entry or value that {name} reports.")
+        }
         (false, true) => {
             format!("What {name} recovers differs from what it had: {}.", changes.join("; "))
         }

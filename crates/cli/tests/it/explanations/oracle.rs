@@ -249,7 +249,9 @@ fn of_broken_promise(trace: &Trace, lines: &[Json]) -> Vec<String> {
     let mut all: Vec<String> = changes.iter().map(|change| format!("{opening}: {change}")).collect();
     let is_unchanged =
         changes.iter().all(|change| change.contains("leader") || change.contains("match index"));
-    all.extend(is_unchanged.then(|| format!("The promise rests on state that {node} does not report")));
+    all.extend(is_unchanged.then(|| {
+        format!("The step that breaks the promise changes no term, entry or value that {node} reports")
+    }));
     all.extend(changes);
     all
 }

@@ -49,11 +49,7 @@ impl Wording for Transit<'_> {
             Self::Undelivered { id, first, ref holdup, until } => {
                 let (from, to) = (chain.sender(first), chain.receiver(first));
                 let about = if chain.trace.has_payloads { "" } else { "a message about " };
-                format!(
-                    "{from} sent {about}{} to {to}, but {}",
-                    chain.short_label(id),
-                    holdup.say(chain, until)
-                )
+                format!("{from} sent {about}{} to {to}, but {}", chain.mention(id), holdup.say(chain, until))
             }
             Self::Relayed(message) => format!("{} also sent it", chain.sender(message)),
             Self::LastAttempt(message) => {
@@ -65,14 +61,14 @@ impl Wording for Transit<'_> {
                 format!("{leader} was still waiting for {follower} to acknowledge earlier entries")
             }
             Self::Delayed(id, step) => {
-                let (leader, label) = (chain.actor(step), chain.short_label(id));
+                let (leader, label) = (chain.actor(step), chain.mention(id));
                 format!("{leader} had not yet sent {label} to any follower, because of its replication delay")
             }
             Self::SteppedDown(step) => {
                 format!("{} stepped down at {}", chain.actor(step), phrases.time(step.at))
             }
             Self::SinceCall(id, ref obstruction) => {
-                format!("since {} was called, {}", chain.short_label(id), chain.text(obstruction))
+                format!("since {} was called, {}", chain.mention(id), chain.text(obstruction))
             }
         }
     }

@@ -70,7 +70,7 @@ impl Wording for Decision<'_> {
                 format!("{name} reads without asking other nodes, because by its clock it has a lease.")
             }
             Self::ExpiresLease(step, ttl) => format!(
-                "{} considers the lease expired, because by its clock {} passed without a renewal.",
+                "{} considers the lease of {} expired, by its own clock.",
                 chain.actor(step),
                 chain.duration(ttl)
             ),

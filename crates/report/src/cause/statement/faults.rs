@@ -14,6 +14,8 @@ pub(in crate::cause) enum Hindrance<'a> {
     Fault(&'a FaultSpan<'a>),
     /// A node's clock had these equally large deviations. There is at least one.
     Clock(NodeId, Vec<Deviation>),
+    /// An injected bug first changed what this node did.
+    FirstDeviation(NodeId),
     Crashed(&'a Step<'a>),
     /// A pause began with the first step, and ended with the second.
     Paused(&'a Step<'a>, Option<&'a Step<'a>>),
@@ -59,6 +61,9 @@ impl Wording for Hindrance<'_> {
                 let deviation = deviations.iter().map(|&deviation| chain.deviation(deviation)).max();
                 format!("{}'s clock {}", chain.name(node), deviation.unwrap_or_default())
             }
+            Self::FirstDeviation(node) => {
+                format!("{} first deviated from the correct protocol", chain.name(node))
+            }
             Self::Crashed(step) => format!("{} crashed at {}", chain.actor(step), phrases.time(step.at)),
             Self::Paused(start, end) => {
                 let end = end.map(|end| format!(" to {}", phrases.time(end.at))).unwrap_or_default();
@@ -90,7 +95,7 @@ impl Wording for Hindrance<'_> {
                     Delivery::Delivered { at, .. } => format!("delayed until {}", phrases.time(at)),
                     Delivery::InFlight => "delayed".to_owned(),
                 };
-                format!("a message for {} from {from} to {to} was {fate}", chain.short_label(id))
+                format!("a message for {} from {from} to {to} was {fate}", chain.mention(id))
             }
         }
     }
@@ -113,7 +118,7 @@ impl Chain<'_> {
 
     fn forgotten(&self, what: Forgotten) -> String {
         match what {
-            Forgotten::Update(id) => self.short_label(id),
+            Forgotten::Update(id) => self.mention(id),
             Forgotten::Vote => "its vote".to_owned(),
             Forgotten::HighestToken => "its highest token".to_owned(),
             Forgotten::Grant(worker) => format!("the grant to {}", self.name(worker)),

@@ -61,7 +61,7 @@ impl Wording for Leadership<'_> {
                 if !voters.is_empty() {
                     parts.push(format!(" with the votes of {}", phrases.nodes(voters)));
                 }
-                parts.extend(missing.map(|id| format!(", although it lacked {}", chain.short_label(id))));
+                parts.extend(missing.map(|id| format!(", although it lacked {}", chain.mention(id))));
                 parts.concat()
             }
             Self::Resumed(leader) => {

@@ -2,29 +2,13 @@
 
 use anachron_vocabulary::{NodeId, OperationId, Value};
 
+use crate::cause::Detail;
 use crate::cause::chain::{Chain, MAX_VALUE_WIDTH};
-use crate::cause::{CauseLine, Detail};
 use crate::describe::record_phrase;
 use crate::text::{format_value, truncate};
 use crate::trace_index::{Message, Status, Step};
 
-/// Encloses an operation's label in a line until the lines are in order. Untrusted text has this character escaped.
-const MENTION: char = '\0';
-
 impl Chain<'_> {
-    /// Describes each numbered operation where it is first mentioned, and removes the marks.
-    pub(in crate::cause) fn introduce_operations(&self, lines: &mut [CauseLine]) {
-        for &id in self.input.marks.numbered {
-            let mention = self.short_label(id);
-            if let Some(line) = lines.iter_mut().find(|line| line.text.contains(&mention)) {
-                line.text = line.text.replacen(&mention, &self.operation(id), 1);
-            }
-        }
-        for line in lines {
-            line.text.retain(|character| character != MENTION);
-        }
-    }
-
     pub(in crate::cause) fn name(&self, node: NodeId) -> String {
         self.phrases.node(node)
     }
@@ -66,15 +50,13 @@ impl Chain<'_> {
         }
     }
 
-    /// Returns `op2`, or describes an operation that has no number.
-    pub(super) fn short_label(&self, id: OperationId) -> String {
-        match self.label(id) {
-            Some(label) if self.marks_mentions => format!("{MENTION}{label}{MENTION}"),
-            _ => self.passing_label(id),
-        }
+    /// Returns `op2`. The first mention of an operation in a cause describes it instead, as does any mention of one without a number.
+    pub(super) fn mention(&self, id: OperationId) -> String {
+        let is_first = self.unmentioned.borrow_mut().remove(&id);
+        if is_first { self.operation(id) } else { self.passing_label(id) }
     }
 
-    /// Like [`Self::short_label`], for a mention that never introduces the operation.
+    /// Like [`Self::mention`], but never counts as the first.
     pub(in crate::cause) fn passing_label(&self, id: OperationId) -> String {
         self.label(id).unwrap_or_else(|| self.operation(id))
     }

@@ -57,14 +57,14 @@ impl Wording for Ranking<'_> {
             }
             Self::LateArrival(id, message) => {
                 let (name, sender) = (chain.receiver(message), chain.sender(message));
-                format!("{name} received {} only now, from {sender}", chain.short_label(id))
+                format!("{name} received {} only now, from {sender}", chain.mention(id))
             }
             Self::StoredOlder(old, message) => {
                 let (name, sender) = (chain.receiver(message), chain.sender(message));
                 format!("{name} stored the older value {} from {sender}", chain.version(old))
             }
             Self::Stamped(Stamp { update, version, node, .. }) => {
-                let (name, label) = (chain.name(node), chain.short_label(update));
+                let (name, label) = (chain.name(node), chain.mention(update));
                 format!("{name} gave {label} the {} {}", noun(&version.clock), chain.clock(version))
             }
             Self::HeldUp(request) => {
@@ -79,10 +79,10 @@ impl Wording for Ranking<'_> {
                 )
             }
             Self::Lacked { earlier, later } => {
-                format!("{} did not have {}", chain.name(later.node), chain.short_label(earlier.update))
+                format!("{} did not have {}", chain.name(later.node), chain.mention(earlier.update))
             }
             Self::Ignored { earlier, later } => {
-                let (name, label) = (chain.name(later.node), chain.short_label(earlier.update));
+                let (name, label) = (chain.name(later.node), chain.mention(earlier.update));
                 if is_vector(&later.version.clock) {
                     format!("{name} had received {label}, but it was not in this write's causal context")
                 } else {

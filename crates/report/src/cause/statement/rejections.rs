@@ -53,7 +53,10 @@ pub(in crate::cause) enum Incident<'a> {
 /// The reason why a node did not respond.
 #[derive(Clone, Copy)]
 pub(in crate::cause) enum Silence {
+    /// Its links to all other nodes were cut.
     Isolated,
+    /// It sent messages to some nodes, and each was lost on a cut link.
+    Unheard,
     Crashed,
     Unknown,
 }
@@ -82,13 +85,14 @@ impl Wording for Incident<'_> {
             Self::Unanswered(node, id, silence) => {
                 let reason = match silence {
                     Silence::Isolated => ": it was isolated",
+                    Silence::Unheard => ": its messages to other nodes were lost",
                     Silence::Crashed => ": it crashed",
                     Silence::Unknown => "",
                 };
                 format!("{} received {} but did not respond{reason}", chain.name(node), chain.operation(id))
             }
             Self::Responded(node, id, status) => {
-                format!("{} responded to {}{}", chain.name(node), chain.short_label(id), chain.role(status))
+                format!("{} responded to {}{}", chain.name(node), chain.mention(id), chain.role(status))
             }
             Self::Declined { id, reply, server } => {
                 let (name, operation) = (chain.sender(reply), chain.operation(id));
@@ -107,7 +111,7 @@ impl Wording for Incident<'_> {
             ),
             Self::LateWrite { id, message, newer } => {
                 let (name, worker) = (chain.receiver(message), chain.sender(message));
-                let (operation, newer) = (chain.operation(id), chain.short_label(newer));
+                let (operation, newer) = (chain.operation(id), chain.mention(newer));
                 format!("{name} applied {operation}, which arrived late from {worker}, and overwrote {newer}")
             }
         }

@@ -50,37 +50,36 @@ impl Wording for Execution<'_> {
         let phrases = &chain.phrases;
         match *self {
             Self::InOrder { early, late, step } => {
-                let (name, early, late) =
-                    (chain.actor(step), chain.short_label(early), chain.short_label(late));
+                let (name, early, late) = (chain.actor(step), chain.mention(early), chain.mention(late));
                 format!("{name} applied {early} first, and {late} only at {}", phrases.time(step.at))
             }
             Self::Unreported(node, id) => {
-                let (name, label) = (chain.name(node), chain.short_label(id));
+                let (name, label) = (chain.name(node), chain.mention(id));
                 format!("{name} had already executed {label}, whose client got no result")
             }
             Self::Incomplete => "that update had not completed".to_owned(),
             Self::FailedAfterReaching { id, reply, ref nodes } => {
-                let (name, label, nodes) = (chain.sender(reply), chain.short_label(id), phrases.nodes(nodes));
+                let (name, label, nodes) = (chain.sender(reply), chain.mention(id), phrases.nodes(nodes));
                 format!("{name} reported that {label} had failed, although it had reached {nodes}")
             }
             Self::Duplicated { node, id, ref indices } => {
-                let (name, label) = (chain.name(node), chain.short_label(id));
+                let (name, label) = (chain.name(node), chain.mention(id));
                 let indices = list(&indices.iter().map(ToString::to_string).collect::<Vec<_>>());
                 format!("{name} logged {label} again, and committed it at indices {indices}")
             }
             Self::Retried(id, receipt) => {
                 let client = phrases.client(chain.trace.history.record(id).client);
-                let (name, label) = (chain.actor(receipt), chain.short_label(id));
+                let (name, label) = (chain.actor(receipt), chain.mention(id));
                 format!("{client} retried {label}, which {name} had already received")
             }
             Self::Snapshot { node, reader, update, is_same } => {
                 let snapshot = if is_same { "the same snapshot as" } else { "a snapshot without" };
-                let (reader, update) = (chain.short_label(reader), chain.short_label(update));
+                let (reader, update) = (chain.mention(reader), chain.mention(update));
                 format!("{} gave {reader} {snapshot} {update}", chain.name(node))
             }
             Self::Unvalidated { update, register, checks_writes } => {
                 let checked = if checks_writes { "only the keys that it wrote" } else { "nothing" };
-                let (label, register) = (chain.short_label(update), phrases.shorten(register));
+                let (label, register) = (chain.mention(update), phrases.shorten(register));
                 format!("{label} had changed {register} since the snapshot, but the commit checked {checked}")
             }
         }

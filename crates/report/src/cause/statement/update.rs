@@ -81,38 +81,36 @@ impl Wording for Handling<'_> {
             Self::Unstored { id, step, outcome, until } => chain.receipt(id, step, outcome, until),
             Self::Removed { id, step, is_tombstone } => {
                 let what = if is_tombstone { "purged the tombstone" } else { "removed the value" };
-                format!("{} {what} of {}", chain.actor(step), chain.short_label(id))
+                format!("{} {what} of {}", chain.actor(step), chain.mention(id))
             }
             Self::Overwrote { id, step, value, writer } => {
                 let new = match writer {
-                    Some(writer) => chain.short_label(writer),
+                    Some(writer) => chain.mention(writer),
                     None => format!("the value {}", chain.value(value)),
                 };
-                format!("{} overwrote {} with {new}", chain.actor(step), chain.short_label(id))
+                format!("{} overwrote {} with {new}", chain.actor(step), chain.mention(id))
             }
             Self::Reapplied(id, step) => {
-                let (name, label) = (chain.actor(step), chain.short_label(id));
+                let (name, label) = (chain.actor(step), chain.mention(id));
                 format!("{name} had removed {label} from its log, but reapplied it on top of the new entries")
             }
             Self::CommitUnannounced(node) => {
                 format!("no message had announced the commit to {} yet", chain.name(node))
             }
             Self::NotWrittenBack { update, read, ref lacking } => {
-                let (read, update) = (chain.short_label(read), chain.short_label(update));
+                let (read, update) = (chain.mention(read), chain.mention(update));
                 format!("{read} did not first write {update} back to {}", chain.phrases.nodes(lacking))
             }
-            Self::NoHolderConsulted { update, read } => format!(
-                "{} consulted no node that had {}",
-                chain.short_label(read),
-                chain.short_label(update)
-            ),
+            Self::NoHolderConsulted { update, read } => {
+                format!("{} consulted no node that had {}", chain.mention(read), chain.mention(update))
+            }
             Self::HolderAnswered { update, read, answer } => format!(
                 "{} received {} from {}, which had {}, before it answered {}",
                 chain.receiver(answer),
                 chain.phrases.quoted(&answer.summary.kind),
                 chain.sender(answer),
-                chain.short_label(update),
-                chain.short_label(read)
+                chain.mention(update),
+                chain.mention(read)
             ),
             Self::Unanswered(request) => format!("{} did not answer in time", chain.receiver(request)),
         }
@@ -130,12 +128,12 @@ impl Chain<'_> {
         let was_logged =
             changes.any(|&(property, before, _)| property == Property::Entry(index) && before.is_some());
         let place = if was_logged { "log" } else { "accepted proposals" };
-        let (name, label) = (self.actor(step), self.short_label(id));
+        let (name, label) = (self.actor(step), self.mention(id));
         format!("{name} removed {label} from index {index} of its {place}{source}")
     }
 
     fn receipt(&self, id: OperationId, step: &Step<'_>, outcome: Receipt, until: VirtualTime) -> String {
-        let (name, label, until) = (self.actor(step), self.short_label(id), self.phrases.time(until));
+        let (name, label, until) = (self.actor(step), self.mention(id), self.phrases.time(until));
         let outcome = match outcome {
             Receipt::Mentioned => {
                 return format!(

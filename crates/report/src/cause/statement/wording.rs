@@ -11,17 +11,20 @@ pub(in crate::cause) trait Wording {
     fn say(&self, chain: &Chain<'_>) -> String;
 }
 
-/// A finding of a replay is already text, because the trace has no evidence for it.
-impl Wording for String {
-    fn say(&self, _: &Chain<'_>) -> String {
-        self.clone()
-    }
-}
-
 impl Wording for Statement<'_> {
     fn say(&self, chain: &Chain<'_>) -> String {
         let &Statement { node, operation, step, ref claim } = self;
-        let (name, label) = (chain.name(node), chain.short_label(operation));
+        let name = chain.name(node);
+        // These claims must not use up the first mention of the operation.
+        let label = match claim {
+            Claim::Acknowledged(_)
+            | Claim::Responded { .. }
+            | Claim::OwnCopy(_)
+            | Claim::LastChange(..)
+            | Claim::CommitRolledBack
+            | Claim::CopyRolledBack(..) => String::new(),
+            _ => chain.mention(operation),
+        };
         let step_taken = &chain.trace.steps[step];
 
         match *claim {
@@ -95,7 +98,7 @@ impl Chain<'_> {
             _ => "acknowledged",
         };
         let role = self.role(self.trace.steps[step].after);
-        format!("{} {verb} {}{role}", self.name(node), self.short_label(id))
+        format!("{} {verb} {}{role}", self.name(node), self.mention(id))
     }
 
     fn spread(&self, spread: &Spread) -> String {
