@@ -255,8 +255,8 @@ fn fold_line(out: &mut String, line: &str, hanging_indent: &str, columns: usize)
         let label = line[..at].trim();
         !label.is_empty() && (!label.contains(' ') || line[..at].ends_with("  "))
     });
-    let has_mention = command_start.is_some_and(|at| !line[..at].trim().contains(' '));
-    if width(line) <= columns || has_mention {
+    let has_short_label = command_start.is_some_and(|at| !line[..at].trim().contains(' '));
+    if width(line) <= columns || has_short_label {
         out.push_str(line);
         return;
     }

@@ -33,8 +33,8 @@ impl<'a> Chain<'a> {
             _ => Transit::NotResent(until),
         });
         let hindrance = self.recent_pause(node, last).or_else(|| {
-            let sender = first.sender().filter(|_| no_retry.is_some())?;
-            self.silence(sender, node, self.first_step_after(&faults)?.min(last), last)
+            no_retry.as_ref()?;
+            self.silence(first.sender()?, node, self.first_step_after(&faults)?.min(last), last)
         });
 
         let clause = Clause::new(Transit::Undelivered { id, first, holdup, until }, faults)
@@ -100,14 +100,14 @@ impl<'a> Chain<'a> {
             !step.after.is_leader
                 || trace.delivered_in(step).is_some_and(|message| message.sender() == Some(node))
         })?;
-        let unanswered = trace.steps_of(leader, heard..first.max(heard)).find(|(_, step)| {
+        let (unanswered, step) = trace.steps_of(leader, heard..first.max(heard)).find(|(_, step)| {
             step.sent().filter_map(|id| trace.messages.get(id)).any(|message| {
                 message.receiving_peer() == Some(node)
                     && message.summary.carries.iter().any(|(_, datum)| matches!(datum, Datum::Entry(_)))
             })
         })?;
-        let backlog = Transit::Backlog(unanswered.1, node);
-        Some(Clause::from(backlog).and(self.silence(leader, node, unanswered.0, last)))
+        let backlog = Transit::Backlog(step, node);
+        Some(Clause::from(backlog).and(self.silence(leader, node, unanswered, last)))
     }
 
     /// Says that a leader's replication delay held an update back until the step at index `last`, or until it left office.
@@ -134,54 +134,68 @@ impl<'a> Chain<'a> {
 
     /// Adds the reason why no message had carried an update to a node. `carriers` took it to other nodes.
     fn add_unsent(&mut self, id: OperationId, node: NodeId, last: usize, carriers: &[&Message<'_>]) {
-        let (trace, first) = (self.trace, self.called(id));
-        let leader = if let Some(&Datum::Node(leader)) = trace.fact(node, Property::Follows, last) {
-            Some(leader)
-        } else {
-            None
-        };
-        let holders = self.trace.reached(id, last).unwrap_or_default();
+        let trace = self.trace;
         let server = trace.messages.served_by(trace.history, id).map(|served| served.node);
         if carriers.is_empty()
             && let Some((step, clause)) = server.and_then(|server| self.replication_delay(id, server, last))
         {
             return self.add(Priority::Replication, step, clause);
         }
-        let sources =
+        let Some(mut absence) = Statement::absence(trace, id, node, last) else {
+            return self.add_obstruction_since_call(id, (server, node), last);
+        };
+
+        let reason = self.unsent_reason(id, (server, node), last);
+        let is_explained = reason.is_some();
+        if is_explained || !carriers.is_empty() {
+            absence = absence.into_unsent(trace);
+        }
+        self.add(Priority::Replication, last, Clause::from(absence).and(reason));
+
+        // The update may have been held up on its way to the node that would have passed it on.
+        let holders = trace.reached(id, last).unwrap_or_default();
+        let mut receivers = carriers.iter().filter_map(|message| message.receiving_peer());
+        if !is_explained && let Some(relay) = receivers.find(|receiver| !holders.contains(receiver)) {
+            self.add_fate(id, relay, last);
+        }
+    }
+
+    /// Returns what kept a node's leader, the update's server or another of its holders from sending it to that node.
+    fn unsent_reason(
+        &self,
+        id: OperationId,
+        (server, node): (Option<NodeId>, NodeId),
+        last: usize,
+    ) -> Option<Clause<'a>> {
+        let (trace, first) = (self.trace, self.called(id));
+        let leader = match trace.fact(node, Property::Follows, last) {
+            Some(&Datum::Node(leader)) => Some(leader),
+            _ => None,
+        };
+        let holders = trace.reached(id, last).unwrap_or_default();
+        let preferred =
             leader.into_iter().chain(server).filter(|source| !trace.has_payloads || holders.contains(source));
-        let mut sources = sources.chain(holders.iter().copied()).filter(|&source| source != node);
-        let reason = sources.find_map(|source| {
+
+        let mut sources = preferred.chain(holders.iter().copied()).filter(|&source| source != node);
+        sources.find_map(|source| {
             // Not every protocol waits for one acknowledgement before it sends more.
             let backlog = trace.trusts_summaries.then(|| self.backlog(source, node, first, last));
             backlog.flatten().or_else(|| self.silence(source, node, first, last))
-        });
-        let absence = match Statement::absence(trace, id, node, last) {
-            Some(absence) if reason.is_some() || !carriers.is_empty() => absence.into_unsent(trace),
-            Some(absence) => absence,
-            None => {
-                let on_link = |message: &Message<'_>| {
-                    (message.sender(), message.receiving_peer()) == (server, Some(node))
-                };
-                if let Some(obstruction) = self.obstruction(first, last, on_link) {
-                    let faults = obstruction.faults.clone();
-                    self.add(
-                        Priority::Replication,
-                        last,
-                        Clause::new(Transit::SinceCall(id, obstruction), faults),
-                    );
-                }
-                return;
-            }
-        };
-        // The update may have been held up on its way to the node that would have passed it on.
-        let mut relays = carriers
-            .iter()
-            .filter_map(|message| message.receiving_peer())
-            .filter(|relay| !holders.contains(relay));
-        let relay = relays.next().filter(|_| reason.is_none());
-        self.add(Priority::Replication, last, Clause::from(absence).and(reason));
-        if let Some(relay) = relay {
-            self.add_fate(id, relay, last);
+        })
+    }
+
+    /// Adds any loss or delay on the link from an update's server to a node, between its call and the step at index `last`.
+    fn add_obstruction_since_call(
+        &mut self,
+        id: OperationId,
+        (server, node): (Option<NodeId>, NodeId),
+        last: usize,
+    ) {
+        let is_on_link =
+            |message: &Message<'_>| (message.sender(), message.receiving_peer()) == (server, Some(node));
+        if let Some(obstruction) = self.obstruction(self.called(id), last, is_on_link) {
+            let faults = obstruction.faults.clone();
+            self.add(Priority::Replication, last, Clause::new(Transit::SinceCall(id, obstruction), faults));
         }
     }
 }

@@ -122,6 +122,7 @@ impl<'a> Chain<'a> {
         if has_given_up && let Some(outage) = self.client_outage(client, &period) {
             return Some(outage);
         }
+        // An outage counts only if it began while the lease was valid, but may have lasted longer.
         if self.outage(worker, expiry.requested, last_valid).is_some()
             && let Some(outage) = self.outage(worker, expiry.requested, expiry.step)
         {

@@ -96,7 +96,7 @@ impl Chain<'_> {
         if trace.history.record(id).operation == Operation::Acquire {
             shown_since(self.called(id).min(last)).or_else(|| Some(implied_by(last)))
         } else {
-            self.first_access(id, worker, last).map(implied_by).or_else(|| shown_since(0))
+            self.latest_access(id, worker, last).map(implied_by).or_else(|| shown_since(0))
         }
     }
 
@@ -117,7 +117,7 @@ impl Chain<'_> {
     }
 
     /// Returns the latest step up to `last` in which a lock server's response let a worker read the resource for an update.
-    fn first_access(&self, id: OperationId, worker: NodeId, last: usize) -> Option<usize> {
+    fn latest_access(&self, id: OperationId, worker: NodeId, last: usize) -> Option<usize> {
         let trace = self.trace;
         let resource = trace.nodes().find(|&node| trace.status_after(node, last).role == "resource")?;
         let requests = trace

@@ -77,6 +77,8 @@ impl Wording for Transit<'_> {
 impl Holdup {
     fn say(&self, chain: &Chain<'_>, until: VirtualTime) -> String {
         let until = chain.phrases.time(until);
+        // A custom strategy may send an update without saying so.
+        let attempt = if chain.trace.trusts_summaries { "attempt" } else { "reported attempt" };
         match self {
             Self::Late(at) => format!("it did not arrive until {}", chain.phrases.time(*at)),
             Self::InFlight => format!("it was still in flight at {until}"),
@@ -89,10 +91,10 @@ impl Holdup {
             }
             Self::Lost(reasons) => format!("the message was lost ({})", list_losses(reasons)),
             Self::AllLost(reasons) => {
-                format!("every attempt up to {until} was lost ({})", list_losses(reasons))
+                format!("every {attempt} up to {until} was lost ({})", list_losses(reasons))
             }
             Self::LostOrInFlight(reasons) => {
-                format!("every attempt was lost ({}) or still in flight at {until}", list_losses(reasons))
+                format!("every {attempt} was lost ({}) or still in flight at {until}", list_losses(reasons))
             }
         }
     }

@@ -15,16 +15,7 @@ impl Wording for Statement<'_> {
     fn say(&self, chain: &Chain<'_>) -> String {
         let &Statement { node, operation, step, ref claim } = self;
         let name = chain.name(node);
-        // These claims must not use up the first mention of the operation.
-        let label = match claim {
-            Claim::Acknowledged(_)
-            | Claim::Responded { .. }
-            | Claim::OwnCopy(_)
-            | Claim::LastChange(..)
-            | Claim::CommitRolledBack
-            | Claim::CopyRolledBack(..) => String::new(),
-            _ => chain.mention(operation),
-        };
+        let label = || chain.mention(operation);
         let step_taken = &chain.trace.steps[step];
 
         match *claim {
@@ -39,7 +30,7 @@ impl Wording for Statement<'_> {
             Claim::Answered(message) => {
                 let (kind, receiver) =
                     (chain.phrases.quoted(&message.summary.kind), chain.phrases.endpoint(message.to));
-                format!("{name} sent {kind} about {label} to {receiver}")
+                format!("{name} sent {kind} about {} to {receiver}", label())
             }
             Claim::LastChange(before, after) => {
                 let key = chain.phrases.object(chain.trace.history.record(operation).key, "register");
@@ -51,18 +42,22 @@ impl Wording for Statement<'_> {
             }
             Claim::Unreached => {
                 let age = step_taken.at.since(chain.trace.steps[chain.called(operation)].at);
-                format!("{label} had not reached {name} yet, {} after it was called", chain.duration(age.0))
+                format!(
+                    "{} had not reached {name} yet, {} after it was called",
+                    label(),
+                    chain.duration(age.0)
+                )
             }
-            Claim::Unsent => format!("no node had sent {label} to {name}"),
-            Claim::Unlogged => format!("{label} was not in {name}'s log"),
-            Claim::NeverHeld => format!("{name}'s copy had not held the value of {label}"),
-            Claim::NotHeld => format!("{name}'s copy did not hold the value of {label}"),
+            Claim::Unsent => format!("no node had sent {} to {name}", label()),
+            Claim::Unlogged => format!("{} was not in {name}'s log", label()),
+            Claim::NeverHeld => format!("{name}'s copy had not held the value of {}", label()),
+            Claim::NotHeld => format!("{name}'s copy did not hold the value of {}", label()),
             Claim::Logged(index, ref progress) => {
-                format!("{name} had {label} at index {index} of its log{}", progress_clause(progress))
+                format!("{name} had {} at index {index} of its log{}", label(), progress_clause(progress))
             }
-            Claim::UnloggedAtRestart => format!("{name} restarted, and {label} was no longer in its log"),
+            Claim::UnloggedAtRestart => format!("{name} restarted, and {} was no longer in its log", label()),
             Claim::NotHeldAtRestart => {
-                format!("{name} restarted, and its copy did not hold the value of {label}")
+                format!("{name} restarted, and its copy did not hold the value of {}", label())
             }
             Claim::CommitRolledBack => format!(
                 "{name} restarted, which rolled its copy back from commit index {} to {}",
