@@ -30,11 +30,12 @@ fn main() -> std::process::ExitCode {
 "#;
 
 /// The packages that run for every seed of a search.
-const HOT_PACKAGES: [&str; 14] = [
+const HOT_PACKAGES: [&str; 17] = [
     "anachron-checker",
     "anachron-experiment",
     "anachron-history",
     "anachron-node",
+    "anachron-scenario",
     "anachron-sim",
     "anachron-sorted",
     "anachron-trace",
@@ -42,9 +43,11 @@ const HOT_PACKAGES: [&str; 14] = [
     "anachron-watch",
     "anachron-world",
     "hashbrown",
+    "indexmap",
     "ppv-lite86",
     "rand_chacha",
     "rand_core",
+    "serde_json",
 ];
 
 /// Creates the crate in a new directory, and prints the commands that test it.
