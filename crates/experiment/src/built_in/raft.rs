@@ -169,7 +169,7 @@ fn duties(options: &Options<'_>) -> Result<Duties, OptionError> {
 }
 
 fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
-    let &[leader, follower, _, ..] = nodes else { return Vec::new() };
+    let &[leader, follower, third, ..] = nodes else { return Vec::new() };
     let (shortest_timeout, longest_timeout) = subject.duration_range("election_timeout");
     let heartbeat = subject.total_duration(&["heartbeat_interval"]);
 
@@ -186,9 +186,11 @@ fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
     let without_leader = start.clone().command(RemoveNode { node: leader }).expect_voters(&nodes[1..]);
     let mut drills = vec![without_leader.command(AddVoter { node: leader }).expect_voters(nodes)];
 
-    // A removed leader steps down by itself, without hearing from its successor (dissertation, section 4.2.2).
-    let removed = start.clone().command(RemoveNode { node: leader }).isolate(leader);
-    drills.push(removed.submit(leader, 2).expect_response());
+    // A removed leader steps down even if no successor can be elected (dissertation, section 4.2.2). Of three nodes, one stores
+    // the removal and then stalls, and the other commits it.
+    let removed =
+        start.clone().isolate(third).command(RemoveNode { node: leader }).heal().stall_disk(follower);
+    drills.push(removed.wait().submit(leader, 2).expect_response());
 
     // A leader refuses writes and changes during a transfer, and abandons one whose target does not respond.
     let isolated = start.clone().isolate(follower);
