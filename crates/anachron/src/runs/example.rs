@@ -13,7 +13,7 @@ use crate::check::{Limits, VerdictKind};
 use crate::scenarios::{Source, quote};
 
 /// The number of simulation steps that shrinking may take for one example.
-const TOTAL_STEPS: u64 = 400_000;
+const TOTAL_STEPS: u64 = 300_000;
 
 /// A run with up to this many operations is its own example.
 const SHORT_RUN_OPERATIONS: usize = 16;
