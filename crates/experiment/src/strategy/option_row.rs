@@ -160,7 +160,7 @@ impl OptionRow {
 }
 
 /// Derives the `options` of a [`StrategyEntry`](crate::strategy::StrategyEntry) from a constant slice of
-/// [`OptionRow`](crate::strategy::description::OptionRow)s.
+/// [`OptionRow`]s.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! option_docs {
