@@ -11,7 +11,7 @@ use anachron_report::text::paragraph;
 
 use super::Results;
 pub use coverage::{exercised, notes, warnings};
-pub use headline::verdict;
+pub use headline::{headline, injected_bugs, verdict};
 pub use metrics::{Table, metrics_table};
 pub(crate) use remarks::describe_anomaly;
 pub use remarks::{all_caveats, caveats, describe_group};

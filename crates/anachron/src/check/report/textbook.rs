@@ -80,19 +80,11 @@ impl Report {
         Some((&self.task.options, self.findings.verdict.as_deref()?))
     }
 
-    /// Returns the answer that replaces the verdict on linearizability, and a headline for it.
-    pub(super) fn main_answer(&self) -> Option<(String, &GuaranteeResult)> {
+    /// Returns the answer that replaces the verdict on linearizability, and the level that it is about.
+    pub(super) fn main_answer(&self) -> Option<(Level, &GuaranteeResult)> {
         let answers = self.answers.as_ref()?;
         let level = answers.required?;
-        let result = answers.get(level)?;
-        let headline = match (level, result.state) {
-            (Level::Sequential, State::Holds) => "SEQUENTIALLY CONSISTENT".to_owned(),
-            (Level::Sequential, State::Violated) => "NOT SEQUENTIALLY CONSISTENT".to_owned(),
-            (_, State::Holds) => format!("HOLDS: {}", level.title()),
-            (_, State::Violated) => format!("VIOLATED: {}", level.title()),
-            _ => format!("UNDECIDED: {}", level.title()),
-        };
-        Some((headline, result))
+        Some((level, answers.get(level)?))
     }
 
     fn answer_lines(&self, result: &GuaranteeResult) -> Vec<String> {
@@ -102,7 +94,8 @@ impl Report {
 
     /// Renders the main answer, with `label` after its headline.
     pub(super) fn main_answer_text(&self, label: &str, style: Style) -> Option<String> {
-        let (headline, result) = self.main_answer()?;
+        let (level, result) = self.main_answer()?;
+        let headline = answer_headline(level, result.state, str::to_uppercase);
         let sign =
             if result.state == State::Undecided { "?" } else { style.verdict(result.state == State::Holds) };
         let mut text = sanitize(&format!("{sign} {headline}{label}"), style) + "\n";
@@ -189,18 +182,29 @@ impl Report {
     /// Returns the main answer for an HTML report.
     #[cfg(feature = "html")]
     pub(super) fn main_answer_ruling(&self) -> Option<anachron_page::PropertyVerdict> {
-        let (headline, result) = self.main_answer()?;
-        let (capitals, level) = headline.split_at(headline.find(':').unwrap_or(headline.len()));
+        let (level, result) = self.main_answer()?;
         let mut sentences = self.answer_lines(result);
         sentences
             .push("The history has no times, so positions on the timeline do not show real time.".to_owned());
         Some(anachron_page::PropertyVerdict {
             is_right: (result.state != State::Undecided).then_some(result.state == State::Holds),
-            headline: [&capitals[..1], &capitals[1..].to_lowercase(), level].concat(),
+            headline: answer_headline(level, result.state, str::to_owned),
             sentences,
             operations: result.operations.clone(),
         })
     }
+}
+
+/// Returns the headline of an answer, such as `Holds: weak causal (CC)`. `emphasize` is applied to the verdict.
+fn answer_headline(level: Level, state: State, emphasize: fn(&str) -> String) -> String {
+    let verdict = match (level, state) {
+        (Level::Sequential, State::Holds) => return emphasize("Sequentially consistent"),
+        (Level::Sequential, State::Violated) => return emphasize("Not sequentially consistent"),
+        (_, State::Holds) => "Holds",
+        (_, State::Violated) => "Violated",
+        _ => "Undecided",
+    };
+    format!("{}: {}", emphasize(verdict), level.title())
 }
 
 /// Spreads the operations out for a timeline: in a legal order if there is one, and otherwise in program order.

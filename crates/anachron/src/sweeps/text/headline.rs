@@ -10,7 +10,14 @@ use anachron_report::text::paragraph;
 use crate::sweeps::{Criterion, Results, Row};
 
 /// Returns the overall result in one line, followed by the injected bugs.
-pub fn verdict<'a>(results: &'a Results, style: Style) -> String {
+pub fn verdict(results: &Results, style: Style) -> String {
+    let (mark, summary) = headline(results, style);
+    format!("{mark} {summary}\n{}", injected_bugs(results, style))
+}
+
+/// Returns the mark of the overall result, such as `✓`, and its summary.
+#[doc(hidden)]
+pub fn headline<'a>(results: &'a Results, style: Style) -> (&'static str, String) {
     let sum = |count: fn(Row<'a>) -> u64| results.rows().map(count).sum::<u64>();
     let (total, has_expectation) = (results.runs(), results.expectation().is_some());
     let runs = count(total, "run");
@@ -42,39 +49,45 @@ pub fn verdict<'a>(results: &'a Results, style: Style) -> String {
         ),
     ];
     let outside = sum(|row| row.coverage().runs_outside_fault_model());
-    let line = if total == 0 {
-        "? No runs completed".to_owned()
+    let (mark, summary) = if total == 0 {
+        ("?", "No runs completed".to_owned())
     } else if results.criterion() == Criterion::Guarantees {
         let worst = results.rows().min_by_key(|row| Reverse(row.severity())).expect("there is a row");
         match worst.severity() {
-            Severity::Pass => format!("{pass} No guarantee violated in {runs}"),
+            Severity::Pass => (pass, format!("No guarantee violated in {runs}")),
             Severity::Empty => {
-                format!("? {} in {}, so it was not tested", reason_untested(worst), worst.label())
+                ("?", format!("{} in {}, so it was not tested", reason_untested(worst), worst.label()))
             }
-            Severity::Undecided => format!("? Undecided in {} of {runs}", thousands(sum(Row::undecided))),
+            Severity::Undecided => {
+                ("?", format!("Undecided in {} of {runs}", thousands(sum(Row::undecided))))
+            }
             Severity::Failure | Severity::Violation => {
-                format!("{fail} Guarantees violated in {} of {runs}", thousands(sum(Row::broken)))
+                (fail, format!("Guarantees violated in {} of {runs}", thousands(sum(Row::broken))))
             }
         }
     } else if let Some((mark, problem, times)) = problems.into_iter().find(|(_, _, times)| *times > 0) {
-        format!("{mark} {problem} in {} of {runs}", thousands(times))
+        (mark, format!("{problem} in {} of {runs}", thousands(times)))
     } else if has_expectation {
-        format!("{pass} Expected verdict in {} of {runs}", thousands(total))
+        (pass, format!("Expected verdict in {} of {runs}", thousands(total)))
     } else {
-        format!("{pass} No violations in {runs}")
+        (pass, format!("No violations in {runs}"))
     };
-    let line = match outside {
-        0 => format!("{line}\n"),
-        _ => format!("{line} ({} outside the fault model)\n", count(outside, "run")),
-    };
+    match outside {
+        0 => (mark, summary),
+        _ => (mark, format!("{summary} ({} outside the fault model)", count(outside, "run"))),
+    }
+}
 
+/// Returns a paragraph that names the injected bugs, which is empty if there are none.
+#[doc(hidden)]
+pub fn injected_bugs(results: &Results, style: Style) -> String {
     if let Some(bug) = results.header.modes().and_then(|modes| modes.bug) {
-        return line + &paragraph("Injected bug: ", bug, style);
+        return paragraph("Injected bug: ", bug, style);
     }
     match results.injected_bugs() {
-        [] => line,
-        [bug] => line + &paragraph("Injected bug: ", bug, style),
-        bugs => line + &paragraph("Injected bugs: ", &bugs.join(", "), style),
+        [] => String::new(),
+        [bug] => paragraph("Injected bug: ", bug, style),
+        bugs => paragraph("Injected bugs: ", &bugs.join(", "), style),
     }
 }
 

@@ -151,10 +151,9 @@ pub(crate) fn build(
 ) -> Result<Grid, CliError> {
     let style = Style::default();
     let mut grid = results.grid(source, &source::executable(shell), shell)?;
-    let verdict = text::verdict(results, style);
-    let (headline, bugs) = verdict.split_once('\n').unwrap_or_default();
-    headline.clone_into(&mut grid.headline);
-    grid.deck.extend([" ", bugs]);
+    let (mark, summary) = text::headline(results, style);
+    grid.headline = format!("{mark} {summary}");
+    grid.deck.extend([" ", &text::injected_bugs(results, style)]);
     let metrics = text::metrics_table(results, style);
     let caveats = text::all_caveats(results).into_iter();
     let caveats: Vec<String> = caveats.chain(advice.map(str::to_owned)).collect();
@@ -171,8 +170,8 @@ pub(crate) fn build(
 /// Corrects the headline of a sweep that passes, but whose command fails because of `--strict`.
 fn mark_strict_failure(grid: &mut Grid, results: &Results, exit: Exit) {
     if exit != Exit::Success && Exit::of_search(results) == Exit::Success {
-        let verdict = grid.headline.trim_start_matches("✓ ");
-        grid.headline = format!("? {verdict}, but --strict requires evidence that they exercised everything");
+        let (_, summary) = text::headline(results, Style::default());
+        grid.headline = format!("? {summary}, but --strict requires evidence that they exercised everything");
     }
 }
 
