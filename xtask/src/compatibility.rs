@@ -71,7 +71,7 @@ fn lint(root: &Path, workspace: &str, counts: &mut Counts) -> Result<(), String>
 }
 
 /// Compiles the library with each set of features. A workspace build enables all of them, for the CLI crate.
-fn check_features(root: &Path, sets: &[&str], counts: &mut Counts) -> Result<(), String> {
+pub(crate) fn check_features(root: &Path, sets: &[&str], counts: &mut Counts) -> Result<(), String> {
     for features in sets {
         let mut command = external_cargo(root, "check", &root.join("crates/anachron/Cargo.toml"));
         run_command(command.args(["--locked", "--no-default-features", "--features", features]))?;

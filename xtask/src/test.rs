@@ -83,6 +83,11 @@ const SLOW_IDLE_STEPS: &[Step] = &[
     },
     Step { name: "workflows", hint: "fix the files in .github/workflows", run: check_workflows },
     Step {
+        name: "library without features",
+        hint: "code that only checks histories must not use an optional dependency",
+        run: |root, counts| compatibility::check_features(root, &[""], counts),
+    },
+    Step {
         name: "released programs",
         hint: "the programs in xtask/released-programs must work unchanged, with the library's default features",
         run: compatibility::run_released_programs,
