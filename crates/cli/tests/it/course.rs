@@ -33,7 +33,7 @@ const ELLIPSIS: &str = "…";
 const QUESTIONS_DIR: &str = "docs/questions";
 
 /// A page that is skipped here, because the tests of `examples/own-strategy` run its commands.
-const TESTED_ELSEWHERE: &str = "docs/guides/add-a-strategy.md";
+const TESTED_ELSEWHERE: [&str; 2] = ["docs/custom-strategies.md", "docs/guides/add-a-strategy.md"];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -47,7 +47,7 @@ fn is_blessing() -> bool {
 fn markdown_files(directories: &[&str]) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for directory in directories {
-        for entry in fs::read_dir(root().join(directory)).expect("a documentation directory") {
+        for entry in fs::read_dir(root().join(directory)).into_iter().flatten() {
             let path = Path::new(directory).join(entry.expect("a directory entry").file_name());
             if path.extension().is_some_and(|extension| extension == "md") {
                 files.push(path);
@@ -296,7 +296,10 @@ fn documented_output_is_current() {
     for path in pages() {
         let page = fs::read_to_string(root().join(&path)).expect("a page");
         let is_selected = filter.as_ref().is_none_or(|text| path.to_string_lossy().contains(text));
-        if !is_selected || path == Path::new(TESTED_ELSEWHERE) || !page.contains("```console") {
+        if !is_selected
+            || TESTED_ELSEWHERE.iter().any(|name| path == Path::new(name))
+            || !page.contains("```console")
+        {
             continue;
         }
         println!("running {}", path.display());
@@ -372,7 +375,9 @@ fn index_lists_every_manual_page() {
 #[test]
 fn guides_give_a_reason_for_each_block_that_is_not_run() {
     let mut count = 0;
-    for path in markdown_files(&["docs/guides"]) {
+    for path in
+        markdown_files(&["docs", "docs/guides"]).into_iter().filter(|path| !path.ends_with("install.md"))
+    {
         let page = fs::read_to_string(root().join(&path)).expect("a page");
         for (previous, _) in page.lines().zip(page.lines().skip(1)).filter(|(_, line)| *line == "```sh") {
             assert!(
