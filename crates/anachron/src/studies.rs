@@ -22,13 +22,14 @@ mod campaign;
 mod catalogue;
 mod explore;
 pub mod list;
-pub(crate) mod markdown;
 mod matrix;
 mod mutants;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_experiment::strategy::{self, Mode, StrategyEntry, built_in_strategies, modes_in};
+use anachron_report::notice::Notice;
+pub(crate) use anachron_report::notice::markdown;
 use anachron_report::{Style, text};
 
 use crate::check::Limits;
@@ -91,6 +92,9 @@ pub enum Event<'a> {
     Result(&'a dyn Render),
     /// A warning, for example about a skipped mode or a suspicious option.
     Warning(&'a str),
+    /// The same as the preceding [`Warning`](Self::Warning), with its parts.
+    #[doc(hidden)]
+    Notice(&'a Notice),
 }
 
 /// A result that can be displayed.
@@ -289,6 +293,12 @@ impl Evaluator<'_> {
 
     fn emit(&self, event: Event<'_>) {
         (self.observer)(event);
+    }
+
+    /// Reports a notice that is known before the result.
+    fn notify(&self, notice: &Notice) {
+        self.emit(Event::Warning(&notice.lines()));
+        self.emit(Event::Notice(notice));
     }
 
     /// Runs `work` between an [`Event::Started`] and an [`Event::Finished`].

@@ -11,36 +11,32 @@
 use std::borrow::Cow;
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
-use std::path::{Path, PathBuf};
 
-use anachron_report::junit::{Case, Outcome};
+use anachron_report::notice::{Annotation, Level, Location};
 use anachron_report::{Style, text};
 
-/// The maximum number of annotations that GitHub shows per step. It silently drops the rest.
+/// The maximum number of annotations of one level that GitHub shows per step. It silently drops the rest.
 const MAX_ANNOTATIONS: usize = 10;
+
+/// The most that a command adds to the step summary. GitHub accepts 1 MiB from all commands of a step.
+const MAX_SUMMARY_BYTES: usize = 500_000;
 
 /// Returns whether this process is running in GitHub Actions.
 pub(crate) fn is_github() -> bool {
     std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true")
 }
 
-/// An error to report as a GitHub annotation, at a position in a file.
-pub(crate) struct Annotation {
-    /// The path, relative to the working directory. If it cannot be resolved, the annotation has no location.
-    pub file: PathBuf,
-    pub line: usize,
-    pub column: usize,
-    pub title: String,
-    pub message: String,
-}
-
-/// Prints annotations as workflow commands (see "Workflow commands for GitHub Actions"). If there are more
-/// than GitHub shows, the last annotation printed reports how many were omitted.
+/// Prints annotations as workflow commands (see "Workflow commands for GitHub Actions"). If there are more of a level
+/// than GitHub shows, the last one printed reports how many were omitted.
 pub(crate) fn annotate(annotations: &[Annotation]) {
-    let shown = if annotations.len() > MAX_ANNOTATIONS { MAX_ANNOTATIONS - 1 } else { annotations.len() };
-    let mut commands: Vec<String> = annotations[..shown].iter().map(Annotation::command).collect();
-    if shown < annotations.len() {
-        commands.push(format!("::error::{} more errors are listed in the log", annotations.len() - shown));
+    let mut commands = Vec::new();
+    for same in annotations.chunk_by(|a, b| command_name(a) == command_name(b)) {
+        let shown = if same.len() > MAX_ANNOTATIONS { MAX_ANNOTATIONS - 1 } else { same.len() };
+        commands.extend(same[..shown].iter().map(command));
+        if shown < same.len() {
+            let name = command_name(&same[0]);
+            commands.push(format!("::{name}::{} more {name}s are listed in the log", same.len() - shown));
+        }
     }
     let mut stderr = io::stderr().lock();
     for command in commands {
@@ -49,42 +45,37 @@ pub(crate) fn annotate(annotations: &[Annotation]) {
     }
 }
 
-impl Annotation {
-    fn command(&self) -> String {
-        let escape_data = |value: &str| value.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
-        let escape_property = |value: &str| escape_data(value).replace(':', "%3A").replace(',', "%2C");
-        // GitHub converts an absolute path to one relative to the repository.
-        let location = self.file.canonicalize().map_or(String::new(), |file| {
-            format!(
-                "file={},line={},col={},",
-                escape_property(&file.to_string_lossy()),
-                self.line,
-                self.column
-            )
-        });
-        format!("::error {location}title={}::{}", escape_property(&self.title), escape_data(&self.message))
+fn command_name(annotation: &Annotation) -> &'static str {
+    match annotation.level {
+        Level::Note => "notice",
+        Level::Warning => "warning",
+        Level::Failure(_) => "error",
     }
 }
 
-/// Annotates the test cases that did not pass, without a location.
-pub(crate) fn annotate_cases(cases: &[Case]) {
-    let annotations = cases.iter().filter_map(|case| {
-        let (Outcome::Failed(message, details) | Outcome::Error(message, details)) = &case.outcome else {
-            return None;
-        };
-        let title = format!("{}: {message}", case.name);
-        Some(Annotation { file: PathBuf::new(), line: 1, column: 1, title, message: details.clone() })
+fn command(annotation: &Annotation) -> String {
+    let escape_data = |value: &str| value.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
+    let escape_property = |value: &str| escape_data(value).replace(':', "%3A").replace(',', "%2C");
+    // GitHub converts an absolute path to one relative to the repository.
+    let location = annotation.location.as_ref().and_then(|Location { file, line, column }| {
+        let file = std::path::absolute(file).ok().filter(|file| file.exists())?;
+        Some(format!("file={},line={line},col={column},", escape_property(&file.to_string_lossy())))
     });
-    annotate(&annotations.collect::<Vec<_>>());
+    let (title, message) = (escape_property(&annotation.title), escape_data(&annotation.message));
+    format!("::{} {}title={title}::{message}", command_name(annotation), location.unwrap_or_default())
 }
 
-/// Appends to the GitHub step summary, if there is one. It only repeats the log, so a failure is a warning.
-pub(crate) fn append_step_summary(markdown: &str) {
-    let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|path| !path.is_empty()) else { return };
-    let file = OpenOptions::new().create(true).append(true).open(Path::new(&path));
-    if let Err(error) = file.and_then(|mut file| file.write_all(markdown.as_bytes())) {
-        crate::output::note(&format!("warning: cannot write the GitHub step summary: {error}"));
+/// Appends to the GitHub step summary, if there is one. GitHub rejects a long one, so its last lines may be left out.
+pub(crate) fn append_step_summary(markdown: &str) -> io::Result<()> {
+    let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|path| !path.is_empty()) else {
+        return Ok(());
+    };
+    let mut file = OpenOptions::new().create(true).append(true).open(path)?;
+    if markdown.len() <= MAX_SUMMARY_BYTES {
+        return file.write_all(markdown.as_bytes());
     }
+    let kept = markdown.as_bytes()[..MAX_SUMMARY_BYTES].iter().rposition(|&byte| byte == b'\n').unwrap_or(0);
+    write!(file, "{}\n\nThe rest is in the log.\n\n", &markdown[..kept])
 }
 
 /// Escapes anything in `text` that a CI system would execute as a command. `at_line_start` is whether `text`

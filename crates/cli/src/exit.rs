@@ -7,10 +7,11 @@ use std::process::ExitCode;
 
 use anachron::studies::Severity;
 use anachron::sweeps::{Criterion, Results, Row};
+use anachron_report::notice::Failure;
 use anachron_report::{Style, text};
 
 use crate::commands::sweep::note_warnings;
-use crate::output::{self, note};
+use crate::output;
 
 /// An exit code. Scripts rely on the numbers, so they never change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -98,6 +99,21 @@ impl Exit {
             (None, Severity::Failure) => Self::RunFailure,
             (None, Severity::Violation) => Self::Violation,
         }
+    }
+
+    /// Returns the exit code of an account with this failure.
+    pub(crate) fn of_failure(failure: Option<Failure>, contexts: &[Option<Context>]) -> Self {
+        let severity = match failure {
+            None => Severity::Pass,
+            Some(Failure::Empty) => Severity::Empty,
+            Some(Failure::Undecided) => Severity::Undecided,
+            Some(Failure::Run) => Severity::Failure,
+            Some(Failure::Violation) => Severity::Violation,
+            Some(Failure::Diverged) => return Self::Diverged,
+            Some(Failure::Invalid) => return Self::Usage,
+            Some(Failure::Internal) => return Self::Internal,
+        };
+        Self::of(severity, contexts)
     }
 
     /// Applies `--strict`, under which a success must have exercised its scenario.
@@ -191,7 +207,7 @@ impl CliError {
             Self::Message(exit, message) => {
                 // An interrupt is not an error, so its message has no `error:` prefix.
                 if exit == Exit::Interrupted {
-                    note(&message);
+                    output::status(&message);
                 } else {
                     output::error(&message);
                 }

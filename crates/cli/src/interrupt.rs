@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::exit::Exit;
-use crate::output::note;
+use crate::output::status;
 
 /// Set by the first signal, or by [`request_stop`].
 pub(crate) static INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -35,7 +35,7 @@ pub(crate) fn install_handler() {
             terminate();
         }
         if !is_duplicate {
-            note("\nstopping; press Ctrl-C again to exit immediately");
+            status("\nstopping; press Ctrl-C again to exit immediately");
         }
         last = Some(Instant::now());
     });

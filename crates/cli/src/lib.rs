@@ -100,8 +100,9 @@ pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
     #[cfg(unix)]
     allocator::configure(!custom.is_empty());
     anachron::strategy::watchdog::on_give_up(|step| {
-        output::error(&step.to_string());
-        output::note("hint: replay that seed with `run` in a debugger, and interrupt it to see the loop");
+        output::error(&format!(
+            "{step}\nhint: replay that seed with `run` in a debugger, and interrupt it to see the loop"
+        ));
         std::process::exit(Exit::Undecided as i32);
     });
     match register_strategies(custom).and_then(|()| parse_and_run()).unwrap_or_else(CliError::report) {
@@ -138,7 +139,7 @@ fn parse_and_run() -> Result<Exit, CliError> {
             }
             // A failure to write to stderr cannot be reported.
             let _ = error.print();
-            suggestion.inspect(|hint| output::note(&format!("hint: {hint}")));
+            suggestion.inspect(|hint| output::status(&format!("hint: {hint}")));
             return Ok(Exit::Usage);
         }
         Err(help) => {
@@ -154,9 +155,9 @@ fn parse_and_run() -> Result<Exit, CliError> {
             .with_hint("this is a bug; please report it and include the output above")
     })?;
     // Flush partial results even if the command failed. The command's error takes precedence over a flush error.
-    let flushed =
-        program::print_observations(cli.command.as_ref(), result.as_ref().ok().copied(), &mut output)
-            .and_then(|()| output.flush());
+    let flushed = program::print_first_exit(cli.command.as_ref(), result.as_ref().ok().copied(), &mut output)
+        .and_then(|()| output.release());
+    output.notify_all(program::observations());
     let exit = result.map_err(|error| {
         let suggestion = matches!(error, CliError::Message(Exit::Usage, _)).then(suggested_command).flatten();
         suggestion.into_iter().fold(error, CliError::with_hint)
@@ -195,6 +196,12 @@ fn dispatch(cli: &Cli, output: &mut Output) -> Result<Exit, CliError> {
             CliError::internal(message).with_hint("free some memory, or raise the process's memory limit")
         );
     }
+    output.notify_all(match &cli.command {
+        Some(Command::Sweep(args)) if args.scenario.is_some() => args.seeds.notice(),
+        Some(Command::Compare(args)) => args.seeds.notice(),
+        Some(Command::Campaign(args)) => args.seeds.notice(),
+        _ => None,
+    });
     match &cli.command {
         None => commands::welcome(output),
         Some(Command::Run(args)) => commands::run::run(args, output),

@@ -1,14 +1,20 @@
-//! Writes results to stdout, as text or JSON Lines, and notes to stderr.
+//! Writes results to stdout, as text or JSON Lines, and notices to stderr.
+
+mod notices;
 
 use std::io::{self, BufWriter, IsTerminal, Stdout, Write};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron::studies::Render;
 use anachron::sweeps::text::Layout;
+use anachron_report::notice::Account;
 use anachron_report::{Style, text};
 
 use crate::args::{Color, Format, OutputArgs};
 use crate::ci::{escape_commands, escape_commands_in_json};
+pub(crate) use notices::Ci;
+use notices::Held;
 
 /// Buffered stdout. Methods for text do nothing in JSON mode, and vice versa.
 pub(crate) struct Output {
@@ -23,6 +29,15 @@ pub(crate) struct Output {
     pub layout: Layout,
     /// If set, collects the text of a result for its report, in either format.
     pub transcript: Option<String>,
+    /// Whether stderr also gets the notices that are shown only with `-v`.
+    pub is_verbose: bool,
+    /// Whether stderr gets no notices.
+    is_silent: bool,
+    /// The account of the command so far. Worker threads may add notices.
+    account: Mutex<Account>,
+    /// The remarks that follow the text of a result.
+    unprinted: Vec<String>,
+    held: Vec<Held>,
 }
 
 impl Output {
@@ -47,9 +62,25 @@ impl Output {
             Format::Human => Style { width: width.unwrap_or(80), ascii, colour },
             Format::Jsonl => Style::default(),
         };
-        let stdout = BufWriter::new(io::stdout());
         let layout = Layout { has_long_tables: args.long_tables, ..Layout::default() };
-        Self { stdout, is_mid_line: false, format: args.format, style, layout, transcript: None }
+        Self { format: args.format, layout, is_silent: false, ..Self::silent(style) }
+    }
+
+    /// Returns an output for work whose notices are not about the command's result, such as trying another command line.
+    pub(crate) fn silent(style: Style) -> Self {
+        Self {
+            stdout: BufWriter::new(io::stdout()),
+            is_mid_line: false,
+            format: Format::Human,
+            style,
+            layout: Layout::default(),
+            transcript: None,
+            is_verbose: false,
+            is_silent: true,
+            account: Mutex::default(),
+            unprinted: Vec::new(),
+            held: Vec::new(),
+        }
     }
 
     /// Writes text, wrapping lines that exceed the width.
@@ -91,6 +122,10 @@ impl Output {
     pub(crate) fn json_line(&mut self, render: impl FnOnce() -> String) -> io::Result<()> {
         match self.format {
             Format::Human => Ok(()),
+            Format::Jsonl if !self.held.is_empty() => {
+                self.held.push(Held::Plain(render()));
+                Ok(())
+            }
             Format::Jsonl => {
                 writeln!(self.stdout, "{}", escape_commands_in_json(&render()))?;
                 self.stdout.flush()
@@ -131,35 +166,24 @@ fn locale_is_unicode() -> bool {
 /// Whether notes are limited to ASCII. This is global because threads without an [`Output`] also print notes.
 static ASCII_NOTES: AtomicBool = AtomicBool::new(false);
 
-/// Whether [`note`] discards its messages.
-static IS_MUTED: AtomicBool = AtomicBool::new(false);
-
-/// Calls `work`, and discards its notes.
-pub(crate) fn without_notes<T>(work: impl FnOnce() -> T) -> T {
-    let was_muted = IS_MUTED.swap(true, Ordering::Relaxed);
-    let result = work();
-    IS_MUTED.store(was_muted, Ordering::Relaxed);
-    result
-}
-
 /// Prints a message to stderr, and keeps it for the command's report.
 pub(crate) fn note(message: &str) {
-    if IS_MUTED.load(Ordering::Relaxed) {
-        return;
-    }
     crate::caveats::record(message);
-    status(message);
+    write_stderr(message);
 }
 
-/// Prints an error to stderr. It is no caveat, because a report shows it among its results.
+/// Prints the error that ends a command to stderr.
 pub(crate) fn error(message: &str) {
-    if !IS_MUTED.load(Ordering::Relaxed) {
-        status(&format!("error: {message}"));
-    }
+    write_stderr(&format!("error: {message}"));
 }
 
-/// Prints a message only to stderr, as suits progress and timings. It may quote untrusted input, so control characters are escaped.
+/// Prints progress, a timing or the name of a written file to stderr. Anything that qualifies a result is a notice instead.
 pub(crate) fn status(message: &str) {
+    write_stderr(message);
+}
+
+/// The message may quote untrusted input, so control characters are escaped.
+fn write_stderr(message: &str) {
     let style = Style { ascii: ASCII_NOTES.load(Ordering::Relaxed), ..Style::default() };
     let mut stderr = io::stderr().lock();
     for line in message.split('\n') {

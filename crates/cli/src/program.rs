@@ -10,11 +10,12 @@ use anachron::scenarios::{self, Change, Flags, Source, built_in, closest};
 use anachron::studies::Severity;
 use anachron::sweeps::Criterion;
 use anachron_report::Style;
+use anachron_report::notice::Notice;
 
 use crate::args::{ChaosArg, Command, OverrideArgs, ProgramArgs};
 use crate::exit::{CliError, Context, Exit};
-use crate::interrupt::{INTERRUPTED, interrupted};
-use crate::output::{Output, note};
+use crate::interrupt::INTERRUPTED;
+use crate::output::Output;
 use crate::progress::Progress;
 use crate::source::{self, backticked};
 use crate::study;
@@ -64,26 +65,20 @@ pub(crate) fn ensure_start_succeeded(criterion: Criterion, style: Style) -> Resu
     Err(CliError::Message(Exit::of(Severity::Failure, &[context]), message))
 }
 
-/// Prints what the program's runs have shown and a command's own results lack: the output of a node that exited during a search,
-/// and a loop of messages.
-pub(crate) fn print_observations(
+/// Prints the output of a node that exited during a search, which the search's own results lack.
+pub(crate) fn print_first_exit(
     command: Option<&Command>,
     exit: Option<Exit>,
     output: &mut Output,
 ) -> std::io::Result<()> {
-    let Some(progress) = PROGRESS.get() else { return Ok(()) };
     let is_search = matches!(command, Some(Command::Sweep(_) | Command::Campaign(_)));
-    if let Some(text) = progress.first_exit(output.style).filter(|_| is_search && exit != Some(Exit::Success))
-    {
-        output.text(&text)?;
-    }
-    output.flush()?;
-    if let Some(warning) =
-        progress.loop_warning().filter(|_| interrupted() || !matches!(command, Some(Command::Test(_))))
-    {
-        note(&format!("warning: {warning}"));
-    }
-    Ok(())
+    let progress = PROGRESS.get().filter(|_| is_search && exit != Some(Exit::Success));
+    progress.and_then(|progress| progress.first_exit(output.style)).map_or(Ok(()), |text| output.text(&text))
+}
+
+/// Returns a note if any run of the program so far has had a loop of messages.
+pub(crate) fn observations() -> Option<Notice> {
+    Some(Notice::note("message-loop", PROGRESS.get()?.loop_warning()?))
 }
 
 /// Where a program goes in a scenario that has no variant for it, unless `--strategy` selects the variants.
@@ -116,16 +111,17 @@ pub(crate) struct Loaded {
 }
 
 impl Request<'_> {
-    pub(crate) fn load(self, style: Style) -> Result<Loaded, CliError> {
+    pub(crate) fn load(self, output: &Output) -> Result<Loaded, CliError> {
         let (flags, changes) = (self.flags.clone(), self.changes);
-        let loaded = self.open(style)?;
-        loaded.source.overridden_flags(&flags, changes).iter().for_each(|warning| note(warning));
+        let loaded = self.open(output)?;
+        output.notify_all(loaded.source.overridden_flags(&flags, changes));
         Ok(loaded)
     }
 
-    fn open(self, style: Style) -> Result<Loaded, CliError> {
+    fn open(self, output: &Output) -> Result<Loaded, CliError> {
+        let style = output.style;
         let Self { scenario, mut flags, chaos, .. } = self;
-        let open = |flags: &Flags, table| source::open_or_build(scenario, flags, chaos, table, style);
+        let open = |flags: &Flags, table| source::open_or_build(scenario, flags, chaos, table, output);
         let Some(program) = self.program.to_program()? else {
             let (source, flags) = open(&flags, crate::strategies())?;
             return match self.program.arguments.first() {
@@ -136,7 +132,7 @@ impl Request<'_> {
             };
         };
         let mut program = program.trust(self.changes);
-        program.lockstep_notice().inspect(|notice| note(notice));
+        output.notify_all(program.lockstep_notice());
         if scenario.is_none() && !flags.strategies.iter().any(|name| name == NAME) {
             flags.strategies.push(NAME.to_owned());
         }
@@ -162,7 +158,7 @@ impl Request<'_> {
                 run_trial(program, workload, Some(&source.scenario.cluster.nodes), chaos.is_set(), style)?;
         }
         if source.program_variants().next().is_none() {
-            warn_if_inapplicable(&source);
+            output.notify_all(inapplicability(&source));
             if self.placement == Placement::BesideVariants && !selects_variants {
                 // As a flag, the list also gives `run` these variants in a replay.
                 flags.strategies.extend(source.scenario.variants.iter().map(|variant| variant.name.clone()));
@@ -204,19 +200,19 @@ impl Loaded {
         chaos: &ChaosArg,
         variant: Option<&str>,
         seed: Option<u64>,
+        output: &Output,
     ) -> Result<Self, CliError> {
         let mut changes = overrides.set.clone();
         for path in &self.replaced_paths {
-            note(&format!(
-                "warning: `--set {path}` has no effect, because the program replaces that strategy"
-            ));
+            let text = format!("`--set {path}` has no effect, because the program replaces that strategy");
+            output.notify(Notice::note("ignored-flag", text));
             changes.retain(|change| change.path != *path);
         }
         let source = self.source.with_flags(&self.flags, &changes)?.with_changes(&[], &overrides.bugs)?;
         let variant = variant.map(str::to_owned).or(self.variant);
         let source = chaos.apply(source, variant.as_deref(), seed)?;
         if self.program.is_some() {
-            print_notes(&source);
+            output.notify_all(Program::clock_notes(&source));
         }
         Ok(Self { source, flags: Flags::default(), variant, ..self })
     }
@@ -228,34 +224,32 @@ fn accepts(source: &Source, change: &Change) -> bool {
     })
 }
 
-/// Warns about a built-in scenario that a program can run, but that says little about it.
-fn warn_if_inapplicable(Source { scenario, .. }: &Source) {
-    if built_in(&scenario.id).is_some()
-        && Workload::for_model(scenario.model) == Some(Workload::LinKv)
-        && scenario.own_initial.is_empty()
-        && let Some(reason) = Program::inapplicability(scenario)
-    {
-        note(&format!("warning: even a correct program may not pass this scenario: {reason}"));
+/// Returns a note about a built-in scenario that a program can run, but that says little about it.
+fn inapplicability(Source { scenario, .. }: &Source) -> Option<Notice> {
+    let can_run =
+        Workload::for_model(scenario.model) == Some(Workload::LinKv) && scenario.own_initial.is_empty();
+    if built_in(&scenario.id).is_none() || !can_run {
+        return None;
     }
-}
-
-/// Says how a scenario's times relate to the program's.
-pub(crate) fn print_notes(source: &Source) {
-    for text in Program::clock_notes(source) {
-        note(&text);
-    }
+    let reason = Program::inapplicability(scenario)?;
+    Some(Notice::note(
+        "inapplicable-scenario",
+        format!("even a correct program may not pass this scenario: {reason}"),
+    ))
 }
 
 /// Says why a program's shrunk scenario is still long, if it is.
-pub(crate) fn explain_size(shrunk: &Scenario) {
+pub(crate) fn explain_size(shrunk: &Scenario) -> Option<Notice> {
     let operations = Size::of(shrunk).operations;
-    if shrunk.variants[0].strategy.name == NAME && operations > READABLE_OPERATIONS {
-        note(&format!(
-            "note: {operations} operations are left, because every larger cut that was tried made the failure disappear; it needs \
-             that many, or their timing\n\
-             hint: to try smaller cuts, pass `--max-runs 10000` to `anachron shrink`, or else shrink another failing seed"
-        ));
+    if shrunk.variants[0].strategy.name != NAME || operations <= READABLE_OPERATIONS {
+        return None;
     }
+    let text = format!(
+        "{operations} operations are left, because every larger cut that was tried made the failure disappear; it needs \
+         that many, or their timing"
+    );
+    let hint = "to try smaller cuts, pass `--max-runs 10000` to `anachron shrink`, or else shrink another failing seed";
+    Some(Notice::note("long-example", text).with_hint(hint))
 }
 
 /// Returns the error of a command that cannot run a program.

@@ -8,11 +8,12 @@ use std::path::Path;
 use anachron::scenarios::{Flags, Source};
 use anachron::sweeps::{Recorded, Results, Row};
 use anachron_report::Style;
+use anachron_report::notice::Notice;
 
 use crate::args::{ChaosArg, FlagArgs, OverrideArgs, ProgramArgs, RunArgs, ShrinkArgs};
 use crate::commands::sweep::saved;
 use crate::exit::CliError;
-use crate::output::note;
+use crate::output::Output;
 use crate::output_target::display_path;
 use crate::program::{Loaded, Placement, Request};
 use crate::{source, study};
@@ -63,12 +64,12 @@ impl<'a> From<&'a ShrinkArgs> for SingleRun<'a> {
 
 impl SingleRun<'_> {
     /// Returns the scenario with all arguments applied, and the seed unless that is the variant's own.
-    pub(crate) fn load(&self, style: Style) -> Result<(Loaded, Option<u64>), CliError> {
+    pub(crate) fn load(&self, output: &Output) -> Result<(Loaded, Option<u64>), CliError> {
         if let Some(path) = self.scenario.map(Path::new).filter(|path| is_sweep_file(path)) {
-            return self.load_saved(path, style);
+            return self.load_saved(path, output);
         }
-        let loaded = self.request(self.scenario, self.flags.to_flags()).load(style)?;
-        Ok((loaded.select(self.overrides, self.chaos, self.variant, self.seed)?, self.seed))
+        let loaded = self.request(self.scenario, self.flags.to_flags()).load(output)?;
+        Ok((loaded.select(self.overrides, self.chaos, self.variant, self.seed, output)?, self.seed))
     }
 
     /// Returns the files that no output may overwrite: those of the loaded `source`, and a sweep file.
@@ -84,7 +85,7 @@ impl SingleRun<'_> {
     }
 
     /// Loads a run of a sweep file. A flag that the sweep has varied selects a row.
-    fn load_saved(&self, path: &Path, style: Style) -> Result<(Loaded, Option<u64>), CliError> {
+    fn load_saved(&self, path: &Path, output: &Output) -> Result<(Loaded, Option<u64>), CliError> {
         let all = Results::open(path)?;
         let first = all.rows().next().expect("a sweep has a row");
         let (mut flags, mut selectors) = self.flags.split(&|name| first.parameters().contains_key(name));
@@ -97,7 +98,7 @@ impl SingleRun<'_> {
         selectors.extend(self.variant.filter(|_| unswept.is_none()).map(str::to_owned));
         let selected = all.select(&selectors, &[])?;
 
-        let row = choose_row(&selected, unswept, style);
+        let row = choose_row(&selected, unswept, output);
         let seed = self.seed.or(row.example_seed()).unwrap_or(all.seeds().start);
         if self.chaos.is_set() && all.rows().all(|row| row.broken_guarantees().is_none()) {
             return Err(CliError::usage(format!(
@@ -117,8 +118,8 @@ impl SingleRun<'_> {
         }
 
         let loaded = if let Recorded::Modes(_) = all.recorded() {
-            let name = self.case_name(row, seed, style)?;
-            self.request(Some(&name), flags).load(style)?
+            let name = self.case_name(row, seed, output.style)?;
+            self.request(Some(&name), flags).load(output)?
         } else {
             if flags != Flags::default() {
                 let (flags, path) = (flags.to_string(), display_path(path));
@@ -132,12 +133,12 @@ impl SingleRun<'_> {
             }
             // A sweep adds a program to the scenario's variants, and a campaign runs it alone.
             let load =
-                |placement| saved::require(path, &all, "open a run of", (self.program, placement), style);
+                |placement| saved::require(path, &all, "open a run of", (self.program, placement), output);
             let swept = load(Placement::BesideVariants).or_else(|_| load(Placement::Alone))?;
             Loaded::of_row(row.source(&swept)?, row.variant(), self.program.to_program()?)
         };
         let chaos = ChaosArg::of_version(row.chaos_version());
-        Ok((loaded.select(self.overrides, &chaos, unswept, Some(seed))?, Some(seed)))
+        Ok((loaded.select(self.overrides, &chaos, unswept, Some(seed), output)?, Some(seed)))
     }
 
     /// Returns the name of the scenario that a seed draws for the mode of a campaign's row.
@@ -154,20 +155,19 @@ impl SingleRun<'_> {
 }
 
 /// Returns the first row, and says so if there are others or if the run has a variant that is `unswept`.
-fn choose_row<'a>(selected: &'a Results, unswept: Option<&str>, style: Style) -> Row<'a> {
+fn choose_row<'a>(selected: &'a Results, unswept: Option<&str>, output: &Output) -> Row<'a> {
     let mut rows = selected.rows();
     let first = rows.next().expect("a selection has a row");
     if let Some(variant) = unswept {
-        note(&format!(
-            "note: the sweep has no row of `{variant}`, so the settings are those of `{}`",
-            first.label()
-        ));
+        let text =
+            format!("the sweep has no row of `{variant}`, so the settings are those of `{}`", first.label());
+        output.notify(Notice::note("selected-row", text));
     } else if let Some(other) = rows.next() {
-        note(&format!(
-            "note: this is a run of the row `{}`\nhint: select another by its label, as in `--variant {}`",
-            first.label(),
-            source::quote(other.label().as_ref(), style)
-        ));
+        let label = source::quote(other.label().as_ref(), output.style);
+        output.notify(
+            Notice::note("selected-row", format!("this is a run of the row `{}`", first.label()))
+                .with_hint(format!("select another by its label, as in `--variant {label}`")),
+        );
     }
     first
 }

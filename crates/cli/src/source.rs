@@ -1,21 +1,21 @@
-//! Loads the scenario named on the command line, prints its warnings, and adds hints to its errors.
+//! Loads the scenario named on the command line, reports its notices, and adds hints to its errors.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
 use anachron::Variant;
 use anachron::scenarios::{self, Error, Flags, Source, Suggestion};
 pub(crate) use anachron::scenarios::{quote, quote_path};
 use anachron::strategy::StrategyEntry;
 use anachron::sweeps::Results;
+use anachron_report::notice::Notice;
 use anachron_report::{Style, text};
 
 use crate::args::ChaosArg;
 use crate::diagnostic::scenario_errors;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::exit_on_signal;
-use crate::output::note;
+use crate::output::Output;
 
 /// The maximum number of related scenarios to list for an unknown name.
 const MAX_RELATED: usize = 3;
@@ -24,11 +24,12 @@ const MAX_RELATED: usize = 3;
 const COPY_SUFFIX: &str = ":scenario";
 
 /// Loads a scenario that may use any strategy of this executable.
-pub(crate) fn open(name: &OsStr, style: Style) -> Result<Source, Error> {
-    open_with(name, crate::strategies(), style)
+pub(crate) fn open(name: &OsStr, output: &Output) -> Result<Source, Error> {
+    open_with(name, crate::strategies(), output)
 }
 
-fn open_with(name: &OsStr, table: &'static [StrategyEntry], style: Style) -> Result<Source, Error> {
+fn open_with(name: &OsStr, table: &'static [StrategyEntry], output: &Output) -> Result<Source, Error> {
+    let style = output.style;
     if let Some(file) = sweep_file_of_copy(name.as_ref()) {
         let mut source =
             Results::open_scenario_copy(file, table).map_err(|error| Error::Flag(error.to_string()))?;
@@ -53,13 +54,12 @@ fn open_with(name: &OsStr, table: &'static [StrategyEntry], style: Style) -> Res
     let is_built_in_script = source.scenario.has_steps() && !Path::new(name).exists();
     if let Some(entry) = table.iter().find(|entry| is_built_in_script && name == entry.name) {
         let name = entry.name;
-        note(&format!(
-            "note: `{name}` is a built-in script\nhint: to test the strategy, pass `--strategy {name}` instead"
-        ));
+        output.notify(
+            Notice::note("built-in-script", format!("`{name}` is a built-in script"))
+                .with_hint(format!("to test the strategy, pass `--strategy {name}` instead")),
+        );
     }
-    if let Some(warning) = source.engine_warning() {
-        note(&format!("warning: {warning}"));
-    }
+    output.notify_all(source.engine_warning().map(|text| Notice::note("older-engine", text)));
     Ok(source)
 }
 
@@ -93,23 +93,24 @@ pub(crate) fn open_or_build(
     flags: &Flags,
     chaos: &ChaosArg,
     table: &'static [StrategyEntry],
-    style: Style,
+    output: &Output,
 ) -> Result<(Source, Flags), Error> {
     if let Some(name) = name {
-        let mut source = open_with(name, table, style)?;
+        let mut source = open_with(name, table, output)?;
         chaos.pin(&mut source)?;
         source.use_saved_delays(flags);
-        source.replaced_options(&flags.strategies).iter().for_each(|text| note(text));
+        output.notify_all(source.replaced_options(&flags.strategies));
         return Ok((source, flags.clone()));
     }
     let mut source = flags.to_source(table)?;
-    source.executable = executable(style);
+    source.executable = executable(output.style);
     chaos.pin(&mut source)?;
     let faults = source.scenario.random_faults();
     if faults.clock_drift_ppm().is_none() && flags.faults.iter().any(|name| name.contains("clock-drift")) {
-        note(
-            "note: the fault `clock-drift` is brief and at most 1%\n\
-             hint: for drift that can break a lease, use `--clock-drift 80% --faults leader-isolate`",
+        output.notify(
+            Notice::note("slight-drift", "the fault `clock-drift` is brief and at most 1%").with_hint(
+                "for drift that can break a lease, use `--clock-drift 80% --faults leader-isolate`",
+            ),
         );
     }
     if !chaos.is_set()
@@ -117,10 +118,11 @@ pub(crate) fn open_or_build(
         && faults.has_recurring()
         && usize::from(faults.max_crashed) < source.scenario.cluster.nodes.len()
     {
-        note(
-            "warning: in every variant, only a minority of the nodes ever crashes, because one strategy keeps its log in memory\n\
-             hint: to crash any node of the others, run them without that strategy (`viewstamped`)",
-        );
+        let text = "in every variant, only a minority of the nodes ever crashes, because one strategy keeps its log in memory";
+        output
+            .notify(Notice::note("minority-crashes", text).with_hint(
+                "to crash any node of the others, run them without that strategy (`viewstamped`)",
+            ));
     }
     Ok((source, Flags::default()))
 }
@@ -136,16 +138,10 @@ pub(crate) fn executable(style: Style) -> String {
     quote(crate::program_name().as_ref(), style)
 }
 
-/// Prints the warning about a variant's options, if any. Each warning is printed once, because a sweep has many similar variants.
-pub(crate) fn print_variant_warning(variant: &Variant) {
-    static PRINTED: Mutex<Vec<String>> = Mutex::new(Vec::new());
-    let mut printed = PRINTED.lock().unwrap_or_else(PoisonError::into_inner);
-    let entry = crate::strategies().iter().find(|entry| entry.name == variant.strategy.name);
-    let warning = entry.and_then(|entry| entry.option_warning(&variant.strategy));
-    if let Some(warning) = warning.filter(|warning| !printed.contains(warning)) {
-        note(&warning);
-        printed.push(warning);
-    }
+/// Returns a note if a variant's options probably do not have the intended effect.
+pub(crate) fn option_notice(variant: &Variant) -> Option<Notice> {
+    let entry = crate::strategies().iter().find(|entry| entry.name == variant.strategy.name)?;
+    Some(Notice::note("doubtful-options", entry.option_warning(&variant.strategy)?))
 }
 
 impl From<Error> for CliError {

@@ -13,7 +13,7 @@ use anachron_report::number::{count, format_elapsed};
 
 use crate::exit::{CliError, Exit, describe_io_error};
 use crate::interrupt::{INTERRUPTED, request_stop};
-use crate::output::{Output, note};
+use crate::output::{Output, status};
 use crate::output_target::{OutputTarget, display_path};
 use crate::progress::Progress;
 use crate::source;
@@ -69,7 +69,7 @@ impl Console<'_> {
             (Event::Failed, Some(progress)) => progress.record_violation(),
             (Event::Message(message), Some(progress)) => progress.set_message(message),
             (Event::Finished, _) => self.progress = None,
-            (Event::Warning(warning), _) => note(warning),
+            (Event::Notice(notice), _) => self.output.notify(notice.clone()),
             (Event::Result(result), _) if self.write_result.is_ok() => {
                 self.write_result = self.output.print(result).and_then(|()| self.output.flush());
                 if self.write_result.is_err() {
@@ -84,7 +84,7 @@ impl Console<'_> {
 /// Flushes the results, then prints the amount of work and its duration to stderr, so that stdout stays reproducible.
 pub(crate) fn print_duration(amount: u64, unit: &str, start: Instant, output: &mut Output) -> io::Result<()> {
     output.flush()?;
-    note(&format!("{} in {}", count(amount, unit), format_elapsed(start.elapsed())));
+    status(&format!("{} in {}", count(amount, unit), format_elapsed(start.elapsed())));
     Ok(())
 }
 
@@ -103,11 +103,11 @@ pub(crate) fn save_scenario(path: &Path, scenario: &Scenario) -> Result<(), CliE
 }
 
 /// Like [`save_scenario`], and says so.
-pub(crate) fn save_case(path: &Path, scenario: &Scenario) -> Result<(), CliError> {
+pub(crate) fn save_case(path: &Path, scenario: &Scenario, output: &Output) -> Result<(), CliError> {
     save_scenario(path, scenario)?;
-    note(&format!("Wrote {}", display_path(path)));
+    status(&format!("Wrote {}", display_path(path)));
     if !crate::interrupt::interrupted() {
-        crate::program::explain_size(scenario);
+        output.notify_all(crate::program::explain_size(scenario));
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 
 const VERDICT_SIGNS: [&str; 7] = ["✓ ", "✗ ", "? ", "○ ", "OK ", "X ", "o "];
 const VIOLATION_SIGNS: [&str; 2] = ["✗ ", "X "];
-const REMARK_PREFIXES: [&str; 6] = ["hint: ", "note: ", "Note: ", "warning: ", "! ", "Excused: "];
+const REMARK_PREFIXES: [&str; 7] = ["error: ", "hint: ", "note: ", "Note: ", "warning: ", "! ", "Excused: "];
 const CAVEAT_LABELS: [&str; 3] = ["  Unsuccessful: ", "  Nearby: ", "  Run: "];
 /// The phrases that start a wall-clock time, which would make two reports of one run differ.
 const TIMINGS: [&str; 2] = ["checking took ", "computed in "];

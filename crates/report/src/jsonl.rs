@@ -41,6 +41,13 @@ pub fn line(kind: &str, fields: Json) -> String {
     escape_unprintable(&Json::Object(object).to_string())
 }
 
+/// Adds a last field to a record that [`line()`] has formatted.
+#[doc(hidden)]
+pub fn with_field(record: &str, name: &str, value: &Json) -> String {
+    let fields = record.strip_suffix('}').expect("a record is an object");
+    format!("{fields},\"{name}\":{}}}", escape_unprintable(&value.to_string()))
+}
+
 /// Escapes characters that JSON allows but that can confuse a terminal or a line-based parser, such as C1
 /// control characters, Unicode line separators, direction marks and combining marks. JSON is ASCII outside
 /// strings, so these occur only inside strings.

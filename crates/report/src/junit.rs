@@ -73,6 +73,18 @@ pub fn document(name: &str, suites: &[Suite]) -> String {
     document_with_output(name, suites, &|_| None)
 }
 
+/// Like [`document`], with the standard output of each case of each suite. An empty one is omitted.
+pub(crate) fn document_with_outputs(name: &str, suites: &[Suite], outputs: &[Vec<String>]) -> String {
+    let all: Vec<_> = suites.iter().flat_map(|suite| &suite.cases).zip(outputs.iter().flatten()).collect();
+    let output = |case: &Case| {
+        all.iter()
+            .find(|(other, _)| std::ptr::eq(*other, case))
+            .map(|(_, text)| (*text).clone())
+            .filter(|text| !text.is_empty())
+    };
+    document_with_output(name, suites, &output)
+}
+
 /// The standard output of each case that has any.
 type CaseOutput<'a> = &'a dyn Fn(&Case) -> Option<String>;
 
@@ -142,10 +154,9 @@ fn write_case(
         let child = writer.create_element(case.outcome.element().unwrap_or_default());
         match &case.outcome {
             Outcome::Failed(message, detail) | Outcome::Error(message, detail) => {
-                let lines: Vec<String> = detail.lines().map(escape_controls).collect();
                 child
                     .with_attribute(("message", &*escape_controls(message)))
-                    .write_text_content(BytesText::new(&lines.join("\n")))?;
+                    .write_text_content(BytesText::new(&escape_lines(detail)))?;
             }
             Outcome::Skipped(reason) => {
                 child.with_attribute(("message", &*escape_controls(reason))).write_empty()?;
@@ -153,9 +164,7 @@ fn write_case(
             Outcome::Passed => {}
         }
         if let Some(output) = output {
-            writer
-                .create_element("system-out")
-                .write_text_content(BytesText::new(&escape_controls(output)))?;
+            writer.create_element("system-out").write_text_content(BytesText::new(&escape_lines(output)))?;
         }
         Ok(())
     })?;
@@ -178,6 +187,10 @@ fn counts(cases: &[&Case]) -> [(&'static str, String); 4] {
 /// Escapes control characters as for a terminal, because XML 1.0 cannot represent most of them.
 fn escape_controls(content: &str) -> String {
     text::sanitize(content, Style::default())
+}
+
+fn escape_lines(content: &str) -> String {
+    content.lines().map(escape_controls).collect::<Vec<_>>().join("\n")
 }
 
 #[cfg(test)]

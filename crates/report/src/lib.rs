@@ -39,6 +39,8 @@ pub mod levels;
 mod listing;
 pub mod matrix;
 mod message_log;
+#[doc(hidden)]
+pub mod notice;
 pub mod number;
 mod phrases;
 pub mod plot;

@@ -1,5 +1,6 @@
 //! Says when a scenario's result may be due to the scenario, and not to the program that ran in it.
 
+use anachron_report::notice::Notice;
 use anachron_scenario::{AfterTimeout, Scenario, ScriptedOperation};
 use anachron_sim::{Fault, FaultView, Workload as ClientWorkload};
 use anachron_vocabulary::{Endpoint, Operation};
@@ -12,19 +13,19 @@ use crate::scenarios::{PROGRAM_STRATEGY, Source};
 impl Program {
     /// Returns a likely reason why a run of this program did not pass, other than a bug in its replication.
     #[doc(hidden)]
-    pub fn diagnose(&self, report: &Report<'_>) -> Option<String> {
+    pub fn diagnose(&self, report: &Report<'_>) -> Option<Notice> {
         let scenario = &report.source().scenario;
         let variant = Some(report.variant()).filter(|variant| variant.strategy.name == PROGRAM_STRATEGY)?;
         match report.status() {
             Status::Empty if !variant.strategy.options.contains_key(WARM_UP) => {
                 let options =
                     self.measurements(Workload::for_model(scenario.model)?).ok()?.campaign_options();
-                Some(format!(
-                    "note: the program serves no request at first, probably until it has elected a leader\n\
-                     hint: to let it do so before time zero, pass `--set variants.{}.strategy.options.{WARM_UP}={}`",
+                let text = "the program serves no request at first, probably until it has elected a leader";
+                Some(Notice::note("no-warm-up", text).with_hint(format!(
+                    "to let it do so before time zero, pass `--set variants.{}.strategy.options.{WARM_UP}={}`",
                     variant.name,
                     options.get(WARM_UP)?.as_str()?
-                ))
+                )))
             }
             Status::Violation => {
                 let mut updates =
@@ -37,9 +38,10 @@ impl Program {
                     })
                 });
                 has_retry.then(|| {
-                    "note: clients resend a request after a timeout, so the program must execute each `msg_id` once\n\
-                     hint: to rule that out as the cause, pass `--set 'clients.*.retry.after_timeout=give-up'`"
-                        .to_owned()
+                    let text = "clients resend a request after a timeout, so the program must execute each `msg_id` once";
+                    Notice::note("resent-requests", text).with_hint(
+                        "to rule that out as the cause, pass `--set 'clients.*.retry.after_timeout=give-up'`",
+                    )
                 })
             }
             _ => None,
@@ -48,14 +50,16 @@ impl Program {
 
     /// Returns a note for each variant whose program runs on faster clocks than the scenario.
     #[doc(hidden)]
-    pub fn clock_notes(source: &Source) -> Vec<String> {
+    pub fn clock_notes(source: &Source) -> Vec<Notice> {
         let notes = source.program_variants().filter_map(|variant| {
             let speed = variant.strategy.options.get(CLOCK_SPEED)?.as_u64().filter(|&speed| speed > 1)?;
-            Some(format!(
-                "note: the program's clocks run {speed} times as fast, so that its timeouts fit this scenario\n\
-                 hint: to change that, pass `--set variants.{}.strategy.options.{CLOCK_SPEED}=N`",
+            let text = format!(
+                "the program's clocks run {speed} times as fast, so that its timeouts fit this scenario"
+            );
+            Some(Notice::note("clock-speed", text).with_hint(format!(
+                "to change that, pass `--set variants.{}.strategy.options.{CLOCK_SPEED}=N`",
                 variant.name
-            ))
+            )))
         });
         notes.collect()
     }

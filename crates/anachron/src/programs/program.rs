@@ -10,6 +10,7 @@ use anachron_program::{
     NodeEnvironment, ProgramConfig, Recording, START_INVARIANT, SharedState, StartError, check_support,
 };
 use anachron_report::Style;
+use anachron_report::notice::Notice;
 use anachron_scenario::{Change, Scenario};
 use anachron_sorted::SortedMap;
 use serde_json::Value as Json;
@@ -171,7 +172,7 @@ impl Program {
 
     /// Explains why the program runs in lockstep, if this platform normally has a supervisor and lockstep was not requested.
     #[doc(hidden)]
-    pub fn lockstep_notice(&self) -> Option<String> {
+    pub fn lockstep_notice(&self) -> Option<Notice> {
         if self.is_live || self.prefers_lockstep || !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
             return None;
         }
@@ -179,7 +180,10 @@ impl Program {
             StartError::NoCell(cause) => cause,
             error => error.to_string(),
         };
-        Some(format!("warning: using `--lockstep`, because the supervisor is unavailable: {cause}"))
+        Some(Notice::note(
+            "lockstep",
+            format!("using `--lockstep`, because the supervisor is unavailable: {cause}"),
+        ))
     }
 
     /// Returns the two parts of a command line that select this program: its options, such as

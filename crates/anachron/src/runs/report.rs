@@ -9,7 +9,7 @@ use anachron_experiment::run_failure::Unanswered;
 use anachron_experiment::{Coverage, Experiment};
 use anachron_history::write_json_lines;
 use anachron_page::{ScenarioRun, node_names};
-use anachron_report::{Cause, Failure, NodeName, ReportInput, jsonl};
+use anachron_report::{Cause, Failure, NodeName, ReportInput, jsonl, notice};
 use anachron_scenario::{Claims, ExpectedVerdict, Variant};
 use anachron_trace::{Investigation, NoopObserver};
 use anachron_vocabulary::VirtualTime;
@@ -49,6 +49,18 @@ impl Status {
             Severity::Undecided => Self::Undecided,
             Severity::Failure => Self::Failure,
             Severity::Violation => Self::Violation,
+        }
+    }
+
+    /// Returns the failure of an account with this status, or `None` for a pass.
+    #[doc(hidden)]
+    pub fn failure(self) -> Option<notice::Failure> {
+        match self {
+            Self::Pass => None,
+            Self::Empty => Some(notice::Failure::Empty),
+            Self::Undecided => Some(notice::Failure::Undecided),
+            Self::Failure => Some(notice::Failure::Run),
+            Self::Violation => Some(notice::Failure::Violation),
         }
     }
 

@@ -4,6 +4,7 @@
 //! compared. Instead, a marker is written to the earlier path, and the setting is overridden if the later change erases it.
 
 use anachron_report::Style;
+use anachron_report::notice::Notice;
 use anachron_report::number::thousands;
 use anachron_scenario::{Change, canonical_json};
 use serde_json::{Value as Json, json};
@@ -23,10 +24,10 @@ const MAX_ROWS: usize = 10_000;
 const MAX_TOTAL_BYTES: usize = 20 << 20;
 
 impl Source {
-    /// Returns a warning for each of `flags` that `changes` override. A change may have any name that `--vary` accepts. For a list of
+    /// Returns a note for each of `flags` that `changes` override. A change may have any name that `--vary` accepts. For a list of
     /// presets, `null` stands for all of them.
     #[doc(hidden)]
-    pub fn overridden_flags(&self, flags: &Flags, changes: &[Change]) -> Vec<String> {
+    pub fn overridden_flags(&self, flags: &Flags, changes: &[Change]) -> Vec<Notice> {
         let list = |names: &[String]| (!names.is_empty()).then(|| names.join(","));
         let lists = [
             ("strategy", "strategy.name", list(&flags.strategies)),
@@ -50,9 +51,12 @@ impl Source {
             let typed = quote(value.as_ref(), Style::default());
             let text = format!("`--{flag} {typed}` is overridden by the setting of `{}`", winner.path);
             warnings.push(if self.is_from_flags() && SCALING_FLAGS.contains(&flag) {
-                format!("note: {text}, and only adjusts the timeouts and the workload")
+                Notice::note(
+                    "overridden-flag",
+                    format!("{text}, and only adjusts the timeouts and the workload"),
+                )
             } else {
-                format!("warning: {text}\nhint: remove one of them")
+                Notice::note("overridden-flag", text).with_hint("remove one of them")
             });
         }
         warnings

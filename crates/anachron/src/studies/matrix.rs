@@ -10,6 +10,7 @@ use anachron_experiment::matrix::{
     Cell, CellStatus, FaultPattern, Guarantee, Row, SEEDS, check_support, row,
 };
 use anachron_experiment::sweep::in_order;
+use anachron_report::notice::Notice;
 use anachron_report::text::{self, paragraph, table};
 use anachron_report::{Style, jsonl};
 use serde_json::json;
@@ -47,7 +48,7 @@ impl Evaluator<'_> {
                 Ok(()) => supported.push((entry, mode)),
                 Err(error) if is_detailed => return Err(error),
                 Err(_) if entry.has_manual_failover(mode) => {}
-                Err(error) => self.emit(Event::Warning(&format!("warning: {error}"))),
+                Err(error) => self.notify(&Notice::note("skipped-mode", error.to_string())),
             }
         }
         let mut matrix = Matrix {

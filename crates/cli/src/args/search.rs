@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anachron::sweeps::{self, Options, Results, RunIdentity, StopAt, Storage};
+use anachron_report::notice::Notice;
 use clap::Args;
 
 use super::values::{Seeds, Shard, parse_count, parse_seeds, parse_shard, parse_time};
 use crate::exit::{CliError, Exit};
-use crate::output::note;
 
 /// The seeds of a command for which `--seeds N` selects one seed.
 #[derive(Args, Debug)]
@@ -39,14 +39,16 @@ impl SeedArgs {
         }
     }
 
-    /// Returns the selected seeds, and warns if a number may have been meant as a count.
+    /// Returns the selected seeds.
     pub(crate) fn selected(&self) -> Option<Seeds> {
-        if let Some((Seeds { first: seed @ 1.., .. }, true)) = self.seeds {
-            note(&format!(
-                "warning: `--seeds {seed}` runs only seed {seed}\nhint: use `--seed-count {seed}` for that many seeds, or `--seed {seed}` for this one"
-            ));
-        }
         self.seeds.map(|(seeds, _)| seeds).or(self.seed)
+    }
+
+    /// Returns a note if a number that selects one seed may have been meant as a count.
+    pub(crate) fn notice(&self) -> Option<Notice> {
+        let Some((Seeds { first: seed @ 1.., .. }, true)) = self.seeds else { return None };
+        let hint = format!("use `--seed-count {seed}` for that many seeds, or `--seed {seed}` for this one");
+        Some(Notice::note("one-seed", format!("`--seeds {seed}` runs only seed {seed}")).with_hint(hint))
     }
 }
 

@@ -13,7 +13,7 @@ use super::sweep::search::{Examples, Search, Target, View};
 use super::sweep::{Subject, saved};
 use crate::args::{CampaignArgs, VariedParameter};
 use crate::exit::{CliError, Exit};
-use crate::output::{Output, note};
+use crate::output::Output;
 use crate::program::{self, Placement};
 use crate::{caveats, study};
 
@@ -123,8 +123,7 @@ fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output)
             let mismatch = Mismatch::Command { is_campaign: false };
             return Err(Error::ResumeMismatch { path: path.to_owned(), mismatch }.into());
         }
-        let source =
-            saved::require(path, &results, "resume", (&args.program, subject.placement), output.style)?;
+        let source = saved::require(path, &results, "resume", (&args.program, subject.placement), output)?;
         return Ok(Target::Scenario(Box::new(source)));
     }
 
@@ -154,7 +153,7 @@ fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output)
         )
         .with_hint("for example, `anachron campaign raft --chaos --nodes 5`"));
     }
-    Ok(Target::Scenario(Box::new(subject.load(output.style)?)))
+    Ok(Target::Scenario(Box::new(subject.load(output)?)))
 }
 
 fn is_scenario(name: &OsStr) -> bool {
@@ -188,7 +187,7 @@ fn select_modes(
         });
     }
     if let Some(program) = program {
-        program.lockstep_notice().inspect(|notice| note(notice));
+        output.notify_all(program.lockstep_notice());
         let program =
             program::run_trial(program, anachron::programs::Workload::LinKv, None, true, output.style)?;
         evaluator = program.evaluator(&evaluator, output.style)?;

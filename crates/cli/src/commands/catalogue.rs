@@ -8,11 +8,12 @@ use anachron::programs::{self, Program};
 use anachron::scenarios::{Error, Source, catalogue_ids, did_you_mean, is_path, quote, scenario_files_with};
 use anachron::studies::{Baseline, CatalogueResults, Selection, Status, UnmetExpectation};
 use anachron_report::Style;
+use anachron_report::notice::{Annotation, Failure, Level, Location};
 
 use super::format_throughput;
 use super::sweep::report;
 use crate::args::CatalogueArgs;
-use crate::ci::{self, Annotation};
+use crate::ci;
 use crate::exit::{CliError, Exit};
 use crate::output::{Output, note, status};
 use crate::output_target::{OutputTarget, Outputs, display_path};
@@ -51,14 +52,13 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
     };
     if ci::is_github() {
         let annotation = |UnmetExpectation { file, line, column, title, message, .. }| Annotation {
-            file,
-            line,
-            column,
+            level: Level::Failure(Failure::Violation),
+            location: Some(Location { file, line, column }),
             title,
             message,
         };
         ci::annotate(&results.unmet().map(annotation).collect::<Vec<_>>());
-        ci::append_step_summary(&results.markdown());
+        ci::append_step_summary(&results.markdown())?;
     }
     study::save(junit.filter(|_| results.status() != Status::Interrupted), || results.junit())?;
     if let Some(target) = html
@@ -141,8 +141,9 @@ struct Inputs {
 
 impl Inputs {
     /// Adds a scenario, or rejects it if any of its variants cannot be run.
-    fn open(&mut self, path: &Path, style: Style) {
-        let source = source::open(path.as_os_str(), style).and_then(|mut source| {
+    fn open(&mut self, path: &Path, output: &Output) {
+        let style = output.style;
+        let source = source::open(path.as_os_str(), output).and_then(|mut source| {
             if !self.tests_claims {
                 source.validate_claims()?;
             }
@@ -194,13 +195,14 @@ fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Inputs, CliError>
     let unmatched: Vec<_> =
         filters.into_iter().filter(|filter| !selection.matches(&filter.to_string_lossy())).collect();
     let program = args.program.to_program()?;
+    output.notify_all(program.iter().filter_map(Program::lockstep_notice));
     let selection = match &program {
         Some(program) => with_program(&selection, program, style)?,
         None => selection,
     };
     let mut inputs = Inputs { selection, program, tests_claims: args.claims, rejected: Vec::new() };
     for filter in unmatched {
-        inputs.open(filter.as_ref(), style);
+        inputs.open(filter.as_ref(), output);
     }
     for path in paths {
         inputs.selection.push_path(path.as_ref());
@@ -209,7 +211,7 @@ fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Inputs, CliError>
                 for file in &files {
                     match anachron::scenarios::check_extension(file) {
                         Err(error) if Path::new(path).is_dir() => inputs.reject(file, error, style),
-                        _ => inputs.open(file, style),
+                        _ => inputs.open(file, output),
                     }
                 }
             }
@@ -221,7 +223,6 @@ fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Inputs, CliError>
 
 /// Replaces the variants of built-in scenarios with a program, and skips those that cannot apply to it.
 fn with_program(built_in: &Selection, program: &Program, style: Style) -> Result<Selection, programs::Error> {
-    program.lockstep_notice().inspect(|notice| note(notice));
     let mut selection = Selection::default();
     // The scenario of an injected bug depends on the messages of its strategy.
     for source in built_in.sources().filter(|source| catalogue_ids().contains(&&*source.scenario.id)) {

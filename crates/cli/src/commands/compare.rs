@@ -19,7 +19,7 @@ const LEGEND: &str = "(read, write: median latency; success: operations that suc
                       runs with an invariant or liveness failure, or without successful operations)";
 
 pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let (source, modes) = load(args, output.style)?;
+    let (source, modes) = load(args, output)?;
     let seeds = args.seeds.selected().map_or(0..args.seed_count, |seeds| seeds.first..seeds.end);
     let plan = if args.rewrite_scenario { Comparison::plan_rewritten } else { Comparison::plan };
     let planned = plan(&source, &modes, seeds, args.budget.limits());
@@ -56,7 +56,7 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
 }
 
 /// Returns the scenario and the modes to compare. An empty list stands for all.
-fn load(args: &CompareArgs, style: Style) -> Result<(Source, Vec<String>), CliError> {
+fn load(args: &CompareArgs, output: &Output) -> Result<(Source, Vec<String>), CliError> {
     let mut flags = args.flags.to_flags();
     let mut modes: Vec<String> = args.modes.iter().map(|mode| mode.to_string_lossy().into_owned()).collect();
     modes.extend_from_slice(&flags.strategies);
@@ -75,12 +75,12 @@ fn load(args: &CompareArgs, style: Style) -> Result<(Source, Vec<String>), CliEr
         placement: Placement::BesideVariants,
         changes: &args.set,
     };
-    let Loaded { source, flags, program, .. } = request.load(style)?;
+    let Loaded { source, flags, program, .. } = request.load(output)?;
     if program.is_some() && !modes.is_empty() {
         modes.push(program::NAME.to_owned());
     }
     let source = source.with_flags(&flags, &args.set)?;
-    program::print_notes(&source);
+    output.notify_all(anachron::programs::Program::clock_notes(&source));
     Ok((source, modes))
 }
 

@@ -32,11 +32,11 @@ pub(crate) fn explain(args: &ExplainArgs, output: &mut Output) -> Result<Exit, C
     } else if let Some(topic) = name.to_str().and_then(Topic::find) {
         output.print(&topic)?;
     } else {
-        let source = match source::open(name, output.style) {
+        let source = match source::open(name, output) {
             Err(scenarios::Error::NotFound { .. }) => return Err(unknown_topic(name)),
             source => source?,
         };
-        source::print_variant_warning(source.variant(None)?);
+        output.notify_all(source::option_notice(source.variant(None)?));
         match (args.markdown, output.format) {
             (true, Format::Human) => {
                 output.verbatim(&ScenarioPage::for_markdown(&source, &INTERRUPTED)?.markdown())?;

@@ -22,13 +22,13 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     if !args.bin.is_empty() {
         return Err(refusal());
     }
-    let source = source::open(&args.scenario, output.style)?
-        .with_changes(&args.overrides.set, &args.overrides.bugs)?;
+    let source =
+        source::open(&args.scenario, output)?.with_changes(&args.overrides.set, &args.overrides.bugs)?;
     let variant = source.variant(args.variant.as_deref())?;
     if variant.strategy.name == crate::program::NAME {
         return Err(refusal());
     }
-    source::print_variant_warning(variant);
+    output.notify_all(source::option_notice(variant));
     let mut outputs = Outputs::new(&[source.file.as_ref()]);
     let target = args.out.as_deref().map(|path| outputs.open(path)).transpose()?;
     let settings = ExploreSettings {

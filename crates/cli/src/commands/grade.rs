@@ -46,7 +46,7 @@ pub(crate) fn grade(args: &GradeArgs, output: &mut Output) -> Result<Exit, CliEr
     let mut printed = output.text(&suite.header(style)).and_then(|()| output.flush());
     let program = Program::new(&args.bin)
         .map(|program| args.environment.apply(program).args(&args.arguments).lockstep(args.lockstep));
-    program.iter().filter_map(Program::lockstep_notice).for_each(|notice| note(&notice));
+    output.notify_all(program.iter().filter_map(Program::lockstep_notice));
     let mut grading = grader.start(program, &INTERRUPTED);
     while let Some(name) = grading.next_name() {
         let progress = Progress::start(&format!("running {name}"), style);

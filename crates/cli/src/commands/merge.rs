@@ -41,7 +41,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     let replays_source = args.report.is_some() || has_copy;
     let confirms_runs = args.report.is_some() || args.files.len() > 1;
     let source = if replays_source || confirms_runs {
-        saved::load(file, args.scenario.as_deref(), merge.results(), None, output.style).ok().flatten()
+        saved::load(file, args.scenario.as_deref(), merge.results(), None, output).ok().flatten()
     } else {
         None
     };

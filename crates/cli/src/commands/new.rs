@@ -40,9 +40,7 @@ pub(crate) fn new(args: &NewArgs, output: &mut Output) -> Result<Exit, CliError>
     let id = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
     let schema = if args.schema { format!("\n  \"$schema\": \"{SCHEMA_FILE}\",") } else { String::new() };
     let text = scenario_text(args, &id)?.replacen('{', &format!("{{{schema}"), 1);
-    for warning in Source::parse(&*text)?.overridden_flags(&args.flags.to_flags(), &args.overrides.set) {
-        crate::output::note(&warning);
-    }
+    output.notify_all(Source::parse(&*text)?.overridden_flags(&args.flags.to_flags(), &args.overrides.set));
     create(&path, &text)?;
     let name = source::quote_path(&path, output.style);
     if args.schema {

@@ -37,7 +37,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     if has_figures {
         caveats::start();
     }
-    let (Loaded { source, program, variant, .. }, given_seed) = SingleRun::from(args).load(style)?;
+    let (Loaded { source, program, variant, .. }, given_seed) = SingleRun::from(args).load(output)?;
     let (id, variant) = (&source.scenario.id, source.variant(variant.as_deref())?);
     if args.variant.is_none() && program.is_none() && args.flags.to_flags().strategies.len() > 1 {
         note(
@@ -53,7 +53,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     if let Some(seed) = given_seed {
         runner = runner.seed(seed);
     }
-    source::print_variant_warning(variant);
+    output.notify_all(source::option_notice(variant));
     let experiment = runner.experiment_mut();
     experiment.own.clone_from(&args.define);
     let metrics = metrics::select(&args.metrics, experiment)?;
@@ -91,7 +91,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     metrics::print_for_run(report.experiment(), &report.run().trial, &metrics, output)?;
     output.flush()?;
     print_warnings(&report, args, output);
-    program.and_then(|program| program.diagnose(&report)).inspect(|text| note(text));
+    output.notify_all(program.and_then(|program| program.diagnose(&report)));
     print_extra_checks(&report, args, output)?;
     let transcript = output.transcript.take().map(|text| text + &caveats::finish());
     let mut written = write_files(&report, files, html.zip(transcript.clone()), args);
@@ -211,7 +211,6 @@ fn write_files(
         trace.map(|target| target.write(|file| report.write_trace(file))),
         html.map(|(target, printed)| {
             let html = report.html()?.editable(!args.small).printed(printed);
-            report.source().scenario.variants.iter().for_each(source::print_variant_warning);
             target.write(|mut file| html.write(&mut file))
         }),
     ];

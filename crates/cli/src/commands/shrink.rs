@@ -25,12 +25,12 @@ use crate::source;
 /// Shrinks a run, and writes or prints the resulting scenario.
 pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, CliError> {
     let request = SingleRun::from(args);
-    let (Loaded { source, program, variant, .. }, seed) = request.load(output.style)?;
+    let (Loaded { source, program, variant, .. }, seed) = request.load(output)?;
     source.refuse_steps("`shrink`", "it edits times and faults; delete steps by hand instead")?;
     let variant = source.variant(variant.as_deref())?;
     let seed = seed.unwrap_or(variant.seed);
     let runner = Runner::new(&source, variant)?.seed(seed).limits(args.budget.limits());
-    source::print_variant_warning(variant);
+    output.notify_all(source::option_notice(variant));
     if args.engine.is_some() || args.expect_run.is_some() {
         let actual = source.experiment(variant)?.run_unobserved(seed, &INTERRUPTED).fingerprint;
         if !interrupted()
@@ -133,7 +133,7 @@ impl ShrinkJob<'_> {
             note("warning: shrinking stopped early, so a smaller scenario may exist");
         }
         if !interrupted() {
-            crate::program::explain_size(&shrunk.scenario);
+            output.notify_all(crate::program::explain_size(&shrunk.scenario));
         }
         match out {
             None => output.verbatim(&text)?,

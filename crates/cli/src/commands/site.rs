@@ -25,11 +25,14 @@ pub(crate) fn site(args: &SiteArgs, output: &mut Output) -> Result<Exit, CliErro
     if let Some(chapters) = &args.course {
         site.retain_chapters(&chapters.0);
     }
+    // The commands on a page must not depend on this terminal.
+    let loading = Output::silent(Style::default());
     for path in args.scenarios.as_deref().map(scenario_files).transpose()?.unwrap_or_default() {
-        let source = source::open(path.as_os_str(), Style::default())?;
-        source.scenario.variants.iter().for_each(source::print_variant_warning);
+        let source = source::open(path.as_os_str(), &loading)?;
+        output.notify_all(source.scenario.variants.iter().filter_map(source::option_notice));
         site.add_scenario(source)?;
     }
+    output.notify_all(loading.account().notices.clone());
     let progress = Progress::start("building the site", output.style);
     let files = site.build(&INTERRUPTED)?;
     drop(progress);

@@ -42,9 +42,9 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         Some((path, results)) => {
             options.criterion = results.criterion();
             view = View::take_from(&mut options);
-            saved::require(path, results, "resume", (&args.program, subject.placement), output.style)?
+            saved::require(path, results, "resume", (&args.program, subject.placement), output)?
         }
-        None => subject.load(output.style)?,
+        None => subject.load(output)?,
     };
     let advice = if saved.is_none() { chaos_advice(&source, args, output.style) } else { None };
     let requested = Requested {

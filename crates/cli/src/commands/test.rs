@@ -60,8 +60,8 @@ type SavedFailures = Mutex<BTreeMap<String, (u64, PathBuf)>>;
 pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError> {
     let style = output.style;
     let program = args.program.to_program()?.expect("`--bin` is required");
-    program.lockstep_notice().filter(|_| !args.live).inspect(|notice| note(notice));
-    let test = configure(program.clone(), args, style)?;
+    output.notify_all(program.lockstep_notice().filter(|_| !args.live));
+    let test = configure(program.clone(), args, output)?;
     let inputs: Vec<&Path> = args
         .scenario
         .iter()
@@ -225,7 +225,7 @@ fn search<'a>(
     Ok((totals, run))
 }
 
-fn configure(program: Program, args: &TestArgs, style: Style) -> Result<Test, CliError> {
+fn configure(program: Program, args: &TestArgs, output: &Output) -> Result<Test, CliError> {
     #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // the parsers bound every value
     let seconds = |seconds: f64| Duration::from_nanos((seconds * 1e9) as u64);
     let distribution = match &*args.latency_dist {
@@ -275,7 +275,7 @@ fn configure(program: Program, args: &TestArgs, style: Style) -> Result<Test, Cl
         test = test.keys(count.into());
     }
     let Some(name) = &args.scenario else { return Ok(test) };
-    let source = source::open(name, style)?;
+    let source = source::open(name, output)?;
     test.scenario(source.scenario)
         .map_err(|error| CliError::usage(format!("cannot test with the scenario `{}`: {error}", source.name)))
 }

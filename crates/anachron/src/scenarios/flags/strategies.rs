@@ -4,6 +4,7 @@ use anachron_experiment::strategy::description::Purpose;
 use anachron_experiment::strategy::mode::Cluster;
 use anachron_experiment::strategy::names::typical_mode;
 use anachron_experiment::strategy::{Mode, StrategyEntry, modes_in, names};
+use anachron_report::notice::Notice;
 use anachron_scenario::Strategy;
 use serde_json::{Value as Json, json};
 
@@ -129,7 +130,7 @@ pub(crate) fn possible_modes(table: &[StrategyEntry], strategy: &Strategy) -> Ve
 impl Source {
     /// Returns a note for each name in `--strategy` that replaces the scenario's own options for the same strategy.
     #[doc(hidden)]
-    pub fn replaced_options(&self, typed: &[String]) -> Vec<String> {
+    pub fn replaced_options(&self, typed: &[String]) -> Vec<Notice> {
         let selected = if self.scenario.has_steps() { Vec::new() } else { expand(self.strategies, typed) };
         let notes = selected.iter().filter(|name| self.scenario.variant(name).is_none()).filter_map(|name| {
             let choice = choose(self.strategies, std::slice::from_ref(name)).ok()?.pop()?;
@@ -143,12 +144,14 @@ impl Source {
                 own.strategy.options.iter().filter(|&(option, value)| used["options"][option] != *value);
             let options: Vec<&str> = replaced.map(|(option, _)| option.as_str()).collect();
             (!options.is_empty() && !selected.contains(&own.name)).then(|| {
-                format!(
-                    "note: `--strategy {name}` does not use the scenario's values of `{}`\n\
-                     hint: to keep them, write `{}` in place of `{name}` in that flag",
-                    options.join("`, `"),
+                let text = format!(
+                    "`--strategy {name}` does not use the scenario's values of `{}`",
+                    options.join("`, `")
+                );
+                Notice::note("replaced-options", text).with_hint(format!(
+                    "to keep them, write `{}` in place of `{name}` in that flag",
                     own.name
-                )
+                ))
             })
         });
         notes.collect()

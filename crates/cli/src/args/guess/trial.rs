@@ -11,13 +11,14 @@ use anachron_report::Style;
 use super::is_scenario;
 use crate::args::{Command, NewArgs, RunArgs, ShrinkArgs, SweepArgs};
 use crate::commands::sweep::Subject;
+use crate::output::Output;
 use crate::program::Loaded;
 use crate::single_run::SingleRun;
 
 /// Returns whether the words after the program name are a command that would start. One with a node program does not count,
 /// because it cannot be tried without starting that.
 pub(super) fn succeeds(words: &[String]) -> bool {
-    crate::output::without_notes(|| try_command(words).is_some())
+    try_command(words).is_some()
 }
 
 fn try_command(words: &[String]) -> Option<()> {
@@ -55,7 +56,7 @@ fn try_sweep(args: &SweepArgs) -> Option<()> {
         return None;
     }
 
-    let source = Subject::from(args).load(Style::default()).ok()?;
+    let source = Subject::from(args).load(&Output::silent(Style::default())).ok()?;
     let mut sweep = Sweep::new(&source, &args.to_options()).ok()?;
     if let Some(path) = &args.plot {
         PlotFiles::open(path, sweep.outputs()).ok()?;
@@ -80,7 +81,7 @@ fn load(run: &SingleRun<'_>) -> Option<(Source, Option<String>)> {
     if !can_reread(run.scenario) {
         return None;
     }
-    let (Loaded { source, variant, .. }, _) = run.load(Style::default()).ok()?;
+    let (Loaded { source, variant, .. }, _) = run.load(&Output::silent(Style::default())).ok()?;
     Some((source, variant))
 }
 

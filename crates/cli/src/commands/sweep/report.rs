@@ -112,8 +112,7 @@ impl<'a> Reports<'a> {
             }
         }
         if is_for_ci && ci::is_github() {
-            ci::annotate_cases(if exit == Exit::Success { &[] } else { &cases });
-            ci::append_step_summary(&results.markdown(&grid));
+            ci::append_step_summary(&results.markdown(&grid))?;
         }
         let suite = junit::Suite { name: results.scenario().to_owned(), cases };
         study::save(self.junit, || junit::document(&format!("anachron {command}"), &[suite]))?;

@@ -9,12 +9,11 @@ use std::path::{Path, PathBuf};
 
 use anachron::scenarios::{Delays, FlagList, Source, built_in, delay_files};
 use anachron::sweeps::{Recorded, Results};
-use anachron_report::Style;
 
 use super::Subject;
 use crate::args::{Command, ProgramArgs, RunArgs};
 use crate::exit::CliError;
-use crate::output::note;
+use crate::output::{Output, note};
 use crate::output_target::display_path;
 use crate::program::Placement;
 use crate::source::{copy_name, on_one_line, quote_path, sweep_file_of_copy};
@@ -66,7 +65,7 @@ pub(crate) fn load(
     named: Option<&Path>,
     results: &Results,
     program: Option<(&ProgramArgs, Placement)>,
-    style: Style,
+    output: &Output,
 ) -> Result<Option<Source>, CliError> {
     let Some(Arguments { run, text, delays, lists }) = arguments(results) else { return Ok(None) };
     let (program, placement) = program.unwrap_or((&run.program, Placement::Alone));
@@ -89,7 +88,7 @@ pub(crate) fn load(
             program,
             placement,
         };
-        let source = subject.load_with(style, &|source| {
+        let source = subject.load_with(output, &|source| {
             // A scenario without an ID is named after its file, which the copy lacks.
             results.scenario().clone_into(&mut source.scenario.id);
             rename(source);
@@ -112,7 +111,7 @@ pub(crate) fn load(
     let name = matching.map_or_else(|| copy_name(file), Path::to_owned);
     let from_copy = load(Some(copy.as_ref()), &|source| {
         source.file = path.display().to_string();
-        source.name = quote_path(&name, style);
+        source.name = quote_path(&name, output.style);
     });
     match from_copy {
         Ok(Some(_)) if named != matching => note(&format!(
@@ -144,14 +143,15 @@ pub(crate) fn require(
     results: &Results,
     action: &str,
     program: (&ProgramArgs, Placement),
-    style: Style,
+    output: &Output,
 ) -> Result<Source, CliError> {
     let error = |reason| CliError::usage(format!("cannot {action} `{}`: {reason}", display_path(path)));
     if let Recorded::Modes(_) = results.recorded() {
-        let hint = format!("continue it with `anachron campaign --resume {}`", quote_path(path, style));
+        let hint =
+            format!("continue it with `anachron campaign --resume {}`", quote_path(path, output.style));
         return Err(error("it was created by a campaign").with_hint(hint));
     }
-    match load(path, None, results, Some(program), style)? {
+    match load(path, None, results, Some(program), output)? {
         Some(source) => Ok(source),
         None if results.has_programs() && program.0.bin.is_none() => {
             Err(error("it tests a program, which a file cannot start")

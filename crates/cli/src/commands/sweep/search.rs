@@ -219,7 +219,7 @@ impl Search<'_> {
         if let Some(campaign) = campaign {
             return campaign
                 .shrunk_scenarios()
-                .try_for_each(|(name, scenario)| study::save_case(&directory.join(name), scenario));
+                .try_for_each(|(name, scenario)| study::save_case(&directory.join(name), scenario, output));
         }
         let selected: BTreeSet<String> = self.view.of(results)?.rows().map(Row::label).collect();
         let mut names = BTreeSet::new();
@@ -235,7 +235,7 @@ impl Search<'_> {
                 if !names.insert(file_name.clone()) {
                     file_name = format!("{}-row-{}.json", file_name.trim_end_matches(".json"), index + 1);
                 }
-                study::save_case(&directory.join(file_name), &shrunk.scenario)?;
+                study::save_case(&directory.join(file_name), &shrunk.scenario, output)?;
             }
         }
         Ok(())

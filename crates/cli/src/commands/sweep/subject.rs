@@ -5,12 +5,11 @@ use std::ffi::OsStr;
 use std::path::Path;
 
 use anachron::scenarios::{Change, FlagList, Flags, Number, Source};
-use anachron_report::Style;
 
 use crate::args::{ChaosArg, ProgramArgs, SweepArgs, VariedParameter};
 use crate::exit::CliError;
-use crate::output::{note, without_notes};
-use crate::program::{self, Loaded, Placement, Request};
+use crate::output::{Output, note};
+use crate::program::{Loaded, Placement, Request};
 use crate::source;
 
 /// The field of a scenario that accepts warnings.
@@ -61,9 +60,9 @@ impl Subject<'_> {
         self.set.iter().flat_map(accepted_by).collect()
     }
 
-    pub(crate) fn load(&self, style: Style) -> Result<Source, CliError> {
+    pub(crate) fn load(&self, output: &Output) -> Result<Source, CliError> {
         self.scenario.map_or(Ok(()), refuse_strategy_name)?;
-        let source = self.load_with(style, &|_| {})?;
+        let source = self.load_with(output, &|_| {})?;
         let lists: Vec<VariedParameter> = self.lists.iter().map(VariedParameter::from).collect();
         for warning in lists.iter().chain(self.vary).filter_map(describe_mixed_percentages) {
             note(&warning);
@@ -72,7 +71,11 @@ impl Subject<'_> {
     }
 
     /// Like [`load`](Self::load), but calls `rename` before any flag or change is applied to a scenario.
-    pub(super) fn load_with(&self, style: Style, rename: &dyn Fn(&mut Source)) -> Result<Source, CliError> {
+    pub(super) fn load_with(
+        &self,
+        output: &Output,
+        rename: &dyn Fn(&mut Source),
+    ) -> Result<Source, CliError> {
         if self.scenario.is_none() && self.flags.strategies.is_empty() && self.program.bin.is_none() {
             let hint = if self.is_unspecified() {
                 "the file does not exist yet, so name a scenario or a `--strategy` to start it"
@@ -91,9 +94,9 @@ impl Subject<'_> {
         let mut is_first = true;
         Source::of_flag_lists(&self.flags, &self.lists, |flags| {
             if std::mem::take(&mut is_first) {
-                self.load_combination(flags, rename, style)
+                self.load_combination(flags, rename, output)
             } else {
-                without_notes(|| self.load_combination(flags, rename, style))
+                self.load_combination(flags, rename, &Output::silent(output.style))
             }
         })
     }
@@ -103,14 +106,14 @@ impl Subject<'_> {
         &self,
         all_flags: &Flags,
         rename: &dyn Fn(&mut Source),
-        style: Style,
+        output: &Output,
     ) -> Result<Source, CliError> {
         let Self { scenario, set, vary, chaos, program, placement, .. } = *self;
         let changes: Vec<Change> =
             set.iter().cloned().chain(vary.iter().flat_map(VariedParameter::settings)).collect();
         let request =
             Request { scenario, flags: all_flags.clone(), chaos, program, placement, changes: &changes };
-        let Loaded { mut source, flags, .. } = request.load(style)?;
+        let Loaded { mut source, flags, .. } = request.load(output)?;
         rename(&mut source);
         self.ensure_lists_apply(&source)?;
         for varied in vary {
@@ -123,7 +126,7 @@ impl Subject<'_> {
             let changes: Vec<_> = set.iter().chain(first_values).cloned().collect();
             source.with_flags(&flags, &changes).or(Err(error))
         })?;
-        program::print_notes(&source);
+        output.notify_all(anachron::programs::Program::clock_notes(&source));
         Ok(source)
     }
 

@@ -1,17 +1,17 @@
 //! Helpers for Markdown reports.
 
 /// Formats a table row.
-pub(crate) fn row(cells: &[&str]) -> String {
+pub fn row(cells: &[&str]) -> String {
     format!("| {} |\n", cells.join(" | "))
 }
 
 /// Formats a table's header and the separator below it.
-pub(crate) fn header(cells: &[&str]) -> String {
+pub fn header(cells: &[&str]) -> String {
     format!("{}|{}\n", row(cells), "-|".repeat(cells.len()))
 }
 
 /// Escapes untrusted text for a table cell, so that it has no markup and no line breaks.
-pub(crate) fn escape_cell(text: &str) -> String {
+pub fn escape_cell(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
         match c {

@@ -1,0 +1,152 @@
+//! Collects the one account of a command, and derives its remarks, its CI outputs and its exit code from it.
+//!
+//! ```text
+//! output.notify(notice);             // known before or during the work, and printed at once
+//! output.add(results.account());     // the result
+//! output.json_result(None, || line); // held back until all notices are known
+//! output.finish(ci)                  // remarks, JSON, JUnit, annotations, step summary, exit code
+//! ```
+//!
+//! Only this module prints a notice, so a terminal cannot show one that the other outputs lack.
+
+use std::io;
+use std::sync::{MutexGuard, PoisonError};
+
+use anachron_report::jsonl;
+use anachron_report::notice::{Account, Notice, Shown};
+
+use super::{Output, write_stderr};
+use crate::args::Format;
+use crate::exit::{CliError, Context, Exit};
+use crate::output_target::OutputTarget;
+use crate::{ci, program, study};
+
+/// The outputs of a command for a CI system. Under GitHub Actions, they include annotations and a step summary.
+pub(crate) struct Ci {
+    /// The name of the command.
+    pub command: &'static str,
+    pub junit: Option<OutputTarget>,
+}
+
+/// A JSON line that waits for the remaining notices.
+pub(super) enum Held {
+    Plain(String),
+    /// A line that gets the notices of the subject with this index, or of all subjects.
+    Result(String, Option<usize>),
+}
+
+impl Output {
+    /// Returns the account so far.
+    pub(crate) fn account(&self) -> MutexGuard<'_, Account> {
+        self.account.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds a notice about the whole command and prints it, unless the account already says the same.
+    pub(crate) fn notify(&self, notice: Notice) {
+        let mut account = self.account();
+        if account.notices.iter().any(|other| other.code == notice.code && other.text == notice.text) {
+            return;
+        }
+        if self.shown().contains(&notice.shown) {
+            write_stderr(&notice.lines());
+        }
+        account.notices.push(notice);
+    }
+
+    /// Like [`notify`](Self::notify), for any number of notices.
+    pub(crate) fn notify_all(&self, notices: impl IntoIterator<Item = Notice>) {
+        notices.into_iter().for_each(|notice| self.notify(notice));
+    }
+
+    /// Adds the account of a result, and returns the index of its first subject. Its title, summary and strictness replace
+    /// the earlier ones. Its notices wait for [`print_notices`](Self::print_notices).
+    pub(crate) fn add(&mut self, result: Account) -> usize {
+        self.notify_all(program::observations());
+        let remarks = result.remarks(self.shown());
+        self.unprinted.extend(remarks);
+
+        let mut account = self.account();
+        let first = account.subjects.len();
+        account.subjects.extend(result.subjects);
+        account.notices.extend(result.notices);
+        (account.title, account.summary, account.strict) = (result.title, result.summary, result.strict);
+        first
+    }
+
+    /// Flushes stdout, and then prints the notices that [`add`](Self::add) has left.
+    pub(crate) fn print_notices(&mut self) -> io::Result<()> {
+        let flushed = self.flush();
+        self.unprinted.drain(..).for_each(|remark| write_stderr(&remark));
+        flushed
+    }
+
+    /// Writes the final JSON object of one subject or of all, with the field `notices`. This line and all later ones
+    /// wait for [`release`](Self::release), so that the field also has the notices that are added until then.
+    pub(crate) fn json_result(&mut self, subject: Option<usize>, render: impl FnOnce() -> String) {
+        if let Format::Jsonl = self.format {
+            self.held.push(Held::Result(render(), subject));
+        }
+    }
+
+    /// Prints the remaining notices, and writes the JSON lines that were held back.
+    pub(crate) fn release(&mut self) -> io::Result<()> {
+        self.print_notices()?;
+        std::mem::take(&mut self.held).into_iter().try_for_each(|held| {
+            let line = match held {
+                Held::Plain(line) => line,
+                Held::Result(line, subject) => {
+                    jsonl::with_field(&line, "notices", &self.account().to_json(subject))
+                }
+            };
+            self.json_line(|| line)
+        })
+    }
+
+    /// Ends a command: writes everything that depends on the whole account, and returns the exit code.
+    pub(crate) fn finish(&mut self, ci: Option<Ci>) -> Result<Exit, CliError> {
+        self.finish_in(&[], ci)
+    }
+
+    /// Like [`finish`](Self::finish), for a result whose exit code may not be the usual one.
+    pub(crate) fn finish_in(
+        &mut self,
+        contexts: &[Option<Context>],
+        ci: Option<Ci>,
+    ) -> Result<Exit, CliError> {
+        // CI needs its files even if stdout was closed early.
+        let released = self.release();
+        if let Some(Ci { command, junit }) = ci {
+            if ci::is_github() {
+                self.publish_to_github();
+            }
+            study::save(junit, || self.account().junit(&format!("anachron {command}")))?;
+        }
+        released?;
+
+        let account = self.account();
+        if account.fails_only_by_warnings() {
+            super::error("`--strict` requires a result without warnings");
+        }
+        Ok(Exit::of_failure(account.failure(), contexts))
+    }
+
+    fn publish_to_github(&self) {
+        ci::annotate(&self.account().annotations());
+        let summary = self.account().markdown();
+        if let Err(error) = ci::append_step_summary(&summary) {
+            self.notify(Notice::note(
+                "no-step-summary",
+                format!("cannot write the GitHub step summary: {error}"),
+            ));
+        }
+    }
+
+    /// Returns the kinds of notice that go to stderr.
+    fn shown(&self) -> &'static [Shown] {
+        match (self.is_silent, self.is_verbose) {
+            (true, _) => &[],
+            (false, true) => &[Shown::Always, Shown::IfVerbose],
+            (false, false) => &[Shown::Always],
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! Formats an account for CI systems: as a JUnit file, as annotations and as a summary in Markdown.
+
+use super::markdown::{escape_cell, header, row};
+use super::{Account, Level, Location, Notice, Subject};
+use crate::Style;
+use crate::junit::{self, Case, Outcome, Suite};
+
+/// A notice as a CI system shows it beside the source code.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Annotation {
+    /// The level, which is a failure for a warning that `--strict` rejects.
+    pub level: Level,
+    /// The position.
+    pub location: Option<Location>,
+    /// The subjects, or the title of the account if the notice concerns all of them.
+    pub title: String,
+    /// The text, the hints and the details.
+    pub message: String,
+}
+
+impl Notice {
+    /// Returns everything that the notice says.
+    fn in_full(&self) -> String {
+        format!("{}\n{}", self.lines(), self.details).trim_end().to_owned()
+    }
+}
+
+impl Account {
+    /// Returns a JUnit document with a test case for each subject. Consecutive subjects of one group form a suite.
+    ///
+    /// Some CI systems show only the content of a failure, and not its message, so the content has all notices of the case.
+    /// A case that passes has them as its standard output.
+    pub fn junit(&self, name: &str) -> String {
+        let mut suites: Vec<Suite> = Vec::new();
+        let mut outputs: Vec<Vec<String>> = Vec::new();
+        for subject in &self.subjects {
+            let names = [&subject.group, &self.title];
+            let suite = names.into_iter().find(|name| !name.is_empty()).unwrap_or(&subject.name);
+            if suites.last().is_none_or(|last| last.name != *suite) {
+                suites.push(Suite { name: suite.clone(), cases: Vec::new() });
+                outputs.push(Vec::new());
+            }
+            let (case, output) = self.test_case(subject);
+            let last = suites.len() - 1;
+            suites[last].cases.push(case);
+            outputs[last].push(output);
+        }
+        junit::document_with_outputs(name, &suites, &outputs)
+    }
+
+    /// Returns the test case of a subject, and its standard output.
+    fn test_case(&self, subject: &Subject) -> (Case, String) {
+        let notices = || subject.notices.iter().chain(&self.notices);
+        let text = notices().map(Notice::in_full).collect::<Vec<_>>().join("\n");
+
+        // Of several equal maxima, `max_by_key` returns the last.
+        let worst = notices().rev().max_by_key(|notice| notice.level);
+        let failure = worst.and_then(|notice| Some((self.failure_at(notice.level)?, notice.text.clone())));
+        let (outcome, output) = match failure {
+            Some((failure, message)) if failure.is_conclusive() => {
+                (Outcome::Failed(message, text), String::new())
+            }
+            Some((_, message)) => (Outcome::Error(message, text), String::new()),
+            None if subject.is_skipped => (Outcome::Skipped(subject.summary.clone()), text),
+            None => (Outcome::Passed, text),
+        };
+        (Case { name: subject.name.clone(), file: subject.file.clone(), outcome }, output)
+    }
+
+    /// Returns an annotation for each distinct notice, the most important first.
+    pub fn annotations(&self) -> Vec<Annotation> {
+        let annotate = |(notice, subjects): (&Notice, String)| Annotation {
+            level: self.failure_at(notice.level).map_or(notice.level, Level::Failure),
+            location: notice.location.clone(),
+            title: if subjects.is_empty() { self.title.clone() } else { subjects },
+            message: notice.in_full(),
+        };
+        let mut annotations: Vec<Annotation> = self.distinct().into_iter().map(annotate).collect();
+        annotations.sort_by_key(|annotation| std::cmp::Reverse(annotation.level));
+        annotations
+    }
+
+    /// Returns the headline, a table of the notices and a table of the subjects, in Markdown.
+    pub fn markdown(&self) -> String {
+        let style = Style::default();
+        let separator = if self.title.is_empty() { "" } else { ": " };
+        let heading = format!("{}{separator}{}", self.title, self.headline(style));
+        let mut text = format!("### {}\n\n", escape_cell(&heading));
+
+        let annotations = self.annotations();
+        if !annotations.is_empty() {
+            text += &header(&["About", "Notice"]);
+            for Annotation { title, message, .. } in &annotations {
+                let lines: Vec<String> = message.lines().map(escape_cell).collect();
+                text += &row(&[&escape_cell(title), &lines.join("<br>")]);
+            }
+            text += "\n";
+        }
+
+        text += &header(&["", "Subject", "Result"]);
+        for subject in &self.subjects {
+            let level = subject.notices.iter().chain(&self.notices).map(|notice| notice.level).max();
+            let mark = if subject.is_skipped { "–" } else { self.mark(level, style) };
+            text += &row(&[mark, &escape_cell(&subject.label()), &escape_cell(&subject.summary)]);
+        }
+        text + "\n"
+    }
+}
