@@ -270,7 +270,7 @@ class _Pipe:
 class _Lockstep:
     """Standard input, clocks and randomness, for a node that takes its virtual time from Anachron.
 
-    See Anachron's docs/reference/lockstep.md. Times are in nanoseconds.
+    See Anachron's docs/node-runtime.md#lockstep. Times are in nanoseconds.
     """
 
     MONOTONIC, WALL = 0, 1

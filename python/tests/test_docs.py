@@ -43,7 +43,7 @@ def test_readme_example(root: Path) -> None:
 
 
 def test_python_reference_examples(root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    text = (root / "docs/reference/python.md").read_text(encoding="utf-8")
+    text, _ = (root / "docs/python.md").read_text(encoding="utf-8").split("## Test a database\n")
     monkeypatch.chdir(tmp_path)
     namespace: dict[str, Any] = {}
     for block in re.findall(r"```python\n(.*?)```", text, re.DOTALL):
@@ -60,8 +60,9 @@ def test_redis_example_finds_stale_reads(root: Path, tmp_path: Path) -> None:
     pytest.importorskip("redis")
     if shutil.which("redis-server") is None:
         pytest.skip("redis-server not found; run `apt-get install redis-server`")
-    text = (root / "docs/guides/test-a-database.md").read_text(encoding="utf-8")
-    test = re.findall(r"```python\n(.*?)```", text, re.DOTALL)[0]
+    text = (root / "docs/python.md").read_text(encoding="utf-8")
+    blocks = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    (test,) = (block for block in blocks if "redis-server" in block)
     assert len(test.splitlines()) < 60
     (tmp_path / "test_replica.py").write_text(test, encoding="utf-8")
     (tmp_path / "test_master.py").write_text(
@@ -76,7 +77,7 @@ def test_redis_example_finds_stale_reads(root: Path, tmp_path: Path) -> None:
 
 def test_postgresql_example_replicates(root: Path, lab: an.Lab) -> None:
     pytest.importorskip("psycopg")
-    text = (root / "docs/guides/test-a-database.md").read_text(encoding="utf-8")
+    text = (root / "docs/python.md").read_text(encoding="utf-8")
     (code,) = (block for block in re.findall(r"```python\n(.*?)```", text, re.DOTALL) if "initdb" in block)
     namespace: dict[str, Any] = {}
     exec(code, namespace)

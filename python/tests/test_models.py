@@ -146,7 +146,8 @@ def test_a_changed_result_is_a_violation(header: str, template: str, seed: int, 
 
 
 def test_guide(root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    text = (root / "docs/guides/write-a-model.md").read_text(encoding="utf-8")
+    page = (root / "docs/models.md").read_text(encoding="utf-8")
+    (text,) = (section for section in page.split("\n## ") if section.startswith("Custom models"))
     model, usage = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
     (lines,) = re.findall(r"```json\n(.*?)```", text, re.DOTALL)
     monkeypatch.chdir(tmp_path)

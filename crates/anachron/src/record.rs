@@ -246,7 +246,7 @@ fn expect_report(result: Result<Report, Error>) -> Report {
     }
 }
 
-/// Compiles the code in the guide.
-#[cfg(doctest)]
-#[doc = include_str!("../../../docs/guides/test-concurrent-code.md")]
+/// Compiles the code in the manual, some of which runs the simulator.
+#[cfg(all(doctest, feature = "simulation"))]
+#[doc = include_str!("../../../docs/rust.md")]
 struct Guide;

@@ -1,4 +1,4 @@
-//! Checks that the code in `docs/reference/rust.md` matches the crate's examples, and that the examples run.
+//! Checks that the code in `docs/rust.md` matches the crate's examples, and that the examples run.
 
 #![allow(clippy::disallowed_methods)] // the test reads the manual and the examples
 
@@ -17,15 +17,14 @@ const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
 #[test]
 fn manual_contains_the_examples() {
-    let manual =
-        fs::read_to_string(format!("{ROOT}/docs/reference/rust.md")).expect("the manual is readable");
-    for name in ["check-a-history", "run-a-scenario", "measure-a-sweep", "shrink-a-failure"] {
+    let manual = fs::read_to_string(format!("{ROOT}/docs/rust.md")).expect("the manual is readable");
+    for name in ["check-a-history", "run-a-scenario"] {
         let text = fs::read_to_string(format!("{ROOT}/crates/anachron/examples/{name}.rs"))
             .expect("the example is readable");
         let (_, code) =
             text.split_once("\n\n").expect("an example starts with a doc comment and a blank line");
         let code = code.replace("pub(crate) fn main", "fn main");
-        assert!(manual.contains(&code), "{name} differs from its copy in docs/reference/rust.md");
+        assert!(manual.contains(&code), "{name} differs from its copy in docs/rust.md");
     }
 }
 

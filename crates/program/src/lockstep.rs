@@ -1,5 +1,5 @@
 //! Runs a program in virtual time without a [supervisor](anachron_cell). The program takes its clocks and its seed from
-//! an extension of the protocol, which `docs/reference/lockstep.md` specifies.
+//! an extension of the protocol, which `docs/node-runtime.md#lockstep` specifies.
 //!
 //! ```text
 //! to the node:    @time 1000120000000 1767225600120000000     the monotonic and wall clocks

@@ -1,4 +1,4 @@
-//! A custom replication strategy, tested with Anachron. `docs/guides/add-a-strategy.md` explains the code.
+//! A custom replication strategy, tested with Anachron. `docs/custom-strategies.md` explains the code.
 
 mod primary_backup;
 mod table;

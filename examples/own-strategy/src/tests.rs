@@ -103,7 +103,7 @@ fn the_guide_matches_the_example() {
     let read =
         |path: &str| std::fs::read_to_string(format!("{}/../../{path}", env!("CARGO_MANIFEST_DIR"))).unwrap();
     let unindent = |text: &str| text.lines().map(str::trim_start).collect::<Vec<_>>().join("\n");
-    let guide = read("docs/guides/add-a-strategy.md") + &read("docs/reference/strategy-api.md");
+    let guide = read("docs/custom-strategies.md");
     let pieces: Vec<&str> = guide.split("```").collect();
     let (blocks, _) = pieces.as_chunks::<2>();
     assert!(blocks.len() >= 8, "the guide has only {} blocks", blocks.len());
@@ -116,7 +116,7 @@ fn the_guide_matches_the_example() {
                 "the failure message is now:\n{message}"
             );
         } else {
-            let (_, link) = prose.rsplit_once("](../../").expect("a link precedes the block");
+            let (_, link) = prose.rsplit_once("](../").expect("a link precedes the block");
             let (path, _) = link.split_once(')').unwrap();
             assert!(unindent(&read(path)).contains(&unindent(block)), "this is not in {path}:\n{block}");
         }

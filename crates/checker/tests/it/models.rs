@@ -96,12 +96,12 @@ fn every_model_operation_can_be_parsed() {
 
 #[test]
 fn every_model_is_documented() {
-    let docs = include_str!("../../../../docs/reference/models.md");
+    let docs = include_str!("../../../../docs/models.md");
     let rows: Vec<&str> = docs.lines().filter(|line| line.starts_with("| `")).collect();
     for model in Model::ALL {
         let name = format!("`{model}`");
         let is_documented =
             rows.iter().any(|row| row.split('|').nth(1).is_some_and(|names| names.contains(&name)));
-        assert!(is_documented, "docs/reference/models.md has no row for {model}");
+        assert!(is_documented, "docs/models.md has no row for {model}");
     }
 }

@@ -1,4 +1,4 @@
-//! Parses and validates a cluster file. `docs/reference/cluster-file.md` describes the format.
+//! Parses and validates a cluster file. `docs/cluster-file.md` describes the format.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

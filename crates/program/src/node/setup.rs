@@ -386,7 +386,7 @@ fn describe_missing_lockstep(observation: &str) -> String {
     format!(
         "the program does not implement the lockstep protocol: {observation}\n\
          hint: for an assignment, replace `runtime.py` with the current one from Anachron's `assignments` directory\n\
-         hint: to implement the protocol, see docs/reference/lockstep.md\n\
+         hint: to implement the protocol, see docs/node-runtime.md#lockstep\n\
          hint: {alternative}"
     )
 }

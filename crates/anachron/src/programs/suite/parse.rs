@@ -1,4 +1,4 @@
-//! Parses and validates a suite file. `docs/reference/suite-format.md` describes the format.
+//! Parses and validates a suite file. `docs/teaching.md#suites` describes the format.
 
 use std::fmt::{Display, Write as _};
 use std::path::{Path, PathBuf};

@@ -44,7 +44,7 @@ func main() {
 	in, out := bufio.NewScanner(os.Stdin), json.NewEncoder(os.Stdout)
 	in.Buffer(nil, 64<<20)
 	// In lockstep, as on macOS, Windows and Arm, the node says when it has finished a step.
-	// To add timers, see Anachron's docs/reference/lockstep.md.
+	// To add timers, see Anachron's docs/node-runtime.md#lockstep.
 	if os.Getenv("ANACHRON_LOCKSTEP") != "" {
 		fmt.Println("@lockstep")
 	}

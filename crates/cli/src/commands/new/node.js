@@ -23,7 +23,7 @@ function handle(body) {
 }
 
 // In lockstep, as on macOS, Windows and Arm, the node says when it has finished a step.
-// To add timers, see Anachron's docs/reference/lockstep.md.
+// To add timers, see Anachron's docs/node-runtime.md#lockstep.
 if (process.env.ANACHRON_LOCKSTEP) process.stdout.write("@lockstep\n");
 
 require("readline").createInterface({ input: process.stdin }).on("line", (line) => {

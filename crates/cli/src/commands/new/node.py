@@ -30,7 +30,7 @@ def handle(body):
 
 
 # In lockstep, as on macOS, Windows and Arm, the node says when it has finished a step.
-# To add timers, see Anachron's docs/reference/lockstep.md.
+# To add timers, see Anachron's docs/node-runtime.md#lockstep.
 if "ANACHRON_LOCKSTEP" in os.environ:
     print("@lockstep", flush=True)
 

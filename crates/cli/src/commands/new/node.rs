@@ -33,7 +33,7 @@ fn main() {
     let mut store = HashMap::new();
     let (mut me, mut primary) = (Value::Null, Value::Null);
     // In lockstep, as on macOS, Windows and Arm, the node says when it has finished a step.
-    // To add timers, see Anachron's docs/reference/lockstep.md.
+    // To add timers, see Anachron's docs/node-runtime.md#lockstep.
     if std::env::var_os("ANACHRON_LOCKSTEP").is_some() {
         println!("@lockstep");
     }

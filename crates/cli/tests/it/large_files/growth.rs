@@ -140,7 +140,7 @@ fn work_is_linear_for_every_model() {
 }
 
 /// The levels that depend on each client's order, and therefore `--levels`, are left out unless the history is
-/// linearizable. `docs/reference/models.md` says how they grow.
+/// linearizable. `docs/models.md` says how they grow.
 #[test]
 fn work_is_linear_for_every_flag() {
     let Some(mut meter) = Meter::new() else { return };
