@@ -17,6 +17,7 @@ from . import _coverage, _executable, _frames, _parameters, _shards
 from ._compat import keyword_aliases
 from ._display import Renderable
 from ._errors import InputError
+from ._notices import Notice, read_notices
 from ._plot import Plot
 from ._progress import Progress
 from ._temporary import Directory
@@ -291,6 +292,13 @@ class Sweep(Renderable):
             found += [f"{record['variant']}{point}: {warning}" for warning in _warnings(record)]
         return found
 
+    @property
+    def notices(self) -> list[Notice]:
+        """The failures, warnings and notes of every row, including what the runs have not tested."""
+        # A merge derives them from the totals, which the files of earlier releases have too.
+        merged = self._merge(["--output", "jsonl"]).records()
+        return list(dict.fromkeys(notice for record in merged for notice in read_notices(record)))
+
     @cached_property
     def runs(self) -> pd.DataFrame:
         """One row per run that did not pass, or per run if the sweep used `every_run`."""
@@ -388,12 +396,13 @@ class Sweep(Renderable):
         with self._snapshot.open("rb") as lines:
             yield from (json.loads(line) for line in lines if line.startswith(prefix))
 
-    def _merge(self, options: list[str]) -> str:
+    def _merge(self, options: list[str]) -> _executable.Output:
         """Returns the output of `anachron merge`, which summarizes the file without repeating any runs."""
-        return _executable.call(["merge", str(self._snapshot), "--out", os.devnull, *options]).text
+        return _executable.call(["merge", str(self._snapshot), "--out", os.devnull, *options])
 
     def _render(self, options: list[str]) -> str:
-        return self._merge(options)
+        merged = self._merge(options)
+        return merged.text + merged.diagnostics
 
     def __repr__(self) -> str:
         rows = []

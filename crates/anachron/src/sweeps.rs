@@ -28,6 +28,7 @@
 //! A complete sweep file has the same bytes regardless of the number of threads, shards and interrupts. A crash loses about a
 //! second of work. Memory use does not grow with the number of seeds.
 
+mod account;
 mod build_id;
 mod compare;
 mod criterion;
@@ -41,6 +42,7 @@ mod identity;
 mod merge;
 pub mod metrics;
 mod modes;
+mod notes;
 mod options;
 mod plan;
 mod plot;
@@ -96,5 +98,3 @@ pub(crate) use saved::{Programs, Repeatability};
 #[cfg(feature = "clusters")]
 pub(crate) use tally::SavedCase;
 pub(crate) use tally::{Entry, Tally};
-#[doc(hidden)]
-pub use warnings::Warning;

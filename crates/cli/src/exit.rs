@@ -6,11 +6,10 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anachron::studies::Severity;
-use anachron::sweeps::{Criterion, Results, Row};
+use anachron::sweeps::{Criterion, Results};
 use anachron_report::notice::Failure;
 use anachron_report::{Style, text};
 
-use crate::commands::sweep::note_warnings;
 use crate::output;
 
 /// An exit code. Scripts rely on the numbers, so they never change.
@@ -124,14 +123,6 @@ impl Exit {
         CliError::Message(Self::Empty, STRICT.to_owned())
             .with_hint("fix each warning; one that quotes a name can also be accepted, with `\"allow_idle\": {\"NAME\": \"the reason\"}` in the scenario or with `--set`")
             .report()
-    }
-
-    /// Like [`strict`](Self::strict), for a sweep that may have been loaded from files.
-    pub(crate) fn strict_sweep(self, is_strict: bool, results: &Results) -> Self {
-        if self == Self::Success && is_strict && note_warnings(results, Row::strict_warnings) {
-            return CliError::Message(Self::Empty, STRICT.to_owned()).report();
-        }
-        self.strict(is_strict, results.is_fully_exercised())
     }
 
     /// Returns the exit code of a search.

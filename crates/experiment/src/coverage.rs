@@ -10,6 +10,7 @@
 
 mod agenda;
 mod checklist;
+mod faults;
 mod limitations;
 mod named;
 mod notes;
@@ -32,9 +33,10 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub(crate) use agenda::Agenda;
 pub(crate) use checklist::Checklist;
 use checklist::Subject;
+pub(crate) use faults::FaultClasses;
 pub use named::NamedSubjects;
 pub use notes::CUT_SHORT;
-pub(crate) use notes::SearchNote;
+pub(crate) use notes::{SearchNote, UNREACHABLE};
 pub(crate) use observer::ActivityObserver;
 pub use programs::{Miss, Request};
 pub use warnings::CoverageWarning;
@@ -79,6 +81,9 @@ pub struct Coverage {
     /// The situations and checks of a search, if its strategy is described.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     agenda: Option<Agenda>,
+    /// The faults of the scenarios that a search has drawn. Absent if some run has not recorded them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) fault_classes: Option<FaultClasses>,
     /// Whether the nodes of some run have not reported their final values.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -133,6 +138,11 @@ impl Coverage {
 
     /// Adds the counts of other runs of the same variant or campaign.
     pub fn merge(&mut self, other: &Self) {
+        self.fault_classes = match (self.runs, other.runs) {
+            (0, _) => other.fault_classes,
+            (_, 0) => self.fault_classes,
+            _ => self.fault_classes.zip(other.fault_classes).map(|(own, other)| own.union(other)),
+        };
         self.runs += other.runs;
         self.late_faults += other.late_faults;
         self.max_keys = self.max_keys.max(other.max_keys);

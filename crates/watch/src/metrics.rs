@@ -44,6 +44,10 @@ pub struct TraceMetrics {
 pub struct TraceDetails {
     /// Whether the cluster had lost its leader and was still without one at the end.
     pub has_unfinished_election: bool,
+    /// The number of nodes that have been a leader.
+    pub leaders: usize,
+    /// The time at which the cluster first had an available leader.
+    pub first_leader_at: Option<VirtualTime>,
     /// The traffic until the last response, by sender. The last nodes are missing if they sent nothing.
     pub sent: Vec<Sent>,
     /// The number of messages within [`IDLE_PERIOD`] after the workload.
@@ -91,6 +95,7 @@ pub struct MetricsCollector {
     /// The end of the run, excluding the final probes.
     end: VirtualTime,
     is_leader: Vec<bool>,
+    has_led: Vec<bool>,
     is_paused: Vec<bool>,
     is_crashed: Vec<bool>,
     options: CollectorOptions,
@@ -122,6 +127,7 @@ impl MetricsCollector {
             metrics: TraceMetrics::default(),
             end,
             is_leader: vec![false; nodes],
+            has_led: vec![false; nodes],
             is_paused: vec![false; nodes],
             is_crashed: vec![false; nodes],
             options,
@@ -144,6 +150,7 @@ impl MetricsCollector {
         match &event.what {
             EventKind::Role { node, leads, .. } if self.is_leader[node.index()] != *leads => {
                 self.is_leader[node.index()] = *leads;
+                self.has_led[node.index()] |= *leads;
             }
             EventKind::Crashed { node, .. } => {
                 self.is_leader[node.index()] = false;
@@ -251,8 +258,10 @@ impl MetricsCollector {
     /// Returns the metrics of a workload that lasted until its last response, or until the end of the run.
     #[doc(hidden)]
     pub fn finish_workload(self, workload_end: VirtualTime) -> (TraceMetrics, TraceDetails) {
-        let Self { mut metrics, mut reigns, traffic, options, faults, attempts, .. } = self;
+        let Self { mut metrics, mut reigns, traffic, options, faults, attempts, has_led, .. } = self;
         let mut details = TraceDetails {
+            leaders: has_led.into_iter().filter(|&has_led| has_led).count(),
+            first_leader_at: reigns.first().map(|(start, _)| *start),
             idle_messages: traffic.idle,
             faults,
             attempts: attempts.attempts,

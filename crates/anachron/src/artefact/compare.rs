@@ -84,6 +84,8 @@ fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option
         // Plots and HTML reports only present results that the command also prints.
         (Some("svg" | "pdf" | "png" | "html"), _) => true,
         (_, None) => false,
+        // So does the Markdown summary of a campaign of a scenario.
+        (_, Some((old, _))) if subcommand == "campaign" && !is_stdout && old.starts_with("### ") => true,
         (Some("csv"), Some((old, new))) => has_recorded_values(old, new, b','),
         (Some("dat"), Some((old, new))) => has_recorded_values(old, new, b'\t'),
         (_, Some((old, new))) => results::is_same_json(old, new).unwrap_or_else(|| {

@@ -89,8 +89,10 @@ fn has_same_fields(recorded: &Json, reproduced: &Json) -> bool {
         // A sweep's header hashes the scenario's text, including its descriptions.
         let is_scenario_hash = name == "digest" && recorded["kind"] == "header";
         let is_ignored = IGNORED_FIELDS.contains(&name.as_str()) && !value.is_object();
-        // These only qualify the requested metrics.
-        let is_context = name.starts_with('#') || name == "caveats";
+        // These only qualify the results. The warnings of a coverage object follow from its counts.
+        let is_context = name.starts_with('#')
+            || ["caveats", "notices", "notes"].contains(&name.as_str())
+            || name == "warnings" && recorded.get("random_faults").is_some();
         if name == "differences" {
             return is_same_value(&without_bounds_of_shares(value), &reproduced[name]);
         }

@@ -13,6 +13,7 @@ use anachron_experiment::assess::{Kind, Severity};
 use anachron_experiment::campaign::{Cause, Coverage, Digest, Generator, Runner};
 use anachron_experiment::shrink::{ShrinkError, Size};
 use anachron_experiment::strategy::{Mode, StrategyEntry};
+use anachron_report::notice::Notice;
 
 use super::{Error, Evaluator, Event, Status, StrategyMode, is_custom};
 use crate::released::ModeRun;
@@ -124,7 +125,7 @@ impl Evaluator<'_> {
             return Ok(CampaignResults { modes, options: options.clone(), is_complete: true, totals: None });
         }
         let mut sweep = self.plan_campaign(modes, options, search)?;
-        sweep.warnings().iter().for_each(|warning| self.emit(Event::Warning(warning)));
+        sweep.notices().iter().for_each(|notice| self.notify(notice));
         self.run_campaign(&mut sweep, options)
     }
 
@@ -301,7 +302,9 @@ impl Evaluator<'_> {
             }) {
                 Ok(case) => _ = cases.insert(seed, case),
                 Err(ShrinkError::Interrupted) => break,
-                Err(error) => self.emit(Event::Warning(&format!("warning: {run} was not saved: {error}"))),
+                Err(error) => {
+                    self.notify(&Notice::note("case-not-saved", format!("{run} was not saved: {error}")))
+                }
             }
         }
         cases

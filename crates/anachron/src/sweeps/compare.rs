@@ -9,6 +9,7 @@ use anachron_experiment::metrics::statistic_names;
 use anachron_experiment::strategy::mode::{Cluster, Object};
 use anachron_experiment::strategy::{Mode, StrategyEntry, built_in_strategies, modes_in};
 use anachron_experiment::{Experiment, campaign};
+use anachron_report::notice::{Account, Failure, Level, Notice, Shown};
 use anachron_report::number::count;
 use anachron_report::plot::{Chart, Panel, Plot, svg};
 use anachron_scenario::{Change, Model};
@@ -144,6 +145,32 @@ impl Comparison {
             rows.push(FixedRow { compares_variants: false, ..FixedRow::new(source, variant, experiment) });
         }
         Ok((comparison, Sweep::from_rows(header, rows, limits)?))
+    }
+
+    /// Returns the account of this comparison's sweep. Violations are among its results, so only a panic fails it: that ends a
+    /// run early, and so distorts the metrics.
+    #[doc(hidden)]
+    pub fn account(&self, results: &Results, is_strict: bool) -> Account {
+        let mut account = results.account(is_strict);
+        for (row, subject) in results.rows().zip(&mut account.subjects) {
+            let warnings = row.coverage_warnings();
+            for notice in &mut subject.notices {
+                if notice.level != Level::Warning
+                    || warnings.iter().all(|warning| warning.code != notice.code)
+                {
+                    notice.level = Level::Note;
+                }
+            }
+            if let Some((seed, message)) = row.first_panic() {
+                let text = format!("`{}` failed with seed {seed}: {message}", row.variant());
+                subject.notices.insert(0, Notice::failure(Failure::Run, "panic", text));
+            }
+        }
+        for (change, modes) in &self.overrides {
+            let text = format!("{}: {change}", modes.join(", "));
+            account.notices.push(Notice::note("adapted-scenario", text).shown(Shown::InResult));
+        }
+        account
     }
 
     /// Plots the results of this comparison's sweep.

@@ -9,6 +9,7 @@ use anachron_experiment::metrics::Selection;
 use anachron_experiment::shrink::{ShrinkError, Size};
 use anachron_scenario::Variant;
 
+use super::notes::ONE_LEADER;
 use super::rows::{RunSettings, SmallCase};
 use super::{Entry, Limits};
 use crate::released::SeedRecord;
@@ -56,6 +57,9 @@ impl FixedRow {
                 .milestones
                 .extend(run.unanswered.clients.iter().map(|client| format!("{UNANSWERED}:{client}")));
         }
+
+        let leaders = run.observed.details.as_ref().map(|details| details.leaders);
+        entry.counts.push((ONE_LEADER, (leaders == Some(1)).into()));
 
         entry.coverage = run.observed.account;
         if seed.is_multiple_of(CONTROL_INTERVAL) {

@@ -7,6 +7,8 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
+use anachron_report::notice::Notice;
+
 use super::file::{Format, StoredSweep, SweepFile};
 use super::header::Header;
 use super::plan::finished_seeds;
@@ -102,7 +104,7 @@ impl Merge {
     }
 
     /// Runs some seeds of the files again, to confirm that they belong together. `source` is the scenario, if there is one and it is
-    /// available. Returns a warning if the files are from several builds, or from one whose runs differ from this build's.
+    /// available. Returns a note if the files are from several builds, or from one whose runs differ from this build's.
     ///
     /// # Errors
     /// Fails if the runs of some files differ from those of the others, or may differ and cannot be compared.
@@ -111,7 +113,7 @@ impl Merge {
         &self,
         source: Option<&Source>,
         evaluator: &Evaluator<'_>,
-    ) -> Result<Option<String>, Error> {
+    ) -> Result<Option<Notice>, Error> {
         let [first, _, ..] = &self.shards[..] else { return Ok(None) };
         let other_build = self.shards.iter().find(|shard| shard.header.build != first.header.build);
         let sweep = if first.header.host.is_none() {
@@ -121,7 +123,10 @@ impl Merge {
         };
         let Some(sweep) = sweep else {
             return Ok(other_build.map(|_| {
-                "warning: the files are from different builds, and their runs could not be repeated here to compare them".to_owned()
+                Notice::note(
+                    "other-build",
+                    "the files are from different builds, and their runs could not be repeated here to compare them",
+                )
             }));
         };
 
@@ -145,8 +150,10 @@ impl Merge {
 
         let Some((stale, Some(mismatch))) = checked.iter().find(|(_, mismatch)| mismatch.is_some()) else {
             return Ok(other_build.map(|_| {
-                "warning: the files are from different builds, which agree on a sample of the seeds"
-                    .to_owned()
+                Notice::note(
+                    "other-build",
+                    "the files are from different builds, which agree on a sample of the seeds",
+                )
             }));
         };
         let build = describe_build(stale.header.build.as_deref());
@@ -154,9 +161,10 @@ impl Merge {
             Some(_) => MergeProblem::Mismatch(mismatch.clone()),
             None if other_build.is_some() => MergeProblem::Build(build),
             None => {
-                return Ok(Some(format!(
-                    "warning: the files are from {build}, whose runs differ from this build's, so they may not replay"
-                )));
+                let text = format!(
+                    "the files are from {build}, whose runs differ from this build's, so they may not replay"
+                );
+                return Ok(Some(Notice::note("other-build", text)));
             }
         };
         Err(Error::Merge { path: stale.path.clone(), first: first.path.clone(), problem })

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::Severity;
 use anachron_experiment::metrics::statistic_names;
+use anachron_report::notice::Notice;
 use anachron_sorted::SortedMap;
 
 use super::build_id::build_id;
@@ -50,13 +51,11 @@ impl Sweep {
         let source = &*source;
         let rows = prepare_rows(source, &header)?;
 
-        let mut warnings = Vec::new();
+        let mut notices = Vec::new();
         for FixedRow { source, variant, .. } in &rows {
             let entry = source.strategies.iter().find(|entry| entry.name == variant.strategy.name);
             let warning = entry.and_then(|entry| entry.option_warning(&variant.strategy));
-            if let Some(warning) = warning.filter(|warning| !warnings.contains(warning)) {
-                warnings.push(warning);
-            }
+            notices.extend(warning.map(|text| Notice::note("doubtful-options", text)));
             let faults = source.scenario.random_faults();
             header.crashes_all |=
                 faults.max_down.is_none() && faults.recurring().any(|fault| fault.kind.name() == "crash-all");
@@ -69,10 +68,12 @@ impl Sweep {
 
         let mut sweep = Self::from_rows(header, rows, options.limits)?;
         let metrics = &sweep.results.header.metrics;
-        warnings.extend(
-            sweep.fixed_rows().find_map(|row| row.experiment.measurement_warning(metrics)).map(str::to_owned),
-        );
-        sweep.warnings = warnings;
+        if let Some((text, hint)) =
+            sweep.fixed_rows().find_map(|row| row.experiment.measurement_warning(metrics))
+        {
+            notices.push(Notice::note("omitted-service-time", text).with_hint(hint));
+        }
+        notices.into_iter().for_each(|notice| sweep.notify(notice));
         sweep.with_storage(options, resumed, None)
     }
 
@@ -184,6 +185,7 @@ impl Sweep {
             file: None,
             stored: None,
             loaded: None,
+            notices: Vec::new(),
             warnings: Vec::new(),
         })
     }
@@ -217,7 +219,6 @@ impl Sweep {
             Some(programs) => Loaded::of_programs(stored, programs)?,
             None => Loaded::of_strategies(stored, header.build.as_deref()),
         };
-        self.warnings.extend(self.loaded.as_ref().and_then(|loaded| loaded.note.clone()));
 
         // A file must not come to claim an origin or a criterion that its earlier runs did not have.
         let saved = &stored.header;
@@ -227,6 +228,9 @@ impl Sweep {
         header.is_unpaired = saved.is_unpaired;
         if let Some((replay, saved)) = header.replay.as_mut().zip(saved.replay.as_ref()) {
             replay.keep_origin(saved);
+        }
+        for notice in self.loaded.as_ref().map(|loaded| loaded.notices.clone()).unwrap_or_default() {
+            self.notify(notice);
         }
         Ok(self)
     }
@@ -256,7 +260,7 @@ impl Sweep {
                 return Err(Error::ResumeCorrupted { path, reason });
             };
             let (path, seed) = (display_path(&path), progress.next_seed);
-            self.warnings.push(format!("warning: {path}: {reason}; resuming from seed {seed}"));
+            self.notify(Notice::note("damaged-file", format!("{path}: {reason}; resuming from seed {seed}")));
         }
         // The columns of the file cannot change.
         self.results.header.statistics.clone_from(&stored.header.statistics);

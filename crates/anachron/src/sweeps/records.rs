@@ -106,7 +106,8 @@ pub(super) fn run_csv(header: &Header, case: &Case, record: &Json) -> String {
     csv_line(case_cells(header, case).chain(cells).chain(values))
 }
 
-pub(super) fn summary_json(row: Row<'_>) -> String {
+/// Returns the record of kind `sweep` without its `notices`, for a command that has further ones.
+pub fn summary_json(row: Row<'_>) -> String {
     let (header, summary) = (row.header(), row.summary());
     let sweep = jsonl::Sweep {
         scenario: &header.scenario,
@@ -158,7 +159,7 @@ pub(super) fn summary_json(row: Row<'_>) -> String {
     if let Some(max_wait) = row.max_wait() {
         extra_fields["max_wait_ns"] = max_wait.0.into();
     }
-    if row.header().is_partial {
+    if header.is_partial || row.unfinished_note().is_some() {
         extra_fields["unfinished"] = true.into();
     }
     if !row.caveats().is_empty() {
@@ -205,8 +206,9 @@ pub(super) fn summary_csv(row: Row<'_>) -> String {
     ];
     let values =
         statistic_values(&row.header().statistics, &row.statistics()).into_iter().flatten().map(cell);
+    let notices = row.subject().notices.len().to_string();
     let broken = row.broken_guarantees().map(|runs| runs.to_string());
-    csv_line(case_cells(row.header(), row.case()).chain(cells).chain(values).chain(broken))
+    csv_line(case_cells(row.header(), row.case()).chain(cells).chain(values).chain(broken).chain([notices]))
 }
 
 pub(super) fn csv_header_row(header: &Header) -> String {
@@ -216,9 +218,10 @@ pub(super) fn csv_header_row(header: &Header) -> String {
     let statistics =
         header.statistics.iter().flat_map(|name| value_columns(name).into_iter().take(columns_per_statistic));
     let mut names = with_metric_columns(names.map(str::to_owned).collect(), statistics);
-    // It comes last, so that the other columns keep their released positions.
-    if header.checks_guarantees() && !header.every_run {
-        names.push("broken_guarantees".to_owned());
+    // These come last, so that the other columns keep their released positions.
+    if !header.every_run {
+        names.extend(header.checks_guarantees().then(|| "broken_guarantees".to_owned()));
+        names.push("notices".to_owned());
     }
     csv_line(names)
 }

@@ -215,6 +215,19 @@ impl Row<'_> {
         Some(words)
     }
 
+    /// Returns the arguments of a sweep of the row's scenario and seeds without `--chaos`, provided that they name the faults.
+    pub(super) fn arguments_with_named_faults(self) -> Option<String> {
+        let mut words = self.recorded_words()?;
+        words.retain(|word| !word.starts_with("--chaos="));
+        let variant = words.iter().position(|word| word == "--variant")?;
+        words.drain(variant..variant + 2);
+        if !self.header().is_unlimited() {
+            let seeds = self.header().all_seeds();
+            words.extend(["--seeds".to_owned(), format!("{}..{}", seeds.start, seeds.end)]);
+        }
+        words.iter().any(|word| word == "--faults").then(|| join(&words, Style::default()))
+    }
+
     /// Returns the arguments of `anachron run` that replay a seed, quoted for a shell, or `None` if the sweep has not recorded them.
     #[doc(hidden)]
     pub fn replay_arguments(self, seed: u64, style: Style) -> Option<String> {

@@ -1,6 +1,5 @@
 //! Builds the HTML report of a sweep: its rows against its seeds, and its failures by cause.
 
-mod ci;
 mod findings;
 mod result;
 mod seeds;
@@ -78,7 +77,7 @@ impl Results {
 
 impl Row<'_> {
     /// Returns the counts of the row's problems, such as `7 of 20 not linearizable, 1 undecided`.
-    fn totals(self) -> String {
+    pub(super) fn totals(self) -> String {
         let summary = self.summary();
         let broken = self.broken_guarantees();
         // Tests and campaigns, whose runs have causes, may require other models than linearizability.

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use anachron_experiment::assess::{DETERMINISM, Severity};
+use anachron_report::jsonl;
 use anachron_trace::Fingerprint;
 use anachron_vocabulary::VirtualDuration;
 use serde_json::{Map, Value as Json};
@@ -127,7 +128,7 @@ impl Results {
 
     /// Returns whether every run has an account of what it exercised, and no row has a [warning](Coverage::warnings).
     pub fn is_fully_exercised(&self) -> bool {
-        self.rows().all(|row| row.unrecorded_warning().is_none() && row.warnings().is_empty())
+        self.rows().all(|row| row.coverage_warnings().is_empty())
     }
 
     /// Returns the identity of a run of a node program or a cluster, if its seed is the first with its cause.
@@ -216,7 +217,7 @@ impl Results {
 /// The results of one variant at one combination of parameter values.
 #[derive(Clone, Copy, Debug)]
 pub struct Row<'a> {
-    results: &'a Results,
+    pub(super) results: &'a Results,
     pub(crate) index: usize,
 }
 
@@ -393,30 +394,7 @@ impl<'a> Row<'a> {
 
     /// Returns a sentence for each reason why the statistics could mislead, such as overload or an unfinished election.
     pub fn caveats(self) -> Vec<String> {
-        let header = self.header();
-        let sums = &self.tally().metrics;
-        let mut caveats = sums.caveats(&header.metrics);
-        if !self.summary().all_runs_identical() {
-            caveats.extend(sums.interval_caveat(&header.metrics));
-        }
-        caveats.extend(
-            self.baseline().and_then(|row| sums.comparison_caveat(&row.tally().metrics, &header.metrics)),
-        );
-        if header.is_unpaired && self.baseline().is_some() {
-            caveats.push(
-                "the baseline was chosen after the sweep, so the differences are not paired by seed and their intervals may be \
-                 wider than necessary"
-                    .to_owned(),
-            );
-        }
-        let revised = header.metrics_revised_since(header.metric_version);
-        if !revised.is_empty() {
-            caveats.push(format!(
-                "an earlier release measured {}, under definitions that have since been corrected",
-                revised.join(", ")
-            ));
-        }
-        caveats
+        self.metric_notes().into_iter().map(|note| note.text).collect()
     }
 
     /// Returns the length from which a wait counts against `available`, unless that is not selected or an earlier release measured it.
@@ -446,6 +424,6 @@ impl<'a> Row<'a> {
 
     /// Returns the row as a JSON Lines record of kind `sweep`.
     pub fn to_json(self) -> String {
-        records::summary_json(self)
+        jsonl::with_field(&records::summary_json(self), "notices", &self.notices_json())
     }
 }

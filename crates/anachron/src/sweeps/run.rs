@@ -10,6 +10,7 @@ use anachron_experiment::Experiment;
 use anachron_experiment::assess::{SeedSearch, Severity};
 use anachron_experiment::metrics::Selection;
 use anachron_experiment::shrink::{ShrinkError, Size};
+use anachron_report::notice::Notice;
 
 use super::drawn::DrawnRow;
 use super::file::{StoredSweep, SweepFile};
@@ -59,6 +60,9 @@ pub struct Sweep {
     pub(super) stored: Option<StoredSweep>,
     /// The stored results, until they have been confirmed.
     pub(super) loaded: Option<Loaded>,
+    /// What is known before the runs.
+    pub(super) notices: Vec<Notice>,
+    /// The same as text.
     pub(super) warnings: Vec<String>,
 }
 
@@ -73,8 +77,10 @@ impl Sweep {
     #[cfg(feature = "clusters")]
     pub(crate) fn with_lookahead(mut self, lookahead: fn(u64) -> u64) -> Self {
         if self.loaded.is_some() && !self.remaining_seeds().is_empty() {
-            self.warnings
-                .push("note: the loaded seeds run again, to restore the state of the search".to_owned());
+            self.notify(Notice::note(
+                "seeds-repeated",
+                "the loaded seeds run again, to restore the state of the search",
+            ));
         }
         Self { lookahead: Some(lookahead), ..self }
     }
@@ -110,6 +116,19 @@ impl Sweep {
     /// a file from another build. For a node program or a cluster, also says what was loaded from the sweep file.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
+    }
+
+    /// Returns the same as [`warnings`](Self::warnings), with their parts.
+    #[doc(hidden)]
+    pub fn notices(&self) -> &[Notice] {
+        &self.notices
+    }
+
+    pub(super) fn notify(&mut self, notice: Notice) {
+        if !self.notices.contains(&notice) {
+            self.warnings.push(notice.lines());
+            self.notices.push(notice);
+        }
     }
 
     /// Returns the set of output files. A file opened through it cannot overwrite the scenario or the sweep file.

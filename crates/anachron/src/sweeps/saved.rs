@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use anachron_checker::VerdictKind;
 use anachron_experiment::assess::Severity;
 use anachron_experiment::sweep::in_batches;
+use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
@@ -149,8 +150,8 @@ pub(super) struct Loaded {
     required: usize,
     binaries: FileHashes,
     repeatability: Repeatability,
-    /// The message that says what was loaded, if that is worth saying.
-    pub(super) note: Option<String>,
+    /// The notes on what was loaded, if that is worth saying.
+    pub(super) notices: Vec<Notice>,
 }
 
 impl Loaded {
@@ -173,12 +174,13 @@ impl Loaded {
         let required = runs.len() + if is_same_build || header.host.is_some() { 0 } else { optional.len() };
         runs.extend(optional);
         let note = (!is_same_build).then(|| {
-            format!(
-                "warning: `{}` is from {}; a sample of its seeds runs again, which cannot show that all the others still apply\n\
-                 hint: if a strategy has changed, start over with `--out` and `--replace`",
+            let text = format!(
+                "`{}` is from {}; a sample of its seeds runs again, which cannot show that all the others still apply",
                 display_path(&stored.path),
                 describe_build(header.build.as_deref())
-            )
+            );
+            Notice::note("other-build", text)
+                .with_hint("if a strategy has changed, start over with `--out` and `--replace`")
         });
         tallies.iter().any(|tally| tally.summary.seeds > 0).then(|| Self {
             path: stored.path.clone(),
@@ -190,7 +192,7 @@ impl Loaded {
             } else {
                 Repeatability::Required
             },
-            note,
+            notices: Vec::from_iter(note),
         })
     }
 
@@ -207,17 +209,17 @@ impl Loaded {
         let run = run.filter(|_| repeatability != Repeatability::Impossible);
         let (name, runs) = (display_path(&path), count(tally.summary.seeds, "run"));
         let rerun = run.map(|run| format!("; running seed {} again to confirm them", run.seed));
-        let warning = stored.header.host.is_none().then(|| {
-            format!(
-                "\nwarning: `{name}` is from an earlier build, which did not record the programs or the version of the host simulation\n\
-                 hint: if either has changed, start over with `--out` and `--replace`"
-            )
-        });
-        let note = format!(
-            "Loaded {runs} from `{name}`{}{}",
-            rerun.unwrap_or_default(),
-            warning.unwrap_or_default()
-        );
+        let mut notices = vec![Notice::note(
+            "loaded-runs",
+            format!("loaded {runs} from `{name}`{}", rerun.unwrap_or_default()),
+        )];
+        if stored.header.host.is_none() {
+            let text = format!(
+                "`{name}` is from an earlier build, which did not record the programs or the version of the host simulation"
+            );
+            let hint = "if either has changed, start over with `--out` and `--replace`";
+            notices.push(Notice::note("other-build", text).with_hint(hint));
+        }
         let runs = Vec::from_iter(run);
         Ok(Some(Self {
             path,
@@ -225,7 +227,7 @@ impl Loaded {
             runs,
             binaries: tally.binaries.clone(),
             repeatability,
-            note: Some(note),
+            notices,
         }))
     }
 

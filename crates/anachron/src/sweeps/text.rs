@@ -7,18 +7,21 @@ mod remarks;
 mod tables;
 
 use anachron_report::Style;
+use anachron_report::notice::Account;
 use anachron_report::text::paragraph;
 
 use super::Results;
-pub use coverage::{exercised, notes, warnings};
-pub use headline::{headline, injected_bugs, verdict};
+pub use super::records::summary_json;
+pub use coverage::exercised;
+pub(super) use headline::summary;
+pub use headline::{injected_bugs, verdict};
 pub use metrics::{Table, metrics_table};
 pub(crate) use remarks::describe_anomaly;
-pub use remarks::{all_caveats, caveats, describe_group};
+pub use remarks::{describe_group, notes};
 pub use tables::dash;
 pub(super) use tables::failed;
 
-/// What [`totals_with`] prints, and how.
+/// What [`totals`] prints, and how.
 #[derive(Clone, Copy, Default)]
 #[doc(hidden)]
 #[allow(clippy::struct_excessive_bools)] // the parts of the output are independent
@@ -34,19 +37,14 @@ pub struct Layout {
     pub has_long_tables: bool,
 }
 
-/// Like [`totals_with`], for a [`Layout`] that is at most brief.
-pub fn totals(results: &Results, is_brief: bool, style: Style) -> String {
-    totals_with(results, Layout { is_brief, ..Layout::default() }, style)
-}
-
-/// Returns the verdict, the tables and the remarks.
-pub fn totals_with(results: &Results, layout: Layout, style: Style) -> String {
-    let mut remarks = paragraphs(&remarks::all_remarks(results, layout), style);
+/// Returns the headline of the sweep's `account`, the tables and the remarks.
+pub fn totals(results: &Results, account: &Account, layout: Layout, style: Style) -> String {
+    let mut remarks = paragraphs(&remarks::all_remarks(results, layout), style) + &notes(results, style);
     if !layout.is_brief && (layout.has_long_tables || !layout.omits_exercised) {
         remarks += &exercised(results, style);
     }
     let mut sections = vec![
-        verdict(results, style),
+        verdict(results, account, style),
         tables::summary_table(results, layout, style),
         metrics::metrics_text(results, layout, style),
         remarks,

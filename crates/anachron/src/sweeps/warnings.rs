@@ -5,55 +5,43 @@
 use anachron_experiment::CUT_SHORT;
 use anachron_experiment::assess::{Severity, UNANSWERED};
 use anachron_history::describe_unanswered;
+use anachron_report::notice::{Level, Notice};
 use anachron_report::number::{count, thousands};
-use anachron_report::{Style, text};
 
 use super::Row;
 use crate::strategy::operation_coverage;
 
-/// A reason to doubt a pass.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
-pub struct Warning {
-    /// The problem.
-    pub text: String,
-    /// What to do about it. It may be empty.
-    pub hint: String,
-}
-
-impl Warning {
-    /// Returns a warning for each of a row's [`caveats`](Row::caveats).
-    #[doc(hidden)]
-    pub fn of_caveats(row: Row<'_>) -> Vec<Self> {
-        row.caveats().iter().map(|caveat| Self::new(caveat, "")).collect()
-    }
-
-    pub(super) fn new(text: &str, hint: &str) -> Self {
-        Self { text: text::sanitize(text, Style::default()), hint: text::sanitize(hint, Style::default()) }
-    }
-}
-
 impl Row<'_> {
-    /// Returns the warnings that are always printed.
-    #[doc(hidden)]
-    pub fn warnings(self) -> Vec<Warning> {
+    /// Returns the reasons to doubt a pass.
+    pub(super) fn warnings(self) -> Vec<Notice> {
+        self.coverage_warnings().into_iter().chain(self.empty_runs_warning()).collect()
+    }
+
+    /// Returns the warnings about what the runs have exercised.
+    pub(super) fn coverage_warnings(self) -> Vec<Notice> {
         let coverage = self.coverage();
         let mut found = coverage.warnings();
         found.retain(|warning| warning.name == CUT_SHORT || !self.accepts(&warning.name));
-        let mut warnings: Vec<Warning> =
-            found.iter().map(|warning| Warning::new(&warning.text, &warning.hint)).collect();
+        let mut warnings: Vec<Notice> =
+            found.iter().map(|warning| self.coverage_notice(Level::Warning, warning)).collect();
 
         // The totals of an earlier release have only the count.
         let cut_off = self.summary().cut_off;
         if cut_off > 0 && found.iter().all(|warning| warning.name != CUT_SHORT) {
-            warnings.push(Warning::new(&format!("{} reached the step limit", count(cut_off, "run")), ""));
+            warnings.push(Notice::warning(
+                CUT_SHORT,
+                format!("{} reached the step limit", count(cut_off, "run")),
+            ));
         }
         warnings.extend(self.unanswered_warning());
         warnings.extend(self.partial_warning());
+        warnings.extend(self.unrecorded_warning());
 
         if self.header().modes().is_some() && self.severity() < Severity::Failure {
             for (name, text) in operation_coverage::failed_operations(coverage) {
-                warnings.extend(self.named_warning(name, &text, "check that the strategy serves it"));
+                let warning = self.named_warning(name, &text, "check that the strategy serves it");
+                warnings
+                    .extend(warning.map(|warning| Notice { code: "not-exercised".to_owned(), ..warning }));
             }
             let unreached = coverage.unreached().collect::<Vec<_>>().join("; ");
             if !unreached.is_empty() && !coverage.notes_unreached_states() {
@@ -64,28 +52,20 @@ impl Row<'_> {
         warnings
     }
 
-    /// Returns the reasons for which only `--strict` rejects the row.
-    #[doc(hidden)]
-    pub fn strict_warnings(self) -> Vec<Warning> {
-        let summary = self.summary();
-        let mut warnings = Vec::from_iter(self.unrecorded_warning());
-        if self.tally().has_too_many_empty_runs(self.header(), true) {
-            let text = format!(
-                "{} of {} had no successful operation",
-                thousands(summary.nothing_observed),
-                count(summary.seeds, "run")
-            );
-            warnings.extend(self.named_warning(
-                "empty-runs",
-                &text,
-                "use fewer faults, more nodes or more operations",
-            ));
+    /// Returns a warning if the policy tolerates the runs without a successful operation, but would not under `--strict`.
+    pub(super) fn empty_runs_warning(self) -> Option<Notice> {
+        if !self.tally().has_too_many_empty_runs(self.header(), true) || self.severity() != Severity::Pass {
+            return None;
         }
-        warnings
+        self.named_warning(
+            "empty-runs",
+            &self.describe_empty_runs(),
+            "use fewer faults, more nodes or more operations",
+        )
     }
 
     /// Returns a warning if some runs have no account of what they exercised.
-    pub(super) fn unrecorded_warning(self) -> Option<Warning> {
+    fn unrecorded_warning(self) -> Option<Notice> {
         if self.coverage().runs() == self.summary().seeds {
             return None;
         }
@@ -93,7 +73,7 @@ impl Row<'_> {
         self.named_warning("unrecorded-coverage", text, "run the sweep again, with `--replace`")
     }
 
-    fn partial_warning(self) -> Option<Warning> {
+    fn partial_warning(self) -> Option<Notice> {
         let header = self.header();
         if !header.is_partial {
             return None;
@@ -106,7 +86,8 @@ impl Row<'_> {
             (format!("{} of {}", thousands(finished), count(header.end_seed - header.first_seed, "seed")), "")
         };
         let text = format!("the sweep is unfinished, so the results cover only {seeds}");
-        Some(Warning::new(&text, &format!("unless it is still running, continue it with `--resume`{limit}")))
+        let hint = format!("unless it is still running, continue it with `--resume`{limit}");
+        Some(Notice::warning("unfinished", text).with_hint(hint))
     }
 
     fn accepts(self, name: &str) -> bool {
@@ -114,9 +95,10 @@ impl Row<'_> {
     }
 
     /// Returns a warning whose hint ends with its name, unless the sweep accepts that.
-    fn named_warning(self, name: &str, text: &str, remedy: &str) -> Option<Warning> {
-        (!self.accepts(name))
-            .then(|| Warning::new(text, &format!("{remedy}; or accept `{name}` in `allow_idle`")))
+    fn named_warning(self, name: &str, text: &str, remedy: &str) -> Option<Notice> {
+        (!self.accepts(name)).then(|| {
+            Notice::warning(name, text).with_hint(format!("{remedy}; or accept `{name}` in `allow_idle`"))
+        })
     }
 
     /// Returns the first seed with which a client received no response, although it does in another variant.
@@ -124,7 +106,7 @@ impl Row<'_> {
         self.milestones(&format!("{UNANSWERED}:")).map(|(_, seed)| seed).min()
     }
 
-    fn unanswered_warning(self) -> Option<Warning> {
+    fn unanswered_warning(self) -> Option<Notice> {
         let seed = self.first_unanswered_seed()?;
         let prefix = format!("{UNANSWERED}:");
         let clients = self.milestones(&prefix).filter(|&(_, first)| first == seed);

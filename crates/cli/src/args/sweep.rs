@@ -334,6 +334,9 @@ pub(crate) struct MergeArgs {
     /// Compare the metrics with another baseline: a variant or PATH=VALUE
     #[arg(long, value_name = "BASELINE")]
     pub against: Vec<String>,
+    /// Also show each variant's anomalies, what it exercised, and every note
+    #[arg(short, long)]
+    pub verbose: bool,
     /// Print and plot only these of the saved metrics
     ///
     /// Any percentile of a saved distribution can be named. The `--out` file keeps all metrics.

@@ -1,6 +1,7 @@
 //! `anachron artefact`: packages a paper's experiments so that others can rerun them.
 
 use anachron::artefact::{Artefact, Error, Executable, Options, ParsedCommand, Progress};
+use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_report::{jsonl, text};
 use clap::parser::ValueSource;
@@ -10,7 +11,7 @@ use serde_json::json;
 use crate::args::{ArtefactArgs, COMMIT, Cli};
 use crate::exit::{CliError, Exit};
 use crate::interrupt::INTERRUPTED;
-use crate::output::{Output, note};
+use crate::output::{Output, status};
 use crate::output_target::display_path;
 
 pub(crate) fn artefact(args: &ArtefactArgs, output: &mut Output) -> Result<Exit, CliError> {
@@ -20,7 +21,7 @@ pub(crate) fn artefact(args: &ArtefactArgs, output: &mut Output) -> Result<Exit,
     options.commit = COMMIT.map(str::to_owned);
     let mut printed = Ok(());
     let observer = |progress: Progress<'_>| match progress {
-        Progress::Started { number, total, command } => note(&format!("{number} of {total}: {command}")),
+        Progress::Started { number, total, command } => status(&format!("{number} of {total}: {command}")),
         Progress::Finished(figure) if printed.is_ok() => {
             let files = figure.files.keys().cloned().collect::<Vec<_>>().join(", ");
             printed = output.line(&text::sanitize(&format!("{}: {files}", figure.name()), output.style));
@@ -30,7 +31,7 @@ pub(crate) fn artefact(args: &ArtefactArgs, output: &mut Output) -> Result<Exit,
     let created =
         Artefact::create(&args.dir, &args.command_file, &executable()?, &options, &INTERRUPTED, observer);
     if let Err(error @ Error::CommandFailed { command, stderr, .. }) = &created {
-        note(stderr);
+        status(stderr);
         let hint = format!("fix this command in {}: {command}", display_path(&args.command_file));
         return Err(CliError::usage(error.to_string()).with_hint(hint));
     }
@@ -38,17 +39,18 @@ pub(crate) fn artefact(args: &ArtefactArgs, output: &mut Output) -> Result<Exit,
         (created?.figures().len() as u64, crate::source::quote_path(&args.dir, output.style));
     printed?;
     if options.include_binary && !cfg!(target_os = "linux") {
-        note(
-            "warning: the artefact has no Containerfile, because a container cannot run this platform's executable\n\
-             hint: to include one, create the artefact on Linux",
+        let text =
+            "the artefact has no Containerfile, because a container cannot run this platform's executable";
+        output.notify(
+            Notice::note("no-container", text).with_hint("to include one, create the artefact on Linux"),
         );
     }
     output.line(&format!(
         "Wrote {} to {directory}. Rerun with `anachron reproduce {directory}`.",
         count(figures, "figure")
     ))?;
-    output.json_line(|| jsonl::line("artefact", json!({ "folder": directory, "figures": figures })))?;
-    Ok(Exit::Success)
+    output.json_result(None, || jsonl::line("artefact", json!({ "folder": directory, "figures": figures })));
+    output.finish(None)
 }
 
 impl From<Error> for CliError {

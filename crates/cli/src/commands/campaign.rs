@@ -15,7 +15,7 @@ use crate::args::{CampaignArgs, VariedParameter};
 use crate::exit::{CliError, Exit};
 use crate::output::Output;
 use crate::program::{self, Placement};
-use crate::{caveats, study};
+use crate::study;
 
 /// The directory for shrunk failures if `--time` is given without `--cases`.
 const DEFAULT_CASES: &str = "failures";
@@ -26,9 +26,7 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         |path: &&Path| path.extension().is_some_and(|end| end.eq_ignore_ascii_case("html") || end == "htm");
     let html = args.report.as_deref().filter(is_html);
     let markdown = args.report.as_deref().filter(|_| html.is_none());
-    if html.is_some() {
-        caveats::start();
-    }
+    output.is_verbose = args.verbose;
     let requested = Requested {
         command: "campaign",
         html,
@@ -60,7 +58,7 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         }
     }
     output.layout.omits_exercised = !args.verbose && args.program.bin.is_none();
-    Search { target, options, view, requested, cases, examples: Examples::None, advice: None }.run(output)
+    Search { target, options, view, requested, cases, examples: Examples::None, held_fixed: None }.run(output)
 }
 
 /// Returns the arguments that describe a scenario, apart from the names, which may be modes.

@@ -15,7 +15,7 @@ use anachron::sweeps::{Results, Row, RunIdentity, Storage};
 use anachron_report::number::{count, format_elapsed};
 use anachron_report::{Style, jsonl, verdict};
 
-use super::sweep::{ensure_distinct, print_causes, print_results, print_warnings, show_progress};
+use super::sweep::{ensure_distinct, print_causes, print_results, show_progress};
 use crate::args::ClusterArgs;
 use crate::diagnostic::scenario_errors;
 use crate::exit::{CliError, Context, Exit};
@@ -102,7 +102,9 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
             if writes_files {
                 note("warning: there is no failing run to write files for\nhint: select a run with `--seed`");
             }
-            return Ok(Exit::of_search(totals).strict_sweep(args.strict && !totals.is_shard(), totals));
+            return Ok(
+                Exit::of_search(totals).strict(args.strict, !totals.account(true).fails_only_by_warnings())
+            );
         }
     };
     let saved = saved.and_then(|mut saved| saved.remove(&seed)).filter(|_| args.guided);
@@ -298,7 +300,7 @@ fn search(
     }
     let (sweep, runs) =
         exit_on_signal(|| cluster.search(&options, args.guided, saves_runs.then_some(directory)))?;
-    sweep.warnings().iter().for_each(|warning| note(warning));
+    output.notify_all(sweep.notices().to_vec());
     let (start, progress) = (Instant::now(), show_progress("testing", &sweep, output));
     let mut printed = Ok(());
     let results = sweep.run_with(&INTERRUPTED, |runs| {
@@ -323,6 +325,7 @@ fn search(
         })?;
     }
     let summary = format!("{} in {}", count(results.runs(), "run"), format_elapsed(start.elapsed()));
+    output.add(results.account(args.strict));
     let failure = first_failure(&results);
     let coverage = Coverage::of_sweep(&results);
     output.json_line(|| coverage.json_line())?;
@@ -337,7 +340,7 @@ fn search(
             Some(replay_command(args, seed, file, results.identity(seed), style))
         };
         print_causes(&results, &replay, output)?;
-        print_warnings(&results, output)?;
+        output.print_notices()?;
     }
     let seeds = coverage.seeds_text(&saved, output.style);
     if !seeds.is_empty() {

@@ -1,7 +1,8 @@
 //! `anachron compare`: compares the cost of strategies under the same operations and faults.
 
 use anachron::scenarios::Source;
-use anachron::sweeps::{Comparison, Error, ImageFile, Results, Warning, metrics};
+use anachron::sweeps::{Comparison, Error, ImageFile, Results, metrics, text};
+use anachron_report::notice::Notice;
 use anachron_report::number::thousands;
 use anachron_report::text::{paragraph, table};
 use anachron_report::{Style, jsonl};
@@ -11,7 +12,7 @@ use super::sweep;
 use crate::args::{ChaosArg, CompareArgs};
 use crate::exit::{CliError, Exit};
 use crate::interrupt::exit_on_signal;
-use crate::output::{Output, note};
+use crate::output::Output;
 use crate::program::{self, Loaded, Placement, Request};
 
 const LEGEND: &str = "(read, write: median latency; success: operations that succeeded; minority: success rate on the \
@@ -25,7 +26,7 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
     let planned = plan(&source, &modes, seeds, args.budget.limits());
     if let Ok((Comparison { skipped, .. }, _)) | Err(Error::NoModes { skipped, .. }) = &planned {
         for (mode, reason) in skipped {
-            note(&format!("warning: skipping `{mode}`: {reason}"));
+            output.notify(Notice::note("skipped-mode", format!("skipping `{mode}`: {reason}")));
         }
     }
     let (comparison, mut sweep) = planned?;
@@ -34,25 +35,20 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
         args.plot.as_deref().map(|path| ImageFile::open(path, sweep.outputs())).transpose()
     })?;
     let results = sweep::run(&mut sweep, output)?;
-    results.rows().try_for_each(|row| output.json_line(|| row.to_json()))?;
+    output.add(comparison.account(&results, args.strict));
+    sweep::print_summaries(&results, output);
     for (change, modes) in &comparison.overrides {
         output.json_line(|| jsonl::line("override", json!({ "variants": modes, "text": change })))?;
     }
     output.text(&render(&comparison, &results, output.style))?;
-    sweep::print_warnings(&results, output)?;
-    sweep::note_warnings(&results, Warning::of_caveats);
+    output.print_notices()?;
     if !results.is_complete() {
         return Ok(Exit::Interrupted);
     }
-    // Report a panic as an error, because it ends its run early and so distorts the metrics.
-    if let Some((row, (seed, message))) = results.rows().find_map(|row| Some((row, row.first_panic()?))) {
-        return Err(CliError::Message(
-            Exit::RunFailure,
-            format!("`{}` failed with seed {seed}: {message}", row.variant()),
-        ));
+    if let Some(plot) = plot.filter(|_| results.rows().all(|row| row.first_panic().is_none())) {
+        plot.write(&comparison.to_svg(&results))?;
     }
-    plot.map_or(Ok(()), |plot| plot.write(&comparison.to_svg(&results)))?;
-    Ok(Exit::Success.strict(args.strict, results.is_fully_exercised()))
+    output.finish(None)
 }
 
 /// Returns the scenario and the modes to compare. An empty list stands for all.
@@ -122,7 +118,7 @@ fn render(comparison: &Comparison, results: &Results, style: Style) -> String {
             failed,
         ]);
     }
-    let mut text = table(&rows, style) + &paragraph("", LEGEND, style);
+    let mut text = table(&rows, style) + &paragraph("", LEGEND, style) + &text::notes(results, style);
     text.extend(
         comparison
             .overrides

@@ -8,24 +8,20 @@ use anachron::studies::Severity;
 use anachron::sweeps::grid::Grid;
 use anachron::sweeps::{Error, Merge, Recorded, Results, Row};
 use anachron_report::Style;
+use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_report::text::{paragraph, sanitize};
 
-use super::sweep::report::{self, Reports, Requested};
+use super::sweep::report::{Reports, Requested};
 use super::sweep::{accepted_by, ensure_distinct, print_results, saved};
 use crate::args::MergeArgs;
-use crate::exit::{CliError, Exit};
+use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal};
-use crate::output::{Output, note};
-use crate::{caveats, source, study};
-
-const MISSING_SCENARIO: &str = "warning: the report cannot open its runs, because the sweep's scenario is missing or has changed\n\
-                                hint: merge in the sweep's directory, or pass the original file with `--scenario`";
+use crate::output::Output;
+use crate::{source, study};
 
 pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliError> {
-    if args.report.is_some() {
-        caveats::start();
-    }
+    output.is_verbose = args.verbose;
     // A path may be a named pipe, and opening one can block, so let a signal exit immediately.
     let mut merge = exit_on_signal(|| Merge::open(&args.files))?;
     if let Some(path) = &args.scenario {
@@ -68,9 +64,9 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
         style: &args.style,
         is_strict: args.strict,
     };
-    let reports = Reports::open(&requested, &results, merge.outputs())?;
+    let mut reports = Reports::open(&requested, &results, merge.outputs(), output)?;
     let confirmed_source = if confirms_runs { source.as_ref() } else { None };
-    merge.confirm(confirmed_source, &study::evaluator())?.inspect(|warning| note(warning));
+    output.notify_all(merge.confirm(confirmed_source, &study::evaluator())?);
     merge.write(Some(&INTERRUPTED))?;
 
     let seeds = count(results.rows().map(|row| row.summary().seeds).max().unwrap_or(0), "seed");
@@ -80,17 +76,20 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
         &format!("{}: merged {seeds} from {files}", results.scenario()),
         output.style,
     ))?;
+    let source = source.filter(|source| replays_source && has_variants_of(source, &results));
+    reports.add_results(&results, source.as_ref(), output)?;
     print_results(&results, output)?;
     print_saved_failures(&results, output)?;
-    let source = source.filter(|source| replays_source && has_variants_of(source, &results));
-    print_replays(&results, &report::build(&results, source.as_ref(), None, output.style)?, output)?;
+    reports.grid().map_or(Ok(()), |grid| print_replays(&results, grid, output))?;
 
     let has_scenario = matches!(results.recorded(), Recorded::Scenario { .. }) && !results.has_programs();
     if args.report.is_some() && source.is_none() && has_scenario {
-        note(MISSING_SCENARIO);
+        let text = "the report cannot open its runs, because the sweep's scenario is missing or has changed";
+        let hint = "merge in the sweep's directory, or pass the original file with `--scenario`";
+        output.notify(Notice::note("missing-scenario", text).with_hint(hint));
     }
-    let exit = if args.strict { Exit::of_search(&results) } else { Exit::Success };
-    reports.write(&results, source.as_ref(), None, exit, output.style)
+    let exit = reports.finish(&results, &Context::of_search(&results), output)?;
+    Ok(if args.strict { exit } else { Exit::Success })
 }
 
 /// Returns whether a scenario has the variant of every row. That of an edited file may not.
@@ -160,9 +159,8 @@ fn print_saved_failures(results: &Results, output: &mut Output) -> Result<(), Cl
     }
     output.flush()?;
     if is_missing {
-        note(
-            "hint: to write those files here, repeat the search's command with `--resume` and the merged file, without `--shard` and `--out`",
-        );
+        let hint = "to write them, repeat the search's command with `--resume` and the merged file, without `--shard` and `--out`";
+        output.notify(Notice::note("missing-cases", "some of the saved runs are not here").with_hint(hint));
     }
     Ok(())
 }

@@ -5,12 +5,13 @@ use std::sync::atomic::Ordering;
 use anachron::sweeps::metrics::{self, built_in_metrics};
 use anachron::{Experiment, RunResult};
 use anachron_report::jsonl;
+use anachron_report::notice::Notice;
 use anachron_report::text::paragraph;
 use serde_json::json;
 
 use crate::exit::CliError;
 use crate::interrupt::INTERRUPTED;
-use crate::output::{Output, note};
+use crate::output::Output;
 
 pub(super) fn list(output: &mut Output) -> Result<(), CliError> {
     let width = built_in_metrics().iter().map(|metric| metric.name.len()).max().unwrap_or(0);
@@ -59,13 +60,11 @@ pub(super) fn print_for_run(
     }
     let statistics = sums.statistics(selected);
     output.flush()?;
-    experiment.measurement_warning(selected).inspect(|warning| note(warning));
-    for caveat in sums.caveats(selected) {
-        note(&format!("warning: {caveat}"));
+    if let Some((text, hint)) = experiment.measurement_warning(selected) {
+        output.notify(Notice::note("omitted-service-time", text).with_hint(hint));
     }
-    if let Some(max_wait) = sums.max_wait() {
-        note(&metrics::describe_max_wait(max_wait));
-    }
+    output.notify_all(sums.named_caveats(selected).into_iter().map(|(code, text)| Notice::note(code, text)));
+    output.notify_all(sums.max_wait().map(|wait| Notice::note("max-wait", metrics::describe_max_wait(wait))));
     if selected.is_empty() {
         return Ok(());
     }

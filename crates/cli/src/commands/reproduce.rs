@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use anachron::artefact::published::{self, Agreement, Reproducer};
 use anachron::artefact::{Artefact, Differences, Error, Figure};
+use anachron_report::notice::{Account, Failure, Notice, Shown, Subject};
 use anachron_report::number::{count, format_elapsed};
 use anachron_report::{jsonl, text};
 use serde_json::json;
@@ -13,7 +14,7 @@ use serde_json::json;
 use crate::args::ReproduceArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::INTERRUPTED;
-use crate::output::{Output, note};
+use crate::output::{Output, status};
 use crate::output_target::{OutputTarget, display_path};
 use crate::progress::Progress;
 
@@ -36,14 +37,10 @@ fn rerun_artefact(artefact: &Artefact, filters: &[String], output: &mut Output) 
     let executable = super::artefact::executable()?;
     let mut reproduction = artefact.prepare(&executable)?;
     for name in artefact.changed_files() {
-        note(&format!(
-            "warning: `{}` has changed since the artefact was created",
-            display_path(name.as_ref())
-        ));
+        let text = format!("`{}` has changed since the artefact was created", display_path(name.as_ref()));
+        output.notify(Notice::note("changed-file", text));
     }
-    if let Some(warning) = artefact.engine_warning() {
-        note(&format!("warning: {warning}"));
-    }
+    output.notify_all(artefact.engine_warning().map(|text| Notice::note("other-engine", text)));
     let (mut total, mut reproduced) = (0, 0);
     for (index, figure) in artefact.figures().iter().enumerate().filter(|(_, figure)| figure.matches(filters))
     {
@@ -63,27 +60,31 @@ fn rerun_artefact(artefact: &Artefact, filters: &[String], output: &mut Output) 
              and see the changelog for metrics that have been corrected since",
         )?;
     }
-    Ok(if reproduced < total { Exit::Diverged } else { Exit::Success })
+    output.finish(None)
 }
 
 fn print_figure(figure: &Figure, differences: &Differences, output: &mut Output) -> Result<(), CliError> {
     let (Differences { results, reformatted, error, .. }, style) = (differences, output.style);
     if let Some(error) = error {
-        note(error);
+        status(error);
     }
-    let status = if results.is_empty() { "reproduced" } else { "differs" };
-    output.line(&format!("{}: {status}", text::sanitize(figure.name(), style)))?;
+    let mut subject = Subject::new(figure.name(), if results.is_empty() { "reproduced" } else { "differs" });
+    output.line(&format!("{}: {}", text::sanitize(figure.name(), style), subject.summary))?;
     for difference in results {
         let lines: Vec<String> = difference.lines().map(|line| text::sanitize(line, style)).collect();
         output.line(&format!("    {}", lines.join("\n")))?;
+        subject
+            .notices
+            .push(Notice::failure(Failure::Diverged, "differs", lines.join(" ")).shown(Shown::InResult));
     }
     if results.is_empty() && !reformatted.is_empty() {
         let names = text::sanitize(&reformatted.join(", "), style);
         output.line(&format!("    the results match, but this release formats {names} differently"))?;
     }
     let fields = json!({ "title": figure.title, "command": figure.command, "differs": results, "reformatted": reformatted });
-    output.json_line(|| jsonl::line("figure", fields))?;
-    Ok(output.flush()?)
+    let index = output.add(Account::new("artefact", "", vec![subject]));
+    output.json_result(Some(index), || jsonl::line("figure", fields));
+    Ok(output.release()?)
 }
 
 fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, CliError> {
@@ -136,9 +137,9 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
         output.flush()?;
         measurements.push(measurement);
     }
-    note(&format!("{} in {}", count(measurements.len() as u64, "figure"), format_elapsed(start.elapsed())));
+    status(&format!("{} in {}", count(measurements.len() as u64, "figure"), format_elapsed(start.elapsed())));
     if measurements.len() < figures.len() {
-        note("interrupted: the results are incomplete, so no report was written");
+        status("interrupted: the results are incomplete, so no report was written");
         return Ok(Exit::Interrupted);
     }
     if let Some(report) = report {
@@ -150,10 +151,10 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
             let path = drawing.draw(directory, args.seeds, args.budget.limits(), &INTERRUPTED)?;
             drop(progress);
             let Some(path) = path else { return Ok(Exit::Interrupted) };
-            note(&format!("wrote `{}`", display_path(&path)));
+            status(&format!("wrote `{}`", display_path(&path)));
         }
     } else if !drawings.is_empty() {
-        note("hint: to draw the curves of these experiments, add `--plots .`");
+        status("hint: to draw the curves of these experiments, add `--plots .`");
     }
     let differs = measurements.iter().any(|measurement| measurement.agreement == Agreement::Differs);
     Ok(if differs { Exit::Violation } else { Exit::Success })

@@ -13,7 +13,7 @@ use std::path::{PathBuf, absolute};
 use anachron::scenarios::Source;
 use anachron::sweeps::{Results, Sweep};
 use anachron_report::number::{count, thousands};
-use anachron_report::{Style, jsonl, text, verdict};
+use anachron_report::{Style, jsonl, verdict};
 
 use crate::args::SweepArgs;
 use crate::exit::{CliError, Exit};
@@ -21,18 +21,15 @@ use crate::interrupt::{INTERRUPTED, request_stop};
 use crate::output::Output;
 use crate::output_target::display_path;
 use crate::progress::Progress;
-use crate::{caveats, source};
+use crate::source;
 pub(super) use anachron::sweeps::text::{dash, exercised};
-pub(crate) use render::note_warnings;
-pub(super) use render::{print_causes, print_results, print_warnings};
+pub(super) use render::{print_causes, print_results, print_summaries};
 use report::Requested;
 use search::{Examples, Search, Target, View};
 pub(crate) use subject::{Subject, accepted_by};
 
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
-    if args.report.is_some() {
-        caveats::start();
-    }
+    output.is_verbose = args.verbose;
     let subject = Subject::from(args);
     let mut options = args.to_options();
     options.accepted_warnings = subject.accepted_warnings();
@@ -46,7 +43,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         }
         None => subject.load(output)?,
     };
-    let advice = if saved.is_none() { chaos_advice(&source, args, output.style) } else { None };
+    let held_fixed = if saved.is_none() { held_fixed(&source, args, output.style) } else { None };
     let requested = Requested {
         command: "sweep",
         markdown: None,
@@ -71,7 +68,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         requested,
         cases: args.cases.as_deref(),
         examples,
-        advice,
+        held_fixed,
     };
     search.run(output)
 }
@@ -81,7 +78,7 @@ fn is_measurement(args: &SweepArgs) -> bool {
 }
 
 /// Returns what a search with a random workload holds fixed, and the command that draws it.
-fn chaos_advice(source: &Source, args: &SweepArgs, style: Style) -> Option<String> {
+fn held_fixed(source: &Source, args: &SweepArgs, style: Style) -> Option<(String, String)> {
     // A measurement or a comparison holds its environment fixed on purpose.
     let is_varied = !args.vary.is_empty() || !args.flags.lists().is_empty() || !args.extra_nodes.is_empty();
     if is_measurement(args) || is_varied || args.expect.is_some() {
@@ -93,7 +90,7 @@ fn chaos_advice(source: &Source, args: &SweepArgs, style: Style) -> Option<Strin
         args.variant.iter().map(|name| format!(" --variant {}", source::quote(name.as_ref(), style)));
     let command = variants.fold(source.chaos_command(), |command, variant| command + &variant)
         + source.program_command();
-    Some(format!("{}Vary them: {command}\n", text::paragraph("Held fixed: ", &fixed, style)))
+    Some((fixed, command))
 }
 
 /// Fails if the file for a search's results is also named as another output.

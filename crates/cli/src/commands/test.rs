@@ -146,7 +146,7 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     let severity = run.status().severity();
     Ok(match totals {
         Some(totals) => Exit::of(totals.severity().max(severity), &Context::of_search(&totals))
-            .strict_sweep(args.strict && !totals.is_shard(), &totals),
+            .strict(args.strict, !totals.account(true).fails_only_by_warnings()),
         None => Exit::of(severity, &[]).strict(args.strict, run.account().warnings().is_empty()),
     })
 }
@@ -158,7 +158,7 @@ fn print_account(run: &TestRun<'_>, totals: Option<&Results>, output: &mut Outpu
     }
     if let Some(totals) = totals {
         output.text(&sweep::exercised(totals, output.style))?;
-        return Ok(sweep::print_warnings(totals, output)?);
+        return Ok(output.print_notices()?);
     }
     let coverage = run.exercised();
     output.text(&paragraph("Exercised: ", &coverage.summary(), output.style))?;
@@ -192,7 +192,7 @@ fn search<'a>(
 ) -> Result<(Results, Option<TestRun<'a>>), CliError> {
     sweep::ensure_distinct(args.search.file(), [&args.history, &args.report, &args.shrink, &args.log])?;
     let plan = exit_on_signal(|| test.plan(options, inputs))?;
-    plan.warnings().iter().for_each(|warning| note(warning));
+    output.notify_all(plan.notices().to_vec());
     let (progress, style) = (sweep::show_progress("testing", &plan, output), output.style);
     let on_run = |run: &TestRun<'_>| {
         progress.advance();
@@ -209,6 +209,7 @@ fn search<'a>(
         SearchError::Sweep(error) => error.into(),
     })?;
     drop(progress);
+    output.add(totals.account(args.strict));
     let has_excused = totals.rows().any(|row| row.excused().next().is_some());
     if options.stop_at.is_none()
         || options.time.is_some()

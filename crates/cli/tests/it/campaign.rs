@@ -62,7 +62,7 @@ fn a_clean_campaign_reports_its_coverage_and_names_the_gaps() {
         anachron(&format!("campaign raft-log --seeds {seed}"))
             .run()
             .stderr
-            .contains("note: raft-log: not reached: ")
+            .contains("note: not tested, because no run reached it: ")
     };
     assert!((0..5).any(has_gap));
 }
@@ -72,7 +72,7 @@ fn a_mode_without_a_successful_operation_does_not_pass() {
     let output = anachron("campaign raft-log --seeds 0..30 --output jsonl").run().assert_code(0);
     let empty = output.json_objects().into_iter().find(|object| object["answered"] == 0).unwrap();
     let campaign = format!("campaign raft-log --seeds {}", empty["seed"]);
-    anachron(&campaign).run().assert_code(5).assert_stdout_has("No operation succeeded in raft-log");
+    anachron(&campaign).run().assert_code(5).assert_stdout_has("raft-log was not tested");
 }
 
 #[test]

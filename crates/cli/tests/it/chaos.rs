@@ -192,9 +192,9 @@ fn swaps_often_succeed() {
 fn a_few_empty_runs_do_not_fail_a_sweep() {
     let output =
         anachron("sweep --strategy raft --nodes 2 --operations 10 --seed-count 200").run().assert_code(0);
-    output.assert_stdout_has("had no successful operations to check, starting with seed");
+    output.assert_stderr_has("had no successful operations to check, starting with seed");
     let strict = anachron("sweep --strategy raft --nodes 2 --operations 10 --seed-count 200 --strict").run();
-    strict.assert_code(5).assert_stderr_has("of 200 runs had no successful operation");
+    strict.assert_code(5).assert_stderr_has("runs had no successful operations");
 }
 
 /// Asserts that a Raft scenario passes a check, and fails it with the flags in `defect`.

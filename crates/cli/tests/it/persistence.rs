@@ -129,11 +129,13 @@ fn rewording_keeps_the_sweep_files_of_a_modified_built_in_scenario_valid() {
                 record.as_object_mut().expect("an object").remove("result");
             } else if record["kind"] == "sweep" {
                 assert_eq!(record["coverage"].take()["runs"], covered_runs);
+                record["notices"].take();
             } else if record["kind"] == "end" {
                 record["checksum"].take();
                 for sums in record["sums"].as_array_mut().expect("the sums of each variant") {
                     assert_eq!(sums["coverage"].take()["runs"], covered_runs);
                     sums.as_object_mut().expect("an object").remove("samples");
+                    sums.as_object_mut().expect("an object").remove("counts");
                 }
             }
             record

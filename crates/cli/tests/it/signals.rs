@@ -216,6 +216,7 @@ fn interrupted_sweep_reports_seeds_covered() {
     reader.read_to_string(&mut stdout).expect("the remaining output");
     let (code, _, stderr) = wait_for_exit(child);
     assert_eq!(code, Some(130), "{stderr}");
+    let stdout = stdout.split_whitespace().collect::<Vec<_>>().join(" ");
     for expected in [
         "asynchronous, semi-synchronous, raft: interrupted after ",
         " of 1,000,000,000",

@@ -2,6 +2,7 @@
 
 mod figures;
 mod labels;
+mod notices;
 mod numbers;
 mod partial;
 mod roles;

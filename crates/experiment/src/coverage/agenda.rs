@@ -1,7 +1,7 @@
 //! What a search of a described strategy is meant to test, and how far its runs have got.
 //!
 //! ```text
-//! note: not reached: hint handed off
+//! note: not tested, because no run reached it: hint handed off
 //! note: not tested, because the options turn it off: tombstone purged
 //! note: not required, because the options do not promise it: freshness of reads
 //! ```
@@ -16,6 +16,10 @@ use serde::{Deserialize, Serialize};
 use super::{Coverage, SearchNote};
 use crate::assess::choose_drill;
 use crate::strategy::{Declared, Promises, Survives};
+
+// The names of the notes on what the options rule out.
+pub(super) const SITUATIONS_OFF: &str = "situations-off";
+pub(super) const CHECKS_OFF: &str = "checks-off";
 
 /// The situations and the checks of a strategy, each with the best status that it had in any run.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -146,8 +150,9 @@ impl Coverage {
         keep_best(&mut agenda.checks, &other.checks);
     }
 
-    pub(super) fn agenda_notes(&self) -> Vec<SearchNote> {
-        let Some(Agenda { situations, checks }) = &self.agenda else { return Vec::new() };
+    /// Returns a note on the situations that the options allow, but that no run has reached.
+    pub(super) fn unreached_note(&self) -> Option<SearchNote> {
+        let situations = &self.agenda.as_ref()?.situations;
 
         // The observer also tracks states that the description does not list.
         let mut missed = names_with(situations, Status::On);
@@ -158,27 +163,26 @@ impl Coverage {
                 .map(|state| -> &str { state }),
         );
         missed.sort_unstable();
+        list_note("unreached", "not tested, because no run reached it", &missed)
+    }
 
+    /// Returns the notes on the checks that had nothing to look at, and on what the options rule out.
+    pub(super) fn agenda_notes(&self) -> Vec<SearchNote> {
+        let Some(Agenda { situations, checks }) = &self.agenda else { return Vec::new() };
         let mut turned_off = names_with(situations, Status::Off);
         turned_off.retain(|&name| self.states().all(|(state, runs)| state != name || runs == 0));
 
-        let lists = [
-            ("unreached", "not reached", missed),
-            ("situations-off", "not tested, because the options turn it off", turned_off),
-            (
-                "checks-idle",
-                "not checked, because no run gave it anything to look at",
-                names_with(checks, Status::Idle),
-            ),
-            (
-                "checks-off",
-                "not required, because the options do not promise it",
-                names_with(checks, Status::Off),
-            ),
+        let idle = names_with(checks, Status::Idle);
+        let unpromised = names_with(checks, Status::Off);
+        let notes = [
+            list_note("checks-idle", "not checked, because no run gave it anything to look at", &idle),
+            list_note(SITUATIONS_OFF, "not tested, because the options turn it off", &turned_off),
+            list_note(CHECKS_OFF, "not required, because the options do not promise it", &unpromised),
         ];
-        let lists = lists.into_iter().filter(|(.., names)| !names.is_empty());
-        lists
-            .map(|(id, label, names)| SearchNote::new(id, &format!("{label}: {}", names.join("; ")), ""))
-            .collect()
+        notes.into_iter().flatten().collect()
     }
+}
+
+fn list_note(name: &str, label: &str, items: &[&str]) -> Option<SearchNote> {
+    (!items.is_empty()).then(|| SearchNote::new(name, &format!("{label}: {}", items.join("; ")), ""))
 }

@@ -2,11 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Coverage, CoverageWarning};
+use super::agenda::{CHECKS_OFF, SITUATIONS_OFF};
+use super::{Coverage, CoverageWarning, FaultClasses};
 
 /// The name of the warning that a run was cut short, which no scenario can accept.
 #[doc(hidden)]
 pub const CUT_SHORT: &str = "cut-short";
+
+/// The name of the note on the situations that the user's settings rule out. In a saved sweep, it may be marked as a warning.
+pub(crate) const UNREACHABLE: &str = "unreachable-situations";
 
 /// A remark on the runs of a search.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -69,7 +73,12 @@ impl SearchNote {
 
     /// A saved sweep may have a warning for a check that the user's own settings rule out.
     fn makes_pass_doubtful(&self) -> bool {
-        self.is_warning && !self.name.starts_with("named ") && self.name != "recovery"
+        self.is_warning && ![UNREACHABLE, "recovery"].contains(&&*self.name)
+    }
+
+    /// A saved sweep may list the kinds of scenario that its generator has ruled out, although its runs tested the same things.
+    fn is_obsolete(&self) -> bool {
+        self.name.starts_with("named ")
     }
 
     fn describe(&self, total: u64) -> CoverageWarning {
@@ -90,11 +99,16 @@ impl SearchNote {
 
 impl Coverage {
     /// Returns what a search has not tested, and what it saw of guarantees that the strategy does not claim. Unlike
-    /// [`warnings`](Self::warnings), these do not make a pass doubtful.
+    /// [`warnings`](Self::warnings), these do not make a pass doubtful. The most important come first.
     #[doc(hidden)]
     pub fn notes(&self) -> Vec<CoverageWarning> {
-        let agenda = self.agenda_notes().into_iter().map(|note| note.describe(self.runs));
-        self.describe_notes(false).chain(agenda).chain(self.describe_idle_hooks()).collect()
+        let describe = |note: SearchNote| note.describe(self.runs);
+        let absent = self.fault_classes.and_then(FaultClasses::note).into_iter().chain(self.unreached_note());
+        let mut notes: Vec<CoverageWarning> = absent.map(describe).collect();
+        notes.extend(self.describe_notes(false));
+        notes.extend(self.describe_idle_hooks());
+        notes.extend(self.agenda_notes().into_iter().map(describe));
+        notes
     }
 
     /// Keeps the hooks that were also idle in further runs, whose list is `None` if they have not checked any.
@@ -120,6 +134,21 @@ impl Coverage {
         self.notes.iter().any(|own| own.name == note.name && own.is_observation())
     }
 
+    /// Returns whether one of the [`notes`](Self::notes) only repeats what the strategy's options imply.
+    pub fn follows_from_options(&self, note: &CoverageWarning) -> bool {
+        [SITUATIONS_OFF, CHECKS_OFF].contains(&&*note.name)
+    }
+
+    /// Returns the stable code of one of the [`warnings`](Self::warnings) or notes. Its name may be one that a scenario chose.
+    pub fn code_of<'a>(&self, warning: &'a CoverageWarning) -> &'a str {
+        let name = &*warning.name;
+        if self.subjects.iter().any(|subject| subject.name == name) || self.operations.contains_key(name) {
+            return "not-exercised";
+        }
+        // A further word is a parameter, as in `step 3`.
+        name.split(' ').next().unwrap_or(name)
+    }
+
     /// Returns the first seed whose run has shown a failure that no guarantee forbids.
     #[doc(hidden)]
     pub fn observed_seed(&self) -> Option<u64> {
@@ -141,7 +170,8 @@ impl Coverage {
     }
 
     pub(super) fn describe_notes(&self, are_warnings: bool) -> impl Iterator<Item = CoverageWarning> {
-        let notes = self.notes.iter().filter(move |note| note.makes_pass_doubtful() == are_warnings);
+        let current = self.notes.iter().filter(|note| !note.is_obsolete());
+        let notes = current.filter(move |note| note.makes_pass_doubtful() == are_warnings);
         notes.map(|note| note.describe(self.runs))
     }
 

@@ -41,6 +41,11 @@ impl Coverage {
         bugs.iter().fold(parts.join(", "), |line, bug| line + "; " + bug)
     }
 
+    /// Returns whether one of the scenario's faults has acted in some run.
+    pub fn has_faults(&self) -> bool {
+        self.entries().any(|(subject, counts)| subject.is_fault() && counts.acted > 0)
+    }
+
     /// Returns the `coverage` object of the JSON output.
     pub fn to_json(&self) -> Json {
         let list = |kind| {

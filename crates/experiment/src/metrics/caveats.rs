@@ -129,6 +129,11 @@ impl Sums {
     /// Returns a sentence for each reason why the statistics that `wanted` selects may mislead.
     #[doc(hidden)]
     pub fn caveats(&self, wanted: &[String]) -> Vec<String> {
+        self.named_caveats(wanted).into_iter().map(|(_, text)| text).collect()
+    }
+
+    /// Like [`caveats`](Self::caveats), with a stable name for each reason.
+    pub fn named_caveats(&self, wanted: &[String]) -> Vec<(&str, String)> {
         let wants = |metric| wanted.iter().any(|name| is_related(metric, split_prefix(name).1));
         let describe = |(name, hits, total): (&str, u128, u128)| {
             let misses = total.saturating_sub(hits);
@@ -191,7 +196,7 @@ impl Sums {
                 _ => return None,
             })
         };
-        self.context().filter_map(describe).collect()
+        self.context().filter_map(|figure| Some((split_prefix(figure.0).1, describe(figure)?))).collect()
     }
 
     /// Returns a sentence if there are too few runs for the interval of a percentile that `wanted` selects.
@@ -238,16 +243,16 @@ impl Experiment {
         })
     }
 
-    /// Returns a warning if these metrics include a latency that omits the processing time of the request itself.
+    /// Returns a remark and its hint if these metrics include a latency that omits the processing time of the request itself.
     #[doc(hidden)]
-    pub fn measurement_warning(&self, wanted: &[String]) -> Option<&'static str> {
+    pub fn measurement_warning(&self, wanted: &[String]) -> Option<(&'static str, &'static str)> {
         let mut faults = self.world.faults.iter().flat_map(|scheduled| scheduled.fault.parts());
         let is_misleading = !self.measurement.settings.service_time
             && wanted.iter().any(|name| is_related("latency", split_prefix(name).1))
             && faults.any(|fault| matches!(fault, Fault::Busy { .. }));
-        is_misleading.then_some(
-            "warning: `busy` delays only later requests, so a latency omits the request's own processing time\n\
-             hint: to include it, as engine 4 does, pass `--set simulation.service_time=true`",
-        )
+        is_misleading.then_some((
+            "`busy` delays only later requests, so a latency omits the request's own processing time",
+            "to include it, as engine 4 does, pass `--set simulation.service_time=true`",
+        ))
     }
 }

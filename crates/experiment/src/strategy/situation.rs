@@ -34,7 +34,7 @@ impl Situation {
         Self { conditions, ..self }
     }
 
-    /// Lists what a run needs in order to reach it. If the user's values leave no run with all of that, `--strict` fails.
+    /// Lists what a run needs in order to reach it. If the user's values leave no run with all of that, a note says so.
     #[must_use]
     pub const fn needs(self, needs: &'static [Need]) -> Self {
         Self { needs, ..self }

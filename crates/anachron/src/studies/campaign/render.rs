@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use anachron_experiment::assess::Assessment;
 use anachron_experiment::campaign::{Generator, Runner};
 use anachron_experiment::strategy::Mode;
+use anachron_report::notice::Shown;
 use anachron_report::number::count;
 use anachron_report::text::paragraph;
 use anachron_report::{Style, jsonl};
@@ -36,7 +37,7 @@ impl CampaignResults {
         let mut text = markdown_report(self.rows().map(|(result, row)| (result.mode, row, &result.digest)));
         let mut remarks = Vec::new();
         if let Some(totals) = &self.totals {
-            remarks.extend(totals.rows().flat_map(|row| text::caveats(totals, row)));
+            remarks = totals.account(false).remarks(&[Shown::Always, Shown::IfVerbose, Shown::InResult]);
         }
         remarks.extend(self.modes.iter().filter_map(ModeResult::resumed_remark));
         if !remarks.is_empty() {
@@ -97,9 +98,10 @@ impl ModeResult {
 impl Render for CampaignResults {
     fn text(&self, style: Style) -> String {
         let Some(totals) = &self.totals else { return "? No runs completed\n".to_owned() };
-        let mut text = text::totals(totals, false, style);
-        let warnings = [text::warnings(totals, Row::warnings), text::notes(totals)].concat();
-        text.extend(warnings.iter().map(|line| paragraph("", line, style)));
+        let account = totals.account(false);
+        let mut text = text::totals(totals, &account, text::Layout::default(), style);
+        let remarks = account.remarks(&[Shown::Always]).join("\n");
+        text.extend(remarks.lines().map(|line| paragraph("", line, style)));
         text.extend(totals.replay_commands().iter().map(|command| format!("Replay: {command}\n")));
         text + &self.details(style)
     }
@@ -131,6 +133,7 @@ impl Render for ModeRecord<'_> {
             "untested_models": runner.untested_models().iter().map(|model| model.name()).collect::<Json>(),
             "causes": failures.iter().map(|failure| self.cause_json(failure)).collect::<Json>(),
             "excused": row.excused().collect::<Json>(), "fallbacks": row.count(FALLBACKS), "resumed": resumed,
+            "notices": row.notices_json(),
         });
         for (name, value) in details.as_object().into_iter().flatten() {
             fields[name] = value.clone();

@@ -335,10 +335,10 @@ fn verify_csv(path: &Path, covered: Option<&StoredPrefix>, header: &Header) -> i
     let mut line = Vec::new();
     let mut prefix = read_first_line(&mut reader, &mut line)?;
     let Some(covered) = covered else {
-        // Earlier releases lacked the last column.
+        // Earlier releases lacked the last columns.
         let columns = records::csv_header_row(header);
-        let known = [&*columns, columns.trim_end_matches(",broken_guarantees")];
-        return Ok(known.iter().any(|row| line == row.as_bytes()).then_some(prefix));
+        let added = columns.as_bytes().strip_prefix(&line[..]).filter(|_| !line.is_empty());
+        return Ok(added.is_some_and(|added| added.is_empty() || added[0] == b',').then_some(prefix));
     };
     while prefix.bytes < covered.bytes
         && let Some(end) = read_line(&mut reader, &mut line)?

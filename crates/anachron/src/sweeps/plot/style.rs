@@ -2,6 +2,7 @@
 
 use anachron_experiment::metrics::{distribution_name, exact_name, split_window};
 use anachron_experiment::strategy;
+use anachron_report::notice::Notice;
 use anachron_report::number::{count, significant_digits};
 use anachron_report::plot::{Axis, Outside, Size};
 use anachron_report::{Style, text};
@@ -69,6 +70,12 @@ impl PlotStyle {
 
     /// Returns a warning for each label or axis that the plot of these results cannot follow.
     pub fn warnings(&self, results: &Results) -> Vec<String> {
+        self.notices(results).iter().map(Notice::lines).collect()
+    }
+
+    /// Returns the same as [`warnings`](Self::warnings), with their parts.
+    #[doc(hidden)]
+    pub fn notices(&self, results: &Results) -> Vec<Notice> {
         let (header, statistics) = (&results.header, selected_names(results));
         let paths: Vec<&str> = header.parameters().collect();
         let roles = self.roles(header);
@@ -122,10 +129,8 @@ impl PlotStyle {
             ("label", key, "the plot has no metric, variant, varied field or value with this name")
         });
         let warning = |(setting, key, reason): (&str, &String, &str)| {
-            format!(
-                "warning: the {setting} for `{}` is ignored: {reason}",
-                text::sanitize(key, Style::default())
-            )
+            let key = text::sanitize(key, Style::default());
+            Notice::note("ignored-plot-option", format!("the {setting} for `{key}` is ignored: {reason}"))
         };
         let is_logarithmic = |path: &str| {
             self.axis(|key| names_parameter(key, path)) == Axis { is_logarithmic: Some(true), ends: None }
@@ -137,7 +142,10 @@ impl PlotStyle {
                 && parameter_number(header, path, &case.parameters[path]).is_some_and(|x| x.value == 0.0)
         };
         let off_axis = header.cases.iter().any(is_zero).then(|| {
-            "warning: a logarithmic axis has no zero, so 0 has a separate tick at its left end".to_owned()
+            Notice::note(
+                "zero-off-axis",
+                "a logarithmic axis has no zero, so 0 has a separate tick at its left end",
+            )
         });
         let mut totals = statistics.clone();
         for (_, windows) in series::over_time(&statistics) {
@@ -155,7 +163,10 @@ impl PlotStyle {
         let lacks_distribution =
             self.distributions && totals.iter().all(|name| distribution_name(name).is_none());
         let no_distribution = lacks_distribution.then(|| {
-            "warning: no distribution is drawn, because no selected metric has many values per run".to_owned()
+            Notice::note(
+                "ignored-plot-option",
+                "no distribution is drawn, because no selected metric has many values per run",
+            )
         });
         let has_own_axis = self.distributions && !lacks_distribution || totals.is_empty();
         let x_axis = self.x_axis.iter().filter(|_| has_own_axis);
@@ -173,29 +184,33 @@ impl PlotStyle {
     /// Returns a warning for each way in which the plot falls short of these results: values beyond an axis, labels
     /// that the size has made smaller, and curves that look alike. Unlike [`warnings`](Self::warnings), it needs the runs.
     pub fn drawing_warnings(&self, results: &Results) -> Vec<String> {
+        self.drawing_notices(results).iter().map(Notice::lines).collect()
+    }
+
+    /// Returns the same as [`drawing_warnings`](Self::drawing_warnings), with their parts.
+    #[doc(hidden)]
+    pub fn drawing_notices(&self, results: &Results) -> Vec<Notice> {
         let image = Figure::new(results, self).image;
         let describe = |Outside { axis, min, max }: &Outside| {
             let values = match [min, max].map(|value| significant_digits(*value)) {
                 [min, max] if min == max => format!("the value {min}"),
                 [min, max] => format!("some values from {min} to {max}"),
             };
-            format!(
-                "warning: the axis `{}` of the plot cuts off {values}",
-                text::sanitize(axis, Style::default())
-            )
+            let axis = text::sanitize(axis, Style::default());
+            Notice::note("values-cut-off", format!("the axis `{axis}` of the plot cuts off {values}"))
         };
         let mut warnings = distinct(image.outside.iter().map(describe));
         if let Some(last) = warnings.last_mut() {
-            last.push_str("\nhint: the data files have every value; to draw them, widen `--axis`, or make it linear to show zero");
+            last.hint.push_str("the data files have every value; to draw them, widen `--axis`, or make it linear to show zero");
         }
         warnings.extend(image.shrunk_labels.map(|points| {
-            format!(
-                "warning: to fit the plot's size, its labels are {points:.1} pt high instead of 8 pt\n\
-                 hint: enlarge `--plot-size`, pass `--title \"\"`, or plot fewer metrics or rows"
-            )
+            let text = format!("to fit the plot's size, its labels are {points:.1} pt high instead of 8 pt");
+            Notice::note("small-labels", text)
+                .with_hint("enlarge `--plot-size`, pass `--title \"\"`, or plot fewer metrics or rows")
         }));
         warnings.extend(image.repeats_styles.then(|| {
-            "warning: the plot has more curves than styles, so some look alike\nhint: plot fewer variants or values".to_owned()
+            Notice::note("repeated-styles", "the plot has more curves than styles, so some look alike")
+                .with_hint("plot fewer variants or values")
         }));
         warnings
     }

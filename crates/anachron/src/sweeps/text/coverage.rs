@@ -1,4 +1,4 @@
-//! Describes what the runs of a sweep have tested, and what they have not.
+//! Describes what the runs of a sweep have tested.
 
 use anachron_experiment::Coverage;
 use anachron_experiment::assess::Severity;
@@ -6,10 +6,10 @@ use anachron_report::Style;
 use anachron_report::number::count;
 use anachron_report::text::paragraph;
 
-use super::tables::{failed, group_rows, name_rows};
+use super::tables::failed;
 use crate::strategy::findings::coverage_lines;
 use crate::strategy::operation_coverage;
-use crate::sweeps::{Criterion, Results, Row, Warning};
+use crate::sweeps::{Criterion, Results, Row};
 
 /// Returns a line for each passing row that says what it has exercised.
 pub fn exercised(results: &Results, style: Style) -> String {
@@ -58,35 +58,4 @@ fn campaign_coverage(results: &Results) -> String {
     };
     coverage_lines(total.states().map(|(state, runs)| (state, runs, applicable_runs(state))))
         + &operation_coverage::text(&total)
-}
-
-/// Returns each distinct warning that `of_row` gives, with the rows that have it and its hint.
-pub fn warnings<'a>(results: &'a Results, of_row: fn(Row<'a>) -> Vec<Warning>) -> Vec<String> {
-    group("warning", results, of_row)
-}
-
-/// Like [`warnings`], for remarks that do not make a pass doubtful.
-pub fn notes(results: &Results) -> Vec<String> {
-    group("note", results, |row| {
-        // What was not tested matters only if no bug was found.
-        let notes = if row.broken() == 0 { row.coverage().notes() } else { Vec::new() };
-        notes.iter().map(|note| Warning::new(&note.text, &note.hint)).collect()
-    })
-}
-
-fn group<'a>(level: &str, results: &'a Results, of_row: fn(Row<'a>) -> Vec<Warning>) -> Vec<String> {
-    let all = results.rows().flat_map(|row| of_row(row).into_iter().map(move |warning| (warning, row)));
-    let described = group_rows(all).into_iter().map(|(Warning { text, hint }, rows)| {
-        (hint, format!("{level}: {}: {text}", name_rows(results, &rows)))
-    });
-
-    // A hint follows the last of the warnings that it applies to.
-    let mut lines = Vec::new();
-    for (hint, warnings) in group_rows(described) {
-        lines.extend(warnings);
-        if !hint.is_empty() {
-            lines.push(format!("hint: {hint}"));
-        }
-    }
-    lines
 }

@@ -1,13 +1,16 @@
 //! Describes what the tables of a sweep have no column for.
 
 use anachron_checker::explain::AnomalyKind;
+use anachron_report::Style;
+use anachron_report::notice::{Level, Notice, Shown};
 use anachron_report::number::{count, thousands};
+use anachron_report::text::paragraph;
 
 use super::Layout;
 use super::tables::{group_rows, name_rows};
-use crate::sweeps::{Criterion, FALLBACKS, Results, Row};
+use crate::sweeps::{Criterion, Results, Row};
 
-/// Returns the failures of each row, followed by the caveats.
+/// Returns the anomalies and the failures of each row.
 pub(super) fn all_remarks(results: &Results, layout: Layout) -> Vec<String> {
     let has_phantom = results.rows().any(|row| row.summary().kinds.contains_key(&AnomalyKind::Phantom));
     let legend = (has_phantom && !layout.is_brief).then(|| {
@@ -19,17 +22,6 @@ pub(super) fn all_remarks(results: &Results, layout: Layout) -> Vec<String> {
         // A campaign of modes lists its anomalies beside their guarantees.
         remarks.extend(anomalies(row).filter(|_| !layout.is_brief && !results.shows_modes));
         remarks.extend(failures(results, row));
-    }
-
-    let identical: Vec<Row<'_>> = results.rows().filter(|row| row.summary().all_runs_identical()).collect();
-    let note = "every seed produced the same run, so no rate is estimated";
-    if layout.has_long_tables {
-        remarks.extend(identical.iter().map(|row| format!("{}: {note}", row.label())));
-        remarks.extend(results.rows().flat_map(|row| caveats(results, row)));
-    } else {
-        remarks
-            .extend((!identical.is_empty()).then(|| format!("{}: {note}", name_rows(results, &identical))));
-        remarks.extend(all_caveats(results));
     }
     remarks.extend(legend);
     remarks
@@ -83,74 +75,43 @@ fn failures(results: &Results, row: Row<'_>) -> Vec<String> {
     remarks
 }
 
-/// Returns notes on what one row has not tested, or has excused.
-pub fn caveats(results: &Results, row: Row<'_>) -> Vec<String> {
-    let limits = limits(results, row).into_iter().map(|limit| format!("{}: {limit}", row.label()));
-    excused(row).chain(limits).collect()
-}
-
-/// Like [`caveats`] for all rows, but states each note once. It omits the doubtful percentiles, which the table marks.
-pub fn all_caveats(results: &Results) -> Vec<String> {
+/// Returns the notes that belong to the text of the result, followed by their hints. Each is stated once, with its rows.
+pub fn notes(results: &Results, style: Style) -> String {
     let mut notes = Vec::new();
     for row in results.rows() {
-        let marked = row.tally().metrics.interval_caveat(&results.header.metrics);
-        let limits = limits(results, row).into_iter().filter(|limit| Some(limit) != marked.as_ref());
-        notes.extend(limits.map(|limit| (without_figures(&limit), (limit, row))));
+        let own = row.subject().notices.into_iter();
+        let own = own.filter(|note| note.level == Level::Note && note.shown == Shown::InResult);
+        notes.extend(own.map(|note| (without_figures(&note.text), (note, row))));
     }
 
-    let describe = |(_, similar): (String, Vec<(String, Row<'_>)>)| {
-        let text = &similar[0].0;
-        let [same, others] = [true, false].map(|is_same| {
-            let rows = similar.iter().filter(|(other, _)| (other == text) == is_same);
-            name_rows(results, &rows.map(|(_, row)| *row).collect::<Vec<_>>())
-        });
-        if others.is_empty() {
-            format!("{same}: {text}")
-        } else {
-            format!("{same}: {text}. The same goes for {others}, with other figures.")
+    let mut text = String::new();
+    let mut hints = Vec::new();
+    for (_, similar) in group_rows(notes.into_iter()) {
+        text += &paragraph("note: ", &describe_similar(results, &similar), style);
+        let hint = &similar[0].0.hint;
+        if !hint.is_empty() && !hints.contains(hint) {
+            hints.push(hint.clone());
         }
-    };
-    results.rows().flat_map(excused).chain(group_rows(notes.into_iter()).into_iter().map(describe)).collect()
+    }
+    hints.iter().fold(text, |text, hint| text + &paragraph("hint: ", hint, style))
+}
+
+/// States the first of some notes that differ only in their figures, and names the rows of the others.
+fn describe_similar(results: &Results, similar: &[(Notice, Row<'_>)]) -> String {
+    let text = &similar[0].0.text;
+    let [same, others] = [true, false].map(|is_same| {
+        let rows = similar.iter().filter(|(other, _)| (other.text == *text) == is_same);
+        name_rows(results, &rows.map(|(_, row)| *row).collect::<Vec<_>>())
+    });
+    if others.is_empty() {
+        format!("{same}: {text}")
+    } else {
+        format!("{same}: {text}. The same goes for {others}, with other figures.")
+    }
 }
 
 /// Returns what two notes have in common if they differ only in their figures, and so perhaps in a plural.
 fn without_figures(note: &str) -> String {
     let words = note.split(' ').filter(|word| !word.starts_with(|c: char| c.is_ascii_digit()));
     words.map(|word| if word == "runs" { "run" } else { word }).collect()
-}
-
-fn excused(row: Row<'_>) -> impl Iterator<Item = String> {
-    row.excused()
-        .map(move |(label, runs)| format!("Excused in {} of {}: {label}", count(runs, "run"), row.label()))
-}
-
-/// Returns what one row has not tested, and why its figures may mislead.
-fn limits(results: &Results, row: Row<'_>) -> Vec<String> {
-    let summary = row.summary();
-    let mut remarks = row.caveats();
-    if summary.cut_off > 0 {
-        remarks.push(format!("{} reached the step limit", count(summary.cut_off, "run")));
-    }
-    if row.count(FALLBACKS) > 0 {
-        let runs = count(row.count(FALLBACKS), "run");
-        remarks.push(format!(
-            "{runs} used the classic generator, because the strategy rejected the generated scenario"
-        ));
-    }
-    if summary.nothing_observed > 0 {
-        let first =
-            row.first_empty_seed().map(|seed| format!(", starting with seed {seed}")).unwrap_or_default();
-        remarks.push(format!(
-            "{} had no successful operations to check{first}",
-            count(summary.nothing_observed, "run")
-        ));
-    }
-    let is_partial = !results.is_complete() && summary.seeds < results.seeds().end - results.seeds().start;
-    if is_partial && results.seeds().end < u64::MAX && !results.header.is_partial {
-        let reason = if results.is_interrupted() { "interrupted" } else { "out of time" };
-        let (done, total) =
-            (thousands(summary.seeds), count(results.seeds().end - results.seeds().start, "seed"));
-        remarks.push(format!("{reason} after {done} of {total}; the results cover only those seeds"));
-    }
-    remarks
 }

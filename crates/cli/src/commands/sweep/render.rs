@@ -1,18 +1,26 @@
-//! Prints the results of a sweep.
+//! Prints the results of a sweep, whose rows must already be the first subjects of the command's account.
 
 use std::io;
 
-use anachron::sweeps::text::{caveats, describe_group, notes, totals_with, verdict, warnings};
-use anachron::sweeps::{Results, Row, Warning};
-use anachron_report::Style;
+use anachron::sweeps::text::{describe_group, notes, summary_json, totals, verdict};
+use anachron::sweeps::{Results, Row};
+use anachron_report::notice::Notice;
 use anachron_report::text::{self, paragraph};
 
-use crate::output::{Output, note};
+use crate::output::Output;
+
+/// Writes the JSON summary of each row, with the notices of that row and of the whole command.
+pub(crate) fn print_summaries(results: &Results, output: &mut Output) {
+    for (index, row) in results.rows().enumerate() {
+        output.json_result(Some(index), || summary_json(row));
+    }
+}
 
 pub(crate) fn print_results(results: &Results, output: &mut Output) -> io::Result<()> {
-    results.rows().try_for_each(|row| output.json_line(|| row.to_json()))?;
-    output.text(&totals_with(results, output.layout, output.style))?;
-    print_warnings(results, output)
+    print_summaries(results, output);
+    let text = totals(results, &output.account(), output.layout, output.style);
+    output.text(&text)?;
+    output.print_notices()
 }
 
 /// Prints the totals of a search whose first failure is reported separately: one line for each cause, with the command that
@@ -23,39 +31,18 @@ pub(crate) fn print_causes(
     output: &mut Output,
 ) -> io::Result<()> {
     let style = output.style;
-    output.text(&verdict(results, style))?;
-    for row in results.rows() {
-        output.json_line(|| row.to_json())?;
-        for (cause, runs, seed) in row.causes() {
-            output.text(&paragraph("  ", &describe_group(cause, runs, seed), style))?;
-            replay(seed).map_or(Ok(()), |command| output.verbatim(&format!("    {command}\n")))?;
-        }
-        caveats(results, row).iter().try_for_each(|caveat| output.text(&paragraph("", caveat, style)))?;
+    print_summaries(results, output);
+    let headline = verdict(results, &output.account(), style);
+    output.text(&headline)?;
+    for (cause, runs, seed) in results.rows().flat_map(Row::causes) {
+        output.text(&paragraph("  ", &describe_group(cause, runs, seed), style))?;
+        replay(seed).map_or(Ok(()), |command| output.verbatim(&format!("    {command}\n")))?;
     }
-    output.text("\n")
-}
-
-/// Prints each distinct warning and note once, with the rows that have it.
-pub(crate) fn print_warnings(results: &Results, output: &mut Output) -> io::Result<()> {
-    output.flush()?;
-    note_warnings(results, Row::warnings);
-    for line in notes(results) {
-        note(&line);
-    }
-    Ok(())
-}
-
-/// Like [`print_warnings`], for the warnings that `of_row` returns. Returns whether there were any.
-pub(crate) fn note_warnings<'a>(results: &'a Results, of_row: fn(Row<'a>) -> Vec<Warning>) -> bool {
-    let lines = warnings(results, of_row);
-    for line in &lines {
-        note(line);
-    }
-    !lines.is_empty()
+    output.text(&(notes(results, style) + "\n"))
 }
 
 /// Names the variants whose replay command shows no failure, but only a run that diverged or was stuck.
-pub(super) fn note_harmless_replays(results: &Results, style: Style) {
+pub(super) fn note_harmless_replays(results: &Results, output: &Output) {
     let is_harmless = |variant: &&str| {
         let mut rows = results.rows().filter(|row| row.variant() == *variant);
         rows.find(|row| row.first_failure().is_some()).is_some_and(|row| {
@@ -63,9 +50,10 @@ pub(super) fn note_harmless_replays(results: &Results, style: Style) {
         })
     };
     for variant in results.variants().into_iter().filter(is_harmless) {
-        note(&format!(
-            "note: the replay of `{}` shows a run that diverged or was stuck, which is a failure only if `expect` forbids it",
-            text::sanitize(variant, style)
-        ));
+        let text = format!(
+            "the replay of `{}` shows a run that diverged or was stuck, which is a failure only if `expect` forbids it",
+            text::sanitize(variant, output.style)
+        );
+        output.notify(Notice::note("harmless-replay", text));
     }
 }

@@ -1,4 +1,4 @@
-//! Writes the plot, the JUnit file and the HTML report of a sweep, with the same verdict, metrics and caveats as the terminal.
+//! Writes the plot, the JUnit file and the HTML report of a sweep, with the same verdict, metrics and notices as the terminal.
 
 use std::path::Path;
 
@@ -6,14 +6,15 @@ use anachron::output::Outputs;
 use anachron::scenarios::Source;
 use anachron::sweeps::grid::{Grid, Section};
 use anachron::sweeps::{PlotFiles, PlotStyle, Results, text};
-use anachron_report::{Style, junit};
+use anachron_report::Style;
+use anachron_report::notice::{Account, Notice, Shown};
 
 use crate::args::PlotArgs;
-use crate::exit::{CliError, Exit};
+use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::exit_on_signal;
-use crate::output::note;
+use crate::output::{Ci, Output, status};
 use crate::output_target::{OutputTarget, display_path};
-use crate::{caveats, ci, source, study};
+use crate::{caveats, source, study};
 
 /// The files and checks that `sweep`, `campaign` and `merge` have in common.
 pub(crate) struct Requested<'a> {
@@ -35,14 +36,17 @@ pub(crate) struct Reports<'a> {
     plot: Option<PlotFiles>,
     /// The summary in Markdown, unless the caller takes it to write another.
     pub markdown: Option<OutputTarget>,
+    /// The failures and their replay commands, once the results are known and if a file needs them.
+    grid: Option<Grid>,
 }
 
 impl<'a> Reports<'a> {
-    /// Opens the files, and warns about options that will have no effect on the `planned` results.
+    /// Opens the files, and notes the options that will have no effect on the `planned` results.
     pub(crate) fn open(
         requested: &'a Requested<'a>,
         planned: &Results,
         outputs: &mut Outputs,
+        output: &Output,
     ) -> Result<Self, CliError> {
         requested.style.to_style().validate(planned)?;
 
@@ -52,16 +56,17 @@ impl<'a> Reports<'a> {
         let junit = open_text(requested.junit, outputs)?;
         let markdown = open_text(requested.markdown, outputs)?;
 
-        requested.style.to_style().warnings(planned).iter().for_each(|warning| note(warning));
+        output.notify_all(requested.style.to_style().notices(planned));
         if !planned.baseline().is_empty() && planned.statistic_names().is_empty() {
-            note(
-                "warning: `--against` has no effect, because the sweep has no metrics\nhint: add `--metric`, such as `--metric violations`",
-            );
+            let note =
+                Notice::note("ignored-flag", "`--against` has no effect, because the sweep has no metrics");
+            output.notify(note.with_hint("add `--metric`, such as `--metric violations`"));
         }
         if requested.is_strict && planned.is_shard() {
-            note("warning: `--strict` has no effect on a shard\nhint: pass it to `anachron merge`");
+            let note = Notice::note("ignored-flag", "`--strict` has no effect on a shard");
+            output.notify(note.with_hint("pass it to `anachron merge`"));
         }
-        Ok(Self { requested, html, junit, plot, markdown })
+        Ok(Self { requested, html, junit, plot, markdown, grid: None })
     }
 
     /// Returns whether the results must keep each seed, for the cells of the report.
@@ -69,56 +74,69 @@ impl<'a> Reports<'a> {
         self.html.is_some()
     }
 
-    /// Applies `--strict` to `exit`, and writes the files. `advice` is what the command has printed after a pass.
-    pub(crate) fn write(
-        self,
+    fn is_for_ci(&self) -> bool {
+        self.junit.is_some() || self.requested.command == "merge"
+    }
+
+    /// Adds the results to the command's account.
+    pub(crate) fn add_results(
+        &mut self,
         results: &Results,
         source: Option<&Source>,
-        advice: Option<&str>,
-        exit: Exit,
-        shell: Style,
-    ) -> Result<Exit, CliError> {
-        let Requested { command, is_strict, .. } = *self.requested;
-        if results.is_interrupted() {
-            let paths =
-                [self.requested.plot, self.requested.html, self.requested.markdown, self.requested.junit];
-            for path in paths.into_iter().flatten() {
-                note(&format!("interrupted: `{}` was not written", display_path(path)));
-            }
-            return Ok(exit);
+        output: &mut Output,
+    ) -> Result<(), CliError> {
+        let is_strict = self.requested.is_strict;
+        if self.is_for_ci() || self.html.is_some() || self.markdown.is_some() {
+            self.grid = Some(results.grid(source, &source::executable(output.style), output.style)?);
         }
-        let style = self.requested.style.to_style();
-        let has_plot = self.plot.is_some();
-        self.plot.map_or(Ok(()), |plot| plot.write(results, &style))?;
-        if has_plot {
-            style.drawing_warnings(results).iter().for_each(|warning| note(warning));
-        }
+        let mut account = match &self.grid {
+            Some(grid) => results.detailed_account(is_strict, grid),
+            None => results.account(is_strict),
+        };
 
-        // Only the merged results show whether something was idle too often.
-        let is_strict = is_strict && !results.is_shard();
-        let exit = exit.strict_sweep(is_strict, results);
-        let is_for_ci = self.junit.is_some() || command == "merge";
-        if !is_for_ci && self.html.is_none() && self.markdown.is_none() {
-            return Ok(exit);
-        }
-        let mut grid = build(results, source, advice, shell)?;
-        mark_strict_failure(&mut grid, results, exit);
-
-        let mut cases = results.test_cases(&grid, is_strict);
         // CI systems annotate this path, but a scenario may be built in, come from flags or have moved.
         if let Some(source) = source.filter(|source| Path::new(&source.file).is_file()) {
-            for case in &mut cases {
-                case.file.clone_from(&source.file);
+            for subject in &mut account.subjects {
+                subject.file.clone_from(&source.file);
             }
         }
-        if is_for_ci && ci::is_github() {
-            ci::append_step_summary(&results.markdown(&grid))?;
+        output.add(account);
+        Ok(())
+    }
+
+    /// Returns the failures and their replay commands, which a merge always has.
+    pub(crate) fn grid(&self) -> Option<&Grid> {
+        self.grid.as_ref()
+    }
+
+    /// Writes the files, and returns the exit code of the command's account in these `contexts`.
+    pub(crate) fn finish(
+        self,
+        results: &Results,
+        contexts: &[Option<Context>],
+        output: &mut Output,
+    ) -> Result<Exit, CliError> {
+        let Requested { command, plot, html, markdown, junit, .. } = *self.requested;
+        if results.is_interrupted() {
+            output.release()?;
+            for path in [plot, html, markdown, junit].into_iter().flatten() {
+                status(&format!("interrupted: `{}` was not written", display_path(path)));
+            }
+            return Ok(Exit::Interrupted);
         }
-        let suite = junit::Suite { name: results.scenario().to_owned(), cases };
-        study::save(self.junit, || junit::document(&format!("anachron {command}"), &[suite]))?;
-        study::save(self.markdown, || results.markdown(&grid))?;
-        self.html.map_or(Ok(()), |target| write(target, grid, results, has_plot.then_some(style)))?;
-        Ok(exit)
+
+        let is_for_ci = self.is_for_ci();
+        let style = self.requested.style.to_style();
+        if let Some(files) = self.plot {
+            files.write(results, &style)?;
+            output.notify_all(style.drawing_notices(results));
+        }
+        study::save(self.markdown, || output.account().markdown())?;
+        if let Some((target, grid)) = self.html.zip(self.grid) {
+            let account = output.account().clone();
+            write(target, grid, results, &account, plot.map(|_| style))?;
+        }
+        output.finish_in(contexts, is_for_ci.then_some(Ci { command, junit: self.junit }))
     }
 }
 
@@ -141,54 +159,37 @@ pub(crate) fn open(path: Option<&Path>, outputs: &mut Outputs) -> Result<Option<
     Ok(Some(OutputTarget(exit_on_signal(|| outputs.open(path))?)))
 }
 
-/// Returns the report of a sweep. `advice` is what the command has printed after a pass, and `shell` is the style of its replay commands.
-pub(crate) fn build(
-    results: &Results,
-    source: Option<&Source>,
-    advice: Option<&str>,
-    shell: Style,
-) -> Result<Grid, CliError> {
-    let style = Style::default();
-    let mut grid = results.grid(source, &source::executable(shell), shell)?;
-    let (mark, summary) = text::headline(results, style);
-    grid.headline = format!("{mark} {summary}");
-    grid.deck.extend([" ", &text::injected_bugs(results, style)]);
-    let metrics = text::metrics_table(results, style);
-    let caveats = text::all_caveats(results).into_iter();
-    let caveats: Vec<String> = caveats.chain(advice.map(str::to_owned)).collect();
-    grid.sections = vec![
-        Section { title: "Metrics".to_owned(), table: metrics.cells, paragraphs: metrics.notes },
-        Section::from_text(
-            "What the runs exercised",
-            &(text::exercised(results, style) + &caveats.join("\n")),
-        ),
-    ];
-    Ok(grid)
-}
-
-/// Corrects the headline of a sweep that passes, but whose command fails because of `--strict`.
-fn mark_strict_failure(grid: &mut Grid, results: &Results, exit: Exit) {
-    if exit != Exit::Success && Exit::of_search(results) == Exit::Success {
-        let (_, summary) = text::headline(results, Style::default());
-        grid.headline = format!("? {summary}, but --strict requires evidence that they exercised everything");
-    }
-}
-
 /// Writes the report. It has a plot if the sweep measures or varies something, or if `style` is that of a requested plot.
 fn write(
     target: OutputTarget,
     mut grid: Grid,
     results: &Results,
+    account: &Account,
     style: Option<PlotStyle>,
 ) -> Result<(), CliError> {
+    let plain = Style::default();
+    grid.headline = account.headline(plain);
+    grid.deck.extend([" ", &text::injected_bugs(results, plain)]);
+
+    let metrics = text::metrics_table(results, plain);
+    let advice = account.notices.iter().filter(|notice| notice.shown == Shown::InResult);
+    let advice: Vec<String> = advice.map(Notice::lines).collect();
+    let exercised = text::exercised(results, plain) + &text::notes(results, plain) + &advice.join("\n");
+    // The page shows the first section beside the results.
+    grid.sections = vec![
+        Section::from_text("Warnings", &account.all_remarks()),
+        Section { title: "Metrics".to_owned(), table: metrics.cells, paragraphs: metrics.notes },
+        Section::from_text("What the runs exercised", &exercised),
+    ];
+
     let is_varied = results.rows().any(|row| !row.parameters().is_empty());
     if results.runs() > 0 && (style.is_some() || is_varied || !results.statistic_names().is_empty()) {
         grid.plot = Some(results.plot(&style.unwrap_or_default()));
     }
-    write_with_caveats(target, grid)
+    target.write(|file| grid.write(file))
 }
 
-/// Writes the report of a sweep or a catalogue, with the caveats that the command has printed.
+/// Writes the report of a catalogue, with the caveats that the command has printed.
 pub(crate) fn write_with_caveats(target: OutputTarget, mut grid: Grid) -> Result<(), CliError> {
     // The page shows the first section beside the results.
     grid.sections.insert(0, Section::from_text("Warnings", &caveats::finish()));

@@ -9,11 +9,12 @@ use std::path::{Path, PathBuf};
 
 use anachron::scenarios::{Delays, FlagList, Source, built_in, delay_files};
 use anachron::sweeps::{Recorded, Results};
+use anachron_report::notice::Notice;
 
 use super::Subject;
 use crate::args::{Command, ProgramArgs, RunArgs};
 use crate::exit::CliError;
-use crate::output::{Output, note};
+use crate::output::Output;
 use crate::output_target::display_path;
 use crate::program::Placement;
 use crate::source::{copy_name, on_one_line, quote_path, sweep_file_of_copy};
@@ -114,10 +115,13 @@ pub(crate) fn load(
         source.name = quote_path(&name, output.style);
     });
     match from_copy {
-        Ok(Some(_)) if named != matching => note(&format!(
-            "note: `{}` is missing or has changed, so the sweep's own copy of it is used",
-            display_path(path)
-        )),
+        Ok(Some(_)) if named != matching => {
+            let text = format!(
+                "`{}` is missing or has changed, so the sweep's own copy of it is used",
+                display_path(path)
+            );
+            output.notify(Notice::note("saved-scenario", text));
+        }
         // The copy of an earlier release already has the arguments applied, and some cannot be applied twice.
         Ok(None) | Err(_) if is_safe(path) => return load(Some(path.as_ref()), &|_| {}),
         _ => {}

@@ -8,14 +8,16 @@ use anachron::runs::Status;
 use anachron::scenarios::Source;
 use anachron::studies::{self, CampaignOptions, CampaignResults, Evaluator, Severity, StrategyMode};
 use anachron::sweeps::{Options, Results, Row, SmallCase, Storage, Sweep, text};
+use anachron_report::notice::{Notice, Shown};
+use anachron_report::text::paragraph;
 
 use super::render;
 use super::report::{Reports, Requested};
 use crate::args::Format;
 use crate::commands::format_throughput;
-use crate::exit::{CliError, Exit};
+use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal};
-use crate::output::{Output, note, status};
+use crate::output::{Output, status};
 use crate::output_target::{check_directory, display_path};
 use crate::study;
 
@@ -71,8 +73,8 @@ pub(crate) struct Search<'a> {
     /// The directory for a shrunk run of each kind of failure.
     pub cases: Option<&'a Path>,
     pub examples: Examples,
-    /// What to print after a pass.
-    pub advice: Option<String>,
+    /// What the search holds fixed, and the command that varies it. They matter only after a pass.
+    pub held_fixed: Option<(String, String)>,
 }
 
 impl Search<'_> {
@@ -91,11 +93,11 @@ impl Search<'_> {
         })?;
         let planned = view.of(sweep.results())?;
         crate::program::ensure_start_succeeded(planned.criterion(), output.style)?;
-        let mut reports = Reports::open(requested, &planned, sweep.outputs())?;
+        let mut reports = Reports::open(requested, &planned, sweep.outputs(), output)?;
         if reports.needs_seeds() {
             sweep.map_seeds()?;
         }
-        sweep.warnings().iter().for_each(|warning| note(warning));
+        output.notify_all(sweep.notices().to_vec());
 
         let start = Instant::now();
         let (all, campaign) = self.run_seeds(&mut sweep, output)?;
@@ -103,14 +105,18 @@ impl Search<'_> {
         if let Storage::Create(path) = &options.storage
             && planned.is_complete()
         {
-            let path = display_path(path);
-            note(&format!(
-                "`{path}` already contains this sweep, so no seed was added\nhint: pass `--replace` to run it again"
-            ));
+            let text = format!("`{}` already contains this sweep, so no seed was added", display_path(path));
+            output
+                .notify(Notice::note("already-complete", text).with_hint("pass `--replace` to run it again"));
         }
 
         let results = view.of(&all)?;
-        let advice = self.print(&results, output)?;
+        reports.add_results(&results, self.source(), output)?;
+        // A campaign of modes has printed records of its own kind.
+        if campaign.is_none() {
+            render::print_summaries(&results, output);
+        }
+        self.print(&results, output)?;
         if let Some(campaign) = &campaign {
             output.text(&campaign.details(output.style))?;
             output.flush()?;
@@ -128,23 +134,21 @@ impl Search<'_> {
             }
             study::save(reports.markdown.take(), || campaign.markdown())?;
         }
-        reports.write(&results, self.source(), advice, self.exit(&results, output.format), output.style)
+        reports.finish(&results, &self.contexts(&results, output), output)
     }
 
     fn source(&self) -> Option<&Source> {
         if let Target::Scenario(source) = &self.target { Some(source) } else { None }
     }
 
-    /// Runs the sweep and prints its JSON records, whose released form depends on the target.
+    /// Runs the sweep and prints the JSON records of its runs, whose released form depends on the target.
     fn run_seeds(
         &self,
         sweep: &mut Sweep,
         output: &mut Output,
     ) -> Result<(Results, Option<CampaignResults>), CliError> {
         let Target::Modes { evaluator, settings, .. } = &self.target else {
-            let results = super::run(sweep, output)?;
-            self.view.of(&results)?.rows().try_for_each(|row| output.json_line(|| row.to_json()))?;
-            return Ok((results, None));
+            return Ok((super::run(sweep, output)?, None));
         };
         let campaign = study::run_with(evaluator, self.options.limits, output, |evaluator| {
             evaluator.run_campaign(sweep, settings)
@@ -152,8 +156,7 @@ impl Search<'_> {
         Ok((campaign.totals().expect("a planned campaign has totals").clone(), Some(campaign)))
     }
 
-    /// Prints the results, and returns the advice that applies to them.
-    fn print(&self, results: &Results, output: &mut Output) -> Result<Option<&str>, CliError> {
+    fn print(&self, results: &Results, output: &mut Output) -> Result<(), CliError> {
         let is_whole_text =
             output.format == Format::Human && !results.is_interrupted() && !results.is_shard();
         let examples = if is_whole_text { self.examples } else { Examples::None };
@@ -163,12 +166,13 @@ impl Search<'_> {
             [metrics, custom_metrics, baseline, &self.view.metrics].iter().all(|it| it.is_empty());
         let omits_metrics = is_unrequested && results.statistic_names() == default_metrics;
         let layout = text::Layout { is_brief, omits_metrics, ..output.layout };
-        output.text(&text::totals_with(results, layout, output.style))?;
+        let totals = text::totals(results, &output.account(), layout, output.style);
+        output.text(&totals)?;
         // Unlike the first table, that of the metrics has no legend to end it.
         if is_brief && !omits_metrics && !results.statistic_names().is_empty() {
             output.text("\n")?;
         }
-        render::print_warnings(results, output)?;
+        output.print_notices()?;
 
         let limits = self.options.limits;
         let example = match (examples, self.source()) {
@@ -189,22 +193,31 @@ impl Search<'_> {
             output.line("Add `-v` for the other failures.")?;
         }
         let is_plain = results.rows().all(|row| row.broken_guarantees().is_none());
-        let advice = if is_plain && results.status() == Status::Pass { self.advice.as_deref() } else { None };
-        output.verbatim(advice.unwrap_or_default())?;
+        if let Some((fixed, command)) =
+            self.held_fixed.as_ref().filter(|_| is_plain && results.status() == Status::Pass)
+        {
+            output.verbatim(&format!(
+                "{}Vary them: {command}\n",
+                paragraph("Held fixed: ", fixed, output.style)
+            ))?;
+            let note = Notice::note("held-fixed", format!("held fixed: {fixed}")).shown(Shown::InResult);
+            output.notify(note.with_hint(format!("vary them: {command}")));
+        }
         output.flush()?;
 
         if results.rows().any(|row| row.broken_guarantees() > Some(0))
             && let Some(assumptions) = self.source().map(Source::named_assumptions)
             && !assumptions.is_empty()
         {
-            note(&format!(
-                "note: the guarantees assume tolerable faults, delays and clocks, so your settings may be the cause: {}\n\
-                 hint: to distinguish that from a bug, sweep without them",
+            let text = format!(
+                "the guarantees assume tolerable faults, delays and clocks, so your settings may be the cause: {}",
                 assumptions.join(", ")
-            ));
+            );
+            let hint = "to distinguish that from a bug, sweep without them";
+            output.notify(Notice::note("named-assumptions", text).with_hint(hint));
         }
-        render::note_harmless_replays(results, output.style);
-        Ok(advice)
+        render::note_harmless_replays(results, output);
+        Ok(())
     }
 
     /// Saves a shrunk run of each kind of failure. A `campaign` has already shrunk them for its records.
@@ -241,16 +254,18 @@ impl Search<'_> {
         Ok(())
     }
 
-    fn exit(&self, results: &Results, format: Format) -> Exit {
+    /// Returns the situations that change the exit code.
+    fn contexts(&self, results: &Results, output: &Output) -> Vec<Option<Context>> {
         // A shard leaves its verdict to `merge`, which never sees one that is neither saved nor printed as JSON.
-        let is_lost =
-            results.is_shard() && matches!(self.options.storage, Storage::None) && format == Format::Human;
+        let is_lost = results.is_shard()
+            && matches!(self.options.storage, Storage::None)
+            && output.format == Format::Human;
         if is_lost && !results.is_interrupted() && results.severity() > Severity::Empty {
-            note(
-                "note: this shard saves nothing for `anachron merge`, so its exit code is that of its own runs",
-            );
-            return Exit::of(results.severity(), &[]);
+            let text =
+                "this shard saves nothing for `anachron merge`, so its exit code is that of its own runs";
+            output.notify(Notice::note("unsaved-shard", text));
+            return Vec::new();
         }
-        Exit::of_search(results)
+        Context::of_search(results).into()
     }
 }

@@ -5,10 +5,11 @@ use std::ffi::OsStr;
 use std::path::Path;
 
 use anachron::scenarios::{Change, FlagList, Flags, Number, Source};
+use anachron_report::notice::Notice;
 
 use crate::args::{ChaosArg, ProgramArgs, SweepArgs, VariedParameter};
 use crate::exit::CliError;
-use crate::output::{Output, note};
+use crate::output::Output;
 use crate::program::{Loaded, Placement, Request};
 use crate::source;
 
@@ -64,9 +65,7 @@ impl Subject<'_> {
         self.scenario.map_or(Ok(()), refuse_strategy_name)?;
         let source = self.load_with(output, &|_| {})?;
         let lists: Vec<VariedParameter> = self.lists.iter().map(VariedParameter::from).collect();
-        for warning in lists.iter().chain(self.vary).filter_map(describe_mixed_percentages) {
-            note(&warning);
-        }
+        output.notify_all(lists.iter().chain(self.vary).filter_map(describe_mixed_percentages));
         Ok(source)
     }
 
@@ -116,9 +115,7 @@ impl Subject<'_> {
         let Loaded { mut source, flags, .. } = request.load(output)?;
         rename(&mut source);
         self.ensure_lists_apply(&source)?;
-        for varied in vary {
-            describe_difference(&source, all_flags, varied).inspect(|text| note(text));
-        }
+        output.notify_all(vary.iter().filter_map(|varied| describe_difference(&source, all_flags, varied)));
 
         // If the result is valid only together with a varied field, also apply its first value, which every row overrides.
         let source = source.with_flags(&flags, set).or_else(|error| {
@@ -150,7 +147,7 @@ pub(crate) fn accepted_by(Change { path, value }: &Change) -> Vec<String> {
 }
 
 /// Says how the rows of `--vary` differ from the runs of the flag that has the same name, if they do.
-fn describe_difference(source: &Source, flags: &Flags, varied: &VariedParameter) -> Option<String> {
+fn describe_difference(source: &Source, flags: &Flags, varied: &VariedParameter) -> Option<Notice> {
     let VariedParameter { path, changes } = varied;
     let mut compared = changes.iter().take(MAX_COMPARED_VALUES);
     let (name, change, paths) = compared.find_map(|change| {
@@ -164,13 +161,14 @@ fn describe_difference(source: &Source, flags: &Flags, varied: &VariedParameter)
     // The flag may give the field itself another value, such as the names of nodes that have roles.
     let is_own = |other: &String| other == path || other.ends_with(&format!(".{path}"));
     let difference = if paths.iter().all(is_own) { "chooses its own" } else { "also adjusts" };
-    Some(format!(
-        "note: `--vary {path}` changes only that field, whereas {} {difference} `{}`\n\
-         hint: for exactly the runs of the flag, use {} instead",
-        source::option(name, &text(change)),
-        paths.join("`, `"),
-        source::option(name, &list.join(","))
-    ))
+    let flag = source::option(name, &text(change));
+    let text = format!(
+        "`--vary {path}` changes only that field, whereas {flag} {difference} `{}`",
+        paths.join("`, `")
+    );
+    let hint =
+        format!("for exactly the runs of the flag, use {} instead", source::option(name, &list.join(",")));
+    Some(Notice::note("varied-field", text).with_hint(hint))
 }
 
 /// Fails for the name of a built-in script that is also a strategy. All its seeds have one run, which would pass for a search.
@@ -185,7 +183,7 @@ fn refuse_strategy_name(name: &OsStr) -> Result<(), CliError> {
 }
 
 /// Shows how a list such as `0,1,5%` is read, because its `1` means 100%.
-fn describe_mixed_percentages(VariedParameter { path, changes }: &VariedParameter) -> Option<String> {
+fn describe_mixed_percentages(VariedParameter { path, changes }: &VariedParameter) -> Option<Notice> {
     let mut has_percentage = false;
     let mut has_bare_number = false;
     let mut readings = Vec::new();
@@ -203,11 +201,10 @@ fn describe_mixed_percentages(VariedParameter { path, changes }: &VariedParamete
     }
 
     (has_percentage && has_bare_number).then(|| {
-        format!(
-            "warning: the values of `{path}` mix percentages with bare numbers, and are read as {}\n\
-             hint: write `%` after each percentage",
-            readings.join(", ")
-        )
+        let readings = readings.join(", ");
+        let text =
+            format!("the values of `{path}` mix percentages with bare numbers, and are read as {readings}");
+        Notice::note("mixed-percentages", text).with_hint("write `%` after each percentage")
     })
 }
 

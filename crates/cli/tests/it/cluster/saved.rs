@@ -33,12 +33,12 @@ fn a_saved_pass_is_refused_after_the_client_has_changed() {
     for file in ["new.jsonl", "new.csv"] {
         let flags = format!("--seeds 1 --out {file}");
         let Some(first) = run(&dir, &flags) else { return };
-        assert!(!first.assert_code(0).stderr.contains("Loaded"));
+        assert!(!first.assert_code(0).stderr.contains("note: loaded"));
         let (saved, client) = (dir.read(file), dir.read("client.sh"));
         run(&dir, &flags)
             .unwrap()
             .assert_code(0)
-            .assert_stderr_has("Loaded 1 run")
+            .assert_stderr_has("note: loaded 1 run")
             .assert_stderr_has("seed 0 again");
         dir.write("client.sh", "exit 3");
         let refused = run(&dir, &flags).unwrap().assert_code(2).assert_stderr_has("version of `client.sh`");
@@ -76,7 +76,7 @@ fn a_change_that_no_hash_covers_is_found_by_running_a_saved_seed() {
 
     dir.write("node.sh", dir.read("node.sh").replace("\"id\":7'", "\"id\":'$(cat id)")).write("id", "7");
     test(&dir, "--seeds 1 --out node.jsonl").assert_code(1);
-    test(&dir, "--resume node.jsonl").assert_code(1).assert_stderr_has("Loaded 1 run");
+    test(&dir, "--resume node.jsonl").assert_code(1).assert_stderr_has("note: loaded 1 run");
     dir.write("id", "8");
     test(&dir, "--resume node.jsonl").assert_code(2).assert_stderr_has("seed 0 gives a different");
 }
@@ -113,7 +113,7 @@ fn files_without_a_host_version_load_but_do_not_mix_with_others() {
     for (output, code) in
         [(run(&dir, "--resume cluster.csv").unwrap(), 0), (test(&dir, "--resume test.jsonl"), 1)]
     {
-        let output = output.assert_stderr_has("Loaded 2 runs").assert_stderr_has("earlier build");
+        let output = output.assert_stderr_has("note: loaded 2 runs").assert_stderr_has("earlier build");
         // Another shell or version of the host simulation may give another run.
         assert!(
             output.code == code || output.stderr.contains("seed 0 gives a different"),

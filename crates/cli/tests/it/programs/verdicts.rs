@@ -88,7 +88,7 @@ fn a_rerun_with_fewer_operations_hides_no_failure() {
             .assert_code(6)
             .assert_stdout_has("liveness failure: cas (3 runs");
     }
-    test(&dir, "g-set", &flags, "slow").run().assert_code(0).assert_stdout_has("Excused in 3 runs");
+    test(&dir, "g-set", &flags, "slow").run().assert_code(0).assert_stdout_has("excused in 3 runs");
     test(&dir, "g-set", &flags, "slow forgets").run().assert_code(1);
 }
 

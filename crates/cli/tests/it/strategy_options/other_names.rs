@@ -135,10 +135,11 @@ fn a_chaos_sweep_is_the_same() {
         let results = Sweep::new(&source, &options).unwrap().run().unwrap();
 
         let style = Style::default();
+        let account = results.account(false);
         let sections = [
-            text::verdict(&results, style),
+            text::verdict(&results, &account, style),
             text::exercised(&results, style),
-            text::notes(&results).concat(),
+            account.all_remarks(),
         ];
         sections.concat()
     });

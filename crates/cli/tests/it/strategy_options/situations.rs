@@ -26,10 +26,7 @@ fn account(entry: &StrategyEntry, command: &str) -> [usize; 2] {
     for name in entry.declared().situation_names() {
         let is_reached = output.stdout.contains(&format!("%  {name} ("))
             && !output.stdout.contains(&format!("%  {name} (0 "));
-        let mut gaps = output
-            .stderr
-            .lines()
-            .filter(|line| line.contains(": not reached: ") || line.contains(": not tested, "));
+        let mut gaps = output.stderr.lines().filter(|line| line.contains(": not tested, "));
         let is_named = gaps.any(|line| line.split([':', ';']).any(|item| item.trim() == name));
         assert!(is_reached != is_named, "{command}: {name}\n{}{}", output.stdout, output.stderr);
         counts[usize::from(is_named)] += 1;
@@ -83,33 +80,28 @@ fn each_situation_is_reachable_in_some_mode() {
 fn a_short_search_passes_strict_and_lists_only_its_gaps() {
     let (code, output) = run("campaign leaderless-majorities --chaos --seed-count 1 --strict");
     assert!(
-        code == 0 && output.contains("tombstone purged") && !output.contains("States reached"),
+        code == 0 && output.contains("no run reached it") && !output.contains("States reached"),
         "{output}"
     );
 }
 
 #[test]
-fn an_unreachable_situation_fails_strict() {
+fn an_unreachable_situation_is_a_note() {
     for (arguments, situation) in [
         ("single-leader --set strategy.options.failover=manual --chaos=2", "leader change"),
         ("raft --chaos --set strategy.options.snapshot_after=1000000", "snapshot installed"),
         ("lamport --chaos --set strategy.options.tombstone_grace=1h", "tombstone purged"),
     ] {
-        let command = format!("campaign --strategy {arguments} --seed-count 3 --strict");
+        let command = format!("campaign --strategy {arguments} --seed-count 3 --strict -v");
         let (code, output) = run(&command);
-        assert!(code == 5 && output.contains(&format!("{situation}, which needs")), "{command}: {output}");
-        assert_eq!(
-            run(&format!("{command} --set allow_idle.unreachable-situations=intended")).0,
-            0,
-            "{command}"
-        );
+        assert!(code == 0 && output.contains(&format!("{situation}, which needs")), "{command}: {output}");
     }
     assert_eq!(run("campaign --strategy lamport --chaos --set strategy.options.tombstone_grace=80ms --seed-count 1 --strict").0, 0);
 }
 
 #[test]
 fn a_check_that_an_option_turns_off_is_named() {
-    let search = "campaign --strategy raft --chaos --seed-count 5 --set strategy.options.pre_vote";
+    let search = "campaign --strategy raft --chaos --seed-count 5 -v --set strategy.options.pre_vote";
     let note = "do not promise it: leader stability";
     assert!(run(&format!("{search}=false")).1.contains(note));
     assert!(!run(&format!("{search}=true")).1.contains(note));

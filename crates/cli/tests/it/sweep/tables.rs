@@ -45,7 +45,7 @@ fn each_row_is_one_line_with_a_column_per_field() {
         );
         assert_eq!(stdout.matches("overloaded:").count(), 1, "{stdout}");
     }
-    dir.anachron("merge all.jsonl").run().assert_stderr_has("warning: all rows with clock_skew=5ms: ");
+    dir.anachron("merge all.jsonl").run().assert_stderr_has("warning: weak nodes=3 clock_skew=5ms; ");
     let named = dir.anachron("merge all.jsonl --metric latency,latency.read.ok.max").run().stdout;
     assert!(named.contains("latency.read.ok.max") && !named.contains(".p90"), "{named}");
 }

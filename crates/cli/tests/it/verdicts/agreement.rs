@@ -180,7 +180,13 @@ impl<'a> Commands<'a> {
         );
 
         let merged = self.dir.anachron("merge s.jsonl --output jsonl").run();
-        assert_eq!(record(&merged, "sweep"), record(&output, "sweep"), "{label}");
+        // A notice without a subject is about the command line, which a file does not have.
+        let [merged, swept] = [&merged, &output].map(|output| {
+            let mut summary = record(output, "sweep");
+            summary["notices"].as_array_mut().unwrap().retain(|notice| !notice["subject"].is_null());
+            summary
+        });
+        assert_eq!(merged, swept, "{label}");
         output.code
     }
 

@@ -10,7 +10,7 @@ use anachron_trace::NoopObserver;
 use super::{Promised, background, choose_drill};
 use crate::assess::{Assessment, Evidence, Finding, Kind};
 use crate::campaign::{incomplete_after_healing, with_longer_deadlines};
-use crate::coverage::{Agenda, Coverage, SearchNote};
+use crate::coverage::{Agenda, Coverage, FaultClasses, SearchNote};
 use crate::strategy::Declared;
 use crate::strategy::drill::Drill;
 use crate::watch::{InvariantMonitor, InvariantViolation};
@@ -82,6 +82,11 @@ impl Review {
         let declared = experiment.strategy.declared();
         if declared.built_in_name().is_some() || declared.is_program {
             coverage.idle_hooks = None;
+        }
+        // The notes of a program's search already say which faults it omits, and why.
+        if self.is_drawn && !declared.is_program {
+            let faults = environment.faults.iter().map(|scheduled| &scheduled.fault);
+            coverage.fault_classes = Some(FaultClasses::of(faults));
         }
 
         // A single run of a case within the fault model reports the step limit only as a failure.

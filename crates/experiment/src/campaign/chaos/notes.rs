@@ -1,9 +1,11 @@
-//! Says what a chaos search leaves out, and how to include it.
+//! Says which checks a chaos search leaves out, and how to include them.
+//!
+//! What the runs themselves have not done is known only afterwards, from their [`Coverage`](crate::Coverage).
 
 use anachron_scenario::Check;
 
-use super::{Chaos, Theme};
-use crate::coverage::SearchNote;
+use super::Chaos;
+use crate::coverage::{SearchNote, UNREACHABLE};
 use crate::strategy::description::{Need, Situation};
 use crate::strategy::mode::{Cluster, RequiredLinks};
 use crate::swarm::{Kind, Rng, Stream};
@@ -11,46 +13,17 @@ use crate::swarm::{Kind, Rng, Stream};
 /// The number of runs that are drawn, whichever seeds a search has, before a situation counts as unreachable.
 const REACHABILITY_DRAFTS: u64 = 200;
 
-impl Theme {
-    /// Returns what only the runs of this theme test.
-    fn purpose(self) -> &'static str {
-        match self {
-            Self::Faults => "random faults",
-            Self::NoFaults => "responses without retries",
-            Self::Takeover | Self::Succession => "aimed leader changes",
-            Self::Echoes => "messages from an earlier boot",
-            Self::PatientClients => "completion of pending requests",
-            Self::BareQuorum => "progress with a bare quorum",
-            Self::FlakyFollower => "leader stability",
-            Self::SlowRecovery => "catching up under load",
-            Self::Reconfiguration | Self::InterruptedChange => "membership changes",
-            Self::Amnesia => "restarts of a bare quorum",
-            Self::Classic => "the classic schedule",
-            Self::Ambush => "ambushes",
-        }
-    }
-}
-
 impl Chaos<'_> {
     /// Returns the notes that apply to every seed.
     pub(in crate::campaign) fn notes(&self) -> Vec<SearchNote> {
         if !self.version.adapts {
             return Vec::new();
         }
-        let mut notes = self.ruled_out();
-        notes.extend(self.unclaimed());
+        let mut notes = Vec::from_iter(self.unclaimed());
         notes.extend(self.unreachable());
 
         if let Some(given) = self.given {
             notes.extend(given.notes());
-            if !given.fixes_faults() && !given.allows(Kind::ClockStep) {
-                let text = "not tested: jumps of a clock, because you named the clocks' offsets";
-                notes.push(SearchNote::new("clock-steps", text, "to test them, leave the skew to the seed"));
-            }
-            if !given.fixes_faults() && !given.allows(Kind::ClockDrift) {
-                let text = "not tested: clocks that change their rate, because you named the drift";
-                notes.push(SearchNote::new("clock-rates", text, "to test them, leave the drift to the seed"));
-            }
         }
         if self.omits_recovery() {
             let text = "not checked: recovery after the faults, because a round trip may outlast the strategy's timeouts";
@@ -66,28 +39,7 @@ impl Chaos<'_> {
         notes
     }
 
-    /// Returns a note for each named value that rules out some kinds of run.
-    fn ruled_out(&self) -> Vec<SearchNote> {
-        let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
-        let ambush = self.version.has_ambushes.then_some(Theme::Ambush);
-        let themes = self.version.themes.iter().map(|&(theme, _)| theme).chain(ambush);
-        for theme in themes.filter(|&theme| self.suits_strategy(theme)) {
-            let Some((_, named)) = self.obstacle(theme) else { continue };
-            match groups.iter_mut().find(|(other, _)| *other == named) {
-                Some((.., purposes)) if purposes.contains(&theme.purpose()) => {}
-                Some((.., purposes)) => purposes.push(theme.purpose()),
-                None => groups.push((named, vec![theme.purpose()])),
-            }
-        }
-
-        let note = |(named, purposes): (&str, Vec<&str>)| {
-            let text = format!("not tested, because you named {named}: {}", purposes.join(", "));
-            SearchNote::new(&format!("named {named}"), &text, "to test them, leave that to the seed")
-        };
-        groups.into_iter().map(note).collect()
-    }
-
-    /// Returns a warning if the guarantees of the user's configuration are about a situation that no run can reach.
+    /// Returns a note if the guarantees of the user's configuration are about a situation that no run can reach.
     fn unreachable(&self) -> Option<SearchNote> {
         let own = self.given?.subject()?;
         let mut problems = Vec::new();
@@ -100,11 +52,8 @@ impl Chaos<'_> {
             return None;
         }
 
-        let text = format!("unreachable with the values that you named: {}", problems.join("; "));
-        Some(
-            SearchNote::new("unreachable-situations", &text, "name fewer values, or add what is missing")
-                .into_warning(),
-        )
+        let text = format!("not tested, because your settings rule it out: {}", problems.join("; "));
+        Some(SearchNote::new(UNREACHABLE, &text, ""))
     }
 
     /// Returns a prerequisite of a situation that the last draft lacks, unless some draft has them all.

@@ -1,0 +1,130 @@
+//! Builds the account of a sweep, with a subject for each row.
+//!
+//! The notices depend only on the saved totals, so a sweep, its file and a merge of its shards all have the same ones:
+//!
+//! ```text
+//! totals of a row ─┬▶ a failure, if the row does not pass
+//!                  ├▶ warnings, which `--strict` rejects
+//!                  └▶ notes on its figures and on what it has not tested
+//! ```
+
+use anachron_experiment::assess::Severity;
+use anachron_page::grid::{Finding, Grid};
+use anachron_report::Style;
+use anachron_report::notice::{Account, Failure, Level, Notice, Shown, Subject};
+use anachron_report::text::sanitize;
+
+use super::{Results, Row, text};
+
+/// The number of notes on what was not tested that a terminal shows without `-v`.
+const MAX_UNTESTED_SHOWN: usize = 3;
+
+impl Results {
+    /// Returns the account of the sweep. If `is_strict`, a warning fails it.
+    #[doc(hidden)]
+    pub fn account(&self, is_strict: bool) -> Account {
+        let most_important = self.most_important_untested();
+        let mut subjects = Vec::new();
+        for row in self.rows() {
+            let mut subject = row.subject();
+            let untested = row.untested();
+            for notice in &mut subject.notices {
+                if untested.contains(notice) && !most_important.contains(notice) {
+                    notice.shown = Shown::IfVerbose;
+                }
+            }
+            subjects.push(subject);
+        }
+
+        let mut account = Account::new(self.scenario(), text::summary(self), subjects);
+        if self.is_interrupted() {
+            account.notices.push(failure(Failure::Undecided, "interrupted", "the sweep was interrupted"));
+        } else if self.runs() == 0 {
+            account.notices.push(failure(Failure::Empty, "no-runs", "no run completed"));
+        }
+        // Only the merged results show whether something was idle too often.
+        account.strict = (is_strict && !self.is_shard()).then_some(Failure::Empty);
+        account
+    }
+
+    /// Like [`account`](Self::account), but each failure also has its causes and replay commands from the [`grid`](Self::grid).
+    #[doc(hidden)]
+    pub fn detailed_account(&self, is_strict: bool, grid: &Grid) -> Account {
+        let mut account = self.account(is_strict);
+        for (subject, shown) in account.subjects.iter_mut().zip(&grid.subjects) {
+            let mut lines = Vec::new();
+            for Finding { cause, text, command, .. } in
+                grid.findings.iter().filter(|finding| finding.label == subject.name)
+            {
+                lines.push(format!("{cause} in {text}"));
+                lines.extend(command.iter().map(|command| format!("  Replay: {command}")));
+            }
+            lines.push(shown.hint.clone());
+            if let Some(failure) = subject.notices.iter_mut().find(|notice| notice.level > Level::Warning) {
+                failure.details = lines.join("\n");
+            }
+        }
+        account
+    }
+
+    /// Selects the first note of each row, then the second of each, and so on.
+    fn most_important_untested(&self) -> Vec<Notice> {
+        let mut ranked: Vec<(usize, Notice)> =
+            self.rows().flat_map(|row| row.untested().into_iter().enumerate()).collect();
+        anachron_sorted::by_key(&mut ranked, |(rank, _)| *rank);
+
+        let mut selected = Vec::new();
+        for (_, notice) in ranked {
+            if notice.shown == Shown::Always && !selected.contains(&notice) {
+                selected.push(notice);
+            }
+        }
+        selected.truncate(MAX_UNTESTED_SHOWN);
+        selected
+    }
+}
+
+impl Row<'_> {
+    /// Returns the row with all its notices.
+    pub(super) fn subject(self) -> Subject {
+        let mut notices =
+            [Vec::from_iter(self.failure()), self.warnings(), self.notes(), self.untested()].concat();
+        // The totals may come from an untrusted file.
+        for notice in &mut notices {
+            notice.text = sanitize(&notice.text, Style::default());
+            notice.hint = sanitize(&notice.hint, Style::default());
+        }
+        Subject { notices, ..Subject::new(self.label(), self.totals()) }
+    }
+
+    /// Returns the field `notices` of the row's summary.
+    pub(crate) fn notices_json(self) -> serde_json::Value {
+        Account::new("", "", vec![self.subject()]).to_json(None)
+    }
+
+    fn failure(self) -> Option<Notice> {
+        Some(match self.severity() {
+            Severity::Pass => return None,
+            Severity::Empty => failure(Failure::Empty, "nothing-tested", self.reason_untested()),
+            Severity::Undecided => failure(Failure::Undecided, "undecided", self.totals()),
+            Severity::Failure => failure(Failure::Run, "run-failure", self.totals()),
+            Severity::Violation => failure(Failure::Violation, "violation", self.totals()),
+        })
+    }
+
+    /// Returns why the row has tested too little to pass.
+    pub(super) fn reason_untested(self) -> &'static str {
+        if self.tally().is_outside_fault_model() {
+            "no guarantee applied, because every run was outside the fault model"
+        } else if self.coverage().has_reached_no_fault() {
+            "none of the listed faults occurred"
+        } else {
+            "too many runs had no successful operation"
+        }
+    }
+}
+
+/// Creates a failure that the headline and the table state.
+fn failure(failure: Failure, code: &str, text: impl Into<String>) -> Notice {
+    Notice::failure(failure, code, text).shown(Shown::InResult)
+}
