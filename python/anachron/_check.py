@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 from . import _columns, _executable, _frames, _model, _temporary, _values
 from ._display import Renderable
 from ._errors import InputError
+from ._notices import Notice, format_notices, read_notices
 from ._recorder import Recorder
 from ._run import OPERATION_COLUMNS
 
@@ -160,6 +161,8 @@ class Verdict(Renderable):
         """Notes on how the input was interpreted, and hints about options that would interpret it differently."""
         self.facts: dict[str, Any] = next(record for record in records if record["kind"] == "verdict")
         """The `verdict` record of the JSON output."""
+        self.notices: list[Notice] = read_notices(self.facts)
+        """The failures, warnings and notes, which the command's other outputs have too."""
         self.guarantee: dict[str, Any] | None = next(
             (record for record in records if record["kind"] == "guarantee"), None
         )
@@ -251,14 +254,18 @@ class Verdict(Renderable):
             raise InputError(str(error), _executable.BAD_INPUT) from None
 
     def _render(self, options: list[str]) -> str:
-        return self._call(options).text
+        # The text itself explains a failure.
+        remarks = (notice for notice in self.notices if notice.level != "failure")
+        return self._call(options).text + format_notices(remarks)
 
     def __repr__(self) -> str:
+        count = sum(notice.level == "warning" for notice in self.notices)
+        warnings = f", with {count} warning{'s' * (count > 1)}" if count else ""
         if self.guarantee is not None:
-            return f"<{self.guarantee['guarantee']}: {self.guarantee['state']}>"
+            return f"<{self.guarantee['guarantee']}: {self.guarantee['state']}{warnings}>"
         summary = (
             self.explanations[0]["headline"]
             if self.explanations
             else f"{self.facts['operations']} operations"
         )
-        return f"<{self.verdict}: {summary}>"
+        return f"<{self.verdict}: {summary}{warnings}>"

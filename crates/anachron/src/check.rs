@@ -23,6 +23,7 @@
 //! - A check takes at most 110% of its budget, plus the time to read its input. See [`Checker::budget`].
 //! - [`verify`] checks a [`Certificate`] without the code that produced it.
 
+pub(crate) mod account;
 mod ambiguity;
 pub mod analysis;
 #[cfg(feature = "html")]
@@ -30,6 +31,7 @@ pub(crate) mod assertion;
 mod caveats;
 mod certificate;
 mod checker;
+mod dependence;
 mod equal_timestamps;
 mod error;
 mod faults;
@@ -46,6 +48,7 @@ mod report;
 mod syntax;
 mod textbook;
 
+pub use account::{Expected, history_account};
 pub use anachron_checker::certificate::{Verified, VerifyError};
 pub use anachron_checker::explain::AnomalyKind;
 pub use anachron_checker::levels::Level as ConsistencyLevel;
@@ -57,7 +60,7 @@ pub use anachron_history::{Format, History, Keys, Naming, NamingError, ParseErro
 pub use anachron_report::Style;
 pub use anachron_report::certificate::{Certificate, FORMAT as CERTIFICATE_FORMAT};
 pub use anachron_vocabulary::{OperationId, Value};
-pub use certificate::verify;
+pub use certificate::{CertificateReport, verify};
 pub use checker::{Checker, Detail, Pace, Phase};
 pub use error::Error;
 pub use input::Input;

@@ -198,9 +198,13 @@ impl Subject {
         Self { name: name.into(), summary: summary.into(), ..Self::default() }
     }
 
-    /// Returns the name together with the group.
+    /// Returns the name together with the group, unless that only repeats it.
     pub fn label(&self) -> String {
-        if self.group.is_empty() { self.name.clone() } else { format!("{} / {}", self.group, self.name) }
+        if self.group.is_empty() || self.group == self.name {
+            self.name.clone()
+        } else {
+            format!("{} / {}", self.group, self.name)
+        }
     }
 }
 

@@ -2,22 +2,24 @@
 
 use anachron_checker::{CheckOptions, HistoryVerdict, Model, Subhistory, VerdictKind, partition};
 use anachron_history::{History, Note, Parsed, Record};
+use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
 use super::analysis::Deadline;
+use super::dependence::OtherReading;
 use super::hints::is_blind_update;
 use super::{Checker, Error, Setting, Syntax};
 use crate::stream::memory::can_copy;
 
-/// Returns a caveat if the history is linearizable only because unexplained CAS failures count as not executed.
+/// Tests whether the history is linearizable only because unexplained CAS failures count as not executed. Returns `None` if
+/// the verdict does not depend on that.
 pub(super) fn failed_cas(
     parsed: &Parsed,
     options: &CheckOptions,
     verdict: &HistoryVerdict,
     deadline: &Deadline<'_>,
-    syntax: Syntax,
-) -> Option<String> {
+) -> Option<OtherReading> {
     let failed = parsed
         .notes
         .iter()
@@ -28,10 +30,7 @@ pub(super) fn failed_cas(
     let checks = deadline.optional_checks("checking the failed compare-and-sets");
     checks.remaining()?;
     if !can_copy(&parsed.history, deadline.memory()) {
-        return Some(format!(
-            "a compare-and-set that failed without a reason is treated as not executed; there is too little memory to test {} too",
-            syntax.quote(Setting::FailedCas, "observed")
-        ));
+        return Some(OtherReading::Undecided);
     }
     let objects = partition(&parsed.history, options).ok()?;
     let mut is_observed = vec![false; parsed.history.records.len()];
@@ -43,10 +42,7 @@ pub(super) fn failed_cas(
             && checks.run(|budget| object.check_with_rejections(known, &|id| is_observed[id.index()], budget))
                 == VerdictKind::NotLinearizable
     };
-    objects.iter().zip(&verdict.parts).any(is_violated).then(|| {
-        format!("a compare-and-set that failed without a reason is treated as not executed. If such a failure means that the value did \
-         not match, the history is not linearizable; use {} to see the counterexample", syntax.quote(Setting::FailedCas, "observed"))
-    })
+    objects.iter().zip(&verdict.parts).any(is_violated).then_some(OtherReading::Violates)
 }
 
 /// Counts the acquires that returned a fencing token.
@@ -62,38 +58,34 @@ pub(super) fn count_fencing_tokens(history: &History) -> u64 {
 }
 
 /// Returns a caveat if the model ignores fencing tokens that the history contains.
-pub(super) fn ignored_fencing_tokens(tokens: u64, model: Model, syntax: Syntax) -> Option<String> {
+pub(super) fn ignored_fencing_tokens(tokens: u64, model: Model, syntax: Syntax) -> Option<Notice> {
     (tokens > 0 && model != Model::FencingLock).then(|| {
-        format!(
-            "ignored {} returned by `acquire`; pass {} to check fencing tokens",
-            count(tokens, "token"),
-            syntax.quote(Setting::Model, Model::FencingLock.name())
-        )
+        let (tokens, setting) =
+            (count(tokens, "token"), syntax.quote(Setting::Model, Model::FencingLock.name()));
+        Notice::note("ignored-tokens", format!("ignored {tokens} returned by `acquire`"))
+            .with_hint(format!("pass {setting} to check fencing tokens"))
     })
 }
 
 /// Returns a caveat if the initial value is one that the file's conventions suggest, and no other note states it.
-pub(super) fn assumed_initial(parsed: &Parsed, options: &CheckOptions, syntax: Syntax) -> Option<String> {
+pub(super) fn assumed_initial(parsed: &Parsed, options: &CheckOptions, syntax: Syntax) -> Option<Notice> {
     let is_stated = parsed.notes.iter().any(|note| matches!(note, Note::Bank | Note::Plume | Note::Log));
     (options.initial != options.model.default_initial() && !is_stated).then(|| {
-        format!(
-            "assumed the initial value {}; set another with {}",
-            options.initial,
-            syntax.quote(Setting::Initial, "")
-        )
+        Notice::note("assumed-initial", format!("assumed the initial value {}", options.initial))
+            .with_hint(format!("set another with {}", syntax.quote(Setting::Initial, "")))
     })
 }
 
 /// Returns a caveat if no successful operation depends on the state, so that any system would pass.
-pub(super) fn never_observed(history: &History) -> Option<String> {
+pub(super) fn never_observed(history: &History) -> Option<Notice> {
     let observes = |record: &Record| match (&record.operation, &record.outcome) {
         (_, Outcome::Failed | Outcome::Unknown) => false,
         (Operation::Transaction(steps), _) => steps.iter().any(|step| matches!(step, Step::Read(_))),
         _ => !is_blind_update(record),
     };
     (!history.records.iter().any(observes)).then(|| {
-        "no operation observed the state, so lost updates cannot be detected; add reads to the test"
-            .to_owned()
+        Notice::note("never-observed", "no operation observed the state, so lost updates cannot be detected")
+            .with_hint("add reads to the test")
     })
 }
 

@@ -4,8 +4,140 @@ use anachron_checker::normalize;
 use anachron_history::format::observe_failed_cas;
 
 use anachron_history::Parsed;
+use anachron_report::notice::{Account, Failure, Level, Notice, Shown};
 
-use super::{Certificate, Input, Verified, VerifyError};
+use super::account::{history_account, judge, reader_notices};
+use super::ambiguity::Readings;
+use super::dependence::Dependence;
+use super::ignored::IgnoredFields;
+use super::{Certificate, Checker, Error, Input, Verdict, VerdictKind, Verified, VerifyError};
+use crate::stream::memory::can_copy;
+
+/// The result of [`Checker::check_certificate`].
+#[derive(Debug)]
+#[must_use]
+#[non_exhaustive]
+pub struct CertificateReport {
+    /// The result of [`verify`].
+    pub result: Result<Verified, VerifyError>,
+    /// Whether the certificate claims only that a bank's total is constant.
+    pub is_total: bool,
+    /// The reader's [notes](Input::notes).
+    pub notes: Vec<String>,
+    /// The result and its notices. The only subject is the history.
+    pub account: Account,
+}
+
+impl Checker {
+    /// Verifies a certificate as `anachron verify` does. `file` identifies the history.
+    ///
+    /// A certificate is about one reading of the file. So in addition to [`verify`], this checks whether another reading has
+    /// another verdict. Only the notices depend on those checks.
+    ///
+    /// # Errors
+    /// Fails if a verdict is [expected](Self::expected) that the certificate cannot prove.
+    pub fn check_certificate(
+        &self,
+        certificate: &Certificate,
+        mut input: Input,
+        file: &str,
+    ) -> Result<CertificateReport, Error> {
+        let claim = certificate.verdict();
+        let is_total = input.is_bank() && claim == VerdictKind::Linearizable;
+        if is_total && self.expected.is_some() {
+            let message =
+                "this certificate can prove only that the bank's total is constant\nhint: omit `--expect`";
+            return Err(Error::Guarantee(message.to_owned()));
+        }
+
+        let (notes, note_texts) = (input.0.parsed.notes.clone(), input.notes());
+        let mut dependence = self.with_settings_of(certificate, &input).find_dependence(claim, &mut input);
+        let result = verify(certificate, input);
+        if result.is_err() {
+            // Only a verified claim is a verdict.
+            dependence = Dependence::default();
+        }
+        if let Ok(verified) | Err(VerifyError::Inconclusive { verified, .. }) = &result
+            && verified.assumes_failed_cas_observed
+        {
+            dependence.add_observed_cas();
+        }
+
+        let conclusion = if is_total { "constant total".to_owned() } else { claim.to_string() };
+        let (summary, judgement) = self.conclude(&result, claim, &(conclusion + &dependence.qualification()));
+        let mut notices = Vec::from_iter(judgement);
+        notices
+            .extend(reader_notices(&notes, if result.is_ok() { claim.into() } else { Verdict::Undecided }));
+        notices.extend(IgnoredFields::from_notes(&notes).notice().map(|notice| notice.shown(Shown::Always)));
+        notices.extend(dependence.notices);
+
+        let mut account = history_account(file, &summary, notices);
+        account.strict = self.read_options.strict.then_some(Failure::Invalid);
+        Ok(CertificateReport { result, is_total, notes: note_texts, account })
+    }
+
+    /// Returns a checker with the certificate's model and initial value. It leaves them to inference if that gives the same,
+    /// because another reading of the file may imply others.
+    fn with_settings_of(&self, certificate: &Certificate, input: &Input) -> Self {
+        let (options, parsed) = (certificate.options(), &input.0.parsed);
+        let mut checker = self.clone();
+        checker.model = None;
+        if checker.resolve_model(parsed).ok() != Some(options.model) {
+            checker.model = Some(options.model);
+        }
+        let implied = parsed.initial_hint.clone().unwrap_or_else(|| options.model.default_initial());
+        if options.any_initial {
+            checker.any_initial()
+        } else if options.initial == implied || !options.model.has_initial() {
+            checker
+        } else {
+            checker.initial(options.initial.clone())
+        }
+    }
+
+    fn find_dependence(&self, claim: VerdictKind, input: &mut Input) -> Dependence {
+        let readings = Readings::take(input);
+        let mut dependence =
+            if claim == VerdictKind::Linearizable { self.find_doubts(input) } else { Dependence::default() };
+        readings.compare(
+            self,
+            claim.into(),
+            || can_copy(input.history(), self.limits.memory),
+            &mut dependence,
+        );
+        dependence
+    }
+
+    /// Returns the headline of a verification without its mark, and the notice that states a failure.
+    fn conclude(
+        &self,
+        result: &Result<Verified, VerifyError>,
+        claim: VerdictKind,
+        conclusion: &str,
+    ) -> (String, Option<Notice>) {
+        let unproven = match claim {
+            VerdictKind::Undecided => claim.to_string(),
+            _ => format!("the claimed verdict, `{claim}`, could not be verified"),
+        };
+        let (summary, verdict, expected) = match result {
+            // Without an expectation, a proof of any verdict is a success.
+            Ok(_) if self.expected.is_none() => return (format!("certificate verified: {conclusion}"), None),
+            Ok(_) => (format!("certificate verified: {conclusion}"), claim.into(), self.expected),
+            Err(VerifyError::Inconclusive { .. }) => {
+                (format!("certificate inconclusive: {unproven}"), Verdict::Undecided, self.expected)
+            }
+            Err(VerifyError::Rejected(_)) => {
+                (format!("certificate rejected: {unproven}"), Verdict::Violation, None)
+            }
+        };
+        match judge(expected, verdict, None, &summary) {
+            Some(notice) if notice.level > Level::Warning => {
+                (notice.text.clone(), Some(notice.shown(Shown::InResult)))
+            }
+            notice => (summary, notice),
+        }
+    }
+}
 
 /// Verifies that a certificate proves its verdict for a history, without the code that found the verdict.
 ///

@@ -9,15 +9,24 @@ use std::time::Duration;
 use anachron_checker::{CheckOptions, normalize};
 use anachron_history::format::{Successes, propose_mapping};
 use anachron_history::{Note, Parsed, Record};
+use anachron_report::notice::{Level, Notice};
+use anachron_report::text::sanitize;
 
+use super::account::reader_notices;
 use super::ambiguity::Readings;
+use super::dependence::Dependence;
+use super::equal_timestamps::has_only_gaps;
 use super::inference::{infer_model, widen_model};
 use super::{
-    ConsistencyLevel, Error, FailedCas, Format, Guarantee, History, Input, IsolationLevel, Limits, Model,
-    Naming, ReadOptions, Report, Setting, Syntax, Value, Verdict, caveats, pipeline,
+    ConsistencyLevel, Error, Expected, FailedCas, Format, Guarantee, History, Input, IsolationLevel, Limits,
+    Model, Naming, ReadOptions, Report, Setting, Style, Syntax, Value, Verdict, caveats, pipeline,
 };
+use crate::stream::memory::can_copy;
 
 static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
+
+/// The time for a check whose only purpose is to find doubts. A mapping or a certificate must not wait for a hard search.
+const DOUBT_BUDGET: Duration = Duration::from_secs(5);
 
 /// A builder for checks. One checker can check any number of histories.
 ///
@@ -34,6 +43,7 @@ pub struct Checker {
     pub(crate) model: Option<Model>,
     pub(crate) initial: Option<Initial>,
     pub(crate) guarantee: Option<Guarantee>,
+    pub(crate) expected: Option<Expected>,
     pub(crate) all_levels: bool,
     pub(crate) read_options: ReadOptions,
     pub(crate) limits: Limits,
@@ -109,6 +119,7 @@ impl Default for Checker {
             model: None,
             initial: None,
             guarantee: None,
+            expected: None,
             all_levels: false,
             read_options: ReadOptions::default(),
             limits: Limits::default(),
@@ -174,6 +185,14 @@ impl Checker {
         Self { guarantee: Some(guarantee.into()), ..self }
     }
 
+    /// Sets the result that counts as a pass in [`Report::account`], as `--expect` does.
+    ///
+    /// A check then fails with an error if the history cannot have a verdict of that kind, as when it lacks times.
+    pub fn expected(self, expected: Expected) -> Self {
+        let guarantee = if let Expected::Guarantee(guarantee) = expected { Some(guarantee) } else { None };
+        Self { guarantee, expected: Some(expected), ..self }
+    }
+
     /// Also checks every weaker consistency or isolation level.
     pub fn all_levels(self, all_levels: bool) -> Self {
         Self { all_levels, ..self }
@@ -214,7 +233,7 @@ impl Checker {
     }
 
     /// Returns the text of the mapping with which this checker reads a file. It includes what is inferred, and declares
-    /// every ignored field.
+    /// every ignored field. Comments state the doubts that no rule can remove, such as a truncation.
     ///
     /// # Errors
     /// Fails if the bytes cannot be parsed. With a [`model_file`](Self::model_file), also fails if the check does, because
@@ -223,7 +242,44 @@ impl Checker {
         let report =
             self.model_file.as_ref().map(|_| self.clone().strict(false).check_bytes(bytes)).transpose()?;
         let unread = report.as_ref().map_or(&[][..], Report::undeclared_fields);
-        Ok(propose_mapping(bytes, &self.read_options, unread)?)
+        let mapping = propose_mapping(bytes, &self.read_options, unread)?;
+
+        let checker = self.clone().strict(false);
+        let input = Input::parse(bytes, &checker.read_options)?;
+        let warnings =
+            input.notices(Verdict::Pass).into_iter().filter(|notice| notice.level == Level::Warning);
+        let doubts = warnings.chain(checker.find_doubts(&input).notices).map(|notice| notice.lines() + "\n");
+        let doubts: String = doubts.collect();
+        let comment = |text: String, line| text + "# " + &sanitize(line, Style::default()) + "\n";
+        Ok(doubts.lines().fold(if doubts.is_empty() { mapping } else { mapping + "\n" }, comment))
+    }
+
+    /// Returns the doubts that only a check can find, which are failed compare-and-sets and equal timestamps.
+    pub(super) fn find_doubts(&self, input: &Input) -> Dependence {
+        let has_failed_cas = input.0.parsed.notes.iter().any(|note| matches!(note, Note::FailedCas(_)));
+        if self.is_raw(input.history()) || !has_failed_cas && has_only_gaps(input.history()) {
+            return Dependence::default();
+        }
+        let checker = self.clone().only_verdict().pace(Pace::Brief).budget(DOUBT_BUDGET);
+        // A history that cannot be checked has no verdict to doubt.
+        let Ok(mut report) = checker.check_numbered(Input(input.0.clone(), None)) else {
+            return Dependence::default();
+        };
+        if report.verdict() == Verdict::Undecided {
+            report.dependence.add_untested();
+        }
+        report.dependence
+    }
+
+    /// Returns a checker for a further check, with the time that is left after `elapsed`.
+    pub(super) fn after(&self, elapsed: Duration) -> Self {
+        let time = self.limits.time.map(|time| time.saturating_sub(elapsed));
+        self.clone().limits(Limits { time, ..self.limits })
+    }
+
+    /// Turns off the work that a check does beyond its verdict, and any expectation of what that verdict is.
+    pub(super) fn only_verdict(self) -> Self {
+        Self { expected: None, ..self }.certify(false).verify(false).all_levels(false).detail(Detail::Summary)
     }
 
     /// Replaces all of the parser's options, including [`format`](Self::format) and [`mapping`](Self::mapping).
@@ -338,28 +394,52 @@ impl Checker {
         let readings = Readings::take(&mut input);
         input.0.number_events();
         let event_times = std::mem::take(&mut input.0.event_times);
+        let notes = input.0.parsed.notes.clone();
+
         let mut report =
             self.in_textbook_terms(&input.0.parsed).as_ref().unwrap_or(self).check_numbered(input)?;
         report.event_times = event_times;
-        readings.compare(self, report)
+        report.notes.splice(..0, reader_notices(&notes, report.verdict()));
+
+        let mut dependence = std::mem::take(&mut report.dependence);
+        let is_room = || can_copy(report.history(), self.limits.memory);
+        readings.compare(&self.after(report.elapsed()), report.verdict(), is_room, &mut dependence);
+        report.dependence = dependence;
+
+        self.require_usable(&report)?;
+        Ok(report)
+    }
+
+    /// Rejects a report that a strict check must not accept, or that cannot be compared with the expectation.
+    fn require_usable(&self, report: &Report) -> Result<(), Error> {
+        if self.expected.is_some() {
+            report.require_more_than_total()?;
+        }
+        // An expected violation is a success too, so it must not rest on a guess either.
+        if self.read_options.strict && (report.verdict() == Verdict::Pass || self.expected.is_some()) {
+            report.dependence.require_no_warning()?;
+        }
+        if let Some(Expected::Verdict(..)) = self.expected {
+            report.require_linearizability_verdict()?;
+        }
+        Ok(())
     }
 
     fn check_numbered(&self, input: Input) -> Result<Report, Error> {
-        let mut notes = input.notes();
         let Input(reading, source) = input;
         let versions = if self.guarantee.is_none() { reading.version_counters() } else { None };
         let mut parsed = reading.parsed;
         // A history with no successful operations is trivially linearizable, but usually indicates a broken test.
         if parsed.history.is_vacuous() {
-            return Ok(Report::empty(self, parsed, notes));
+            return Ok(Report::empty(self, parsed));
         }
         let unchecked =
             parsed.notes.iter().find(|note| matches!(note, Note::Unchecked(_))).map(ToString::to_string);
         let examples = parsed.history.examples();
         let successes = Successes::of_examples(&examples);
-        let mut assumptions = Vec::from_iter(successes.note().as_ref().map(ToString::to_string));
+        let mut assumptions = reader_notices(successes.note().as_slice(), Verdict::Pass);
         if self.is_raw(&parsed.history) {
-            let report = self.check_raw(parsed, notes)?;
+            let report = self.check_raw(parsed)?;
             return match (report.verdict(), unchecked) {
                 (Verdict::Pass, Some(reason)) => Err(Error::Unchecked(reason)),
                 _ => Ok(report.qualify_pass(assumptions)),
@@ -378,6 +458,7 @@ impl Checker {
         let with_tokens = has_ignored_tokens.then(|| Input(parsed.clone().into(), None));
 
         let options = self.prepare_keys_as(model, &mut parsed)?;
+        let mut notes = Vec::new();
         if !has_ignored_tokens {
             notes.extend(caveats::ignored_fencing_tokens(tokens, options.model, self.syntax));
         }
@@ -404,9 +485,7 @@ impl Checker {
                     .ok_or(Error::Unchecked(reason))
             }
             (Verdict::Pass, None, Some(input)) => {
-                let mut checker = self.clone().model(Model::FencingLock);
-                checker.limits.time = self.limits.time.map(|time| time.saturating_sub(report.elapsed()));
-                let fenced = checker.check_input(input)?;
+                let fenced = self.after(report.elapsed()).model(Model::FencingLock).check_numbered(input)?;
                 Ok(if fenced.verdict() == Verdict::Pass { report } else { fenced })
             }
             _ => Ok(report),
@@ -415,12 +494,10 @@ impl Checker {
 
     /// Checks the versions of registers whose values have passed with `report`.
     fn check_versions(&self, mut counters: Parsed, report: &Report) -> Result<Report, Error> {
-        let mut checker = self.clone().model(Model::Counter).any_initial().all_levels(false);
-        checker.limits.time = self.limits.time.map(|time| time.saturating_sub(report.elapsed()));
+        let checker = self.after(report.elapsed()).model(Model::Counter).any_initial().all_levels(false);
         let options = checker.prepare(&mut counters)?;
-        let note = "versions are checked as a counter: each update increments it, and each read returns it"
-            .to_owned();
-        let notes = report.notes().iter().cloned().chain([note]).collect();
+        let note = "versions are checked as a counter: each update increments it, and each read returns it";
+        let notes = report.notes.iter().cloned().chain([Notice::note("reading", note)]).collect();
         pipeline::run(checker, counters, None, options, notes, false)
     }
 

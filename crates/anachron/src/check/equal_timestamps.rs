@@ -1,4 +1,4 @@
-//! Warns when a history may be linearizable only because a client's consecutive operations share a timestamp.
+//! Tests whether a history is linearizable only because a client's consecutive operations share a timestamp.
 //!
 //! Intervals are closed, so if a client calls an operation at the very timestamp at which its previous operation
 //! returned, the two count as concurrent. If the linearization reverses such a pair on one object, the history is checked
@@ -11,7 +11,7 @@ use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{ClientId, Key, OperationId, Outcome};
 
 use super::analysis::{Deadline, OptionalChecks};
-use super::{Setting, Syntax};
+use super::dependence::OtherReading;
 
 /// The maximum number of clients whose order is tested individually.
 const MAX_CLIENTS_TESTED: usize = 8;
@@ -19,15 +19,14 @@ const MAX_CLIENTS_TESTED: usize = 8;
 /// Two operations of one client, in the order in which it issued them.
 type Pair = [OperationId; 2];
 
-/// Returns a note if the linearization reverses a client's operations on one object, and no linearization
+/// Returns two operations of a client on one object that the linearization reverses, unless a linearization
 /// that keeps each client's order is found.
-pub(super) fn note(
+pub(super) fn find_reversal(
     history: &History,
     options: &CheckOptions,
     verdict: &HistoryVerdict,
     deadline: &Deadline<'_>,
-    syntax: Syntax,
-) -> Option<String> {
+) -> Option<(Pair, OtherReading)> {
     if options.model == Model::Transactions
         || verdict.kind() != VerdictKind::Linearizable
         || has_only_gaps(history)
@@ -53,32 +52,10 @@ pub(super) fn note(
         let pairs = reversed.iter().filter(|pair| client_of(pair) == client);
         pairs.min_by_key(|pair| pair.iter().filter(|id| !involved.contains(id)).count())
     });
-    let ([first, second], state) = match confirmed {
-        Some(&pair) => (pair, State::Violated),
-        None => search_objects(history, options, &reversed, &checks)?,
-    };
-    let consequence = if state == State::Violated {
-        "The history is linearizable only if such operations are treated as concurrent"
-    } else {
-        "The linearization treats them as concurrent and reverses them, and whether another one keeps every client's order is undecided"
-    };
-    let describe = |id: OperationId| {
-        let operation = &history.record(id).operation;
-        format!(
-            "`{}{}` (operation {})",
-            operation.name(),
-            operation.format_arguments(ToString::to_string),
-            id.0
-        )
-    };
-    Some(format!(
-        "client {} called {} at the timestamp at which its {} returned. {consequence}. Use {} to check sequential \
-         consistency, or record with a finer clock",
-        history.client_name(history.record(first).client),
-        describe(second),
-        describe(first),
-        syntax.quote(Setting::AllLevels, ""),
-    ))
+    match confirmed {
+        Some(&pair) => Some((pair, OtherReading::Violates)),
+        None => search_objects(history, options, &reversed, &checks),
+    }
 }
 
 /// Searches each object that has `reversed` pairs. Returns one of the pairs and the result for its object, unless every
@@ -88,7 +65,7 @@ fn search_objects(
     options: &CheckOptions,
     reversed: &[Pair],
     checks: &OptionalChecks<'_>,
-) -> Option<(Pair, State)> {
+) -> Option<(Pair, OtherReading)> {
     let examples: SortedMap<Key, Pair> =
         reversed.iter().rev().map(|&pair| (history.record(pair[0]).key, pair)).collect();
     let mut undecided = None;
@@ -96,8 +73,8 @@ fn search_objects(
         let Some(&example) = examples.get(&object.key()) else { continue };
         match checks.remaining().map_or(State::Undecided, |_| checks.keeps_process_order(history, &object)) {
             State::Holds => {}
-            State::Violated => return Some((example, State::Violated)),
-            state => undecided = undecided.or(Some((example, state))),
+            State::Violated => return Some((example, OtherReading::Violates)),
+            _ => undecided = undecided.or(Some((example, OtherReading::Undecided))),
         }
     }
     undecided
@@ -105,7 +82,7 @@ fn search_objects(
 
 /// Returns whether the history lists each client's operations in order, with a gap after each. Unlike the linearization, it
 /// can be scanned without cache misses.
-fn has_only_gaps(history: &History) -> bool {
+pub(super) fn has_only_gaps(history: &History) -> bool {
     let mut latest = vec![i64::MIN; history.clients.len()];
     for record in &history.records {
         let latest = &mut latest[record.client.0 as usize];

@@ -1,6 +1,7 @@
 //! The fields of a file that a verdict does not cover.
 
 use anachron_history::Note;
+use anachron_report::notice::{Level, Notice, Shown};
 use anachron_report::text::paragraph;
 use serde_json::json;
 
@@ -38,7 +39,7 @@ impl IgnoredFields {
     }
 
     /// Returns a sentence that names the fields, if there are any.
-    pub(crate) fn sentence(&self) -> Option<String> {
+    fn sentence(&self) -> Option<String> {
         let list = |paths: &[String]| {
             let names: Vec<String> = paths.iter().take(MAX_LISTED).map(|path| format!("`{path}`")).collect();
             match paths.len() - names.len() {
@@ -54,6 +55,12 @@ impl IgnoredFields {
                 format!("Ignored fields: {}; as declared: {}.", list(undeclared), list(declared))
             }
         })
+    }
+
+    /// Returns a notice that names the fields, if there are any. A strict check rejects the undeclared ones.
+    pub(crate) fn notice(&self) -> Option<Notice> {
+        let level = if self.undeclared > 0 { Level::Warning } else { Level::Note };
+        Some(Notice::new(level, "ignored-fields", self.sentence()?).shown(Shown::InResult))
     }
 
     pub(crate) fn text(&self, indent: &str, style: Style) -> String {

@@ -10,8 +10,10 @@ use std::sync::Arc;
 use anachron_experiment::memory::{can_read_history, free_memory};
 use anachron_history::format::read_merged;
 use anachron_history::{Note, Reading};
+use anachron_report::notice::Notice;
 
-use super::{Error, History, ReadOptions};
+use super::account::reader_notices;
+use super::{Error, History, ReadOptions, Verdict};
 use crate::stream::input::is_compressed;
 use crate::stream::memory::stored_bytes;
 
@@ -188,6 +190,11 @@ impl Input {
     /// [`Report::notes`]: super::Report::notes
     pub fn notes(&self) -> Vec<String> {
         self.0.parsed.notes.iter().filter(|note| is_shown(note)).map(ToString::to_string).collect()
+    }
+
+    /// Returns the [`notes`](Self::notes) as notices. Their levels are those for a history with this verdict.
+    pub fn notices(&self, verdict: Verdict) -> Vec<Notice> {
+        reader_notices(&self.0.parsed.notes, verdict)
     }
 }
 

@@ -13,11 +13,13 @@ use anachron_checker::levels::{LevelResults, State};
 use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit, partition};
 use anachron_experiment::check::{Minimize, check_objects, unchecked};
 use anachron_history::{Note, Parsed};
+use anachron_report::notice::Notice;
 
 use super::analysis::{
     Deadline, Isolation, IsolationOptions, Verification, check_levels_within, check_levels_without_search,
     verify_objects,
 };
+use super::dependence::Dependence;
 use super::hints::{Assumptions, Hints};
 use super::input::{Source, is_trivial};
 use super::{
@@ -74,8 +76,7 @@ pub(super) struct Findings {
     /// The result for [`Task::guarantee`].
     pub(super) guarantee: Option<GuaranteeResult>,
     pub(super) verification: Option<Verification>,
-    /// Notes on how the verdict depends on the interpretation of the input.
-    caveats: Vec<String>,
+    pub(super) dependence: Dependence,
     pub(super) explanation: Option<Explanation>,
     /// Whether the anomaly was identified in time.
     pub(super) is_classified: bool,
@@ -95,6 +96,11 @@ impl Shared {
     fn lock(&self) -> MutexGuard<'_, Findings> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+
+    /// Records the start of a phase, which the report names if time runs out.
+    fn begin(&self, phase: &'static str) {
+        self.lock().phase = Some(phase);
+    }
 }
 
 /// Checks a normalized history until the phases finish or overrun the budget.
@@ -103,7 +109,7 @@ pub(super) fn run(
     parsed: Parsed,
     source: Option<Arc<Source>>,
     options: CheckOptions,
-    mut notes: Vec<String>,
+    mut notes: Vec<Notice>,
     is_excerpt: bool,
 ) -> Result<Report, Error> {
     let deadline = Deadline::supervised(checker.limits, checker.interrupt, &parsed.history);
@@ -134,8 +140,7 @@ pub(super) fn run(
     if task.guarantee().is_some() {
         findings.guarantee.get_or_insert(GuaranteeResult::undecided(Limit::Stopped));
     }
-    notes.append(&mut findings.caveats);
-    notes.extend(task.deadline.note(task.checker.syntax));
+    notes.extend(task.deadline.note(task.checker.syntax).map(|text| Notice::note("out-of-time", text)));
     Ok(Report::new(task, findings, notes))
 }
 
@@ -148,7 +153,7 @@ impl Checker {
     ) -> Result<Report, Error> {
         let parsed = Input::new(history)?.0.parsed;
         if parsed.history.is_vacuous() {
-            return Ok(Report::empty(self, parsed, Vec::new()));
+            return Ok(Report::empty(self, parsed));
         }
         let deadline = Deadline::start(self.limits, self.interrupt);
         let result = deadline.with_remaining(|budget| decide(&parsed.history, budget));
@@ -161,7 +166,7 @@ impl Checker {
         parsed: Parsed,
         deadline: Deadline<'static>,
         (verdict, explanation): (HistoryVerdict, Option<Explanation>),
-        notes: Vec<String>,
+        notes: Vec<Notice>,
     ) -> Report {
         let findings = Findings {
             verdict: Some(Arc::new(verdict)),
@@ -252,7 +257,29 @@ impl Task {
         }
     }
 
+    /// Runs the phases in the order of their importance. Each publishes its result in `findings` when it ends.
     fn run_phases(&self, findings: &Shared, easy_pass: Option<HistoryVerdict>) -> Result<(), Error> {
+        let Some(verdict) = self.decide(findings, easy_pass)? else { return Ok(()) };
+        self.decide_guarantee(findings, &verdict)?;
+        self.find_doubts(findings, &verdict);
+        let explanation = self.explain(findings, &verdict);
+        // The verifier cannot be stopped, so it must not hold up the explanation.
+        self.verify(findings, &verdict)?;
+        // A count and a hint are claims about the entire input.
+        if let Some(explanation) = explanation.filter(|_| !self.is_excerpt) {
+            self.count_anomalies(findings, &verdict, explanation);
+            self.find_hints(findings, &verdict);
+        }
+        self.decide_levels(findings, &verdict);
+        Ok(())
+    }
+
+    /// Returns the verdict on linearizability, or `None` if only an isolation level had to be decided.
+    fn decide(
+        &self,
+        findings: &Shared,
+        easy_pass: Option<HistoryVerdict>,
+    ) -> Result<Option<Arc<HistoryVerdict>>, Error> {
         let Self { checker, parsed, options, deadline, .. } = self;
         let history = &parsed.history;
         let limits = deadline.verdict_limits(checker.all_levels || self.guarantee().is_some());
@@ -267,31 +294,50 @@ impl Task {
                     reason,
                 ),
             };
+
         let verdict = verdict.map(Arc::new);
+        let phase = verdict.as_ref().map(|_| "explaining the verdict");
         *findings.lock() = Findings {
             verdict: verdict.clone(),
-            isolation: isolation.clone(),
+            isolation,
             isolation_undefined,
-            phase: verdict.as_ref().map(|_| "explaining the verdict"),
+            phase,
             ..Findings::default()
         };
         checker.notify_phase(Phase::Explanation);
-        let Some(verdict) = verdict else { return Ok(()) };
-        let begin = |phase| findings.lock().phase = Some(phase);
-        deadline.record_minimization_timeout(history, &verdict, limits);
-        if let Some(guarantee) = self.guarantee() {
-            begin("checking the expected guarantee");
-            let result = self.check_guarantee(guarantee, &verdict)?;
-            findings.lock().guarantee = Some(result);
+        Ok(verdict.inspect(|verdict| deadline.record_minimization_timeout(history, verdict, limits)))
+    }
+
+    fn decide_guarantee(&self, findings: &Shared, verdict: &HistoryVerdict) -> Result<(), Error> {
+        let Some(guarantee) = self.guarantee() else { return Ok(()) };
+        findings.begin("checking the expected guarantee");
+        let result = self.check_guarantee(guarantee, verdict)?;
+        findings.lock().guarantee = Some(result);
+        Ok(())
+    }
+
+    /// Tests the readings that need no second look at the file.
+    fn find_doubts(&self, findings: &Shared, verdict: &HistoryVerdict) {
+        let Self { checker, parsed, options, deadline, .. } = self;
+        findings.begin("checking how the verdict depends on the input's interpretation");
+        let mut dependence = Dependence::default();
+        if let Some(other) = caveats::failed_cas(parsed, options, verdict, deadline) {
+            dependence.add_failed_cas(other, checker.syntax);
         }
+        if let Some(reversal) = equal_timestamps::find_reversal(&parsed.history, options, verdict, deadline) {
+            dependence.add_equal_timestamps(&parsed.history, options, reversal, checker.syntax);
+        }
+        // Both were tested for linearizability, so they cannot qualify a headline about another guarantee.
+        if self.guarantee().is_some() {
+            dependence.premises.clear();
+        }
+        findings.lock().dependence = dependence;
+    }
 
-        begin("checking how the verdict depends on the input's interpretation");
-        let failed_cas = caveats::failed_cas(parsed, options, &verdict, deadline, checker.syntax);
-        let reordering = equal_timestamps::note(history, options, &verdict, deadline, checker.syntax);
-        findings.lock().caveats.extend(failed_cas.into_iter().chain(reordering));
-
-        begin("explaining the violation");
-        let (explanation, is_unclassified) = deadline.explain(|budget| {
+    fn explain(&self, findings: &Shared, verdict: &HistoryVerdict) -> Option<Explanation> {
+        let (history, isolation) = (&self.parsed.history, findings.lock().isolation.clone());
+        findings.begin("explaining the violation");
+        let (explanation, is_unclassified) = self.deadline.explain(|budget| {
             let known = isolation.as_deref().and_then(Isolation::explanation);
             // Looking for a better argument repeats the search, and a large counterexample would not yield one.
             let is_large =
@@ -300,52 +346,64 @@ impl Task {
             let known = known
                 .filter(|explanation| is_large || explanation.title() != AnomalyKind::NoOrder.title())
                 .cloned();
-            known.or_else(|| explain_first_within(history, options, &verdict, budget))
+            known.or_else(|| explain_first_within(history, &self.options, verdict, budget))
         });
-        let has_ids = parsed.notes.contains(&Note::UniqueIds);
+        let has_ids = self.parsed.notes.contains(&Note::UniqueIds);
         let explanation = explanation
             .map(|found| if has_ids { readings::explain_duplicate_id(history, found) } else { found });
+
         findings.lock().explanation.clone_from(&explanation);
         findings.lock().is_classified = !is_unclassified;
-        // The verifier cannot be stopped, so it must not hold up the explanation.
-        if checker.verify {
-            begin("verifying the certificates");
-            let verification = verify_objects(history, options, &verdict, deadline)?;
+        explanation
+    }
+
+    fn verify(&self, findings: &Shared, verdict: &HistoryVerdict) -> Result<(), Error> {
+        if self.checker.verify {
+            findings.begin("verifying the certificates");
+            let verification = verify_objects(&self.parsed.history, &self.options, verdict, &self.deadline)?;
             findings.lock().verification = Some(verification);
         }
-        if let Some(explanation) = explanation.filter(|_| !self.is_excerpt) {
-            if isolation.is_none() || checker.detail >= Detail::Full {
-                begin("counting the anomalous results");
-                let steps = self.counting_steps(&verdict);
-                let explanation = deadline.add_extent(explanation, history, options, &verdict, steps);
-                findings.lock().explanation = Some(explanation);
-            }
-            // Any setting that explains a duplicate ID hides the one bug that such a workload can find.
-            if verdict.kind() == VerdictKind::NotLinearizable
-                && !has_ids
-                && isolation.as_deref().is_none_or(Isolation::should_look_for_hints)
-            {
-                begin("looking for hints");
-                let hints = self.hints(&verdict);
-                findings.lock().hints = hints;
-            }
-        }
-
-        // Transactions have isolation levels instead.
-        if checker.all_levels && options.model != Model::Transactions {
-            begin("checking the weaker levels");
-            if history.records.len() <= SMALL_HISTORY {
-                // If the search is abandoned, each level still has a result and a reason.
-                let levels = check_levels_without_search(history, options, &verdict);
-                findings.lock().levels = Some(levels);
-            } else if checker.pace == Pace::VerdictFirst {
-                findings.lock().are_levels_deferred = true;
-                return Ok(());
-            }
-            let levels = self.check_levels(&verdict);
-            findings.lock().levels = Some(levels);
-        }
         Ok(())
+    }
+
+    fn count_anomalies(&self, findings: &Shared, verdict: &HistoryVerdict, explanation: Explanation) {
+        let Self { checker, parsed, options, deadline, .. } = self;
+        if findings.lock().isolation.is_none() || checker.detail >= Detail::Full {
+            findings.begin("counting the anomalous results");
+            let steps = self.counting_steps(verdict);
+            let explanation = deadline.add_extent(explanation, &parsed.history, options, verdict, steps);
+            findings.lock().explanation = Some(explanation);
+        }
+    }
+
+    fn find_hints(&self, findings: &Shared, verdict: &HistoryVerdict) {
+        // Any setting that explains a duplicate ID hides the one bug that such a workload can find.
+        if verdict.kind() == VerdictKind::NotLinearizable
+            && !self.parsed.notes.contains(&Note::UniqueIds)
+            && findings.lock().isolation.as_deref().is_none_or(Isolation::should_look_for_hints)
+        {
+            findings.begin("looking for hints");
+            let hints = self.hints(verdict);
+            findings.lock().hints = hints;
+        }
+    }
+
+    fn decide_levels(&self, findings: &Shared, verdict: &HistoryVerdict) {
+        // Transactions have isolation levels instead.
+        if !self.checker.all_levels || self.options.model == Model::Transactions {
+            return;
+        }
+        findings.begin("checking the weaker levels");
+        if self.parsed.history.records.len() <= SMALL_HISTORY {
+            // If the search is abandoned, each level still has a result and a reason.
+            let levels = check_levels_without_search(&self.parsed.history, &self.options, verdict);
+            findings.lock().levels = Some(levels);
+        } else if self.checker.pace == Pace::VerdictFirst {
+            findings.lock().are_levels_deferred = true;
+            return;
+        }
+        let levels = self.check_levels(verdict);
+        findings.lock().levels = Some(levels);
     }
 
     /// Returns whether the work after the verdict is limited in steps. A guarantee may use every object's counterexample.

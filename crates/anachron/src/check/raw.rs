@@ -17,6 +17,7 @@ use anachron_history::format::raw::{InvalidRaw, RawModel};
 use anachron_history::format::strict_hint;
 use anachron_history::format::watch::WatchHistory;
 use anachron_history::{Note, Parsed};
+use anachron_report::notice::Notice;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, Outcome};
 
@@ -50,10 +51,10 @@ impl Checker {
         self.model_file.is_some() || RawModel::of(history).is_some()
     }
 
-    pub(super) fn check_raw(&self, mut parsed: Parsed, mut notes: Vec<String>) -> Result<Report, Error> {
+    pub(super) fn check_raw(&self, mut parsed: Parsed) -> Result<Report, Error> {
         let model =
             RawModel::of(&parsed.history).filter(|_| self.model_file.is_none()).unwrap_or(RawModel::Custom);
-        notes.extend(self.validate_settings(model)?);
+        let mut notes = self.validate_settings(model)?;
         self.notify_phase(super::Phase::Verdict);
         let limits =
             super::Limits { memory: raw_search_bytes(&parsed.history, self.limits.memory), ..self.limits };
@@ -79,7 +80,9 @@ impl Checker {
         let verdict = combine(parts.collect());
         let explained =
             verdict.first_violation(history).and_then(|(part, _)| explanations.remove(&part.key)?);
-        notes.extend(explained.as_ref().and_then(|explained| explained.caveat).map(str::to_owned));
+        notes.extend(
+            explained.as_ref().and_then(|explained| Some(Notice::note("explanation", explained.caveat?))),
+        );
         let explanation = explained.map(|explained| explained.explanation);
         if !unread.is_empty() {
             if self.read_options.strict {
@@ -94,7 +97,7 @@ impl Checker {
     }
 
     /// Rejects the settings that `model` cannot honour, and returns notes on those that make no difference to it.
-    fn validate_settings(&self, model: RawModel) -> Result<Vec<String>, Error> {
+    fn validate_settings(&self, model: RawModel) -> Result<Vec<Notice>, Error> {
         let name = model.name();
         let reject = |setting| {
             let setting = self.syntax.quote(setting, "");
@@ -125,7 +128,8 @@ impl Checker {
             .model
             .map(|built_in| format!("checked against the `{name}` model, which includes `{built_in}`"));
         let levels = self.all_levels.then(|| format!("weaker levels are not defined for the `{name}` model"));
-        Ok(included.into_iter().chain(levels).chain(unverified).collect())
+        let notes = included.into_iter().chain(levels).chain(unverified);
+        Ok(notes.map(|text| Notice::note("unused-setting", text)).collect())
     }
 }
 

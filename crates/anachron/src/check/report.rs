@@ -1,5 +1,6 @@
 //! The result of a check.
 
+mod account;
 mod bank;
 mod guarantee;
 #[cfg(feature = "html")]
@@ -13,7 +14,7 @@ mod text;
 mod textbook;
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anachron_checker::levels::State;
@@ -21,9 +22,11 @@ use anachron_checker::{CheckOptions, HistoryVerdict};
 use anachron_history::Parsed;
 use anachron_history::format::EventTimes;
 use anachron_report::ReportInput;
+use anachron_report::notice::Notice;
 
-use super::ambiguity::Dependence;
+use super::account::sentence;
 use super::analysis::{Deadline, Levels, Verification, Wording};
+use super::dependence::Dependence;
 use super::ignored::IgnoredFields;
 use super::pipeline::{Findings, Task};
 use super::textbook::Answers;
@@ -74,7 +77,10 @@ pub struct Report {
     findings: Findings,
     pub(super) answers: Option<Answers>,
     name: String,
-    pub(super) notes: Vec<String>,
+    /// The notices that are neither about the result itself nor part of the `dependence`.
+    pub(crate) notes: Vec<Notice>,
+    /// The value of [`Self::notes`].
+    note_texts: OnceLock<Vec<String>>,
     pub(crate) ignored: IgnoredFields,
     pub(super) dependence: Dependence,
     elapsed: Duration,
@@ -91,11 +97,12 @@ pub struct Report {
 }
 
 impl Report {
-    pub(super) fn new(task: Arc<Task>, findings: Findings, notes: Vec<String>) -> Self {
+    pub(super) fn new(task: Arc<Task>, mut findings: Findings, notes: Vec<Notice>) -> Self {
         let (elapsed, interrupted) = (task.deadline.elapsed(), task.deadline.is_interrupted());
         Self {
             ignored: IgnoredFields::from_notes(&task.parsed.notes),
-            dependence: Dependence::default(),
+            dependence: std::mem::take(&mut findings.dependence),
+            note_texts: OnceLock::new(),
             task,
             findings,
             answers: None,
@@ -112,7 +119,7 @@ impl Report {
     }
 
     /// Creates the report for a history without successful operations.
-    pub(super) fn empty(checker: &Checker, parsed: Parsed, notes: Vec<String>) -> Self {
+    pub(super) fn empty(checker: &Checker, parsed: Parsed) -> Self {
         let options = CheckOptions::new(checker.resolve_model(&parsed).unwrap_or(Model::Register));
         let deadline = Deadline::start(checker.limits, checker.interrupt);
         let task =
@@ -120,12 +127,12 @@ impl Report {
         Self {
             is_empty: true,
             elapsed: Duration::ZERO,
-            ..Self::new(Arc::new(task), Findings::default(), notes)
+            ..Self::new(Arc::new(task), Findings::default(), Vec::new())
         }
     }
 
     /// Adds notes on what a pass rests on, and drops the levels that a bank's total does not establish.
-    pub(super) fn qualify_pass(mut self, assumptions: Vec<String>) -> Self {
+    pub(super) fn qualify_pass(mut self, assumptions: Vec<Notice>) -> Self {
         if self.verdict() == Verdict::Pass {
             self.notes.extend(assumptions);
         }
@@ -254,7 +261,8 @@ impl Report {
 
     /// Returns caveats: how the input was interpreted, what the verdict depends on, and which phases ran out of time.
     pub fn notes(&self) -> &[String] {
-        &self.notes
+        self.note_texts
+            .get_or_init(|| self.notes.iter().chain(&self.dependence.notices).map(sentence).collect())
     }
 
     /// Returns the paths of the file's fields that the verdict does not cover, including those declared as ignored.
@@ -347,9 +355,10 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let style = Style::default();
         f.write_str(&anachron_report::text::fold(&self.text(style), style.width))?;
-        let verification = self.verification().map(Verification::messages).unwrap_or_default();
-        let mut notes = self.notes.iter().chain(&verification);
-        notes.try_for_each(|note| f.write_str(&anachron_report::text::paragraph("note: ", note, style)))
+        self.remarks().try_for_each(|notice| {
+            let lead = format!("{}: ", notice.level.name());
+            f.write_str(&anachron_report::text::paragraph(&lead, &sentence(&notice), style))
+        })
     }
 }
 

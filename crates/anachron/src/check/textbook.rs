@@ -16,6 +16,7 @@ use anachron_checker::levels::{Evidence, Level, State, follows_from, keeps_proce
 use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit, partition};
 use anachron_experiment::check::unchecked;
 use anachron_history::{Names, Note, Parsed, Record};
+use anachron_report::notice::Notice;
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Step};
 
 use super::analysis::Deadline;
@@ -188,7 +189,7 @@ impl Checker {
         &self,
         parsed: Parsed,
         options: CheckOptions,
-        notes: Vec<String>,
+        notes: Vec<Notice>,
         configurations: u64,
     ) -> Result<Report, Error> {
         let guarantee = self.guarantee_without_times();
@@ -235,17 +236,17 @@ impl Checker {
 
     /// Adds the textbook's answers to a report of the pipeline. `registers` comes from [`Self::restore_registers`].
     pub(super) fn add_answers(&self, mut report: Report, registers: Option<Parsed>) -> Result<Report, Error> {
-        let mut checker = self.clone();
-        checker.limits.time = self.limits.time.map(|time| time.saturating_sub(report.elapsed()));
+        let checker = self.after(report.elapsed());
         if let Some(mut registers) = registers {
             let guarantee = self.guarantee_without_times();
             // For single operations, the causal consistency of transactions is causal convergence.
             let is_causal = guarantee.isolation_level() == Some(IsolationLevel::CAUSAL);
             if is_causal {
-                report.notes.push(format!(
+                let text = format!(
                     "for a recorded history without times, `causal` means causal convergence; for the textbooks' definition, pass {}",
                     self.syntax.quote(Setting::Level, Guarantee::from(Level::CausalMemory).name())
-                ));
+                );
+                report.notes.push(Notice::note("level-definition", text));
             }
             let checker = checker
                 .expect(if is_causal { Level::CausalConvergence.into() } else { guarantee })
@@ -272,10 +273,11 @@ impl Checker {
                     return Ok(other);
                 } else {
                     let state = if other.verdict() == Verdict::Pass { "holds" } else { "is violated" };
-                    report.notes.push(format!(
+                    let text = format!(
                         "`{guarantee}` is checked as it is defined for transactions; with {}, it {state}",
                         self.syntax.quote(Setting::Model, Model::Register.name())
-                    ));
+                    );
+                    report.notes.push(Notice::note("level-definition", text));
                 }
             }
         } else if let Some((options, verdict)) = report.textbook_verdict() {

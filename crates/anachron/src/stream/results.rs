@@ -2,11 +2,13 @@
 
 use std::{fmt, io};
 
+use anachron_report::notice::{Account, Notice, Shown};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
 
+use crate::check::account::{history_account, judge};
 use crate::check::ignored::IgnoredFields;
-use crate::check::{self, Report, Style, Verdict, VerdictKind};
+use crate::check::{self, Expected, Report, Style, Verdict, VerdictKind};
 
 /// An event that occurs while a stream is being checked.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -98,6 +100,9 @@ pub struct Summary {
     headline: Option<String>,
     /// The ignored fields, if there is no report.
     pub(super) ignored: IgnoredFields,
+    /// The notices on how the input was read, if there is no report.
+    pub(super) notes: Vec<Notice>,
+    pub(super) expected: Option<Expected>,
 }
 
 impl Summary {
@@ -111,6 +116,8 @@ impl Summary {
             interrupted: false,
             headline,
             ignored: IgnoredFields::default(),
+            notes: Vec::new(),
+            expected: None,
         }
     }
 
@@ -161,6 +168,19 @@ impl Summary {
         self.report.as_ref().map_or(&self.ignored, |report| &report.ignored)
     }
 
+    /// Returns the result with all its notices. See [`Report::account`].
+    pub fn account(&self, file: &str) -> Account {
+        if let Some(report) = &self.report {
+            return report.account(file);
+        }
+        let summary = self.headline.clone().unwrap_or_else(|| VerdictKind::NotLinearizable.to_string());
+        let undecided =
+            self.undecided.iter().map(|text| Notice::note("undecided-object", text).shown(Shown::InResult));
+        let mut notices = Vec::from_iter(judge(self.expected, self.verdict, None, &summary));
+        notices.extend(self.ignored.notice().into_iter().chain(undecided).chain(self.notes.iter().cloned()));
+        history_account(file, &summary, notices)
+    }
+
     /// Panics with the summary's text unless the verdict is [`Verdict::Pass`].
     #[track_caller]
     pub fn assert(&self) {
@@ -195,7 +215,7 @@ impl Summary {
             }
             (None, _) => {}
         }
-        text
+        if self.report.is_some() { text } else { self.account("").qualify(&text, style) }
     }
 }
 

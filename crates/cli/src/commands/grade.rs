@@ -7,8 +7,8 @@ use std::time::Instant;
 use anachron::output::Staged;
 use anachron::programs::Program;
 use anachron::programs::suite::{Grader, Grades, Suite, SuiteError};
+use anachron_report::notice::{Account, Failure, Notice, Subject};
 
-use super::check::junit::Cases;
 use super::check::wording;
 use crate::args::GradeArgs;
 use crate::exit::{CliError, Exit};
@@ -76,13 +76,16 @@ pub(crate) fn grade(args: &GradeArgs, output: &mut Output) -> Result<Exit, CliEr
 
 /// Writes the error that ends grading to the JUnit report, so that no earlier report passes for this one.
 fn abort(args: &GradeArgs, error: CliError) -> CliError {
-    if let (Some(path), CliError::Message(exit, message)) = (&args.junit, &error) {
-        let mut cases = Cases::default();
-        cases.push(&args.suite, *exit, message, &[]);
+    if let (Some(path), CliError::Message(_, message)) = (&args.junit, &error) {
+        let (text, details) = message.split_once('\n').unwrap_or((message, ""));
+        let file = args.suite.display().to_string();
+        let notices = vec![Notice::failure(Failure::Invalid, "invalid-input", text).with_details(details)];
+        let subject = Subject { name: file.clone(), file, notices, ..Subject::default() };
+        let junit = || Account::new("", "", vec![subject]).junit("anachron grade");
         let inputs: Vec<&Path> =
             [&*args.suite, &*args.bin].into_iter().chain(args.arguments.iter().map(Path::new)).collect();
         if let Err(unwritten) =
-            Outputs::new(&inputs).open(path).and_then(|target| cases.write("anachron grade", target))
+            Outputs::new(&inputs).open(path).and_then(|target| study::save(Some(target), junit))
         {
             unwritten.report();
         }

@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use anachron::check::{Certificate, Checker, FailedCas, VerdictKind, Verified, VerifyError};
+use anachron::check::{
+    Certificate, CertificateReport, Checker, Expected, FailedCas, Syntax, Verified, VerifyError,
+};
 use anachron_report::number::count;
 use anachron_report::text::paragraph;
 use anachron_report::verdict::footer;
@@ -10,6 +12,7 @@ use anachron_report::{Style, jsonl, text};
 use serde_json::json;
 
 use super::check::read_history;
+use super::check::refusal::{Refusal, print_note_records};
 use crate::args::VerifyArgs;
 use crate::exit::{CliError, Exit, describe_io_error};
 use crate::interrupt::exit_on_signal;
@@ -17,103 +20,98 @@ use crate::output::Output;
 use crate::progress::Progress;
 use crate::source::quote_path;
 
-const ASSUMES_OBSERVED: &str = "the certificate was made with `--failed-cas observed`: it assumes that each `cas` that \
-    failed without a reason found a different value";
+/// Names the command in a hint, because a certificate is for one verdict, and only `check` can reach another.
+const FLAGS_OF_CHECK: Syntax =
+    Syntax::new(|setting, value| format!("check {} {value}", setting.flag()).trim_end().to_owned());
 
 /// Reads both files, verifies the certificate and prints the result.
 pub(crate) fn verify(args: &VerifyArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let style = output.style;
     if args.expect.is_some_and(|expected| expected.kind.is_some()) {
         return Err(CliError::usage(
             "`--expect` cannot name an anomaly, because a certificate records only the verdict",
         )
         .with_hint("use `--expect not-linearizable`"));
     }
-    let name = quote_path(&args.certificate, style);
-    let certificate = load(&args.certificate, &name, output)?;
-    let checker = Checker::new()
-        .read_options(args.input.options(args.input.input_format.format()))
-        .model(certificate.model());
-    let input = read_history(&args.history, None, checker.input_options(), output)?;
-    let is_total = input.is_bank() && certificate.verdict() == VerdictKind::Linearizable;
-    if is_total && args.expect.is_some() {
-        return Err(CliError::usage("this certificate can prove only that the bank's total is constant")
-            .with_hint("omit `--expect`"));
+    match load_and_verify(args, output.style) {
+        Ok((certificate, report)) => print(&certificate, &report, args, output)?,
+        Err(refusal) => drop(refusal.report(&args.history, output)?),
     }
-    let progress = Progress::start(&format!("verifying {name}"), style);
-    // The verifier does not poll for interrupts, and has no partial result to lose.
-    let result = exit_on_signal(|| anachron::check::verify(&certificate, input));
-    drop(progress);
+    output.finish(None)
+}
 
-    let (claim, expected) = (certificate.verdict(), args.expect.map(|expected| expected.verdict));
-    let (sign, status, is_valid, verified, exit) = match &result {
-        Ok(verified) => {
-            let exit = if expected.is_none_or(|expected| expected == claim) {
-                Exit::Success
-            } else {
-                Exit::Violation
-            };
-            (style.verdict(true), "verified", Some(true), Some(verified), exit)
-        }
-        Err(VerifyError::Inconclusive { verified, .. }) => {
-            let exit = if expected == Some(VerdictKind::Undecided) { Exit::Success } else { Exit::Undecided };
-            ("?", "inconclusive", None, Some(verified), exit)
-        }
-        Err(VerifyError::Rejected(_)) => {
-            (style.verdict(false), "rejected", Some(false), None, Exit::Violation)
-        }
+fn load_and_verify(args: &VerifyArgs, style: Style) -> Result<(Certificate, CertificateReport), Refusal> {
+    let name = quote_path(&args.certificate, style);
+    let certificate = load(&args.certificate, &name)?;
+    let mut checker = Checker::new()
+        .read_options(args.input.options(args.input.input_format.format()))
+        .model(certificate.model())
+        .syntax(FLAGS_OF_CHECK);
+    if let Some(expected) = args.expect {
+        checker = checker.expected(Expected::Verdict(expected.verdict, None));
+    }
+    let input = read_history(&args.history, None, checker.input_options(), style)?;
+
+    let _progress = Progress::start(&format!("verifying {name}"), style);
+    // The verifier does not poll for interrupts, and has no partial result to lose.
+    let report = exit_on_signal(|| {
+        checker.check_certificate(&certificate, input, &args.history.display().to_string())
+    });
+    Ok((certificate, report.map_err(|error| CliError::usage(error.to_string()))?))
+}
+
+fn print(
+    certificate: &Certificate,
+    report: &CertificateReport,
+    args: &VerifyArgs,
+    output: &mut Output,
+) -> Result<(), CliError> {
+    let (style, subject) = (output.style, output.add(report.account.clone()));
+    let (is_valid, verified) = match &report.result {
+        Ok(verified) => (Some(true), Some(verified)),
+        Err(VerifyError::Inconclusive { verified, .. }) => (None, Some(verified)),
+        Err(VerifyError::Rejected(_)) => (Some(false), None),
     };
-    let reason = result.as_ref().map_or_else(ToString::to_string, |verified| describe(verified, style));
-    // Only a verified claim is a verdict.
-    let conclusion = if result.is_ok() && is_total {
-        "constant total".to_owned()
-    } else if result.is_ok() || claim == VerdictKind::Undecided {
-        claim.to_string()
-    } else {
-        format!("the claimed verdict, `{claim}`, could not be verified")
-    };
-    output.line(&text::sanitize(&format!("{sign} certificate {status}: {conclusion}"), style))?;
+    let reason =
+        report.result.as_ref().map_or_else(ToString::to_string, |verified| describe(verified, style));
+    output.line(&text::sanitize(&report.account.headline(style), style))?;
     if !reason.is_empty() {
         output.text(&paragraph("  ", &reason, style))?;
     }
-    let assumes_observed = verified.is_some_and(|verified| verified.assumes_failed_cas_observed);
-    if assumes_observed {
-        output.text(&paragraph("  ", ASSUMES_OBSERVED, style))?;
-    }
-    let failed_cas = if assumes_observed { FailedCas::Observed } else { args.input.failed_cas };
     let details = [
         format!("model {}", certificate.model()),
-        describe_initial(&certificate),
+        describe_initial(certificate),
         count(certificate.objects() as u64, "object"),
-        format!("certificate {name}"),
+        format!("certificate {}", quote_path(&args.certificate, style)),
         format!("history {}", quote_path(&args.history, style)),
     ];
     output.text(&footer(&details, style))?;
-    output.json_line(|| {
-        let record = jsonl::VerificationRecord {
-            file: &args.certificate.display().to_string(),
-            history: &args.history.display().to_string(),
-            model: certificate.model().name(),
-            verdict: if is_total { "constant-total" } else { claim.name() },
-            proven: is_valid,
-            orders: verified.map_or(0, |verified| verified.linearizations),
-            cores: verified.map_or(0, |verified| verified.counterexamples.len()),
-            why: result.is_err().then_some(&reason),
-        };
-        json_line(&record, &certificate, failed_cas)
-    })?;
-    Ok(exit)
+
+    let file = args.history.display().to_string();
+    print_note_records(&file, &report.notes, output)?;
+    let assumes_observed = verified.is_some_and(|verified| verified.assumes_failed_cas_observed);
+    let failed_cas = if assumes_observed { FailedCas::Observed } else { args.input.failed_cas };
+    let record = jsonl::VerificationRecord {
+        file: &args.certificate.display().to_string(),
+        history: &file,
+        model: certificate.model().name(),
+        verdict: if report.is_total { "constant-total" } else { certificate.verdict().name() },
+        proven: is_valid,
+        orders: verified.map_or(0, |verified| verified.linearizations),
+        cores: verified.map_or(0, |verified| verified.counterexamples.len()),
+        why: report.result.is_err().then_some(&reason),
+    };
+    output.json_result(Some(subject), || json_line(&record, certificate, failed_cas));
+    Ok(())
 }
 
-fn load(path: &Path, name: &str, output: &mut Output) -> Result<Certificate, CliError> {
-    let (message, cli_error) =
-        match exit_on_signal(|| std::fs::read(path)).map(|bytes| Certificate::read(&bytes)) {
-            Ok(Ok(certificate)) => return Ok(certificate),
-            Ok(Err(message)) => (message.clone(), CliError::usage(format!("{name}: {message}"))),
-            Err(error) => (describe_io_error(path, &error), CliError::unreadable(path, &error)),
-        };
-    output.json_line(|| jsonl::error(&path.display().to_string(), None, &message))?;
-    Err(cli_error)
+fn load(path: &Path, name: &str) -> Result<Certificate, Refusal> {
+    let (message, error) = match exit_on_signal(|| std::fs::read(path)).map(|bytes| Certificate::read(&bytes))
+    {
+        Ok(Ok(certificate)) => return Ok(certificate),
+        Ok(Err(message)) => (message.clone(), CliError::usage(format!("{name}: {message}"))),
+        Err(error) => (describe_io_error(path, &error), CliError::unreadable(path, &error)),
+    };
+    Err(Refusal::new(error, jsonl::error(&path.display().to_string(), None, &message)))
 }
 
 /// Formats a `certified` record, adding fields for the assumptions under which the verdict holds.

@@ -1,5 +1,7 @@
 //! `anachron check` on history files.
 
+mod outputs;
+
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};

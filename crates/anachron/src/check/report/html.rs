@@ -6,6 +6,7 @@ use std::path::Path;
 use anachron_checker::transactions::IsolationLevel;
 use anachron_page::{Coverage, Page, Source, View, shown_operations};
 use anachron_report::ReportInput;
+use anachron_report::notice::Level;
 use anachron_report::number::count;
 
 use super::sample::FileSample;
@@ -44,9 +45,13 @@ impl Report {
             settled.map(|(title, verdict)| (title.to_owned(), verdict == Verdict::Pass)).collect();
         coverage.text = self.to_string();
         coverage.event_times = self.event_times.clone();
-        let sentences: Vec<String> =
-            self.dependence.sentence().into_iter().chain(self.ignored.sentence()).collect();
-        coverage.note = sentences.join(" ").replace('`', "");
+        // The page shows the verdict itself, so this adds only what qualifies it.
+        let verdict = self.qualified_summary().map(|summary| format!("Result: {summary}."));
+        let warnings = self.remarks().filter(|notice| notice.level == Level::Warning);
+        let warnings = warnings.map(|notice| format!("Warning: {}.", notice.text));
+        let sentences =
+            verdict.into_iter().chain(warnings).chain(self.ignored.notice().map(|notice| notice.text));
+        coverage.note = sentences.collect::<Vec<_>>().join(" ").replace('`', "");
         coverage
     }
 

@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use anachron_checker::CheckOptions;
+use anachron_report::notice::Notice;
 use anachron_report::number::{count, format_elapsed, thousands};
 use anachron_report::text::paragraph;
 use anachron_report::verdict::footer;
 
-use super::Report;
+use super::{Report, Verdict};
+use crate::check::account::reader_notices;
 use crate::check::analysis::Deadline;
 use crate::check::pipeline::{Findings, Task};
 use crate::check::{Checker, History, Input, Setting, Style};
@@ -19,7 +21,8 @@ impl Report {
         if let Some(mut report) = file.violation.take() {
             let shown = count(report.history().records.len() as u64, "operation");
             let total = thousands(file.operations);
-            report.notes.insert(0, format!("found a violation among {total} operations; showing {shown}"));
+            let text = format!("found a violation among {total} operations; showing {shown}");
+            report.notes.insert(0, Notice::note("excerpt", text));
             report.elapsed += file.elapsed;
             return report;
         }
@@ -28,7 +31,7 @@ impl Report {
             (CheckOptions::new(file.model), Deadline::start(checker.limits, checker.interrupt));
         let task =
             Task { checker: checker.clone(), parsed, options, deadline, is_excerpt: true, source: None };
-        let notes = file.note.iter().map(ToString::to_string).collect();
+        let notes = reader_notices(file.note.as_slice(), Verdict::Pass);
         let report =
             Self::new(Arc::new(task), Findings::default(), notes).with_large_file(file.location.clone());
         Self { elapsed: file.elapsed, large_file_totals: Some(Box::new(file)), ..report }

@@ -4,6 +4,8 @@ use std::cell::Cell;
 use std::io::{self, Write as _};
 use std::panic::Location;
 
+use anachron_report::notice::Notice;
+
 use super::Report;
 
 /// The parts of a report that only a recorded history has.
@@ -14,7 +16,7 @@ pub(super) struct Recorded {
 
 impl Report {
     pub(crate) fn recorded(mut self, warning: Option<String>) -> Self {
-        self.notes.extend(warning.clone());
+        self.notes.extend(warning.iter().map(|text| Notice::note("weak-test", text)));
         Self { recorded: Some(Recorded { warning }), ..self }
     }
 

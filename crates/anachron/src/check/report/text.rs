@@ -17,14 +17,16 @@ const MAX_INITIAL_VALUES: usize = 5;
 impl Report {
     /// Renders the verdict, the timeline of a violation, the evidence, the hints and the levels, but not the notes.
     pub fn text(&self, style: Style) -> String {
-        self.text_with_cause(&[], style)
+        self.account("").qualify(&self.text_with_cause(&[], style), style)
     }
 
-    /// Like [`text`](Self::text). Unless `cause` is empty, it replaces the cause that the history alone shows.
+    /// Like [`text`](Self::text), for a run that has an account of its own. Unless `cause` is empty, it replaces the cause that
+    /// the history alone shows.
     pub(crate) fn text_with_cause(&self, cause: &[CauseLine], style: Style) -> String {
         let mut text = self.text_without_fields(cause, style);
         if !self.is_empty {
-            text.insert_str(text.find('\n').unwrap_or(text.len()), &self.dependence.qualification(style));
+            let qualification = text::sanitize(&self.dependence.qualification(), style);
+            text.insert_str(text.find('\n').unwrap_or(text.len()), &qualification);
         }
         text.insert_str(split(&text).0.len(), &self.ignored.text("  ", style));
         text
@@ -32,7 +34,7 @@ impl Report {
 
     fn text_without_fields(&self, cause: &[CauseLine], style: Style) -> String {
         if self.is_empty {
-            return self.empty_text("", style);
+            return self.empty_text(&self.dependence.qualification(), style);
         }
         if let Some(file) = &self.large_file_totals {
             return self.passing_large_file_text(file, style);
@@ -100,22 +102,24 @@ impl Report {
     ///
     /// The name is padded to `name_width` columns. With `explain`, a violation is shown in full.
     pub fn list_entry(&self, name_width: usize, explain: bool, style: Style) -> String {
+        // At the end of the entry's first line, a qualification would seem to be about the time.
+        let caveats =
+            self.qualified_summary().map_or_else(String::new, |summary| paragraph("    ", &summary, style))
+                + &self.ignored.text("    ", style);
         if self.is_empty {
-            return self.empty_text(&format!("  {}", self.name), style) + &self.ignored.text("    ", style);
+            return self.empty_text(&format!("  {}", self.name), style) + &caveats;
         }
         if let Some(file) = &self.large_file_totals {
             let (sign, operations) = (style.verdict(true), count(file.operations, "operation"));
             return format!(
-                "{sign} linearizable  {}  {operations}  {}\n",
+                "{sign} linearizable  {}  {operations}  {}\n{caveats}",
                 self.name,
                 format_elapsed(self.elapsed)
             );
         }
-        if let Some(answer) =
-            self.main_answer_text(&format!("  {}{}", self.name, self.dependence.qualification(style)), style)
-        {
+        if let Some(answer) = self.main_answer_text(&format!("  {}", self.name), style) {
             let levels = if self.task.checker.all_levels { self.answers_table(style) } else { None };
-            return answer + &self.ignored.text("    ", style) + &levels.unwrap_or_default();
+            return answer + &caveats + &levels.unwrap_or_default();
         }
         let wording = self.wording(style);
         let kind = if self.has_constant_total() { VerdictKind::Linearizable } else { self.linearizability() };
@@ -131,8 +135,7 @@ impl Report {
             count(self.history().records.len() as u64, "operation"),
             format_elapsed(self.elapsed)
         );
-        let line = text::sanitize(&line, style) + &self.dependence.qualification(style);
-        let mut out = line + "\n" + &self.ignored.text("    ", style);
+        let mut out = text::sanitize(&line, style) + "\n" + &caveats;
         match (kind, &self.findings.verdict) {
             (VerdictKind::NotLinearizable, Some(verdict)) if explain => {
                 out = out + "\n" + &self.evidence(verdict, true, &[], style);
@@ -184,12 +187,9 @@ impl Report {
             1 => "the only operation did not succeed".to_owned(),
             total => format!("none of the {} succeeded", count(total, "operation")),
         };
-        let qualification = self.dependence.qualification(style);
         paragraph(
             "",
-            &format!(
-                "? no successful operations{label}{qualification}: {reason}, so there is nothing to check."
-            ),
+            &format!("? no successful operations{label}: {reason}, so there is nothing to check."),
             style,
         )
     }

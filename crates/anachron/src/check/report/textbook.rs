@@ -7,6 +7,7 @@ use anachron_checker::{CheckOptions, GuaranteeResult, HistoryVerdict};
 use anachron_history::{Note, Timestamp};
 use anachron_report::jsonl;
 use anachron_report::levels::{LevelRow, format_levels};
+use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_report::text::{paragraph, sanitize, truncate};
 use anachron_report::verdict::footer;
@@ -24,7 +25,7 @@ impl Report {
         mut task: Task,
         verdict: HistoryVerdict,
         answers: Answers,
-        notes: Vec<String>,
+        notes: Vec<Notice>,
     ) -> Self {
         lay_out(&mut task.parsed.history, &answers);
         let mut findings = Findings::default();
@@ -57,8 +58,7 @@ impl Report {
     ///
     /// # Errors
     /// If the history [is only known to be sequentially consistent](Self::is_only_sequential).
-    #[doc(hidden)]
-    pub fn require_linearizability_verdict(&self) -> Result<(), Error> {
+    pub(in crate::check) fn require_linearizability_verdict(&self) -> Result<(), Error> {
         if self.is_only_sequential() { Err(missing_times("linearizability")) } else { Ok(()) }
     }
 

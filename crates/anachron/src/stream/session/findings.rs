@@ -5,6 +5,7 @@ use anachron_history::{Note, parse_with};
 use anachron_report::number::thousands;
 
 use super::{End, Session};
+use crate::check::account::reader_notices;
 use crate::check::ignored::IgnoredFields;
 use crate::check::{self, Verdict};
 use crate::stream::buffer::Buffer;
@@ -127,13 +128,22 @@ impl Session {
     }
 
     pub(in crate::stream) fn summarize(self, end: End) -> Result<Summary, Error> {
-        let ignored = IgnoredFields::from_notes(&self.parser.reader.notes());
+        let (mut notes, expected) = (self.notes(), self.checker.expected);
         let is_streamed = !matches!(end, End::Buffered(_));
+        if !matches!(end, End::Checked) {
+            // The lines that were not read may have a success.
+            notes.retain(|note| !matches!(note, Note::NeverSucceeded(_)));
+        }
+
         let mut summary = self.summarize_verdict(end)?;
+        let (ignored, notes) = (IgnoredFields::from_notes(&notes), reader_notices(&notes, summary.verdict));
         match &mut summary.report {
-            Some(report) if is_streamed => report.ignored = ignored,
+            Some(report) if is_streamed => {
+                report.ignored = ignored;
+                report.notes.splice(..0, notes);
+            }
             Some(_) => {}
-            None => summary.ignored = ignored,
+            None => (summary.ignored, summary.notes, summary.expected) = (ignored, notes, expected),
         }
         Ok(summary)
     }

@@ -1,4 +1,4 @@
-//! Reads a history from a file or standard input, and prints the parser's notes and errors.
+//! Reads a history from a file or standard input, and words the errors.
 
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -7,9 +7,10 @@ use anachron::check::{Checker, Error, Input, ReadOptions};
 use anachron_report::{Style, jsonl, text};
 use serde_json::json;
 
-use super::{is_stdin, print_note};
+use super::is_stdin;
+use super::refusal::Refusal;
 use crate::diagnostic::history_error;
-use crate::exit::{CliError, describe_io_error};
+use crate::exit::{CliError, Exit, describe_io_error};
 use crate::interrupt::exit_on_signal;
 use crate::output::Output;
 use crate::progress::Progress;
@@ -29,36 +30,28 @@ pub(crate) fn read_history(
     path: &Path,
     buffered: Option<Vec<u8>>,
     options: &ReadOptions,
-    output: &mut Output,
-) -> Result<Input, CliError> {
-    let progress = show_progress(path, output.style);
+    style: Style,
+) -> Result<Input, Refusal> {
+    let progress = show_progress(path, style);
     let input = exit_on_signal(|| match buffered {
         Some(bytes) => Input::parse(&bytes, options),
         None if is_stdin(path) => Input::parse(&read_stdin()?, options),
         None => Input::read(path, options),
     });
     drop(progress);
-    let input = input.or_else(|error| report_error(path, error, output))?;
-    input.notes().iter().try_for_each(|note| print_note(path, note, output))?;
-    Ok(input)
+    input.map_err(|error| refuse(path, error, style))
 }
 
-/// Reads several files as one history, whose notes are printed under the name of the first.
+/// Reads several files as one history.
 #[allow(clippy::result_large_err)] // returned once per history
-pub(super) fn read_merged(
-    paths: &[PathBuf],
-    options: &ReadOptions,
-    output: &mut Output,
-) -> Result<Input, CliError> {
+pub(super) fn read_merged(paths: &[PathBuf], options: &ReadOptions, style: Style) -> Result<Input, Refusal> {
     let input = exit_on_signal(|| {
         let files =
             paths.iter().enumerate().map(|(index, path)| read_bytes(path).map_err(|error| (index, error)));
         let files = files.collect::<Result<Vec<_>, _>>()?;
         Input::merge(&files.iter().map(Vec::as_slice).collect::<Vec<_>>(), options)
     });
-    let input = input.or_else(|(index, error)| report_error(&paths[index], error, output))?;
-    input.notes().iter().try_for_each(|note| print_note(&paths[0], note, output))?;
-    Ok(input)
+    input.map_err(|(index, error)| refuse(&paths[index], error, style))
 }
 
 fn read_bytes(path: &Path) -> Result<Vec<u8>, Error> {
@@ -70,32 +63,35 @@ fn read_bytes(path: &Path) -> Result<Vec<u8>, Error> {
 }
 
 /// Prints the mapping with which `checker` reads a history.
-pub(super) fn print_mapping(path: &Path, checker: &Checker, output: &mut Output) -> Result<(), CliError> {
-    let mapping = exit_on_signal(|| checker.infer_mapping(&read_bytes(path)?));
-    let mapping = mapping.or_else(|error| report_error(path, error, output))?;
+pub(super) fn print_mapping(path: &Path, checker: &Checker, output: &mut Output) -> Result<Exit, CliError> {
+    let mapping = match exit_on_signal(|| checker.infer_mapping(&read_bytes(path)?)) {
+        Ok(mapping) => mapping,
+        Err(error) => return refuse(path, error, output.style).report(path, output),
+    };
     output.json_line(|| {
         jsonl::line("mapping", json!({ "file": path.display().to_string(), "text": mapping }))
     })?;
     // Wrapping or escaping a rule would change it, so only control characters are escaped.
     let style = Style { ascii: false, ..output.style };
-    Ok(mapping.lines().try_for_each(|line| output.verbatim(&(text::sanitize(line, style) + "\n")))?)
+    mapping.lines().try_for_each(|line| output.verbatim(&(text::sanitize(line, style) + "\n")))?;
+    Ok(Exit::Success)
 }
 
-/// Converts an error in reading a history, and adds it to the JSON output.
-fn report_error<T>(path: &Path, error: Error, output: &mut Output) -> Result<T, CliError> {
-    let (name, file) = (quote_path(path, output.style), path.display().to_string());
+/// Converts an error in reading a history.
+fn refuse(path: &Path, error: Error, style: Style) -> Refusal {
+    let (name, file) = (quote_path(path, style), path.display().to_string());
     match error {
         Error::Parse(error) => {
-            let position = Some((error.line as u64, error.column as u64));
-            output.json_line(|| jsonl::error(&file, position, &error.to_string()))?;
-            Err(CliError::usage(history_error(&name, &error, output.style)))
+            let record =
+                jsonl::error(&file, Some((error.line as u64, error.column as u64)), &error.to_string());
+            Refusal::new(CliError::usage(history_error(&name, &error, style)), record)
         }
         Error::Read { source, .. } => {
-            output.json_line(|| jsonl::error(&file, None, &describe_io_error(path, &source)))?;
-            Err(CliError::unreadable(path, &source))
+            let record = jsonl::error(&file, None, &describe_io_error(path, &source));
+            Refusal::new(CliError::unreadable(path, &source), record)
         }
-        Error::TooLarge => Err(CliError::internal(format_args!("not enough memory to read {name}"))),
-        error => Err(CliError::usage(format!("{name}: {error}"))),
+        Error::TooLarge => CliError::internal(format_args!("not enough memory to read {name}")).into(),
+        error => CliError::usage(format!("{name}: {error}")).into(),
     }
 }
 

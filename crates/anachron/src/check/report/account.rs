@@ -1,0 +1,72 @@
+//! States a report as an account, so that JUnit, JSON and the exit code say what the text says.
+//!
+//! ```text
+//! h.jsonl: not linearizable: stale-read
+//!   failure  violation   not linearizable: stale-read
+//!   note     truncated   ignored the truncated last line (line 9)
+//! ```
+
+use anachron_report::notice::{Account, Notice, Shown};
+
+use super::{Report, Verdict};
+use crate::check::Expected;
+use crate::check::account::{history_account, judge};
+use crate::check::analysis::Verification;
+
+impl Report {
+    /// Returns the result with all its notices. `file` identifies the history.
+    ///
+    /// There is a failure among them unless the verdict is a pass, or is what [`Checker::expected`] asks for.
+    ///
+    /// [`Checker::expected`]: crate::check::Checker::expected
+    pub fn account(&self, file: &str) -> Account {
+        let hints =
+            self.hints().iter().map(|hint| Notice::note("possible-cause", hint).shown(Shown::InResult));
+        let notices =
+            self.result_notice().into_iter().chain(self.ignored.notice()).chain(self.remarks()).chain(hints);
+        history_account(file, &self.summary(), notices.collect())
+    }
+
+    /// Returns the notices that the [`text`](Self::text) does not contain.
+    pub(super) fn remarks(&self) -> impl Iterator<Item = Notice> {
+        let verification = self.verification().map(Verification::messages).unwrap_or_default();
+        let verification = verification.into_iter().map(|message| Notice::note("verification", message));
+        self.notes.iter().chain(&self.dependence.notices).cloned().chain(verification)
+    }
+
+    /// Returns the result in a few words, if its verdict alone would mislead: it has an assumption or a warning, or another
+    /// verdict was expected.
+    pub(super) fn qualified_summary(&self) -> Option<String> {
+        if let Some(unmet) = self.result_notice().filter(|notice| notice.shown != Shown::InResult) {
+            return Some(unmet.text);
+        }
+        let warnings = self.account("").warning_clause();
+        (!warnings.is_empty() || !self.dependence.premises.is_empty()).then(|| self.summary() + &warnings)
+    }
+
+    /// Returns the verdict and its assumptions in a few words.
+    fn summary(&self) -> String {
+        let verdict = match (self.verdict(), self.task.checker.guarantee) {
+            (Verdict::Empty, _) => "no successful operations".to_owned(),
+            (Verdict::Pass, Some(guarantee)) => format!("`{guarantee}` holds"),
+            (Verdict::Violation, Some(guarantee)) => format!("`{guarantee}` is violated"),
+            (Verdict::Undecided, Some(guarantee)) => format!("`{guarantee}` is undecided"),
+            _ if self.has_constant_total() => "constant total".to_owned(),
+            _ => self.linearizability().to_string(),
+        };
+        let anomaly = self.anomaly().map_or_else(String::new, |anomaly| format!(": {}", anomaly.name()));
+        verdict + &anomaly + &self.dependence.qualification()
+    }
+
+    fn result_notice(&self) -> Option<Notice> {
+        let expected = self.task.checker.expected;
+        let verdict = match (self.verdict(), expected) {
+            // An anomaly that was not identified in time may or may not be the expected one.
+            (Verdict::Violation, Some(Expected::Verdict(_, Some(_)))) if self.anomaly().is_none() => {
+                Verdict::Undecided
+            }
+            (verdict, _) => verdict,
+        };
+        judge(expected, verdict, self.anomaly(), &self.summary())
+    }
+}

@@ -1,0 +1,78 @@
+//! Adds a history that gets no verdict to the command's account.
+//!
+//! One unreadable file must not end a check of many, and must appear in JUnit and JSON like the others:
+//!
+//! ```text
+//! error: cannot read `b.jsonl`: file not found
+//! {"kind":"error","file":"b.jsonl",…,"notices":[{"code":"no-verdict","level":"failure",…}]}
+//! ```
+
+use std::io;
+use std::path::Path;
+
+use anachron::check::history_account;
+use anachron_report::jsonl;
+use anachron_report::notice::{Failure, Notice, Shown};
+use serde_json::json;
+
+use crate::exit::{CliError, Exit};
+use crate::output::Output;
+
+/// The reason why a history has no verdict.
+pub(crate) struct Refusal {
+    pub error: CliError,
+    /// The JSON record of kind `error`.
+    pub record: Option<String>,
+    /// The notices on how the file was read, which may explain the error.
+    pub notices: Vec<Notice>,
+}
+
+impl<E: Into<CliError>> From<E> for Refusal {
+    fn from(error: E) -> Self {
+        Self { error: error.into(), record: None, notices: Vec::new() }
+    }
+}
+
+impl Refusal {
+    /// Creates a refusal that has a JSON record.
+    pub(crate) fn new(error: CliError, record: String) -> Self {
+        Self { record: Some(record), ..error.into() }
+    }
+
+    /// Adds the history to the account and prints the error. Returns its exit code.
+    pub(crate) fn report(self, path: &Path, output: &mut Output) -> Result<Exit, CliError> {
+        let Self { error, record, mut notices } = self;
+        let Some(failure) = failure_notice(&error, "no-verdict") else { return Err(error) };
+        let (file, texts) = (path.display().to_string(), notices.iter().map(|notice| notice.text.clone()));
+        let texts: Vec<String> = texts.collect();
+
+        // The error is printed below with its excerpt of the file, which a remark would omit.
+        notices.insert(0, failure.shown(Shown::InResult));
+        let index = output.add(history_account(&file, "no verdict", notices));
+        let printed = print_note_records(&file, &texts, output).and_then(|()| output.print_notices());
+        record.into_iter().for_each(|record| output.json_result(Some(index), || record));
+        let exit = error.report();
+        Ok(printed.map(|()| exit)?)
+    }
+}
+
+/// Converts an error to a notice. Returns `None` for an interrupt or a closed pipe, which are not results.
+pub(crate) fn failure_notice(error: &CliError, code: &str) -> Option<Notice> {
+    let (failure, message) = match error {
+        CliError::Message(Exit::Interrupted, _) | CliError::BrokenPipe => return None,
+        CliError::Message(Exit::Usage, message) => (Failure::Invalid, message),
+        CliError::Message(_, message) => (Failure::Internal, message),
+    };
+    let (problem, hints) = message.split_once("\nhint: ").unwrap_or((message, ""));
+    let (text, details) = problem.split_once('\n').unwrap_or((problem, ""));
+    Some(
+        Notice::failure(failure, code, text).with_hint(hints.replace("\nhint: ", "\n")).with_details(details),
+    )
+}
+
+/// Writes a JSON record of kind `note` for each text.
+pub(crate) fn print_note_records(file: &str, texts: &[String], output: &mut Output) -> io::Result<()> {
+    texts
+        .iter()
+        .try_for_each(|text| output.json_line(|| jsonl::line("note", json!({ "file": file, "said": text }))))
+}
