@@ -25,3 +25,24 @@ def test_the_verdict_is_true_if_the_expected_guarantee_holds() -> None:
 def test_a_guarantee_of_another_model_is_an_error() -> None:
     with pytest.raises(an.InputError, match="does not apply to the `register` model"):
         an.check(stale_read("B"), expect="at-least-once")
+
+
+def test_a_doubtful_pass_shows_its_warning() -> None:
+    history: list[dict[str, object]] = [
+        {"client": 0, "op": "put", "value": "a", "ok": True, "start": 0, "end": 10},
+        {"client": 1, "op": "get", "value": "", "ok": False, "start": 20, "end": 30},
+        {"client": 1, "op": "get", "value": "a", "ok": True, "start": 40, "end": 50},
+    ]
+    verdict = an.check(history)
+    [warning] = [notice for notice in verdict.notices if notice.level == "warning"]
+    assert verdict
+    assert warning.code == "ambiguous-field"
+    assert warning.text in str(verdict)
+    assert warning.text in verdict._repr_html_()
+    assert "with 1 warning" in repr(verdict)
+
+
+def test_an_unmet_expectation_is_a_notice() -> None:
+    verdict = an.check(stale_read("B"), expect="linearizable")
+    assert [notice.code for notice in verdict.notices if notice.level == "failure"] == ["unmet-expectation"]
+    assert "expectation `linearizable` is not met" in str(verdict)
