@@ -5,6 +5,7 @@ mod evidence;
 mod input;
 mod large_file;
 pub(super) mod refusal;
+mod store;
 mod tally;
 
 use std::path::{Path, PathBuf};

@@ -1,6 +1,7 @@
 //! `anachron check` on history files.
 
 mod outputs;
+mod store;
 
 use std::fmt::Write as _;
 use std::fs;

@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::is_stdin;
 use super::refusal::Refusal;
+use super::store::find_history;
 use crate::diagnostic::history_error;
 use crate::exit::{CliError, Exit, describe_io_error};
 use crate::interrupt::exit_on_signal;
@@ -88,7 +89,12 @@ fn refuse(path: &Path, error: Error, style: Style) -> Refusal {
         }
         Error::Read { source, .. } => {
             let record = jsonl::error(&file, None, &describe_io_error(path, &source));
-            Refusal::new(CliError::unreadable(path, &source), record)
+            let hint = find_history(path)
+                .map(|found| format!("pass the history in it: {}", quote_path(&found, style)));
+            Refusal::new(
+                hint.into_iter().fold(CliError::unreadable(path, &source), CliError::with_hint),
+                record,
+            )
         }
         Error::TooLarge => CliError::internal(format_args!("not enough memory to read {name}")).into(),
         error => CliError::usage(format!("{name}: {error}")).into(),
