@@ -4,7 +4,7 @@ use anachron_checker::normalize;
 use anachron_history::format::observe_failed_cas;
 
 use anachron_history::Parsed;
-use anachron_report::notice::{Account, Failure, Level, Notice, Shown};
+use anachron_report::notice::{Account, Failure, Notice, Shown};
 
 use super::account::{history_account, judge, reader_notices};
 use super::ambiguity::Readings;
@@ -108,7 +108,7 @@ impl Checker {
         dependence
     }
 
-    /// Returns the headline of a verification without its mark, and the notice that states a failure.
+    /// Returns the headline of a verification without its mark, and the notice that states it.
     fn conclude(
         &self,
         result: &Result<Verified, VerifyError>,
@@ -130,12 +130,8 @@ impl Checker {
                 (format!("certificate rejected: {unproven}"), Verdict::Violation, None)
             }
         };
-        match judge(expected, verdict, None, &summary) {
-            Some(notice) if notice.level > Level::Warning => {
-                (notice.text.clone(), Some(notice.shown(Shown::InResult)))
-            }
-            notice => (summary, notice),
-        }
+        let notice = judge(expected, verdict, None, &summary).map(|notice| notice.shown(Shown::InResult));
+        (notice.as_ref().map_or(summary, |notice| notice.text.clone()), notice)
     }
 }
 

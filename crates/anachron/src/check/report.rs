@@ -88,7 +88,6 @@ pub struct Report {
     /// The totals of a linearizable file that was not held in memory.
     large_file_totals: Option<Box<LargeFile>>,
     /// The location of the file, if it was not held in memory and the history is at most an excerpt of it.
-    #[cfg_attr(not(feature = "html"), allow(dead_code))]
     large_file: Option<FileLocation>,
     #[cfg_attr(not(feature = "html"), allow(dead_code))]
     pub(super) event_times: EventTimes,

@@ -133,7 +133,7 @@ fn verify_states_the_assumptions_of_a_certificate() {
     for (history, options, text, json) in [
         (read, "--initial 7", "initial 7", r#""initial":7"#),
         (read, "--initial any", "initial any", r#""any_initial":true"#),
-        (failed_cas, "--failed-cas observed", "`--failed-cas observed`", r#""failed_cas":"observed""#),
+        (failed_cas, "--failed-cas observed", "assuming that each `cas`", r#""failed_cas":"observed""#),
     ] {
         let dir = TestDir::new();
         dir.write("history", history)

@@ -64,7 +64,8 @@ fn excerpt_names_failed_write_and_gives_no_hint() {
     let large = as_large(dir.anachron("check history.jsonl"))
         .run()
         .assert_code(1)
-        .assert_stdout_has("among 4 operations; showing 2 operations");
+        .assert_stdout_has("2 of 4 operations")
+        .assert_stderr_has("among 4 operations; showing 2 operations");
     let stream = as_large(anachron("check - --model register")).stdin(history).run().assert_code(1);
     for output in [large, stream] {
         assert!(
@@ -82,7 +83,7 @@ fn excerpt_stays_small_when_value_is_read_many_times() {
     let dir = TestDir::new();
     dir.write("history.jsonl", write(7, 0, 1) + &write(8, 39_000, 39_001) + &reads);
     let output = as_large(dir.anachron("check history.jsonl")).run().assert_code(1);
-    let shown = output.stdout.split("; showing ").nth(1).and_then(|rest| rest.split_whitespace().next());
+    let shown = output.stderr.split("; showing ").nth(1).and_then(|rest| rest.split_whitespace().next());
     let shown: u32 = shown.expect("an excerpt").replace(',', "").parse().expect("a number");
     assert!(shown < 6_000, "{shown} operations");
 }

@@ -21,7 +21,7 @@ fn every_output_names_the_ignored_fields() {
     let output =
         dir.anachron("check h.jsonl --mapping h.mapping --junit j.xml --report r.html --small").run();
     output.assert_code(0).assert_stdout_has("Ignored fields: `lane`.");
-    assert!(dir.read("j.xml").contains("<system-out>Ignored fields: lane</system-out>"));
+    assert!(dir.read("j.xml").contains("warning: Ignored fields: `lane`."));
     assert!(dir.read("r.html").contains("Ignored fields: lane."));
     for file in ["h.jsonl", "-"] {
         // The threshold makes standard input a stream.

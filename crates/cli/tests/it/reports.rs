@@ -54,7 +54,7 @@ fn large_history_keeps_the_counterexample_and_counts_every_operation() {
         for (command, is_in_memory) in [(check(), true), (as_large(check()), false)] {
             let output = command.run().assert_code(code);
             let is_excerpt = ["found a violation among", "to save a linearization"]
-                .map(|text| output.stdout.contains(text));
+                .map(|text| output.stdout.contains(text) || output.stderr.contains(text));
             assert!(is_in_memory || is_excerpt.contains(&true), "{}", output.stdout);
             let (data, has_engine) = report_data(&dir);
             let (view, overview) = (&data["views"][0], &data["views"][0]["overview"]);

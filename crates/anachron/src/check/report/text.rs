@@ -66,7 +66,7 @@ impl Report {
         let details = [
             self.name.clone(),
             self.model_label(),
-            count(history.records.len() as u64, "operation"),
+            self.operations_label(),
             clients,
             count(verdict.parts.len() as u64, "object"),
             if unknown > 0 { count(unknown as u64, "unknown outcome") } else { String::new() },
@@ -132,7 +132,7 @@ impl Report {
             text::pad(sign, if style.ascii { 2 } else { 1 }),
             if self.has_constant_total() { "constant total".to_owned() } else { kind.to_string() },
             text::pad(&self.name, name_width),
-            count(self.history().records.len() as u64, "operation"),
+            self.operations_label(),
             format_elapsed(self.elapsed)
         );
         let mut out = text::sanitize(&line, style) + "\n" + &caveats;
@@ -170,6 +170,15 @@ impl Report {
             Some(paragraph("    ", &self.missing_levels_note().filter(|_| wants_levels)?, style))
         }));
         out
+    }
+
+    /// Counts the operations, and those of the file if the history is an excerpt of a large one.
+    fn operations_label(&self) -> String {
+        let shown = self.history().records.len() as u64;
+        match &self.large_file {
+            Some(file) => format!("{} of {}", thousands(shown), count(file.size.operations, "operation")),
+            None => count(shown, "operation"),
+        }
     }
 
     pub(super) fn model_label(&self) -> String {

@@ -49,7 +49,7 @@ fn codes(output: &TestOutput, level: &str) -> Vec<String> {
 fn each_doubt_reaches_each_output() {
     // The premise is in the headlines, and the flag that leads to the other reading is wherever there is room for it.
     for (history, code, level, premise, flag) in [
-        (AMBIGUOUS, "ambiguous-field", "warning", "is the outcome of", "absent"),
+        (AMBIGUOUS, "ambiguous-field", "warning", "is the outcome of", "false-means"),
         (FAILED_CAS, "failed-cas", "note", "was not executed", "--failed-cas observed"),
         (TIE, "equal-timestamps", "note", "may be concurrent", "--levels"),
     ] {
