@@ -24,7 +24,7 @@ use std::rc::Rc;
 use crate::memory::Memory;
 use crate::transactions::sessions::Ties;
 pub(crate) use cells::{Access, Cells, Need};
-pub(crate) use compiled::{Compiled, compile, compile_object};
+pub(crate) use compiled::{Compiled, compile, compile_object, compile_register};
 pub(crate) use generic::GenericMachine;
 pub(crate) use lengths::LengthMachine;
 pub(crate) use register::{Class, Classes, RegisterMachine};

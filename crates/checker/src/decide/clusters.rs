@@ -165,7 +165,7 @@ impl<'a> Clusters<'a> {
     fn new(machine: &'a RegisterMachine, operations: &'a [TimedOperation]) -> Option<Self> {
         let largest = machine.classes.iter().map(|class| match *class {
             Class::Read(value) | Class::FailedSwap(value) | Class::Write(value) => value,
-            Class::Swap(expected, new) => expected.max(new),
+            Class::Swap(expected, new) | Class::Replace(expected, new) => expected.max(new),
         });
         let value_count = largest.fold(machine.initial, Value::max) as usize + 1;
         let mut by_value = vec![Cluster::default(); value_count];
@@ -178,6 +178,7 @@ impl<'a> Clusters<'a> {
                 Class::FailedSwap(_) => continue,
                 Class::Write(value) => (value, None),
                 Class::Swap(expected, new) => (new, Some(expected)),
+                Class::Replace(..) => return None,
             };
             let write = &mut by_value[value as usize].write;
             if write.is_some() || value == machine.initial {

@@ -23,7 +23,7 @@
 //! interval from the call of `x` to the return of the read.
 //!
 //! **Versions.** Connect each read to the candidate writes of its value. (A successful compare-and-set also
-//! reads, and a failed one reads that the value differs.) The connected components are the versions. The
+//! reads. A failed one reads that the value differs, and so does a [`Class::Replace`].) The connected components are the versions. The
 //! versioned register has the same linearizations as the original:
 //! - From versions to values, this is immediate except for failed compare-and-sets. The state that one of
 //!   them observed was produced by a candidate write or by a write of another value. So for that operation, a
@@ -95,14 +95,16 @@ impl CompletedUpdates {
 
 fn written_value(machine: &RegisterMachine, timed: &TimedOperation) -> Option<u32> {
     match machine.classes[timed.class as usize] {
-        Class::Write(value) | Class::Swap(_, value) => Some(value),
+        Class::Write(value) | Class::Swap(_, value) | Class::Replace(_, value) => Some(value),
         Class::Read(_) | Class::FailedSwap(_) => None,
     }
 }
 
 fn read_value(machine: &RegisterMachine, timed: &TimedOperation) -> Option<u32> {
     match machine.classes[timed.class as usize] {
-        Class::Read(value) | Class::FailedSwap(value) | Class::Swap(value, _) => Some(value),
+        Class::Read(value) | Class::FailedSwap(value) | Class::Swap(value, _) | Class::Replace(value, _) => {
+            Some(value)
+        }
         Class::Write(_) => None,
     }
 }
@@ -182,6 +184,7 @@ pub(crate) fn split_values(machine: &RegisterMachine, operations: &[TimedOperati
             Class::FailedSwap(_) => Class::FailedSwap(version(as_read(operation))),
             Class::Write(_) => Class::Write(version(as_write(operation))),
             Class::Swap(..) => Class::Swap(version(as_read(operation)), version(as_write(operation))),
+            Class::Replace(..) => Class::Replace(version(as_read(operation)), version(as_write(operation))),
         };
         TimedOperation { class: classes.intern(class), ..*timed }
     };
@@ -200,7 +203,7 @@ impl Versions {
     /// Merges all versions that are never read into one, which reduces the number of states to search.
     pub(crate) fn merge_unread(mut self) -> Self {
         for class in &mut self.machine.classes {
-            if let Class::Write(version) | Class::Swap(_, version) = class {
+            if let Class::Write(version) | Class::Swap(_, version) | Class::Replace(_, version) = class {
                 *version = self.first_unread.min(*version);
             }
         }
@@ -229,6 +232,8 @@ impl Versions {
         let restrict = |class: Class| match class {
             Class::Write(version) | Class::Read(version) => is_unique(version).then_some(class),
             Class::FailedSwap(_) => is_complete.then_some(class),
+            Class::Replace(..) if is_complete => Some(class),
+            Class::Replace(_, new) => is_unique(new).then_some(Class::Write(new)),
             Class::Swap(expected, new) => match (is_unique(expected), is_unique(new)) {
                 (true, true) => Some(class),
                 (true, false) => Some(Class::Read(expected)),

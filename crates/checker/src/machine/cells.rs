@@ -47,18 +47,41 @@ pub(crate) struct Need {
 impl Cells {
     pub(crate) fn from_register(machine: &RegisterMachine) -> Self {
         let mut highest = machine.initial;
+        let mut null = None;
         let access = |class: &Class| {
             let (needs, writes, excludes) = match *class {
                 Class::Read(value) => (Some(value), None, None),
                 Class::Write(value) => (None, Some(value), None),
                 Class::Swap(expected, new) => (Some(expected), Some(new), None),
                 Class::FailedSwap(value) => (None, None, Some(value)),
+                Class::Replace(absent, new) => {
+                    null = Some(absent);
+                    (None, Some(new), None)
+                }
             };
             highest = highest.max(needs.max(writes).max(excludes).unwrap_or(0));
             Access { needs: Vec::from_iter(needs), writes: Vec::from_iter(writes), excludes }
         };
         let classes = machine.classes.iter().map(access).collect();
-        Self { registers: vec![0; highest as usize + 1], initial: vec![machine.initial], classes }
+        let values = highest.max(null.unwrap_or(0)) as usize + 1;
+        let mut cells = Self { registers: vec![0; values], initial: vec![machine.initial], classes };
+        if let Some(null) = null {
+            cells.add_presence(machine, null);
+        }
+        cells
+    }
+
+    /// Adds a second register that says whether the first has a value, so that a [`Class::Replace`] needs one assignment.
+    fn add_presence(&mut self, machine: &RegisterMachine, null: u32) {
+        let absent = to_u32(self.registers.len());
+        let present = absent + 1;
+        let presence = |value: u32| if value == null { absent } else { present };
+        self.registers.extend([1, 1]);
+        self.initial.push(presence(machine.initial));
+        for (access, class) in self.classes.iter_mut().zip(&machine.classes) {
+            access.writes.extend(access.writes.first().copied().map(presence));
+            access.needs.extend(matches!(class, Class::Replace(..)).then_some(present));
+        }
     }
 
     /// Describes a multi-register or transactions. Returns `None` for other models, and if an operation appends or

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use anachron_vocabulary::{Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::register::{Class, Classes};
 use super::text::TextClass;
@@ -27,18 +27,18 @@ pub(crate) enum Compiled {
 /// Omits observers of unknown outcome, because they neither change nor constrain the state. Examples are a
 /// read, and a compare-and-set whose expected and new values are equal.
 pub(crate) fn compile(subhistory: &Subhistory<'_>) -> (Compiled, Vec<TimedOperation>) {
+    let register = || {
+        let (machine, operations) = compile_register(subhistory, &[]);
+        (Compiled::Register(machine), operations)
+    };
     match subhistory.model {
         _ if subhistory.has_commands() => compile_generic(subhistory),
-        Model::Register | Model::CasRegister | Model::Mutex => compile_register(subhistory),
-        Model::Set if is_single_element(subhistory) => compile_register(subhistory),
+        Model::Register | Model::CasRegister | Model::Mutex => register(),
+        Model::Set if is_single_element(subhistory) => register(),
         Model::List => compile_list(subhistory),
         Model::KeyValue => {
             let is_append = |&id: &_| matches!(subhistory.history.record(id).operation, Operation::Append(_));
-            if subhistory.ids.iter().any(is_append) {
-                compile_text(subhistory)
-            } else {
-                compile_register(subhistory)
-            }
+            if subhistory.ids.iter().any(is_append) { compile_text(subhistory) } else { register() }
         }
         _ => compile_generic(subhistory),
     }
@@ -154,7 +154,11 @@ pub(super) fn timed_operations<'h>(
     operations
 }
 
-fn compile_register(subhistory: &Subhistory<'_>) -> (Compiled, Vec<TimedOperation>) {
+/// Compiles a register. The writes and deletes among `conditional` are legal only if it is not null.
+pub(crate) fn compile_register(
+    subhistory: &Subhistory<'_>,
+    conditional: &[OperationId],
+) -> (RegisterMachine, Vec<TimedOperation>) {
     let mut values: Interner<&Value> = Interner::with_capacity(subhistory.ids.len().min(MAX_RESERVED_VALUES));
     let mut classes = Classes::default();
     let (free, held) = (0, 1);
@@ -165,7 +169,7 @@ fn compile_register(subhistory: &Subhistory<'_>) -> (Compiled, Vec<TimedOperatio
         _ => values.intern(&subhistory.initial),
     };
     let swap = |expected, new| if expected == new { Class::Read(new) } else { Class::Swap(expected, new) };
-    let operations = timed_operations(subhistory, |operation, reply| {
+    let mut operations = timed_operations(subhistory, |operation, reply| {
         let class = match (operation, reply) {
             (Operation::Read, Some(Reply::Value(value))) => Class::Read(values.intern(value)),
             (Operation::Write(value), _) => Class::Write(values.intern(value)),
@@ -193,7 +197,14 @@ fn compile_register(subhistory: &Subhistory<'_>) -> (Compiled, Vec<TimedOperatio
         let is_observer = matches!(class, Class::Read(_) | Class::FailedSwap(_));
         (reply.is_some() || !is_observer).then(|| classes.intern(class))
     });
-    (Compiled::Register(RegisterMachine::new(initial, classes)), operations)
+    for id in conditional {
+        if let Ok(index) = operations.binary_search_by_key(id, |operation| operation.id)
+            && let Class::Write(new) = classes.get(operations[index].class)
+        {
+            operations[index].class = classes.intern(Class::Replace(values.intern(&Value::Null), new));
+        }
+    }
+    (RegisterMachine::new(initial, classes), operations)
 }
 
 fn compile_text(subhistory: &Subhistory<'_>) -> (Compiled, Vec<TimedOperation>) {

@@ -18,6 +18,9 @@ pub(crate) enum Class {
     Write(u32),
     /// A successful compare-and-set from the first value to a different second one.
     Swap(u32, u32),
+    /// An update that found any value but the first, which is null, and wrote the second. An example is a delete that
+    /// says that the key existed.
+    Replace(u32, u32),
 }
 
 /// Assigns consecutive IDs to classes in order of first appearance. Values are dense, so only swaps need hashing.
@@ -37,6 +40,8 @@ impl Classes {
             Class::FailedSwap(value) => (value as usize, 1),
             Class::Write(value) => (value as usize, 2),
             Class::Swap(expected, new) => (self.swaps.intern((expected, new)) as usize, 3),
+            // No value has its highest bit set, so the complement tells this pair from that of a swap.
+            Class::Replace(absent, new) => (self.swaps.intern((!absent, new)) as usize, 3),
         };
         if self.ids.len() <= row {
             self.ids.resize(row + 64, [ILLEGAL; 4]);
@@ -48,6 +53,10 @@ impl Classes {
             self.by_id.push(class);
         }
         *id
+    }
+
+    pub(super) fn get(&self, id: u32) -> Class {
+        self.by_id[id as usize]
     }
 }
 
@@ -89,6 +98,7 @@ impl Machine for RegisterMachine {
             Class::FailedSwap(value) if value != state => state,
             Class::Write(value) => value,
             Class::Swap(expected, new) if expected == state => new,
+            Class::Replace(absent, new) if absent != state => new,
             _ => ILLEGAL,
         }
     }
@@ -100,13 +110,13 @@ impl Machine for RegisterMachine {
     fn required_state(&self, class: u32) -> Option<u32> {
         match self.class(class) {
             Class::Read(value) | Class::Swap(value, _) => Some(value),
-            Class::FailedSwap(_) | Class::Write(_) => None,
+            Class::FailedSwap(_) | Class::Write(_) | Class::Replace(..) => None,
         }
     }
 
     fn resulting_state(&self, class: u32) -> Option<u32> {
         match self.class(class) {
-            Class::Write(value) | Class::Swap(_, value) => Some(value),
+            Class::Write(value) | Class::Swap(_, value) | Class::Replace(_, value) => Some(value),
             Class::Read(_) | Class::FailedSwap(_) => None,
         }
     }
@@ -116,10 +126,10 @@ impl Machine for RegisterMachine {
     }
 
     fn may_observe(&self, observer: u32, mutator: u32) -> bool {
-        let (Class::Write(written) | Class::Swap(_, written)) = self.class(mutator) else { return false };
+        let Some(written) = self.resulting_state(mutator) else { return false };
         match self.class(observer) {
             Class::Read(value) | Class::Swap(value, _) => value == written,
-            Class::FailedSwap(value) => value != written,
+            Class::FailedSwap(value) | Class::Replace(value, _) => value != written,
             Class::Write(_) => false,
         }
     }

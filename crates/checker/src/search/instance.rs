@@ -160,8 +160,8 @@ pub(crate) struct Instance {
     producers: Vec<(u32, Producers)>,
     /// The consumers of each state, sorted by state.
     consumers: Vec<(u32, Consumers)>,
-    /// Whether every required observer is legal in exactly one state.
-    pub(crate) observers_are_exact: bool,
+    /// Whether every operation is either legal in exactly one state or a blind write.
+    pub(crate) conditions_are_exact: bool,
     /// The operations with a fixed resulting state, which discard any earlier appends.
     pub(crate) writes: Writes,
     /// The indices of the required reads that are used for lookahead, sorted.
@@ -227,9 +227,11 @@ impl Instance {
             .filter(|&index| required[index as usize].resulting_state().is_some())
             .collect();
         let consumers = group_consumers(&required, &by_enabled_at);
-        let observers_are_exact = required
-            .iter()
-            .all(|operation| operation.required_state().is_some() || !machine.is_observer(operation.class));
+        let conditions_are_exact = (required.iter())
+            .all(|operation| operation.required_state().is_some() || machine.is_blind_write(operation.class))
+            && (pending.iter()).all(|group| {
+                machine.required_state(group.class).is_some() || machine.is_blind_write(group.class)
+            });
         Self {
             required,
             by_enabled_at,
@@ -237,7 +239,7 @@ impl Instance {
             slots,
             producers,
             consumers,
-            observers_are_exact,
+            conditions_are_exact,
             writes,
             lookahead_reads,
             write_indices,

@@ -34,7 +34,7 @@
 //!   compare-and-set and produced by no other operation. The operations of such a chain are contiguous in a
 //!   completion.
 //! - *Failed compare-and-sets.* The reduction does not apply if an operation observed that the value was not
-//!   `x`, because the moved operations may have been what separated it from `x`.
+//!   `x`, because the moved operations may have been what separated it from `x`. That includes a delete which found a value.
 //! - *Prefixes.* The argument also holds for every prefix in return order, which is how violations are
 //!   located (`Rules::furthest`): a prefix can only have fewer operations that require `v` or the current
 //!   state. If `w` is not in the prefix, `w` and its reads can precede a linearization of the prefix just as
@@ -76,7 +76,7 @@ impl Rules<'_> {
         let applies = self.reductions.write_clusters
             && self.machine.has_fixed_results()
             && self.known_until == u32::MAX
-            && self.instance.observers_are_exact
+            && self.instance.conditions_are_exact
             && !self.has_pending_cas(at.state)
             && !enabled.iter().any(|&index| self.required(index).required_state() == Some(at.state));
         if !applies {

@@ -7,7 +7,7 @@
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{OperationId, Outcome, Value};
 
-use crate::decide::{check_without_hints, lengths};
+use crate::decide::{check_without_hints, lengths, presence};
 use crate::machine::compile_object;
 use crate::proof::Relaxation;
 use crate::{
@@ -63,16 +63,26 @@ impl Subhistory<'_> {
     }
 
     fn search_from(&self, initial: Value, budget: &mut Budget<'_>) -> SubhistoryVerdict {
-        let object = Subhistory { initial, ..self.clone() };
+        let object = Subhistory { initial, any_initial: false, ..self.clone() };
         let pending =
             self.ids.iter().filter(|&&id| self.history.record(id).outcome == Outcome::Unknown).count();
         let is_small = self.ids.len() <= SMALL_OBJECT.0 && pending <= SMALL_OBJECT.1;
-        let by_lengths = if is_small { None } else { lengths::check(&object, budget) };
-        let (verdict, configurations) = by_lengths.unwrap_or_else(|| {
+        let with_hints = if is_small { None } else { object.check_with_hints(budget) };
+        let (verdict, configurations) = with_hints.unwrap_or_else(|| {
             let (mut machine, operations) = compile_object(&object);
             check_without_hints(&mut machine, &operations, budget)
         });
         self.search_verdict(verdict, configurations)
+    }
+
+    /// Searches with a machine that is specific to the commands, if there is one.
+    fn check_with_hints(&self, budget: &mut Budget<'_>) -> Option<(Verdict, u64)> {
+        lengths::check(self, budget).or_else(|| {
+            presence::check(self, budget).filter(|(verdict, _)| match verdict {
+                Verdict::Linearizable(Linearization(order)) => self.accepts(order, &self.initial),
+                Verdict::NotLinearizable(_) | Verdict::Undecided(_) => true,
+            })
+        })
     }
 
     fn search_verdict(&self, verdict: Verdict, configurations: u64) -> SubhistoryVerdict {

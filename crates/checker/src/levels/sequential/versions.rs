@@ -49,7 +49,7 @@ pub(super) fn check(
                 Class::Read(value) => (Some(value), None),
                 Class::Write(value) => (None, Some(value)),
                 Class::Swap(expected, new) => (Some(expected), Some(new)),
-                Class::FailedSwap(_) => return None,
+                Class::FailedSwap(_) | Class::Replace(..) => return None,
             };
             let witness = witness.map(|index| operations[index].id);
             steps.push(Step { id, register, initial: machine.initial, read, written, witness });

@@ -275,7 +275,8 @@ impl Urgent {
             self.writers |= 1 << slot;
         } else if index < instance.required[self.need.reader as usize].enabled_at
             && (!effect.writes.agrees_with(self.pattern)
-                || effect.needs.agrees_with(self.pattern) == effect.is_negated)
+                || effect.needs.mask & self.pattern.mask != 0
+                    && effect.needs.agrees_with(self.pattern) == effect.is_negated)
         {
             self.blockers |= 1 << slot;
         }

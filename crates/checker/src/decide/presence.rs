@@ -1,0 +1,91 @@
+//! Checks a key whose commands observe that it has a value, but not which one.
+//!
+//! ```text
+//! write 1 ├──┤   delete → existed ├──┤   delete → existed ├──┤     the second delete cannot have found a value
+//! ```
+//!
+//! The [`Relaxation`] treats these deletes as blind writes of null, so it accepts this history, and its linearization of a
+//! correct one rarely satisfies them. A generic machine knows no better than to try every order of the concurrent writes.
+//! Here the relaxation is given back the missing condition, as a [`Class::Replace`](crate::machine::Class::Replace). The key
+//! is then a register, which the searches of [`registers`](super::registers) decide.
+//!
+//! # Proof
+//!
+//! An update that reported a value, or that applies only if there is one, takes effect only in a state other than null. A
+//! query that reported a value is legal in exactly those states, as is a failed compare-and-set that expected null. With these
+//! conditions, the proof in `proof/commands.rs` still turns a linearization of the key into one of the register. So a violation
+//! of the register is one of the key. The converse may fail for other commands, so the caller must test a linearization.
+
+use anachron_history::Record;
+use anachron_vocabulary::command::{Command, Guard, Returns};
+use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
+
+use super::registers::Registers;
+use super::{Evidence, RawVerdict, versions};
+use crate::machine::{Cells, compile_object, compile_register};
+use crate::proof::Relaxation;
+use crate::search::instance::Instance;
+use crate::{Budget, Subhistory, Verdict};
+
+/// The number of configurations that a generic machine is assumed to need for a violation. Minimization runs on that machine,
+/// and its work is proportional to the search's, which here is far too little.
+const MIN_GENERIC_COST: u64 = 250_000;
+
+/// Returns the verdict and the number of configurations explored, or `None` if the object is not such a key.
+pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Option<(Verdict, u64)> {
+    let record = |id: OperationId| subhistory.history.record(id);
+    let is_supported = subhistory.is_register() && subhistory.ids.iter().all(|&id| fits_register(record(id)));
+    if !is_supported || !subhistory.ids.iter().any(|&id| needs_value(record(id))) {
+        return None;
+    }
+
+    let records: Vec<Record> = subhistory.ids.iter().map(|&id| without_query(record(id))).collect();
+    let Relaxation { history, ids, model } =
+        Relaxation::new(subhistory.ids.iter().copied().zip(&records), subhistory.model)?;
+    let relaxed = Subhistory { model, ..subhistory.derived(&history) };
+    let conditional = relaxed.ids.iter().copied().filter(|id| needs_value(record(ids[id.index()])));
+    let (machine, mut operations) = compile_register(&relaxed, &conditional.collect::<Vec<_>>());
+    for operation in &mut operations {
+        operation.id = ids[operation.id.index()];
+    }
+
+    let cells = Cells::from_register(&machine);
+    let instance = Instance::new(&machine, &operations);
+    let mut registers = Registers::new(&cells, &instance);
+    let mut result = registers.search_briefly(budget).unwrap_or_else(|| {
+        let mut versions = versions::split_values(&machine, &operations).merge_unread();
+        registers.search(None, &mut versions.machine, &versions.operations, budget)
+    });
+
+    // The verifier accepts only a counterexample that holds for the commands as they were recorded.
+    if let RawVerdict::Violation(Evidence::Stuck { cost, .. }) = &mut result {
+        *cost = MIN_GENERIC_COST.max(*cost);
+    }
+    let (mut machine, operations) = compile_object(subhistory);
+    Some((result.into_verdict(&mut machine, &operations, budget), registers.explored))
+}
+
+/// Returns whether an operation neither appends nor uses an entity tag, of which a register knows nothing.
+fn fits_register(record: &Record) -> bool {
+    let command =
+        Command::decode(&record.operation).unwrap_or_else(|| Command::new(record.operation.clone()));
+    !matches!(command.base, Operation::Append(_)) && command.returns != Returns::Tag
+}
+
+/// Returns whether a command reported that the key had a value, or applies only if it has one.
+fn needs_value(record: &Record) -> bool {
+    Command::decode(&record.operation).is_some_and(|Command { guard, returns, .. }| {
+        guard == Guard::Present
+            || (returns == Returns::Existed && record.outcome == Outcome::Ok(Reply::Answer(true)))
+    })
+}
+
+/// Replaces a query that found a value, which the relaxation would omit, with a failed compare-and-set.
+fn without_query(record: &Record) -> Record {
+    let query = Command { returns: Returns::Existed, ..Command::new(Operation::Read) };
+    if Command::decode(&record.operation) != Some(query) || !needs_value(record) {
+        return record.clone();
+    }
+    let operation = Operation::CompareAndSet { expected: Value::Null, new: Value::Null };
+    Record { operation, outcome: Outcome::Ok(Reply::Answer(false)), ..*record }
+}
