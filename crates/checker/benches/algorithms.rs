@@ -12,9 +12,14 @@
 use std::time::{Duration, Instant};
 
 use anachron_checker::testing::{
-    Shape, initial, inject_duplicate, inject_false_failure, inject_violation, linearizable,
+    Shape, TestRng, execute, initial, inject_duplicate, inject_false_failure, inject_violation, linearizable,
 };
-use anachron_checker::{Budget, CheckOptions, Model, Verdict, VerdictKind, partition, proof};
+use anachron_checker::{
+    Budget, CheckOptions, Model, ObjectState, Specification, Verdict, VerdictKind, partition, proof,
+};
+use anachron_history::{History, Record, Timestamp};
+use anachron_vocabulary::command::{Command, Returns};
+use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
 
 /// The anomaly to inject into a history.
 #[derive(Clone, Copy)]
@@ -29,6 +34,7 @@ enum Injection {
 struct Family {
     name: &'static str,
     model: Model,
+    generate: fn(&Shape) -> History,
     values: u64,
     keys: u64,
     unknown_permille: u64,
@@ -41,6 +47,7 @@ struct Family {
 const DEFAULTS: Family = Family {
     name: "",
     model: Model::Register,
+    generate: linearizable,
     values: 0,
     keys: 1,
     unknown_permille: 0,
@@ -318,12 +325,127 @@ const FAMILIES: &[Family] = &[
         concurrencies: &[5, 20],
         ..DEFAULTS
     },
+    Family {
+        name: "deletes",
+        model: Model::KeyValue,
+        generate: with_deletes,
+        sizes: &[1_000, 10_000, 100_000],
+        concurrencies: &[32],
+        ..DEFAULTS
+    },
+    Family {
+        name: "deletes-pending-3",
+        model: Model::KeyValue,
+        generate: with_deletes,
+        unknown_permille: 30,
+        sizes: &[3_000, 30_000],
+        concurrencies: &[20, 32],
+        ..DEFAULTS
+    },
+    Family {
+        name: "deletes-5-pending-3",
+        model: Model::KeyValue,
+        generate: with_deletes,
+        values: 5,
+        unknown_permille: 30,
+        sizes: &[3_000, 30_000],
+        concurrencies: &[32],
+        ..DEFAULTS
+    },
+    Family {
+        name: "queue-10-peeks",
+        model: Model::Queue,
+        generate: with_peeks,
+        values: 10,
+        sizes: &[1_000, 10_000],
+        concurrencies: &[5, 10],
+        ..DEFAULTS
+    },
+    Family {
+        name: "reentrant-lock-pending-20",
+        model: Model::ReentrantLock,
+        values: 5,
+        unknown_permille: 200,
+        sizes: &[1_000, 10_000],
+        concurrencies: &[5],
+        ..DEFAULTS
+    },
 ];
+
+/// Generates a key whose operations are 50% reads, 30% writes and 20% deletes that say whether the key existed.
+fn with_deletes(shape: &Shape) -> History {
+    busy_clients(shape, |tenth, value| match tenth {
+        0..5 => Operation::Read,
+        5..8 => Operation::Write(value),
+        _ => Command { returns: Returns::Existed, ..Command::new(Operation::Delete) }.encode(),
+    })
+}
+
+/// Generates a queue whose operations are 40% enqueues, 40% dequeues and 20% peeks.
+fn with_peeks(shape: &Shape) -> History {
+    busy_clients(shape, |tenth, value| match tenth {
+        0..4 => Operation::Enqueue(value),
+        4..8 => Operation::Dequeue,
+        _ => Operation::Peek,
+    })
+}
+
+/// Records one atomic object, each of whose operations takes effect at a random time between its call and its return.
+/// `choose` makes an operation from a random number below 10 and a value.
+fn busy_clients(shape: &Shape, choose: fn(u64, Value) -> Operation) -> History {
+    let mut rng = TestRng::new(shape.seed);
+    let mut free_at: Vec<i64> = (0..shape.concurrency).map(|_| rng.below_i64(1_000)).collect();
+    let mut records = Vec::new();
+    let mut effects = Vec::new();
+    for (index, serial) in (0..shape.operations).zip(0_i64..) {
+        let client = (0..free_at.len()).min_by_key(|&client| free_at[client]).expect("a client");
+        let call = free_at[client];
+        let duration = 200 + rng.below_i64(1_800);
+        free_at[client] = call + duration + 1 + rng.below_i64(499);
+        let value = if shape.values == 0 { serial } else { rng.below_i64(shape.values) };
+        effects.push((call + rng.below_i64(duration.unsigned_abs()), index));
+        records.push(Record {
+            client: ClientId::from_index(client),
+            key: Key(0),
+            operation: choose(rng.below(10), value.into()),
+            call: Timestamp(call),
+            end: Some(Timestamp(call + duration)),
+            outcome: Outcome::Unknown,
+        });
+    }
+
+    effects.sort_unstable();
+    let object = CheckOptions::new(shape.model).initial(initial(shape.model)).object();
+    let mut state = object.initial();
+    for (_, index) in effects {
+        let record = &mut records[index];
+        let reply = match (&record.operation, &state) {
+            (Operation::Peek, ObjectState::Sequence(queue)) => {
+                Reply::Value(queue.first().cloned().unwrap_or_default())
+            }
+            (delete, ObjectState::Holds(value)) if Command::is_encoded_in(delete) => {
+                Reply::Answer(*value != Value::Null)
+            }
+            (operation, _) => execute(&object, &state, operation).expect("no operation blocks").1,
+        };
+        let times_out = rng.permille(shape.unknown_permille);
+        if !times_out || rng.permille(500) {
+            state = object.step(&state, &record.operation, Some(&reply)).expect("the reply is correct");
+        }
+        if times_out {
+            record.end = None;
+        } else {
+            record.outcome = Outcome::Ok(reply);
+        }
+    }
+    let clients = (0..shape.concurrency).map(|client| format!("c{client}")).collect();
+    History { records, clients, keys: ["k0"].into_iter().collect(), ..History::default() }
+}
 
 /// Command-line arguments.
 struct Args {
-    /// The number of seeds per row. The default is three for the `cas` families, whose times vary widely, and
-    /// otherwise one.
+    /// The number of seeds per row. The default is twenty for `deletes`, three for the `cas` families, whose times
+    /// vary widely, and otherwise one.
     seeds: Option<u64>,
     /// The time after which a check is stopped as undecided.
     timeout: Duration,
@@ -359,7 +481,11 @@ fn main() {
         if !args.families.is_empty() && !args.families.iter().any(|name| family.name == name) {
             continue;
         }
-        let seeds = args.seeds.unwrap_or(if family.name.starts_with("cas") { 3 } else { 1 });
+        let seeds = args.seeds.unwrap_or(match family.name {
+            "deletes" => 20,
+            name if name.starts_with("cas") => 3,
+            _ => 1,
+        });
         for &concurrency in family.concurrencies {
             let mut previous_worst = None;
             for &operations in family.sizes {
@@ -400,7 +526,7 @@ fn measure(family: &Family, concurrency: usize, operations: usize, seed: u64, ti
         unknown_permille: family.unknown_permille,
         seed,
     };
-    let mut history = linearizable(&shape);
+    let mut history = (family.generate)(&shape);
     match family.injection {
         Injection::None => None,
         Injection::IncorrectResult => inject_violation(&mut history, seed),

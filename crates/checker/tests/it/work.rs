@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use anachron_checker::explain::{AnomalyKind, explain_first};
-use anachron_checker::testing::{self, TestRng};
+use anachron_checker::testing::{self, Shape, TestRng};
 use anachron_checker::{
     Budget, CheckOptions, Counterexample, CounterexampleOperation, Event, Model, Object, ObjectState,
     OperationForm, Specification, Start, VerdictKind, check_specification, check_within, naive, partition,
@@ -115,6 +115,79 @@ fn ordinary_histories_take_linear_work() {
             assert_eq!(verdict.kind(), VerdictKind::Linearizable, "{workload:?}, seed {seed}");
             assert_eq!(proof::verify(&history, &options, &verdict.parts[0]), Ok(()));
         }
+    }
+}
+
+#[test]
+fn a_queue_with_peeks_takes_linear_work() {
+    for (values, timeout_permille, seed) in [(10, 0, 0), (10, 0, 1), (3, 0, 2), (10, 20, 3), (0, 20, 4)] {
+        let mut history =
+            Workload::new(Model::Queue, 1_000, 5, values, timeout_permille).history(seed, false);
+        // A peek can always take effect just before a dequeue with the same times and result.
+        let dequeues = history.records.iter().filter(|record| record.operation == Operation::Dequeue);
+        let peeks: Vec<Record> = dequeues
+            .step_by(2)
+            .map(|dequeue| Record { operation: Operation::Peek, ..dequeue.clone() })
+            .collect();
+        history.records.extend(peeks);
+
+        let options = CheckOptions::new(Model::Queue);
+        let verdict =
+            check_within(&history, &options, &mut Budget::default().configurations(50_000)).unwrap();
+        assert_eq!(verdict.kind(), VerdictKind::Linearizable, "seed {seed}");
+        assert_eq!(proof::verify(&history, &options, &verdict.parts[0]), Ok(()));
+    }
+}
+
+#[test]
+fn a_reentrant_lock_with_timeouts_takes_linear_work() {
+    let model = Model::ReentrantLock;
+    for seed in 0..5 {
+        let shape = Shape {
+            model,
+            operations: 1_000,
+            concurrency: 5,
+            values: 5,
+            keys: 1,
+            unknown_permille: 100,
+            seed,
+        };
+        let (history, options) = (testing::linearizable(&shape), CheckOptions::new(model));
+        let verdict =
+            check_within(&history, &options, &mut Budget::default().configurations(10_000)).unwrap();
+        assert_eq!(verdict.kind(), VerdictKind::Linearizable, "seed {seed}");
+        assert_eq!(proof::verify(&history, &options, &verdict.parts[0]), Ok(()));
+    }
+}
+
+#[test]
+fn locks_with_many_timeouts_agree_with_the_naive_search() {
+    for model in [Model::OwnedLock, Model::ReentrantLock] {
+        let options = CheckOptions::new(model);
+        let mut verdicts = [0; 2];
+        for seed in 0..testing::cases(3_000) {
+            let shape = Shape {
+                model,
+                operations: 16,
+                concurrency: 2,
+                values: 2 + seed % 4,
+                keys: 1,
+                unknown_permille: 300,
+                seed,
+            };
+            let mut history = testing::linearizable(&shape);
+            testing::inject_false_failure(&mut history, seed);
+            testing::inject_duplicate(&mut history, seed);
+
+            let passes = naive::linearization(&history, &options).is_some();
+            let verdict = check_within(&history, &options, &mut Budget::default()).unwrap();
+            assert_eq!(verdict.kind() == VerdictKind::Linearizable, passes, "{shape:?}");
+            for part in &verdict.parts {
+                assert_eq!(proof::verify(&history, &options, part), Ok(()), "{shape:?}");
+            }
+            verdicts[usize::from(passes)] += 1;
+        }
+        assert!(verdicts.iter().all(|&count| count > 20), "{model}: {verdicts:?}");
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Only removals are ordered. A move linearizes one removal and chooses the insert that it undoes. Until then,
 //! an insert is *waiting*, and has an interval instead of a linearization point. One configuration thus stands
-//! for every order of the elements in the collection. Peeks and drains are not supported.
+//! for every order of the elements in the collection. Drains are not supported, and peeks only in a queue.
 //!
 //! # Proof
 //!
@@ -25,6 +25,10 @@
 //! point, one that is placed later goes first at a return, and last at a call.
 //!
 //! If two inserts or two removals are equal and can exchange their points, only one of them is tried.
+//!
+//! **Peeks.** In a queue, a peek is legal exactly if a removal with its result would be, so it makes the same choices. Its element
+//! then stays the *head* until the next removal, because later inserts go behind it. Until then, every peek and that removal
+//! must return the head, and no gap is needed. The peek fixes the insert at its earliest point, as that removal would.
 
 use std::rc::Rc;
 
@@ -33,10 +37,10 @@ use anachron_sorted::SortedMap;
 use anachron_vocabulary::{End, Operation, OperationId, Outcome, Reply, Value};
 
 use super::{Domain, Node, Step, Successors, pending_cost};
-use crate::ObjectState;
 use crate::machine::Machine;
 use crate::search::instance::{Instance, TimedOperation};
 use crate::table::{Interner, mix, to_u32};
+use crate::{Model, ObjectState};
 
 /// The return time of a pending operation. Times are ranks, which are even for calls and odd for returns.
 const NEVER: u32 = u32::MAX;
@@ -45,7 +49,7 @@ const AMPLE_TIME: i64 = 40;
 /// The number of waiting inserts, at each end of their list, on which the next moves are assumed to depend.
 const SUMMARY_LENGTH: usize = 12;
 
-/// A removal.
+/// A removal or a peek.
 #[derive(Clone, Copy)]
 struct Removal {
     id: OperationId,
@@ -53,16 +57,18 @@ struct Removal {
     end: usize,
     /// `None` for a removal that found the collection empty or is pending.
     value: Option<u32>,
+    is_peek: bool,
     call: u32,
     returned: u32,
 }
 
 /// Returns whether the operation is an insert, its end, and its value.
-fn parse(record: &Record) -> Option<(bool, End, Option<&Value>)> {
+fn parse(record: &Record, model: Model) -> Option<(bool, End, Option<&Value>)> {
     let (end, inserted) = match &record.operation {
         Operation::Enqueue(value) | Operation::Push(value) => (End::Back, Some(value)),
         Operation::PushAt(end, value) => (*end, Some(value)),
         Operation::Dequeue => (End::Front, None),
+        Operation::Peek if model == Model::Queue => (End::Front, None),
         Operation::Pop => (End::Back, None),
         Operation::PopAt(end) => (*end, None),
         _ => return None,
@@ -91,6 +97,8 @@ pub(super) struct State {
     /// For each end, the waiting inserts among its first `admitted`, in call order.
     waiting: [Vec<Waiting>; 2],
     admitted: [usize; 2],
+    /// The value that a peek has seen, and that has not been removed. Its insert is linearized.
+    head: Option<u32>,
 }
 
 impl State {
@@ -133,6 +141,7 @@ impl Sequence {
     /// Returns the domain and the instance to search, which contains only the removals.
     pub(super) fn new(
         history: &History,
+        model: Model,
         machine: &dyn Machine,
         operations: &[TimedOperation],
         initial: &ObjectState,
@@ -145,26 +154,28 @@ impl Sequence {
         let rank = |time: i64| 2 * to_u32(calls.partition_point(|&call| call <= time));
         let mut values = Interner::default();
         let (mut inserts, mut removals, mut timed) = ([Vec::new(), Vec::new()], Vec::new(), Vec::new());
-        // The numbers of removals and inserts of each value.
-        let mut counts = vec![[0_u32; 2]; operations.len()];
+        // The numbers of removals, inserts and peeks of each value.
+        let mut counts = vec![[0_u32; 3]; operations.len()];
         for operation in operations {
-            let (is_insert, end, value) = parse(history.record(operation.id))?;
+            let (is_insert, end, value) = parse(history.record(operation.id), model)?;
+            let is_peek = history.record(operation.id).operation == Operation::Peek;
             let (id, end) = (operation.id, usize::from(end == End::Back));
             let value = value.map(|value| values.intern(value));
             let (call, returned) =
                 (rank(operation.call), operation.returned.map_or(NEVER, |time| rank(time) + 1));
             if let Some(value) = value {
-                counts[value as usize][usize::from(is_insert)] += 1;
+                counts[value as usize][if is_peek { 2 } else { usize::from(is_insert) }] += 1;
             }
             if is_insert {
                 inserts[end].push(Waiting { id, value: value?, from: call, to: returned });
             } else {
-                removals.push((id, Removal { id, end, value, call, returned }));
+                removals.push((id, Removal { id, end, value, is_peek, call, returned }));
                 timed.push(*operation);
             }
         }
         for inserts in &mut inserts {
-            inserts.retain(|insert| insert.to != NEVER || counts[insert.value as usize][0] > 0);
+            inserts
+                .retain(|insert| insert.to != NEVER || !matches!(counts[insert.value as usize], [0, _, 0]));
             anachron_sorted::by_key(inserts, |insert| (insert.from, insert.to));
         }
         let has_removals = [0, 1].map(|end| removals.iter().any(|(_, removal)| removal.end == end));
@@ -182,7 +193,7 @@ impl Sequence {
             instance: Rc::clone(&instance),
             inserts,
             has_removals,
-            has_surplus: counts.iter().map(|[removals, inserts]| inserts > removals).collect(),
+            has_surplus: counts.iter().map(|[removals, inserts, _]| inserts > removals).collect(),
         };
         Some((sequence, instance))
     }
@@ -263,6 +274,10 @@ impl Sequence {
             self.admit(&mut next.state, level);
             successors.push(next);
         };
+        if let Some(head) = node.state.head {
+            let is_possible = removal.returned == NEVER && self.has_surplus[head as usize];
+            return push((is_possible || removal.value == Some(head)).then(|| take_head(node, removal)));
+        }
         if removal.value.is_none() && removal.returned != NEVER {
             return push(find_empty(node, removal));
         }
@@ -281,7 +296,15 @@ fn find_empty(node: &Node<State>, removal: Removal) -> Option<Node<State>> {
     Some(next)
 }
 
-/// Applies a removal of the element that `insert` added at `end`, and linearizes the insert.
+/// Applies a removal or a peek of the element that an earlier peek has seen.
+fn take_head(node: &Node<State>, removal: Removal) -> Node<State> {
+    let mut next = node.clone();
+    next.state.now = node.state.now.max(removal.call);
+    next.state.head = if removal.is_peek { node.state.head } else { None };
+    next
+}
+
+/// Applies a removal or a peek of the element that `insert` added at `end`, and linearizes the insert.
 fn undo_insert(node: &Node<State>, removal: Removal, end: usize, insert: Waiting) -> Option<Node<State>> {
     let (mut next, now) = (node.clone(), node.state.now.max(removal.call).max(insert.from));
     if insert.to == NEVER {
@@ -289,6 +312,7 @@ fn undo_insert(node: &Node<State>, removal: Removal, end: usize, insert: Waiting
         next.cost += pending_cost(to_u32(node.state.waiting[end].iter().filter(is_equal).count()));
     }
     next.state.now = now;
+    next.state.head = removal.is_peek.then_some(insert.value);
     next.state.waiting[end].retain(|other| other.id != insert.id);
     let time = if end == removal.end { insert.to.min(now) } else { insert.from };
     if end == removal.end {
@@ -316,7 +340,7 @@ impl Domain for Sequence {
             let removal = self.required[index as usize];
             let goes_first = |&other: &u32| {
                 let other = self.required[other as usize];
-                (other.end, other.value) == (removal.end, removal.value)
+                (other.end, other.value, other.is_peek) == (removal.end, removal.value, removal.is_peek)
                     && other.call <= removal.call.max(node.state.now)
             };
             if !node.open[..position].iter().any(goes_first) {
@@ -339,7 +363,7 @@ impl Domain for Sequence {
     }
 
     fn summary(&self, state: &State) -> u64 {
-        let mut hash = 0;
+        let mut hash = state.head.map_or(0, |head| mix(1, head.into()));
         for (end, waiting) in state.waiting.iter().enumerate() {
             let required = || waiting.iter().filter(|insert| insert.to != NEVER);
             let length = |end: usize| if self.has_removals[end] { SUMMARY_LENGTH } else { 0 };
@@ -355,7 +379,7 @@ impl Domain for Sequence {
             a.value == b.value && (a == b || a.id == b.id && a.from <= b.from && a.to >= b.to)
         };
         state.now <= other.now
-            && state.admitted == other.admitted
+            && (state.admitted, state.head) == (other.admitted, other.head)
             && (state.waiting.iter().zip(&other.waiting))
                 .all(|(a, b)| a.len() == b.len() && a.iter().zip(b).all(covers))
     }

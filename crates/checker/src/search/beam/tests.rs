@@ -1,6 +1,6 @@
 //! Compares the beam search with the naive search.
 
-use anachron_history::{History, Timestamp};
+use anachron_history::{History, Record, Timestamp};
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use super::{SearchResult, search};
@@ -89,6 +89,53 @@ fn agrees_with_the_naive_search() {
         }
         assert!(verdicts.iter().all(|&count| count > 150), "{model}: {verdicts:?}");
     }
+}
+
+/// Adds a peek to a share of the dequeues. It has the same result and slightly earlier times, so it is often legal.
+fn add_peeks(history: &mut History, permille: u64, rng: &mut TestRng) {
+    for index in 0..history.records.len() {
+        let dequeue = history.records[index].clone();
+        if dequeue.operation != Operation::Dequeue || !rng.permille(permille) {
+            continue;
+        }
+        let call = Timestamp(dequeue.call.0 - rng.below_i64(12));
+        let end = dequeue.end.map(|end| Timestamp(end.0 - rng.below_i64(6)).max(call));
+        history.records.push(Record { operation: Operation::Peek, call, end, ..dequeue.clone() });
+        // The element that was seen may also be taken by a dequeue that timed out.
+        if rng.permille(150) {
+            history.records[index] = Record { outcome: Outcome::Unknown, end: None, ..dequeue };
+        }
+    }
+}
+
+#[test]
+fn queues_with_peeks_agree_with_the_naive_search() {
+    let mut rng = TestRng::new(8);
+    let mut verdicts = [0; 2];
+    for case in 0..testing::cases(30_000) {
+        let mut history = if case % 3 == 0 {
+            testing::random_history(Model::Queue, &mut rng)
+        } else {
+            near_miss(Model::Queue, &mut rng)
+        };
+        for _ in 0..2 {
+            add_peeks(&mut history, 400, &mut rng);
+        }
+        if !history.records.iter().any(|record| record.operation == Operation::Peek && record.end.is_some()) {
+            continue;
+        }
+
+        let Some(result) = run(&history, Model::Queue, &mut Budget::default()) else { continue };
+        let passes = matches!(result, SearchResult::Linearizable(_));
+        // `run` has verified a linearization, so only a violation needs confirming.
+        if !passes {
+            assert!(matches!(result, SearchResult::NotLinearizable { .. }), "{result:?}");
+            let order = naive::linearization(&history, &CheckOptions::new(Model::Queue));
+            assert_eq!(order, None, "{}", testing::format_history(&history));
+        }
+        verdicts[usize::from(passes)] += 1;
+    }
+    assert!(verdicts.iter().all(|&count| count > 500), "{verdicts:?}");
 }
 
 /// Generates the history of an account with deposits and withdrawals of up to 100, whose updates return no result.
