@@ -192,7 +192,7 @@ impl<'a> Renderer<'a> {
     pub(crate) fn object(&self) -> String {
         let noun = match self.subject.model() {
             Model::Register | Model::CasRegister => "register".to_owned(),
-            Model::KeyValue => "string".to_owned(),
+            Model::KeyValue => "key".to_owned(),
             Model::Mutex | Model::FencingLock | Model::OwnedLock | Model::ReentrantLock => "lock".to_owned(),
 
             Model::MultiRegister | Model::Transactions => "registers".to_owned(),

@@ -78,6 +78,41 @@ fn a_headline_names_a_writer_only_if_there_is_no_other() {
 }
 
 #[test]
+fn a_lost_update_is_told_in_the_order_of_its_steps() {
+    let options = CheckOptions::new(Model::Transactions);
+    for (steps, result, expected) in [
+        ("[:r :x nil] [:append :x N]", "[:r :x []] [:append :x N]", "after reading"),
+        ("[:append :x N] [:r :x nil]", "[:append :x N] [:r :x [N]]", "and then read"),
+        (
+            "[:append :x N] [:r :x nil] [:append :y N]",
+            "[:append :x N] [:r :x [N]] [:append :y N]",
+            "and then read",
+        ),
+    ] {
+        let event = |kind: &str, steps: &str, process: &str| {
+            format!(
+                "{{:type :{kind}, :f :txn, :value [{}], :process {process}}}\n",
+                steps.replace('N', process)
+            )
+        };
+        let text = event("invoke", steps, "1")
+            + &event("invoke", steps, "2")
+            + &event("ok", result, "1")
+            + &event("ok", result, "2");
+        let history = anachron_history::parse(text.as_bytes(), None).unwrap().history;
+        let results = classify(&history, &options, &mut Budget::default()).unwrap();
+        let headlines: Vec<String> = (results.counterexamples().into_iter())
+            .map(|counterexample| explain_counterexample(&history, &options, counterexample).headline)
+            .filter(|headline| headline.contains(", but did not see"))
+            .collect();
+        assert!(
+            !headlines.is_empty() && headlines.iter().all(|headline| headline.contains(expected)),
+            "{steps}: {headlines:?}"
+        );
+    }
+}
+
+#[test]
 fn a_lost_update_violates_cursor_stability_and_update_atomic() {
     let options = CheckOptions::new(Model::Transactions);
     let mut rng = TestRng::new(0x105d);

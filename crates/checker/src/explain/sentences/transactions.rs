@@ -179,8 +179,12 @@ impl Renderer<'_> {
                 {
                     let (read, key) = (self.read_result(update.from, step), Self::format_key(&update.key));
                     let missed = self.describe_write(update, update.to, update.from, NameStyle::Clients);
+                    // The sentence names the transaction's last write of the key.
+                    let writes_later = (steps(self.subject.record(update.from)).skip(step))
+                        .any(|(later, _)| later.value().is_some() && **later.register() == *update.key);
+                    let reading = if writes_later { "after reading" } else { "and then read" };
                     return format!(
-                        "{} after reading {}, but did not see {missed}",
+                        "{} {reading} {}, but did not see {missed}",
                         write_clause(update.from, update),
                         format_assignment(&key, read)
                     );
