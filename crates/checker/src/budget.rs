@@ -49,6 +49,8 @@ pub struct Budget<'a> {
     pub(crate) max_minimized_size: usize,
     /// The number of configurations that the searches of stream windows have explored.
     pub(crate) explored_in_windows: u64,
+    /// Whether counting anomalies is limited only by this budget.
+    pub(crate) is_exhaustive: bool,
     stop: Option<&'a mut dyn FnMut() -> bool>,
 }
 
@@ -61,6 +63,7 @@ impl Default for Budget<'_> {
             minimize: true,
             max_minimized_size: usize::MAX,
             explored_in_windows: 0,
+            is_exhaustive: false,
             stop: None,
         }
     }
@@ -96,6 +99,12 @@ impl<'a> Budget<'a> {
     pub fn memory(mut self, bytes: usize) -> Self {
         self.memory = bytes;
         self
+    }
+
+    /// Sets whether [`extent_within`](crate::extent_within) counts until this budget is used up. By default, it also gives up
+    /// once a count has become expensive. An exhaustive count can take exponential time, so it needs a callback or a limit.
+    pub fn set_exhaustive(&mut self, is_exhaustive: bool) {
+        self.is_exhaustive = is_exhaustive;
     }
 
     /// Runs `work` with a different limit on configurations.

@@ -11,6 +11,9 @@
 //! The streaming checker makes one pass over the operations. At each anomaly it rolls back to a checkpoint
 //! from before that operation. That checkpoint is usually recent, so few operations are replayed. A register whose written values
 //! are unique has a faster algorithm, `zones::anomalous_reads`.
+//!
+//! Each anomaly makes the next one harder to find, so the limits below end a count that has become expensive. None of them
+//! applies to an [exhaustive](Budget::set_exhaustive) budget.
 
 use std::sync::Arc;
 
@@ -292,22 +295,25 @@ impl AnomalyFinder {
         let mut work_left = WORK_LIMIT.0 * total + WORK_LIMIT.1;
         let is_register = matches!(self.options.model, Model::Register | Model::CasRegister);
         let mut max_explored = None;
+        // The checker that is being fed takes memory besides the checkpoints.
+        let share = budget.memory / (MAX_CHECKPOINTS + 1);
+        let memory = if budget.is_exhaustive { share.max(MAX_MEMORY) } else { MAX_MEMORY };
         // Each checkpoint is stored with the number of operations that it has been fed.
-        let mut checkpoints = vec![(0, OnlineChecker::without_witnesses(&self.options, MAX_MEMORY))];
+        let mut checkpoints = vec![(0, OnlineChecker::without_witnesses(&self.options, memory))];
         loop {
             let (from, checker) = checkpoints.last().expect("the first checkpoint is never removed");
             let (from, mut checker) = (*from, checker.clone());
             // A large checker is expensive to clone, so checkpoint it less often.
             let to = total.min(from + CHECKPOINT_INTERVAL.max(checker.bytes() / 256));
-            if work_left < to - from
+            let is_expensive = work_left < to - from || max_explored.is_some_and(|max| self.explored > max);
+            if is_expensive && !budget.is_exhaustive
                 || self.steps_left == 0
                 || anomalies.len() >= limit
-                || max_explored.is_some_and(|max| self.explored > max)
                 || budget.stopped()
             {
                 return false;
             }
-            work_left -= to - from;
+            work_left = work_left.saturating_sub(to - from);
             match self.feed(&mut checker, from, to, budget).first() {
                 None if to == total => return true,
                 None => {
@@ -325,7 +331,9 @@ impl AnomalyFinder {
                         work_left /= 2;
                     }
                     if !is_register {
-                        max_explored.get_or_insert_with(|| self.explored + self.allowance());
+                        // Replaying takes a configuration per operation even if nothing is hard, and `work_left` limits that.
+                        let replay = (to - from) as u64 / self.cost;
+                        *max_explored.get_or_insert_with(|| self.explored + self.allowance()) += replay;
                     }
                     checkpoints.retain(|&(fed, _)| fed <= culprit);
                 }
@@ -350,8 +358,8 @@ impl AnomalyFinder {
         to: usize,
         budget: &mut Budget<'_>,
     ) -> Vec<Finding> {
-        let mut stop = || budget.stopped();
         let max_configurations = match self.options.model {
+            _ if budget.is_exhaustive => u64::MAX,
             Model::Queue | Model::Stack | Model::Deque | Model::PriorityQueue => {
                 MAX_COLLECTION_CONFIGURATIONS
             }
@@ -359,6 +367,7 @@ impl AnomalyFinder {
                 .min(MAX_CONFIGURATIONS / self.cost + CONFIGURATIONS_PER_OPERATION * (to - from) as u64),
             _ => MAX_CONFIGURATIONS,
         };
+        let mut stop = || budget.stopped();
         let budget =
             &mut Budget::with_stop(&mut stop).configurations(max_configurations.min(self.steps_left));
         for operation in &self.operations[from..to] {

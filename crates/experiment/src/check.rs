@@ -64,6 +64,9 @@ const PARALLEL_THRESHOLD: usize = 2_000;
 /// delaying the discovery of an easy violation in another.
 const FIRST_PASS_BUDGET: u64 = 4_000;
 
+/// With [`Minimize::EveryOfAll`], the factor by which each further pass raises that number.
+const PASS_GROWTH: u64 = 8;
+
 /// With [`Minimize::EarliestOfFew`], the objects that do not pass may take [`FIRST_PASS_BUDGET`] steps together, plus one for this
 /// many operations of the history.
 const OPERATIONS_PER_FAILING_STEP: u64 = 64;
@@ -103,6 +106,8 @@ pub fn check_history(
 pub enum Minimize {
     /// That of every object with a violation.
     Every,
+    /// Like `Every`. After a violation, the other objects are searched until half of the time limit has passed.
+    EveryOfAll,
     /// At least that of [`HistoryVerdict::first_violation`]. Any other may consist of its entire object.
     Earliest,
     /// Like `Earliest`. If failing objects take many steps, those whose violation could only come later are left undecided.
@@ -130,17 +135,22 @@ pub fn check_objects(
     // Reserve memory for the process itself, but at most a quarter of the limit.
     let memory = limits.memory - PROCESS_OVERHEAD_BYTES.min(limits.memory / 4);
     let found_violation = AtomicBool::new(false);
+    // The other half of the time is left for explaining the violation.
+    let halfway = limits.time.and_then(|time| Instant::now().checked_add(time / 2));
+    let is_cancelled = || {
+        found_violation.load(Ordering::Relaxed)
+            && (minimize != Minimize::EveryOfAll || halfway.is_some_and(|halfway| Instant::now() >= halfway))
+    };
     let earliest_violation = AtomicI64::new(i64::MAX);
     let check = |subhistory: &Subhistory<'_>, configurations: u64| -> SubhistoryVerdict {
         if !is_small && stop() {
             return unchecked_object(subhistory, Limit::Stopped);
         }
-        let mut stop =
-            || stop() || configurations > FIRST_PASS_BUDGET && found_violation.load(Ordering::Relaxed);
+        let mut stop = || stop() || configurations > FIRST_PASS_BUDGET && is_cancelled();
         let budget =
             &mut Budget::with_stop(&mut stop).memory(memory / threads).configurations(configurations);
         let verdict = match (minimize, earliest_violation.load(Ordering::Relaxed)) {
-            (Minimize::Every, _) | (_, i64::MAX) => subhistory.check(budget),
+            (Minimize::Every | Minimize::EveryOfAll, _) | (_, i64::MAX) => subhistory.check(budget),
             (_, time) => subhistory.check_given_violation(Timestamp(time), budget),
         };
         if let Some(Timestamp(time)) = violation_time(history, &verdict) {
@@ -156,7 +166,7 @@ pub fn check_objects(
         Minimize::EarliestOfFew => {
             FIRST_PASS_BUDGET + history.records.len() as u64 / OPERATIONS_PER_FAILING_STEP
         }
-        Minimize::Every | Minimize::Earliest => u64::MAX,
+        Minimize::Every | Minimize::EveryOfAll | Minimize::Earliest => u64::MAX,
     };
     let mut verdicts =
         check_until_spent(threads, &subhistories, allowance, |object| check(object, FIRST_PASS_BUDGET));
@@ -186,7 +196,11 @@ pub fn check_objects(
             },
         ));
     }
-    if !found_violation.load(Ordering::Relaxed) && !stop() {
+    let mut configurations = FIRST_PASS_BUDGET;
+    while configurations < u64::MAX && !is_cancelled() && !stop() {
+        // After a violation, the objects take turns, so that one that cannot be decided does not starve the others.
+        let takes_turns = found_violation.load(Ordering::Relaxed);
+        configurations = if takes_turns { configurations.saturating_mul(PASS_GROWTH) } else { u64::MAX };
         let undecided_keys: SortedSet<Key> = verdicts
             .extract_if(.., |verdict| verdict.verdict.kind() == VerdictKind::Undecided)
             .map(|verdict| verdict.key)
@@ -197,9 +211,10 @@ pub fn check_objects(
             threads,
             &undecided,
             || false,
-            |subhistory| check(subhistory, u64::MAX),
+            |subhistory| check(subhistory, configurations),
         ));
-    } else if !found_violation.load(Ordering::Relaxed) {
+    }
+    if configurations == FIRST_PASS_BUDGET && !found_violation.load(Ordering::Relaxed) {
         // Report the deadline or interrupt as the reason, not the budget of the first pass.
         for verdict in &mut verdicts {
             if let Verdict::Undecided(progress) = &mut verdict.verdict {

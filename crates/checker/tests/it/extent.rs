@@ -1,7 +1,11 @@
 //! Compares the anomalous reads of registers with their definition, and shortened work with the full work.
 
+use std::fmt::Write;
+
 use anachron_checker::testing::{self, Shape, TestRng, format_history};
-use anachron_checker::{Budget, CheckOptions, Model, VerdictKind, check, first_anomalies, partition};
+use anachron_checker::{
+    Budget, CheckOptions, Model, VerdictKind, check, extent_within, first_anomalies, partition,
+};
 use anachron_history::{History, Record, Timestamp};
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
 
@@ -82,6 +86,41 @@ fn a_count_that_is_cut_short_is_a_prefix_and_says_so() {
         }
     }
     assert!((10..70).contains(&shortened), "{shortened} of 80 counts were cut short");
+}
+
+/// Returns a counter whose reads each miss the latest of the increments, of which `clients` at a time overlap.
+fn lagging_counter(rounds: usize, clients: i64) -> History {
+    let mut text = String::new();
+    let mut total = 0;
+    for time in (0..).step_by(10).take(rounds) {
+        for client in 1..=clients {
+            total += client;
+            let times = format!(r#""call":{time},"return":{}"#, time + 2);
+            writeln!(text, r#"{{"client":{client},"f":"increment","arg":{client},{times}}}"#).unwrap();
+        }
+        let times = format!(r#""call":{},"return":{}"#, time + 4, time + 6);
+        writeln!(text, r#"{{"client":0,"f":"read","ret":{},{times}}}"#, total - 1).unwrap();
+    }
+    anachron_history::parse(text.as_bytes(), None).unwrap().history
+}
+
+#[test]
+fn an_exhaustive_count_has_no_fixed_limit() {
+    let options = CheckOptions::new(Model::Counter);
+    // A count that needs no backtracking is complete by default.
+    for (rounds, clients, is_cheap) in [(800, 1, true), (40, 7, false)] {
+        let history = lagging_counter(rounds, clients);
+        let verdict = check(&history, &options).unwrap();
+        let count = |is_exhaustive, steps| {
+            let mut budget = Budget::default().configurations(steps);
+            budget.set_exhaustive(is_exhaustive);
+            let extent = extent_within(&history, &options, &verdict, &mut budget).unwrap();
+            (extent.wrong, extent.complete)
+        };
+        assert_eq!(count(true, u64::MAX), (rounds, true), "{clients} clients");
+        assert_eq!(count(false, u64::MAX).1, is_cheap, "{clients} clients");
+        assert!(!count(true, 5_000).1, "{clients} clients");
+    }
 }
 
 #[test]
