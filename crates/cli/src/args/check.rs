@@ -97,7 +97,8 @@ pub(crate) struct CheckArgs {
     /// Count anomalies and search for weaker levels until the time limit
     ///
     /// By default, both take time in proportion to the verdict, and a count that is cut short says "at least". JSON, reports and
-    /// certificates always get the full work.
+    /// certificates get more work, but also stop a count that has become expensive. With this flag, the keys that are undecided
+    /// after a violation get up to half of the time, and the count gets half of the rest.
     #[arg(long, help_heading = "Evidence")]
     pub exhaustive: bool,
     /// Time, memory and thread limits.

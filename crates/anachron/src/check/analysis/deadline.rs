@@ -206,21 +206,25 @@ impl<'a> Deadline<'a> {
         (explanation, is_unclassified)
     }
 
-    /// Adds the violation's extent (the number of anomalous results) to an explanation, in at most about `steps` steps.
+    /// Adds the violation's extent (the number of anomalous results) to an explanation, in at most about `steps` steps and
+    /// within the checker's fixed limits. If `steps` is `None`, only time and memory limit the count.
     pub(crate) fn add_extent(
         &self,
         explanation: Explanation,
         history: &History,
         options: &CheckOptions,
         verdict: &HistoryVerdict,
-        steps: u64,
+        steps: impl Into<Option<u64>>,
     ) -> Explanation {
         // Counting takes about as much memory as the history.
         if !can_copy(history, self.memory()) {
             return explanation;
         }
         let (extent, _) = self.run("counting the anomalous results", self.remaining() / 2, |budget| {
-            budget.configurations = steps;
+            match steps.into() {
+                Some(steps) => budget.configurations = steps,
+                None => budget.set_exhaustive(true),
+            }
             extent_within(history, options, verdict, budget)
         });
         Explanation { extent, ..explanation }
