@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from ._lab.lab import Lab, NotLinearizable
     from ._lab.servers import Node
     from ._model import Model, ModelOperation
+    from ._notices import Notice
     from ._plot import Plot
     from ._recorder import Operation, Recorder
     from ._run import Run, run
@@ -33,6 +34,7 @@ __all__ = [
     "ModelOperation",
     "Node",
     "NotLinearizable",
+    "Notice",
     "Operation",
     "Plot",
     "Recorder",
@@ -51,6 +53,7 @@ _EXPORTS = {
     "._lab.lab": ("Lab", "NotLinearizable"),
     "._lab.servers": ("Node",),
     "._model": ("Model", "ModelOperation"),
+    "._notices": ("Notice",),
     "._plot": ("Plot",),
     "._recorder": ("Operation", "Recorder"),
     "._run": ("Run", "run"),

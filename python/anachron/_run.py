@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from . import _coverage, _executable, _frames, _parameters
 from ._compat import keyword_aliases
 from ._display import Renderable
+from ._notices import Notice, read_notices
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -102,6 +103,11 @@ class Run(Renderable):
         return _coverage.warnings(self.facts)
 
     @property
+    def notices(self) -> list[Notice]:
+        """Every failure, warning and note of the run."""
+        return read_notices(self.facts)
+
+    @property
     def counterexample(self) -> list[int]:
         """The indices of the rows in `operations` that demonstrate the violations."""
         return sorted({row for explanation in self.explanations for row in explanation["core"]})
@@ -136,7 +142,8 @@ class Run(Renderable):
         _executable.call([*self._arguments, "--report", os.fspath(path)])
 
     def _render(self, options: list[str]) -> str:
-        return _executable.call([*self._arguments, *options]).text
+        output = _executable.call([*self._arguments, *options])
+        return output.text + output.diagnostics
 
     def __repr__(self) -> str:
         facts = self.facts

@@ -21,6 +21,7 @@
 //! Use [`Report::status`] to decide whether a run passed. A linearizable history is not enough: the run may have violated an
 //! invariant, lost liveness, or completed no operation at all.
 
+mod account;
 mod advice;
 mod coverage;
 mod example;
@@ -51,6 +52,8 @@ use crate::check::Limits;
 use crate::check::analysis::Deadline;
 pub use crate::released::failures_json;
 use crate::scenarios::{self, Source};
+#[cfg(feature = "programs")]
+pub(crate) use account::warning_notices;
 #[doc(hidden)]
 pub use advice::{Advice, MAX_OTHER_VARIANTS};
 pub use anachron_experiment::metrics::CustomMetric;
@@ -61,7 +64,7 @@ pub use anachron_experiment::{Coverage, CoverageWarning};
 pub use anachron_page::strategy_line;
 pub use anachron_trace::Fingerprint;
 #[doc(hidden)]
-pub use coverage::{warnings_text, without_repetitions};
+pub use coverage::warnings_text;
 pub use html::Html;
 pub use report::{Report, Status};
 #[doc(hidden)]

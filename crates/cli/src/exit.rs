@@ -66,8 +66,6 @@ const EXCEPTIONS: [(Context, &[Severity], Exit); 5] = {
     ]
 };
 
-const STRICT: &str = "`--strict` requires a result without warnings";
-
 impl Context {
     /// Returns the context of a shard.
     fn shard(is_complete: bool) -> Self {
@@ -113,24 +111,6 @@ impl Exit {
             Some(Failure::Internal) => return Self::Internal,
         };
         Self::of(severity, contexts)
-    }
-
-    /// Applies `--strict`, under which a success must have exercised its scenario.
-    pub(crate) fn strict(self, is_strict: bool, is_exercised: bool) -> Self {
-        if self != Self::Success || !is_strict || is_exercised {
-            return self;
-        }
-        CliError::Message(Self::Empty, STRICT.to_owned())
-            .with_hint("fix each warning; one that quotes a name can also be accepted, with `\"allow_idle\": {\"NAME\": \"the reason\"}` in the scenario or with `--set`")
-            .report()
-    }
-
-    /// Returns the exit code of a search.
-    pub(crate) fn of_search(results: &Results) -> Self {
-        if results.is_interrupted() {
-            return Self::Interrupted;
-        }
-        Self::of(results.severity(), &Context::of_search(results))
     }
 }
 

@@ -475,13 +475,18 @@ fn verdict_fields(view: &View<'_>, content: &ReportContent) -> (&'static str, Op
 /// States the verdict and names the anomaly, for a view that has no text from the terminal.
 fn status(view: &View<'_>) -> String {
     match (&view.ruling, view.telling.explanation) {
-        (None, Some(explanation)) => format!("✗ NOT LINEARIZABLE: {}", explanation.title().to_lowercase()),
+        (None, Some(explanation)) => violation_headline(explanation),
         (None, None) if lacks_times(view.telling.history) => String::new(),
         (None, None) if view.unanswered.is_empty() && verdict(&view.telling) == "linearizable" => {
             "✓ LINEARIZABLE".to_owned()
         }
         _ => String::new(),
     }
+}
+
+/// Returns the headline of a history that is not linearizable, as the terminal has it.
+pub(crate) fn violation_headline(explanation: &anachron_checker::explain::Explanation) -> String {
+    format!("✗ {}: {}", anachron_report::verdict::NOT_LINEARIZABLE, explanation.title().to_lowercase())
 }
 
 /// Summarizes the responses of a run. The run's own summary leaves out final reads and expiries, which the timeline shows.

@@ -51,6 +51,9 @@ mod linearization;
 #[cfg(feature = "simulation")]
 mod manifest;
 mod message_log;
+#[cfg(feature = "simulation")]
+#[doc(hidden)]
+pub mod notices;
 mod objects;
 mod operations;
 #[cfg(feature = "simulation")]

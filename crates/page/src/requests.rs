@@ -511,8 +511,8 @@ mod tests {
             serde_json::from_slice::<Json>(&handle_request(request.as_bytes()).expect("a valid script"))
                 .expect("JSON")
         };
-        assert_eq!(run("")["verdict"], "✗ Not linearizable: stale read");
-        assert_eq!(run("raft")["verdict"], "✓ Linearizable");
+        assert_eq!(run("")["verdict"], "✗ NOT LINEARIZABLE: stale read");
+        assert_eq!(run("raft")["verdict"], "✓ LINEARIZABLE");
         assert!(run("raft")["text"].to_string().contains("Step 1 stays open"));
     }
 }

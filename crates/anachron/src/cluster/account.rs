@@ -54,12 +54,6 @@ impl ClusterRun {
         self.with_warnings(Coverage::of_programs(requests, &mut std::iter::empty()))
     }
 
-    /// Returns whether the run has warnings, which make `--strict` fail.
-    #[doc(hidden)]
-    pub fn has_warnings(&self) -> bool {
-        !self.account_for_warnings().warnings().is_empty()
-    }
-
     fn with_warnings(&self, mut coverage: Coverage) -> Coverage {
         let missed = self.missed_faults();
         let early_end = self.outcome.finish.filter(|_| missed > 0).map(|finish| {

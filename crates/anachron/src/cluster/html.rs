@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 
 use anachron_page::{Coverage, Page, View};
+use anachron_report::notice::Account;
 use anachron_report::{ReportInput, Style};
 
 use super::ClusterRun;
@@ -23,11 +24,12 @@ impl ClusterRun {
         &self,
         view: View<'_>,
         is_deterministic: Option<bool>,
+        account: &Account,
         out: &mut impl Write,
     ) -> io::Result<()> {
         let (events, hosts) = self.trace();
         let mut coverage = Coverage::default();
-        coverage.text = self.text(Style::default()) + &self.remarks().join("\n");
+        coverage.text = account.report(&self.text(Style::default()));
         coverage.hosts = Some(hosts);
         if is_deterministic == Some(false) {
             NONDETERMINISTIC.clone_into(&mut coverage.note);

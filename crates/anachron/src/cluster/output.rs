@@ -5,7 +5,8 @@ use std::io::{self, Write};
 
 use anachron_checker::HistoryVerdict;
 use anachron_cluster::{Command, Outcome};
-use anachron_page::{PropertyVerdict, View};
+use anachron_page::{PropertyVerdict, View, notices};
+use anachron_report::notice::{Account, Notice, Shown};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize, truncate};
 use anachron_report::verdict::footer;
@@ -21,7 +22,7 @@ use super::run::{Finding, StartedFault, log_lines};
 use super::{ClusterRun, history};
 use crate::check::{Model, Verdict};
 use crate::output::display_path;
-use crate::runs::{Status, warnings_text};
+use crate::runs::{Status, warning_notices};
 
 /// The maximum number of faults listed in the text output.
 const MAX_LISTED_FAULTS: usize = 12;
@@ -30,12 +31,15 @@ const MAX_LISTED_FAULTS: usize = 12;
 const MAX_LISTED_CHANGES: usize = 3;
 
 /// Returns notes on the features that programs tried to use and that are not simulated, and on the supervisor's limitations.
-pub(super) fn unsupported_notes(outcome: &Outcome) -> impl Iterator<Item = String> {
+pub(super) fn unsupported_notes(outcome: &Outcome) -> impl Iterator<Item = Notice> {
     let features = outcome.unsupported.iter().copied().collect::<Vec<_>>().join(", ");
     let unsupported = (!features.is_empty()).then(|| {
-        format!("note: these features are not simulated, so attempts to use them failed: {features}")
+        let text = format!("these features are not simulated, so attempts to use them failed: {features}");
+        Notice::note("unsupported-features", text)
     });
-    unsupported.into_iter().chain(outcome.limitations.iter().map(|text| format!("note: {text}")))
+    unsupported
+        .into_iter()
+        .chain(outcome.limitations.iter().map(|text| Notice::note("supervisor-limit", &**text)))
 }
 
 /// Returns a warning and a hint about the machine's files that programs have tried to change, if there are any.
@@ -326,32 +330,42 @@ impl ClusterRun {
     /// Returns the checker's notes, followed by notes and warnings on what the simulation does not cover. Each starts with `note:`
     /// or `warning:`.
     pub fn remarks(&self) -> Vec<String> {
-        let mut remarks: Vec<String> =
-            self.report.notes().iter().map(|note| format!("note: {note}")).collect();
-        remarks.extend(unsupported_notes(&self.outcome));
-        let warnings = self.account_for_warnings().warnings();
-        remarks.extend(warnings.chunks(1).map(|warning| warnings_text("", warning).trim_end().to_owned()));
+        self.notices().iter().filter(|notice| notice.shown != Shown::InResult).map(Notice::lines).collect()
+    }
+
+    /// Returns the run's findings, warnings and notes.
+    #[doc(hidden)]
+    pub fn notices(&self) -> Vec<Notice> {
+        let assessment = self.assess();
+        let mut found =
+            notices::of_findings(assessment.findings(), &assessment.excused(), assessment.severity());
+        let known = self.known.found.iter().map(|(name, headline)| {
+            Notice::note("known-failure", printable(&format!("known failure `{name}`: {headline}")))
+        });
+        found.extend(known.map(|notice| notice.shown(Shown::InResult)));
+        found.extend(self.report.notes().iter().map(|note| Notice::note("history", note)));
+        found.extend(unsupported_notes(&self.outcome));
+        found.extend(warning_notices(&self.account_for_warnings().warnings()));
+
         if matches!(self.finding, Some(Finding::TestFailed(_))) && !self.has_started_fault() {
-            remarks.push(
-                "note: the test failed before any fault\n\
-                 hint: check that it passes outside Anachron, and raise `settle` if the servers were not ready"
-                    .to_owned(),
+            let hint =
+                "check that it passes outside Anachron, and raise `settle` if the servers were not ready";
+            found.push(
+                Notice::note("failed-before-faults", "the test failed before any fault").with_hint(hint),
             );
         }
-
         if self.finding == Some(Finding::NoRecovery) {
             let timeout = self.cluster.file.times.recovery_timeout;
-            remarks.push(format!(
-                "note: if a correct cluster needs more than {timeout} to recover, raise `recovery_timeout`"
-            ));
+            let text = format!(
+                "if a correct cluster needs more than {timeout} to recover, raise `recovery_timeout`"
+            );
+            found.push(Notice::note("recovery-timeout", text));
             if self.outcome.damages.iter().any(|(.., description)| description.is_some()) {
-                remarks.push(
-                    "note: a damaged server may stay down, so the clients must fail over to the others"
-                        .to_owned(),
-                );
+                let text = "a damaged server may stay down, so the clients must fail over to the others";
+                found.push(Notice::note("damaged-server", text));
             }
         }
-        remarks
+        found
     }
 
     /// Returns the run as a JSON Lines record of kind `cluster`.
@@ -432,6 +446,19 @@ impl ClusterRun {
         is_deterministic: Option<bool>,
         out: &mut impl Write,
     ) -> io::Result<()> {
+        let account = Account { notices: self.notices(), ..Account::default() };
+        self.write_report(command, is_deterministic, &account, out)
+    }
+
+    /// Like [`write_html_with`](Self::write_html_with), with the account of the command that has made the run.
+    #[doc(hidden)]
+    pub fn write_report(
+        &self,
+        command: &str,
+        is_deterministic: Option<bool>,
+        account: &Account,
+        out: &mut impl Write,
+    ) -> io::Result<()> {
         let nodes = self.node_names();
         let property_verdict =
             self.finding_headline().filter(|_| self.verdict() != Verdict::Violation).map(|headline| {
@@ -469,6 +496,6 @@ impl ClusterRun {
             run: Some((self.seed, self.fingerprint())),
             ruling: property_verdict,
         };
-        self.write_page(view, is_deterministic, out)
+        self.write_page(view, is_deterministic, account, out)
     }
 }

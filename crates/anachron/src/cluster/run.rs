@@ -10,6 +10,7 @@ use anachron_cluster::description::{ClusterFile, Plan};
 use anachron_cluster::{Command, Effect, HostSpec, Options, Outcome, Termination, simulate_with};
 use anachron_experiment::assess::{self, Assessment, Evidence, Kind};
 use anachron_experiment::watch::InvariantViolation;
+use anachron_report::notice::Notice;
 use anachron_scenario::Scenario;
 use anachron_trace::{EventKind, Fingerprint, FingerprintHasher};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
@@ -549,9 +550,12 @@ fn classify(
             nodes.iter().map(|&node| log_excerpt(outcome, node, &hosts[node.index()])).collect();
         // A run with a history gets these remarks anyway.
         let shared = shared_files_warning(outcome).filter(|_| outcome.history.trim().is_empty());
-        let shared = shared.map(|(text, hint)| format!("warning: {text}\nhint: {hint}"));
+        let shared = shared.map(|(text, hint)| Notice::warning("shared-files", text).with_hint(hint));
         let remarks = unsupported_notes(outcome).chain(shared);
-        Err(Breakage { problem, details: remarks.fold(logs, |text, remark| text + &remark + "\n") + hint })
+        Err(Breakage {
+            problem,
+            details: remarks.fold(logs, |text, remark| text + &remark.lines() + "\n") + hint,
+        })
     };
     let boot_hint = |hint: &str| {
         format!(

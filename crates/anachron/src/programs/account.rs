@@ -1,12 +1,15 @@
 //! Accounts for the faults that a test lists, and collects the warnings of a run for its sweep.
 
 use anachron_experiment::{Coverage, Miss, Request};
+use anachron_page::notices;
 use anachron_program::Nemesis;
+use anachron_report::notice::{Notice, Shown};
 use anachron_sim::Fault;
 use anachron_vocabulary::Outcome;
 
 use super::TestRun;
 use super::swarm::is_caused_by;
+use crate::runs::{Status, warning_notices};
 
 /// The number of words at the start of a warning by which a sweep groups it.
 const NAME_WORDS: usize = 6;
@@ -26,9 +29,32 @@ impl TestRun<'_> {
         coverage
     }
 
-    /// Like [`account`](Self::account), without the warnings that [`text`](Self::text) has.
+    /// Returns the run's findings, warnings and notes.
     #[doc(hidden)]
-    pub fn exercised(&self) -> Coverage {
+    pub fn notices(&self) -> Vec<Notice> {
+        let mut found = notices::of_findings(
+            self.assessment.findings(),
+            &self.assessment.excused(),
+            self.status().severity(),
+        );
+        let in_text = self.warnings().into_iter().map(|text| Notice::warning("doubtful-program", text));
+        found.extend(in_text.map(|notice| notice.shown(Shown::InResult)));
+
+        // What a run has not exercised matters little once it has failed.
+        let shown = if self.status() == Status::Pass { Shown::Always } else { Shown::IfVerbose };
+        found.extend(
+            warning_notices(&self.exercised().warnings()).into_iter().map(|notice| notice.shown(shown)),
+        );
+        if self.is_deterministic() == Some(false) {
+            let text =
+                "the node program is not deterministic: a second run of this seed differs from the first";
+            found.push(Notice::note("nondeterminism", text).shown(Shown::InResult));
+        }
+        found
+    }
+
+    /// Like [`account`](Self::account), without the warnings that [`text`](Self::text) has.
+    fn exercised(&self) -> Coverage {
         let mut operations = self.history().records.iter().map(|record| {
             (self.test.workload.operation_name(&record.operation), matches!(record.outcome, Outcome::Ok(_)))
         });

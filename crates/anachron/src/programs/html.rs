@@ -8,6 +8,7 @@ use anachron_checker::HistoryVerdict;
 use anachron_experiment::watch::invariant_title;
 use anachron_page::{Coverage, LoggedMessage, Page, PropertyVerdict};
 use anachron_program::with_service_messages;
+use anachron_report::notice::Account;
 use anachron_report::number::{count, thousands};
 use anachron_report::{Failure, FailureTrace, NodeName, ReportInput, Style};
 use anachron_trace::{Event, EventKind};
@@ -20,7 +21,7 @@ use super::run::{Verdict, ViolatedModel};
 use super::{TestRun, Workload};
 use crate::check::Limits;
 use crate::check::analysis::Wording;
-use crate::runs::{Status, warnings_text};
+use crate::runs::Status;
 
 /// The maximum number of incorrect responses that the report describes.
 const MAX_FINDINGS: usize = 20;
@@ -32,13 +33,28 @@ impl TestRun<'_> {
     /// # Errors
     /// Fails if writing fails, or on an interrupt.
     pub fn write_html(&self, command: String, out: &mut impl Write) -> io::Result<()> {
+        self.write_report(command, &self.own_account(), out)
+    }
+
+    /// Like [`write_html`](Self::write_html), with the account of the command that has made the run.
+    #[doc(hidden)]
+    pub fn write_report(&self, command: String, account: &Account, out: &mut impl Write) -> io::Result<()> {
         self.full_recording();
-        self.write_recorded_html(command, out)
+        self.write_recorded_html(command, account, out)
+    }
+
+    pub(super) fn own_account(&self) -> Account {
+        Account { notices: self.notices(), ..Account::default() }
     }
 
     /// Writes the HTML report with the messages that have been recorded so far.
-    pub(super) fn write_recorded_html(&self, command: String, out: &mut impl Write) -> io::Result<()> {
-        let text = self.result_text()?;
+    pub(super) fn write_recorded_html(
+        &self,
+        command: String,
+        account: &Account,
+        out: &mut impl Write,
+    ) -> io::Result<()> {
+        let text = account.report(&self.result_text()?);
         let property_verdict = self.property_verdict();
         // Spend no time on linearizability if another verdict replaces it.
         let time = if property_verdict.is_some() { Some(Duration::ZERO) } else { self.test.limits.time };
@@ -73,9 +89,8 @@ impl TestRun<'_> {
         let mut text =
             self.recorded_text(wording).map_err(io::Error::other)? + &self.statistics(wording.style);
         if self.status() == Status::Pass {
-            let account = self.exercised();
-            text += &anachron_report::text::paragraph("Exercised: ", &account.summary(), wording.style);
-            text += &warnings_text("", &account.warnings());
+            text +=
+                &anachron_report::text::paragraph("Exercised: ", &self.account().summary(), wording.style);
         }
         Ok(text)
     }

@@ -76,7 +76,9 @@ impl TestRun<'_> {
     fn write_files(&self, directory: &Path, command: String) -> Result<(), Error> {
         self.write_logs(&directory.join("node-logs"))?;
         self.write_file(&directory.join("history.edn"), |file| history::write(self, file))?;
-        self.write_file(&directory.join(REPORT_FILE), |file| self.write_recorded_html(command, file))?;
+        self.write_file(&directory.join(REPORT_FILE), |file| {
+            self.write_recorded_html(command, &self.own_account(), file)
+        })?;
         self.write_file(&directory.join(RESULTS_FILE), |file| writeln!(file, "{:#}", results::to_edn(self)))
     }
 

@@ -3,12 +3,14 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::{Coverage, CoverageWarning, Ending, RunResult};
+use anachron_page::notices;
 use anachron_report::Style;
+use anachron_report::notice::{Level, Notice};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_scenario::Variant;
-use anachron_sorted::SortedMap;
 
 use super::advice::MAX_STEPS;
+use super::notes::notes_text;
 use super::{Report, Status};
 use crate::scenarios::Source;
 
@@ -57,33 +59,19 @@ impl Report<'_> {
             return String::new();
         }
         let summary = paragraph("  Exercised: ", &self.coverage_with_controls(false).summary(), style);
+        summary + &notes_text(&self.coverage_notes(), style)
+    }
 
+    /// Returns the notes on what a passing run has not exercised.
+    pub(super) fn coverage_notes(&self) -> Vec<Notice> {
+        if self.status() != Status::Pass {
+            return Vec::new();
+        }
         // The other notes are about what a search has not reached, which one run cannot be expected to.
         let notes = self.coverage.notes().into_iter();
         let notes = notes.filter(|note| note.name == "crashes" || self.coverage.is_observation(note));
-        notes.fold(summary, |text, note| {
-            text + &paragraph("Note: ", &format!("{}; {}", note.text, note.hint), style)
-        })
+        notes.map(|note| notices::of_coverage(&note, Level::Note)).collect()
     }
-}
-
-/// Keeps one warning for idle faults that have the same name and the same hint, and counts the others in it.
-#[doc(hidden)]
-pub fn without_repetitions(mut warnings: Vec<CoverageWarning>) -> Vec<CoverageWarning> {
-    let key = |warning: &CoverageWarning| (warning.name.clone(), warning.hint.clone());
-    let mut counts: SortedMap<_, usize> = SortedMap::new();
-    for warning in warnings.iter().filter(|warning| warning.is_about_idle_fault()) {
-        *counts.entry(key(warning)).or_default() += 1;
-    }
-
-    warnings.retain_mut(|warning| {
-        let count = if warning.is_about_idle_fault() { counts.remove(&key(warning)) } else { Some(1) };
-        if let Some(count @ 2..) = count {
-            warning.text = format!("{}; {} more with `-v`", warning.text, count - 1);
-        }
-        count.is_some()
-    });
-    warnings
 }
 
 /// Renders warnings with their hints. `subject` names the runs that they are about, and may be empty.

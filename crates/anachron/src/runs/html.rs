@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use anachron_experiment::strategy;
 use anachron_page::{Coverage, Page, PropertyVerdict, View};
 
-use super::{Error, Layout, Report, Runner, warnings_text};
+use super::{Error, Layout, Report, Runner};
 use crate::check::analysis::Wording;
 use crate::scenarios::built_in;
 
@@ -124,8 +124,9 @@ impl Html<'_> {
             coverage.text = match &self.printed {
                 Some(text) if report.variant().name == self.selected.variant().name => text.clone(),
                 _ if has_text => {
-                    report.text_with_cause(coverage.cause.clone(), Layout::default(), Wording::default())
-                        + &warnings_text("", &report.warnings())
+                    let text =
+                        report.text_with_cause(coverage.cause.clone(), Layout::default(), Wording::default());
+                    report.plain_account().report(&text)
                 }
                 _ => String::new(),
             };

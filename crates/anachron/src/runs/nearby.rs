@@ -136,14 +136,8 @@ impl Report<'_> {
     }
 
     /// Returns the warnings for a person to read: with what became of their operations, and with remedies that have been replayed.
-    #[doc(hidden)]
-    pub fn warnings_with_remedies(&self, style: Style) -> Vec<CoverageWarning> {
-        self.warnings_after_text(false, style)
-    }
-
-    /// Like [`Self::warnings_with_remedies`]. If `has_nearby` is set, a hint refers to the line `Nearby:` instead of repeating its edit.
-    #[doc(hidden)]
-    pub fn warnings_after_text(&self, has_nearby: bool, style: Style) -> Vec<CoverageWarning> {
+    /// If `has_nearby` is set, a hint refers to the line `Nearby:` instead of repeating its edit.
+    pub(super) fn warnings_after_text(&self, has_nearby: bool, style: Style) -> Vec<CoverageWarning> {
         let is_printed =
             |found: &Found| has_nearby && !self.source().scenario.has_steps() && self.is_nearest(found);
         let mut warnings = self.warnings();

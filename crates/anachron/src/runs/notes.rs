@@ -2,6 +2,7 @@
 
 use anachron_experiment::strategy::description::Purpose;
 use anachron_report::Style;
+use anachron_report::notice::Notice;
 use anachron_report::text::{format_value, paragraph};
 use anachron_scenario::{Endpoint, Variant};
 use anachron_trace::{EventKind, Loss};
@@ -10,24 +11,35 @@ use anachron_vocabulary::{NodeId, Outcome, VirtualTime};
 use super::Report;
 use crate::scenarios::built_in;
 
+/// Renders notes as paragraphs of a run's text.
+pub(super) fn notes_text(notes: &[Notice], style: Style) -> String {
+    let render = |Notice { text, hint, .. }: &Notice| {
+        let separator = if hint.is_empty() { "" } else { "; " };
+        paragraph("Note: ", &format!("{text}{separator}{hint}"), style)
+    };
+    notes.iter().map(render).collect()
+}
+
 impl Report<'_> {
     /// Returns whether the scenario is the user's own, as opposed to a built-in or generated one, which explains itself.
     pub(super) fn is_own_scenario(&self) -> bool {
         built_in(&self.source().scenario.id).is_none() && self.experiment().requirements.is_none()
     }
 
-    /// Renders the notes that apply to this run.
-    pub(super) fn notes_text(&self, style: Style) -> String {
+    /// Returns the notes that apply to this run.
+    pub(super) fn notes(&self, style: Style) -> Vec<Notice> {
         if !self.is_own_scenario() || !self.is_scripted() || self.source().program.is_some() {
-            return String::new();
+            return Vec::new();
         }
         let has_failures =
             self.run.history().records.iter().any(|record| !matches!(record.outcome, Outcome::Ok(_)));
-        let mut notes = vec![self.coordinator_note(), self.divergence_note(style)];
+        let mut notes =
+            vec![("coordinator", self.coordinator_note()), ("lagging-replica", self.divergence_note(style))];
         if has_failures {
-            notes.extend([self.failover_note(), self.step_down_note()]);
+            notes
+                .extend([("manual-failover", self.failover_note()), ("stepped-down", self.step_down_note())]);
         }
-        notes.iter().flatten().map(|note| paragraph("Note: ", note, style)).collect()
+        notes.into_iter().filter_map(|(code, text)| Some(Notice::note(code, text?))).collect()
     }
 
     fn node_name(&self, node: NodeId) -> &str {

@@ -55,13 +55,7 @@ impl Status {
     /// Returns the failure of an account with this status, or `None` for a pass.
     #[doc(hidden)]
     pub fn failure(self) -> Option<notice::Failure> {
-        match self {
-            Self::Pass => None,
-            Self::Empty => Some(notice::Failure::Empty),
-            Self::Undecided => Some(notice::Failure::Undecided),
-            Self::Failure => Some(notice::Failure::Run),
-            Self::Violation => Some(notice::Failure::Violation),
-        }
+        anachron_page::notices::failure(self.severity())
     }
 
     /// Returns the status in a form that can be aggregated.
@@ -169,7 +163,7 @@ impl<'a> Report<'a> {
         self.status_under(Policy::RUN.expecting(Some(Expectation { verdict, anomaly })))
     }
 
-    fn status_under(&self, policy: Policy) -> Status {
+    pub(super) fn status_under(&self, policy: Policy) -> Status {
         let requirements = self.experiment().requirements;
         Status::new(policy.severity_of(&self.assessment, &self.run.trial, self.anomaly(), requirements))
     }

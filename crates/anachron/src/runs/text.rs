@@ -15,6 +15,7 @@ use anachron_trace::EventKind;
 use anachron_vocabulary::{Outcome, VirtualTime};
 
 use super::Report;
+use super::notes::notes_text;
 use crate::check::analysis::{Evidence, Wording};
 use crate::check::{IsolationLevel, Model, Verdict, VerdictKind};
 
@@ -50,8 +51,7 @@ pub struct Layout {
 
 impl fmt::Display for Report<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text(Layout::default(), Wording::default()))?;
-        f.write_str(&super::warnings_text("", &self.warnings()))
+        f.write_str(&self.plain_account().report(&self.text(Layout::default(), Wording::default())))
     }
 }
 
@@ -113,7 +113,7 @@ impl Report<'_> {
                 + &unsuccessful
                 + &nearby
                 + &self.failures(None, style)
-                + &self.notes_text(style),
+                + &notes_text(&self.notes(style), style),
         ];
         if layout.verbose {
             sections.push(self.background(style));
@@ -174,7 +174,7 @@ impl Report<'_> {
             VerdictKind::NotLinearizable => "The history is not linearizable.",
             VerdictKind::Undecided => "The check of the history is undecided.",
         };
-        let notes = self.notes_text(style);
+        let notes = notes_text(&self.notes(style), style);
         let mut sections = vec![
             failure.verdict_text(style)
                 + &paragraph("  ", history, style)
@@ -292,16 +292,22 @@ impl Report<'_> {
 
     /// Qualifies a pass. Without `is_general`, does so only if the strategy does not promise linearizability.
     pub(super) fn caveat(&self, is_general: bool, style: Style) -> String {
-        if !self.run.is_linearizable() || !self.unanswered.is_empty() || self.run.history().is_vacuous() {
-            return String::new();
-        }
-        match self.is_own_scenario().then(|| self.broken_promise()).flatten() {
+        match self.unkept_promise() {
             Some(sentence) => paragraph("  ", &sentence, style),
-            None if is_general => {
+            None if is_general && self.has_passing_verdict() => {
                 paragraph("  ", "This holds for this run only; another seed or interleaving may fail.", style)
             }
             None => String::new(),
         }
+    }
+
+    /// Returns a sentence if the history of the user's own scenario passes, although its strategy does not promise that.
+    pub(super) fn unkept_promise(&self) -> Option<String> {
+        if self.has_passing_verdict() && self.is_own_scenario() { self.broken_promise() } else { None }
+    }
+
+    fn has_passing_verdict(&self) -> bool {
+        self.run.is_linearizable() && self.unanswered.is_empty() && !self.run.history().is_vacuous()
     }
 
     /// Names the strongest isolation levels that hold and the weakest that are violated.
@@ -342,15 +348,11 @@ impl Report<'_> {
         paragraph("  ", &format!("The history {}.", clauses.join(", but ")), style)
     }
 
-    /// Lists every failure that the verdict does not cover, whether or not the scenario expects it, except the one in
-    /// the headline.
-    pub(super) fn failures(&self, leading: Option<&Failure>, style: Style) -> String {
-        let result = &self.run.trial;
-        let mut lines = self.failure_descriptions();
-        lines.retain(|line| leading.is_none_or(|failure| !failure.is_quoted_in(line)));
-        let mut failures: Vec<&str> = lines.iter().map(String::as_str).collect();
-        let excused = self.assessment.excused();
-        if let Some(state) = result.run.rest.as_ref().filter(|_| excused.is_empty()) {
+    /// Describes what went wrong after healing without being a finding, because the scenario does not require it.
+    pub(super) fn unrequired_failures(&self) -> Vec<&'static str> {
+        let mut failures = Vec::new();
+        if let Some(state) = self.run.trial.run.rest.as_ref().filter(|_| self.assessment.excused().is_empty())
+        {
             if !state.converged && !self.assessment.has(&assess::Evidence::Diverged) {
                 failures.push("the replicas did not converge after all faults healed");
             }
@@ -358,6 +360,17 @@ impl Report<'_> {
                 failures.push("a new request did not complete after all faults healed");
             }
         }
+        failures
+    }
+
+    /// Lists every failure that the verdict does not cover, whether or not the scenario expects it, except the one in
+    /// the headline.
+    pub(super) fn failures(&self, leading: Option<&Failure>, style: Style) -> String {
+        let mut lines = self.failure_descriptions();
+        lines.retain(|line| leading.is_none_or(|failure| !failure.is_quoted_in(line)));
+        let mut failures: Vec<&str> = lines.iter().map(String::as_str).collect();
+        let excused = self.assessment.excused();
+        failures.extend(self.unrequired_failures());
         if !self.unanswered.is_told {
             failures.push("the scenario does not expect this unavailability; if it is intended, declare it in `expect.available`");
         }

@@ -5,6 +5,8 @@ use std::time::Instant;
 use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::explore::{self, Outcome, Progress, Report, Scope, Start, Violation};
 use anachron_experiment::watch::invariant_title;
+use anachron_page::notices;
+use anachron_report::notice::{Account, Notice, Shown, Subject};
 use anachron_report::number::count;
 use anachron_report::{Style, jsonl, text};
 use anachron_scenario::{Scenario, Variant};
@@ -128,22 +130,39 @@ impl Exploration<'_> {
         self.search.report.progress.states as u64
     }
 
+    /// Returns the account of the search, all of which its text shows.
+    #[doc(hidden)]
+    pub fn account(&self) -> Account {
+        let summary = self.summary();
+        let failure = self.status().severity().and_then(notices::failure);
+        let failure = failure.map(|failure| Notice::failure(failure, "exploration", &*summary));
+        let notices = failure.into_iter().chain(self.remarks()).map(|notice| notice.shown(Shown::InResult));
+        let subject = Subject { notices: notices.collect(), ..Subject::new(&*self.variant.name, &*summary) };
+        Account::new(&*self.scenario.id, summary, vec![subject])
+    }
+
     /// Returns the sentences that qualify the verdict.
-    fn remarks(&self) -> Vec<String> {
+    fn remarks(&self) -> Vec<Notice> {
         let Scope { incomplete, ignored, clock_offsets, .. } = &self.scope;
         let outcome = &self.search.report.outcome;
         let is_violation = matches!(outcome, Outcome::Wrong(..));
         let mut remarks = Vec::new();
         if self.origin == Start::Elected {
-            remarks
-                .push("Started after one election without faults, whose timeouts do not count.".to_owned());
+            remarks.push(Notice::note(
+                "elected",
+                "Started after one election without faults, whose timeouts do not count.",
+            ));
         }
         if !incomplete.is_empty() {
             let condition = if *outcome == Outcome::Stopped { "without a timeout" } else { "on any path" };
-            remarks.push(format!("Cannot complete {condition}: {}.", incomplete.join(", ")));
+            remarks.push(Notice::note(
+                "incomplete-operations",
+                format!("Cannot complete {condition}: {}.", incomplete.join(", ")),
+            ));
         }
         if clock_offsets.len() > 1 && !is_violation {
-            remarks.push(format!("Tried {} sets of clock offsets within `clock_skew`.", clock_offsets.len()));
+            let text = format!("Tried {} sets of clock offsets within `clock_skew`.", clock_offsets.len());
+            remarks.push(Notice::note("clock-offsets", text));
         } else if let Some(offsets) =
             clock_offsets.last().filter(|offsets| offsets.iter().any(|&offset| offset != 0))
         {
@@ -155,45 +174,59 @@ impl Exploration<'_> {
                     VirtualDuration(offset.unsigned_abs())
                 )
             });
-            remarks.push(format!("Clock offsets: {}.", nodes.collect::<Vec<_>>().join(", ")));
+            let text = format!("Clock offsets: {}.", nodes.collect::<Vec<_>>().join(", "));
+            remarks.push(Notice::note("clock-offsets", text));
         }
         if !is_violation {
-            remarks.push(format!("Ignored in the scenario: {}.", ignored.join(", ")));
+            remarks.push(Notice::note(
+                "ignored-settings",
+                format!("Ignored in the scenario: {}.", ignored.join(", ")),
+            ));
+        }
+        if self.status() == Status::Pass {
+            remarks.extend(self.assumptions().map(|text| Notice::note("assumption", text)));
         }
         remarks
     }
-}
 
-impl Render for Exploration<'_> {
-    fn text(&self, style: Style) -> String {
-        let Self { scenario, variant, search, .. } = self;
-        let separator = if variant.title.is_empty() { "" } else { ": " };
-        let sizes = [
-            count(scenario.clients_for(variant).len() as u64, "client"),
-            count(search.operations as u64, "operation"),
-            count(scenario.cluster.nodes.len() as u64, "node"),
-        ];
+    /// Returns what the search has assumed about the network and the clocks, and what it has not checked.
+    fn assumptions(&self) -> impl Iterator<Item = &'static str> {
+        let network = if self.settings.links_keep_order {
+            "No message loss, reordering or duplication; omit `--in-order` to allow loss and reordering."
+        } else {
+            "Messages may be delayed, reordered or lost, but not duplicated."
+        };
+        let clocks = (self.clocks == ClockModel::Shared)
+            .then_some("Clocks do not drift; use `--clocks independent` to allow drift.");
+        let invariants = self
+            .settings
+            .only_clients
+            .then_some("Invariants were not checked; omit `--only-clients` to check them.");
+        [Some(network), clocks, invariants].into_iter().flatten()
+    }
+
+    /// States the result in one line, with the bounds of the search.
+    fn summary(&self) -> String {
+        let search = &self.search;
         let states = count(self.states(), "state");
         let bounds = [
             at_most(self.timeouts, "timeout", "timeouts"),
             at_most(self.settings.crashes, "crash", "crashes"),
         ]
         .join(", ");
-        let verdict = match &search.report.outcome {
+        match &search.report.outcome {
             Outcome::Sound if self.status() == Status::Pass => {
-                format!("{} no violation after exploring all {states} ({bounds})", mark(true, style))
+                format!("no violation after exploring all {states} ({bounds})")
             }
             Outcome::Sound if search.report.answered => {
                 let operations = count(self.scope.incomplete.len() as u64, "operation");
-                format!("? inconclusive: {operations} never completed in {states} ({bounds})")
+                format!("inconclusive: {operations} never completed in {states} ({bounds})")
             }
             Outcome::Sound => {
-                format!(
-                    "? no successful operations in {states} ({bounds})\n  No client received a result, so nothing was checked."
-                )
+                format!("no successful operations in {states} ({bounds})")
             }
             Outcome::Stopped => format!(
-                "? undecided: no violation within {} ({bounds})\n  The search is incomplete: it stopped after {states}.",
+                "undecided: no violation within {} ({bounds})",
                 count(search.report.progress.depth as u64, "step")
             ),
             Outcome::Wrong(steps, kind) => {
@@ -207,13 +240,39 @@ impl Render for Exploration<'_> {
                         format!("violation of {}", invariant_title(name))
                     }
                 };
-                format!(
-                    "{} {violation} after {} ({bounds})",
-                    mark(false, style),
-                    count(steps.len() as u64, "step")
+                format!("{violation} after {} ({bounds})", count(steps.len() as u64, "step"))
+            }
+        }
+    }
+}
+
+impl Render for Exploration<'_> {
+    fn text(&self, style: Style) -> String {
+        let Self { scenario, variant, search, .. } = self;
+        let separator = if variant.title.is_empty() { "" } else { ": " };
+        let sizes = [
+            count(scenario.clients_for(variant).len() as u64, "client"),
+            count(search.operations as u64, "operation"),
+            count(scenario.cluster.nodes.len() as u64, "node"),
+        ];
+        let sign = match self.status() {
+            Status::Pass => mark(true, style),
+            Status::Violation | Status::Failure => mark(false, style),
+            _ => "?",
+        };
+        let mut verdict = format!("{sign} {}", self.summary());
+        match search.report.outcome {
+            Outcome::Sound if !search.report.answered => {
+                verdict += "\n  No client received a result, so nothing was checked."
+            }
+            Outcome::Stopped => {
+                verdict = format!(
+                    "{verdict}\n  The search is incomplete: it stopped after {}.",
+                    count(self.states(), "state")
                 )
             }
-        };
+            _ => {}
+        }
         let mut lines = vec![
             text::sanitize(&format!("{}{separator}{}", variant.name, variant.title), style),
             sizes.join(", "),
@@ -227,7 +286,7 @@ impl Render for Exploration<'_> {
                 .map(|(step, number)| format!("{number:>4}. {}", text::sanitize(step, style))),
         );
         let remarks: String =
-            self.remarks().iter().map(|remark| text::paragraph("  ", remark, style)).collect();
+            self.remarks().iter().map(|remark| text::paragraph("  ", &remark.text, style)).collect();
         lines.join("\n") + "\n" + &remarks
     }
 

@@ -1,10 +1,10 @@
 //! The options that set the environment of a node program.
 
 use anachron::programs::Program;
+use anachron_report::notice::Notice;
 use clap::Args;
 
 use super::program::HEADING;
-use crate::exit::CliError;
 
 #[derive(Args, Debug)]
 pub(crate) struct EnvironmentArgs {
@@ -50,13 +50,15 @@ impl EnvironmentArgs {
 }
 
 impl super::ProgramArgs {
-    /// Adds a hint to the error of a replay that differs, if the environment may be the cause.
-    pub(crate) fn explain_divergence(&self, error: CliError) -> CliError {
+    /// Adds a hint to the failure of a replay that differs, if the environment may be the cause.
+    pub(crate) fn explain_divergence(&self, notice: Notice) -> Notice {
         if self.bin.is_none() || self.environment.clean_env {
-            return error;
+            return notice;
         }
-        error.with_hint(
-            "any inherited variable can change a program's run; repeat the original test with `--clean-env`",
-        )
+        let hint = format!(
+            "{}\nany inherited variable can change a program's run; repeat the original test with `--clean-env`",
+            notice.hint
+        );
+        notice.with_hint(hint)
     }
 }

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anachron::sweeps::{self, Options, Results, RunIdentity, StopAt, Storage};
-use anachron_report::notice::Notice;
+use anachron_report::notice::{Failure, Notice};
 use clap::Args;
 
 use super::values::{Seeds, Shard, parse_count, parse_seeds, parse_shard, parse_time};
-use crate::exit::{CliError, Exit};
+use crate::exit::CliError;
 
 /// The seeds of a command for which `--seeds N` selects one seed.
 #[derive(Args, Debug)]
@@ -64,14 +64,12 @@ pub(crate) struct ReplayArgs {
 }
 
 impl ReplayArgs {
-    /// Fails if a run is not the expected one. `identity` is called only if a run is expected.
-    pub(crate) fn confirm(&self, identity: impl FnOnce() -> RunIdentity) -> Result<(), CliError> {
-        let Some(reason) = self.expect_run.as_ref().and_then(|expected| identity().difference(expected))
-        else {
-            return Ok(());
-        };
-        Err(CliError::Message(Exit::Diverged, format!("this is not the original run: {reason}"))
-            .with_hint("to test this seed as it is today, for example after a fix, remove `--expect-run`"))
+    /// Returns a failure if a run is not the expected one. `identity` is called only if a run is expected.
+    pub(crate) fn mismatch(&self, identity: impl FnOnce() -> RunIdentity) -> Option<Notice> {
+        let expected = self.expect_run.as_ref()?;
+        let text = format!("this is not the original run: {}", identity().difference(expected)?);
+        let hint = "to test this seed as it is today, for example after a fix, remove `--expect-run`";
+        Some(Notice::failure(Failure::Diverged, "different-run", text).with_hint(hint))
     }
 }
 

@@ -12,6 +12,7 @@ use anachron::cluster::{Cluster, ClusterRun, Coverage, Error, GuidedRuns, RunOpt
 use anachron::runs::{Fingerprint, Status};
 use anachron::scenarios::quote;
 use anachron::sweeps::{Results, Row, RunIdentity, Storage};
+use anachron_report::notice::{Account, Failure, Notice};
 use anachron_report::number::{count, format_elapsed};
 use anachron_report::{Style, jsonl, verdict};
 
@@ -20,7 +21,7 @@ use crate::args::ClusterArgs;
 use crate::diagnostic::scenario_errors;
 use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal, interrupted, request_stop};
-use crate::output::{Output, note};
+use crate::output::{Output, status};
 use crate::output_target::{OutputTarget, Outputs, check_directory, display_path};
 use crate::progress::Progress;
 use crate::report_target::ReportTarget;
@@ -67,11 +68,12 @@ impl Files {
         mut self,
         run: &ClusterRun,
         command: &str,
+        account: &Account,
         args: &ClusterArgs,
     ) -> Result<Option<OutputTarget>, CliError> {
         let [history, log, shrunk, calls, capture] = self.targets;
         if let Some(data) = run_options(args).data {
-            note(&format!("The hosts' disks are in {}", display_path(&data)));
+            status(&format!("The hosts' disks are in {}", display_path(&data)));
         }
         history.map(|target| target.write(|file| run.write_history(file))).transpose()?;
         log.map(|target| target.write(|file| run.write_log(file))).transpose()?;
@@ -80,7 +82,7 @@ impl Files {
         capture.map(|target| target.write(|file| run.write_capture(file))).transpose()?;
         self.report
             .map(|target| {
-                target.write(|mut file| run.write_html_with(command, run.is_deterministic(), &mut file))
+                target.write(|mut file| run.write_report(command, run.is_deterministic(), account, &mut file))
             })
             .transpose()?;
         Ok(shrunk)
@@ -100,11 +102,12 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
         Some((_, Some((seed, fingerprint)))) => (seed, Some(fingerprint)),
         Some((totals, None)) => {
             if writes_files {
-                note("warning: there is no failing run to write files for\nhint: select a run with `--seed`");
+                output.notify(
+                    Notice::note("no-failing-run", "there is no failing run to write files for")
+                        .with_hint("select a run with `--seed`"),
+                );
             }
-            return Ok(
-                Exit::of_search(totals).strict(args.strict, !totals.account(true).fails_only_by_warnings())
-            );
+            return output.finish_search(totals);
         }
     };
     let saved = saved.and_then(|mut saved| saved.remove(&seed)).filter(|_| args.guided);
@@ -113,10 +116,10 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
         seed = cluster.default_seed();
     } else if let Some(totals) = totals.as_ref().filter(|_| args.guided) {
         // Without its file, the run cannot be shown.
-        return Ok(Exit::of_search(totals));
+        return output.finish_search(totals);
     }
     if let Some((host, time)) = &args.attach {
-        attach(&cluster, seed, host, *time, args.debugger.as_deref())?;
+        attach(&cluster, seed, host, *time, args.debugger.as_deref(), output)?;
     }
     let options = run_options(args);
     let (start, style) = (Instant::now(), output.style);
@@ -125,7 +128,13 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     drop(progress);
     let mut run = result?;
     if let Some(error) = run.boot_error() {
-        files.write(&run, &replay_command(args, seed, saved.as_deref(), None, Style::default()), args)?;
+        let account = Account { notices: run.notices(), ..Account::default() };
+        files.write(
+            &run,
+            &replay_command(args, seed, saved.as_deref(), None, Style::default()),
+            &account,
+            args,
+        )?;
         let error = CliError::from(error);
         let hint = "to investigate, add `--log FILE`, `--strace FILE`, `--pcap FILE` or `--attach HOST@0s`";
         return Err(if writes_files || args.attach.is_some() { error } else { error.with_hint(hint) });
@@ -145,7 +154,11 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     let replay =
         |style| is_replayed.then(|| replay_command(args, seed, saved.as_deref(), identity.clone(), style));
 
-    output.text(&run.text(style))?;
+    let mut notices = run.notices();
+    notices.extend(confirm_replay(&run, args));
+    output.add_run(seed, notices, args.strict);
+    let text = output.account().qualify(&run.text(style), style);
+    output.text(&text)?;
     output.text(&verdict::footer(&[format!("finished in {}", format_elapsed(elapsed))], style))?;
     if let Some(command) = replay(style).filter(|_| has_failed) {
         let comment =
@@ -154,28 +167,22 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     }
     let command = replay(Style::default());
     run.report().json_lines(&display_path(&args.file), |line| output.json_line(|| line))?;
-    output.json_line(|| run.json_summary(command.as_deref(), is_deterministic))?;
-    output.flush()?;
-    run.remarks().iter().for_each(|remark| note(remark));
+    output.json_result(None, || run.json_summary(command.as_deref(), is_deterministic));
+    output.print_notices()?;
     if run.status() == Status::Violation && !writes_files {
-        note(
+        status(
             "hint: to investigate, replay with `--shrink FILE`, `--report FILE`, `--log FILE` or `--strace FILE`",
         );
     }
-    let shrunk = files.write(&run, &command.unwrap_or_default(), args)?;
+    let shrunk = files.write(&run, &command.unwrap_or_default(), &output.account(), args)?;
     if let Some((path, target)) = args.shrink.as_deref().zip(shrunk) {
         shrink(&run, path, target, output)?;
     }
-    if is_whole {
-        confirm_replay(&run, args)?;
-    } else if args.replay.expect_run.is_some() {
-        note("note: `--expect-run` was not checked, because `--until` ends the run early");
-    }
-    Ok(exit_code(&run, totals.as_ref())?.strict(args.strict && totals.is_none(), !run.has_warnings()))
+    exit_code(&run, totals.as_ref(), output)
 }
 
 /// Returns the exit code of the reported run, and of the search that has found it.
-fn exit_code(run: &ClusterRun, totals: Option<&Results>) -> Result<Exit, CliError> {
+fn exit_code(run: &ClusterRun, totals: Option<&Results>, output: &mut Output) -> Result<Exit, CliError> {
     if interrupted() {
         return Ok(Exit::Interrupted);
     }
@@ -183,28 +190,32 @@ fn exit_code(run: &ClusterRun, totals: Option<&Results>) -> Result<Exit, CliErro
     let [shard, nondeterministic, _] = totals.map(Context::of_search).unwrap_or_default();
     let differs = (run.is_deterministic() == Some(false)).then_some(Context::Nondeterministic);
     let contexts = [shard, nondeterministic, differs, error.as_ref().map(|_| Context::BrokenTest)];
-    let severity = run.status().severity().max(totals.map(Results::severity).unwrap_or_default());
-    match (Exit::of(severity, &contexts), error) {
+    match (output.finish_in(&contexts, None)?, error) {
         (Exit::Usage, Some(error)) => Err(error.into()),
         (exit, _) => Ok(exit),
     }
 }
 
-/// Fails if the run is not the one that a replay command expects.
-fn confirm_replay(run: &ClusterRun, args: &ClusterArgs) -> Result<(), CliError> {
+/// Returns a failure if the run is not the one that a replay command expects, or a note if that cannot be told.
+fn confirm_replay(run: &ClusterRun, args: &ClusterArgs) -> Option<Notice> {
+    let expects_run = args.replay.expect_run.is_some();
+    if args.until.is_some() {
+        let text = "`--expect-run` was not checked, because `--until` ends the run early";
+        return expects_run.then(|| Notice::note("ignored-flag", text));
+    }
     match &args.binaries {
         Some(hash) if *hash != run.binaries_hash() => {
-            let message =
-                "the binaries differ from those of the original run, so this may be a different run";
-            return Err(CliError::Message(Exit::Diverged, message.to_owned())
-                .with_hint("install the original versions, or omit `--binaries`"));
+            let text = "the binaries differ from those of the original run, so this may be a different run";
+            let hint = "install the original versions, or omit `--binaries`";
+            Some(Notice::failure(Failure::Diverged, "different-run", text).with_hint(hint))
         }
-        Some(_) if args.replay.expect_run.is_none() => note(
-            "warning: this replay command is from an earlier build, whose run of the seed may have been different",
-        ),
-        _ => {}
+        Some(_) if !expects_run => {
+            let text =
+                "this replay command is from an earlier build, whose run of the seed may have been different";
+            Some(Notice::note("earlier-build", text))
+        }
+        _ => args.replay.mismatch(|| run.identity()),
     }
-    args.replay.confirm(|| run.identity())
 }
 
 fn write_logs(run: &ClusterRun, directory: &Path, outputs: &mut Outputs) -> Result<(), CliError> {
@@ -245,6 +256,7 @@ fn attach(
     host: &str,
     time: Duration,
     debugger: Option<&str>,
+    output: &Output,
 ) -> Result<(), CliError> {
     let script = debugger.unwrap_or(DEFAULT_DEBUGGER).to_owned();
     let run_debugger = move |processes: &[u32]| {
@@ -255,9 +267,9 @@ fn attach(
     let result = cluster.inspect(seed, host, time, &INTERRUPTED, run_debugger);
     // The run that is reported next explains the failure.
     if let Err(Error::BrokenTest { .. }) = result {
-        note(&format!(
-            "warning: nothing was running on `{host}` when the cluster failed, so there is no debugger"
-        ));
+        let text =
+            format!("nothing was running on `{host}` when the cluster failed, so there is no debugger");
+        output.notify(Notice::note("no-debugger", text));
         return Ok(());
     }
     match result? {
@@ -317,7 +329,7 @@ fn search(
         ControlFlow::Continue(())
     })?;
     drop(progress);
-    let saved = save_runs(&runs, &results, directory);
+    let saved = save_runs(&runs, &results, directory, output);
     printed?;
     for (seed, path) in &saved {
         output.json_line(|| {
@@ -348,23 +360,28 @@ fn search(
     }
     output.flush()?;
     if let Some(seed) = results.nondeterministic_seed() {
-        note(&format!("Two runs of seed {seed} differed"));
+        output.notify(Notice::note("nondeterministic-seed", format!("two runs of seed {seed} differed")));
     }
     match results.rows().find_map(Row::first_failure) {
         Some((seed, _)) => {
             let file = saved.get(&seed).map(|path| format!(", and is saved as {}", display_path(path)));
-            note(&format!("Seed {seed} is the first that failed ({summary}){}\n", file.unwrap_or_default()));
+            status(&format!(
+                "Seed {seed} is the first that failed ({summary}){}\n",
+                file.unwrap_or_default()
+            ));
         }
-        None => note(&summary),
+        None => status(&summary),
     }
     Ok(Some((results, saved)))
 }
 
 /// Saves the notable runs of a search. If that fails, warns and uses a temporary directory, so that neither they nor the summary
 /// are lost.
-fn save_runs(runs: &GuidedRuns, results: &Results, directory: &Path) -> SavedRuns {
+fn save_runs(runs: &GuidedRuns, results: &Results, directory: &Path, output: &Output) -> SavedRuns {
     let save = |directory: &Path| {
-        runs.save(results, directory).inspect_err(|error| note(&format!("warning: {error}"))).ok()
+        runs.save(results, directory)
+            .inspect_err(|error| output.notify(Notice::note("not-saved", error.to_string())))
+            .ok()
     };
     let fallback = || save(&tempfile::Builder::new().prefix("anachron-runs-").tempdir().ok()?.keep());
     save(directory).or_else(fallback).unwrap_or_default()
@@ -372,11 +389,11 @@ fn save_runs(runs: &GuidedRuns, results: &Results, directory: &Path) -> SavedRun
 
 fn shrink(run: &ClusterRun, path: &Path, target: OutputTarget, output: &mut Output) -> Result<(), CliError> {
     if !matches!(run.status(), Status::Violation | Status::Failure) {
-        note("warning: the run did not fail, so there is nothing to shrink");
+        output.notify(Notice::note("not-shrunk", "the run did not fail, so there is nothing to shrink"));
         return Ok(());
     }
     if run.is_deterministic() == Some(false) {
-        note("warning: the seed does not replay, so it cannot be shrunk");
+        output.notify(Notice::note("not-shrunk", "the seed does not replay, so it cannot be shrunk"));
         return Ok(());
     }
     let progress = Progress::start("shrinking", output.style);

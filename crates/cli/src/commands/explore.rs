@@ -4,10 +4,11 @@ use std::time::Instant;
 
 use anachron::scenarios::{name_after_file, quote_path};
 use anachron::studies::{ClockModel, Exploration, ExploreSettings, Status};
+use anachron_report::notice::Notice;
 
 use crate::args::{Budget, Clocks, ExploreArgs};
 use crate::exit::{CliError, Exit};
-use crate::output::{Output, note};
+use crate::output::Output;
 use crate::output_target::Outputs;
 use crate::{source, study};
 
@@ -55,21 +56,26 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     if let Some(scenario) = &mut result.counterexample {
         name_after_file(scenario, &path);
     }
-    output.print(&result)?;
+    output.add(result.account());
+    output.print_result(&result)?;
     advice(&result, args).iter().try_for_each(|line| output.line(line))?;
     if let Some(scenario) = &result.counterexample {
         let json = scenario.to_json().map_err(CliError::internal)?;
         study::save(Some(target.map_or_else(|| outputs.open(&path), Ok)?), || json)?;
         output.line(&format!("Replay: {} run {}", source.executable, quote_path(&path, output.style)))?;
     } else if matches!(result.status(), Status::Violation | Status::Failure) {
-        note("no scenario was written: the simulator cannot replay these exact steps");
+        output.flush()?;
+        output.notify(Notice::note(
+            "no-replay",
+            "no scenario was written: the simulator cannot replay these exact steps",
+        ));
     }
     study::print_duration(result.states(), "state", start, output)?;
-    Ok(result.status().into())
+    let exit = output.finish(None)?;
+    Ok(if result.status() == Status::Interrupted { Exit::Interrupted } else { exit })
 }
 
-/// Returns the lines that follow the result: a hint for extending the search and, if the search passed,
-/// the assumptions that it made. Returns no lines after a violation.
+/// Returns the hints for extending the search. There are none after a violation.
 fn advice(result: &Exploration<'_>, args: &ExploreArgs) -> Vec<String> {
     let (timeouts, crashes) = (result.timeouts + 1, args.crashes + 1);
     match result.status() {
@@ -90,25 +96,7 @@ fn advice(result: &Exploration<'_>, args: &ExploreArgs) -> Vec<String> {
             ]
         }
         Status::Pass => {
-            let assumptions = [
-                (
-                    args.in_order,
-                    "No message loss, reordering or duplication; omit `--in-order` to allow loss and reordering.",
-                ),
-                (!args.in_order, "Messages may be delayed, reordered or lost, but not duplicated."),
-                (
-                    result.clocks == ClockModel::Shared,
-                    "Clocks do not drift; use `--clocks independent` to allow drift.",
-                ),
-                (args.only_clients, "Invariants were not checked; omit `--only-clients` to check them."),
-            ];
-            let lines =
-                assumptions.iter().filter(|(applies, _)| *applies).map(|(_, text)| format!("  {text}"));
-            lines
-                .chain([format!(
-                    "hint: widen the search with `--timeouts {timeouts}` or `--crashes {crashes}`"
-                )])
-                .collect()
+            vec![format!("hint: widen the search with `--timeouts {timeouts}` or `--crashes {crashes}`")]
         }
         _ => Vec::new(),
     }

@@ -6,14 +6,14 @@ use std::time::Instant;
 
 use anachron::output::Staged;
 use anachron::programs::Program;
-use anachron::programs::suite::{Grader, Grades, Suite, SuiteError};
+use anachron::programs::suite::{Grader, Suite, SuiteError};
 use anachron_report::notice::{Account, Failure, Notice, Subject};
 
 use super::check::wording;
 use crate::args::GradeArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal, interrupted};
-use crate::output::{Output, note};
+use crate::output::Output;
 use crate::output_target::Outputs;
 use crate::progress::Progress;
 use crate::{source, study};
@@ -52,7 +52,6 @@ pub(crate) fn grade(args: &GradeArgs, output: &mut Output) -> Result<Exit, CliEr
         let progress = Progress::start(&format!("running {name}"), style);
         let grade = grading.run_next().map_err(|error| abort(args, error.into()))?;
         drop(progress);
-        grade.warning().inspect(|warning| note(&format!("warning: {warning}")));
         printed = printed
             .and_then(|()| output.text(&grade.line(style)))
             .and_then(|()| output.json_line(|| grade.json()))
@@ -65,13 +64,22 @@ pub(crate) fn grade(args: &GradeArgs, output: &mut Output) -> Result<Exit, CliEr
         }
     }
     let results = grading.finish();
-    let saved = [study::save(gradescope, || results.gradescope()), study::save(junit, || results.junit())];
+    output.add(results.account());
+    let saved = [
+        study::save(gradescope, || results.gradescope()),
+        study::save(junit, || {
+            let account = output.account();
+            account.junit(&account.title)
+        }),
+    ];
     saved.into_iter().collect::<Result<(), _>>()?;
     printed?;
     output.verbatim(&results.summary(args.verbose, style))?;
-    output.json_line(|| results.json())?;
+    output.json_result(None, || results.json());
+    output.print_notices()?;
     study::print_duration(suite.case_names().count() as u64, "case", start, output)?;
-    Ok(exit_code(&results))
+    let exit = output.finish(None)?;
+    Ok(if interrupted() { Exit::Interrupted } else { exit })
 }
 
 /// Writes the error that ends grading to the JUnit report, so that no earlier report passes for this one.
@@ -91,16 +99,6 @@ fn abort(args: &GradeArgs, error: CliError) -> CliError {
         }
     }
     error
-}
-
-fn exit_code(results: &Grades<'_>) -> Exit {
-    if interrupted() {
-        Exit::Interrupted
-    } else if results.all_passed() {
-        Exit::Success
-    } else {
-        Exit::Violation
-    }
 }
 
 impl From<SuiteError> for CliError {

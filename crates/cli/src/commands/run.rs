@@ -1,17 +1,18 @@
 //! `anachron run`: runs one variant of a scenario with one seed.
 
+mod files;
 mod slides;
 mod text;
 
-use std::path::Path;
+use std::io;
 use std::time::Instant;
 
-use anachron::runs::{
-    Error, Fingerprint, Layout, Report, Runner, Status, warnings_text, without_repetitions,
-};
-use anachron::{ENGINE, LATEST_ENGINE};
+use anachron::programs::Program;
+use anachron::runs::{Error, Fingerprint, Layout, Report, Runner};
+use anachron::studies::Expectation;
+use anachron::{ENGINE, LATEST_ENGINE, Scenario, Variant};
+use anachron_report::notice::{Account, Failure, Notice};
 use anachron_report::number::{count, format_elapsed};
-use anachron_report::text::paragraph;
 use anachron_report::{jsonl, verdict};
 use serde_json::json;
 
@@ -20,129 +21,146 @@ use super::metrics;
 use crate::args::{Format, RunArgs};
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, interrupted};
-use crate::output::{Output, note};
-use crate::output_target::{OutputTarget, Outputs};
+use crate::output::Output;
 use crate::program::Loaded;
 use crate::progress::Progress;
-use crate::report_target::ReportTarget;
 use crate::single_run::SingleRun;
-use crate::{caveats, source};
+use crate::source;
+use files::Files;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Runs the scenario, prints the result and writes the requested files.
 pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let style = output.style;
-    let has_figures = args.report.is_some() || args.slides.is_some();
-    if has_figures {
-        caveats::start();
-    }
+    output.is_verbose = args.verbose;
     let (Loaded { source, program, variant, .. }, given_seed) = SingleRun::from(args).load(output)?;
-    let (id, variant) = (&source.scenario.id, source.variant(variant.as_deref())?);
+    let variant = source.variant(variant.as_deref())?;
     if args.variant.is_none() && program.is_none() && args.flags.to_flags().strategies.len() > 1 {
-        note(
-            "note: only the first strategy is run\nhint: select another with `--variant`, or compare them with `sweep`",
+        output.notify(
+            Notice::note("first-strategy", "only the first strategy is run")
+                .with_hint("select another with `--variant`, or compare them with `sweep`"),
         );
     }
-    let seed = given_seed.unwrap_or(variant.seed);
-    let mut runner = Runner::new(&source, variant)?
-        .limits(args.budget.limits())
-        .all_levels(args.levels)
-        .full_trace(args.trace.is_some() || args.self_check || args.between.is_some())
-        .trace_labels(has_figures || args.verbose);
-    if let Some(seed) = given_seed {
-        runner = runner.seed(seed);
-    }
+    let mut runner = configure(Runner::new(&source, variant)?, given_seed, args);
     output.notify_all(source::option_notice(variant));
     let experiment = runner.experiment_mut();
-    experiment.own.clone_from(&args.define);
     let metrics = metrics::select(&args.metrics, experiment)?;
     experiment.weighs_messages = !metrics.is_empty();
-    let mut outputs = Outputs::new(&SingleRun::from(args).input_files(&source));
-    let mut open = |path: Option<&Path>| path.map(|path| outputs.open(path)).transpose();
-    let files = [open(args.history.as_deref())?, open(args.trace.as_deref())?];
-    let html = ReportTarget::open(args.report.as_deref(), &mut outputs)?;
-    args.slides.as_deref().map(|directory| slides::check(directory, &source)).transpose()?;
+    let files = Files::open(args, &source)?;
 
-    output.json_line(|| {
-        let (scenario, variant) = (Some(&**id), Some(&*variant.name));
-        jsonl::start(&jsonl::Start { command: "run", version: VERSION, scenario, variant, seed: Some(seed) })
-    })?;
-    output.text(&text::header(&source.scenario, variant, seed, args, style))?;
-    output.flush()?;
+    print_heading(&source.scenario, variant, given_seed.unwrap_or(variant.seed), args, output)?;
+    let start = Instant::now();
+    let Some(report) = simulate(runner, &source.scenario.id, output)? else { return Ok(Exit::Interrupted) };
+    let elapsed = format_elapsed(start.elapsed());
+    program.as_ref().map(|program| program.ensure_started(&report)).transpose()?;
 
-    let (start, progress) = (Instant::now(), Progress::start(&format!("running {id}"), style));
-    let result = runner.run(&INTERRUPTED);
-    drop(progress);
-    if let Err(Error::Interrupted { operations }) = result {
-        let operation_count = count(operations as u64, "operation");
-        output.line(&format!(
-            "Interrupted after {operation_count}. There is no verdict, and no files were written."
-        ))?;
-        output.json_line(|| jsonl::line("interrupted", json!({ "operations": operations })))?;
-        return Ok(Exit::Interrupted);
-    }
-    let report = result?;
-    if let Some(program) = &program {
-        program.ensure_started(&report)?;
-    }
-    output.transcript = has_figures.then(String::new);
-    print_result(&report, &format_elapsed(start.elapsed()), args, output)?;
+    let account = judge(&report, program.as_ref(), args, output)?;
+    output.add(account);
+    output.transcript = has_figures(args).then(String::new);
+    print_result(&report, &elapsed, args, output)?;
     metrics::print_for_run(report.experiment(), &report.run().trial, &metrics, output)?;
-    output.flush()?;
-    print_warnings(&report, args, output);
-    output.notify_all(program.and_then(|program| program.diagnose(&report)));
+    output.print_notices()?;
     print_extra_checks(&report, args, output)?;
-    let transcript = output.transcript.take().map(|text| text + &caveats::finish());
-    let mut written = write_files(&report, files, html.zip(transcript.clone()), args);
-    if let Some((directory, printed)) = args.slides.as_deref().zip(transcript) {
-        written = written.and(slides::write(directory, &report, printed, &mut outputs));
-    }
+
+    let written = files.write(&report, args, output);
     // The advice costs further runs, and is not part of the JSON output.
-    if !matches!(output.format, Format::Jsonl) {
-        output.text(&text::next_steps(&report, args, style))?;
+    if let Format::Human = output.format {
+        output.text(&text::next_steps(&report, args, output.style))?;
     }
     output.flush()?;
     written?;
 
-    if args.self_check {
-        report.self_check()?;
-        note("self-check passed: three runs, with and without tracing, were identical");
-    }
-    if let Some(message) = replay_mismatch(
-        args.engine,
-        args.expect_run,
-        source.scenario.engine_version(),
-        report.run().fingerprint(),
-    ) {
-        return Err(args.program.explain_divergence(CliError::Message(Exit::Diverged, message)));
-    }
-    let exit = match args.expect {
-        _ if interrupted() => Exit::Interrupted,
-        Some(expected) => report.status_expecting(expected.verdict, expected.kind).into(),
-        None => report.status().into(),
-    };
-    Ok(exit.strict(args.strict, report.warnings().is_empty()))
+    let exit = output.finish(None)?;
+    Ok(if interrupted() && exit != Exit::Diverged { Exit::Interrupted } else { exit })
 }
 
-fn print_warnings(report: &Report<'_>, args: &RunArgs, output: &Output) {
-    let with_remedies = || report.warnings_after_text(args.expect.is_none(), output.style);
-    let warnings = match output.format {
-        Format::Human if args.verbose => with_remedies(),
-        Format::Human => without_repetitions(with_remedies()),
-        Format::Jsonl => report.warnings(),
-    };
-    warnings_text("", &warnings).lines().for_each(note);
+fn has_figures(args: &RunArgs) -> bool {
+    args.report.is_some() || args.slides.is_some()
 }
 
-fn print_result(
-    report: &Report<'_>,
-    elapsed: &str,
+/// Returns whether the text names the smallest edit that makes a pass fail. A caller with `--expect` wants the exit code.
+fn has_nearby(args: &RunArgs, output: &Output) -> bool {
+    args.expect.is_none() && matches!(output.format, Format::Human)
+}
+
+fn configure<'a>(runner: Runner<'a>, seed: Option<u64>, args: &RunArgs) -> Runner<'a> {
+    let mut runner = runner
+        .limits(args.budget.limits())
+        .all_levels(args.levels)
+        .full_trace(args.trace.is_some() || args.self_check || args.between.is_some())
+        .trace_labels(has_figures(args) || args.verbose);
+    runner.experiment_mut().own.clone_from(&args.define);
+    match seed {
+        Some(seed) => runner.seed(seed),
+        None => runner,
+    }
+}
+
+fn print_heading(
+    scenario: &Scenario,
+    variant: &Variant,
+    seed: u64,
     args: &RunArgs,
     output: &mut Output,
-) -> Result<(), CliError> {
+) -> io::Result<()> {
+    output.json_line(|| {
+        let (scenario, variant) = (Some(&*scenario.id), Some(&*variant.name));
+        jsonl::start(&jsonl::Start { command: "run", version: VERSION, scenario, variant, seed: Some(seed) })
+    })?;
+    output.text(&text::header(scenario, variant, seed, args, output.style))?;
+    output.flush()
+}
+
+/// Simulates the run and checks it. Returns `None` if the simulation was interrupted, and says so.
+fn simulate<'a>(runner: Runner<'a>, id: &str, output: &mut Output) -> Result<Option<Report<'a>>, CliError> {
+    let progress = Progress::start(&format!("running {id}"), output.style);
+    let result = runner.run(&INTERRUPTED);
+    drop(progress);
+    let Err(Error::Interrupted { operations }) = result else { return Ok(Some(result?)) };
+
+    let operation_count = count(operations as u64, "operation");
+    output.line(&format!(
+        "Interrupted after {operation_count}. There is no verdict, and no files were written."
+    ))?;
+    output.json_line(|| jsonl::line("interrupted", json!({ "operations": operations })))?;
+    Ok(None)
+}
+
+/// Returns the account of the run, with what the arguments require of it.
+fn judge(
+    report: &Report<'_>,
+    program: Option<&Program>,
+    args: &RunArgs,
+    output: &Output,
+) -> Result<Account, CliError> {
+    let expectation =
+        args.expect.map(|expected| Expectation { verdict: expected.verdict, anomaly: expected.kind });
+    let mut account = report.account(expectation, has_nearby(args, output), output.style);
+    account.strict = args.strict.then_some(Failure::Empty);
+
+    let notices = &mut account.subjects[0].notices;
+    notices.extend(report.budget_warning(FLAGS).map(|text| Notice::note("out-of-time", text)));
+    notices.extend(program.and_then(|program| program.diagnose(report)));
+    if args.self_check {
+        notices.push(match report.self_check() {
+            Ok(()) => Notice::note(
+                "self-check",
+                "self-check passed: three runs, with and without tracing, were identical",
+            ),
+            Err(error @ Error::Nondeterministic(_)) => {
+                Notice::failure(Failure::Diverged, "nondeterminism", error.to_string())
+            }
+            Err(error) => return Err(error.into()),
+        });
+    }
+    let engine = report.source().scenario.engine_version();
+    let mismatch = replay_mismatch(args.engine, args.expect_run, engine, report.run().fingerprint());
+    notices.extend(mismatch.map(|notice| args.program.explain_divergence(notice)));
+    Ok(account)
+}
+
+fn print_result(report: &Report<'_>, elapsed: &str, args: &RunArgs, output: &mut Output) -> io::Result<()> {
     let style = output.style;
-    report.budget_warning(FLAGS).inspect(|warning| note(warning));
     if let Format::Jsonl = output.format {
         report.json_details().try_for_each(|record| output.json_line(|| record))?;
     }
@@ -150,9 +168,9 @@ fn print_result(
         let mut layout = Layout::default();
         (layout.verbose, layout.full_timeline, layout.walkthrough) = (args.verbose, args.full, args.steps);
         layout.brief = !(args.verbose || args.full || args.steps);
-        // A caller with `--expect` wants the exit code.
-        layout.nearby = args.expect.is_none() && matches!(output.format, Format::Human);
-        output.text(&report.text(layout, wording(style)))?;
+        layout.nearby = has_nearby(args, output);
+        let text = output.account().qualify(&report.text(layout, wording(style)), style);
+        output.text(&text)?;
         if (args.verbose || args.between.is_some())
             && let Some(messages) = report.messages_text(args.between.as_ref(), style)
         {
@@ -164,14 +182,14 @@ fn print_result(
             verdict::footer(&[format!("computed in {elapsed}"), format!("anachron {VERSION}")], style);
         output.text(&format!("\n{}{timing}", report.statistics(style)))?;
     }
-    let events = report.run().trace().len();
-    for (resource, limit, message) in
-        text::limit_notes(report.stopped_after_steps(), report.traced_interval(), events)
-    {
-        output.text(&format!("\n{}", paragraph("Note: ", &message, style)))?;
+
+    let steps = report.stopped_after_steps().map(|steps| ("steps", steps));
+    let events = report.traced_interval().map(|_| ("events", report.run().trace().len() as u64));
+    for (resource, limit) in steps.into_iter().chain(events) {
         output.json_line(|| jsonl::line("limit", json!({ "of": resource, "most": limit })))?;
     }
-    Ok(output.json_line(|| report.json_summary())?)
+    output.json_result(None, || report.json_summary());
+    Ok(())
 }
 
 /// Handles `--levels` and `--verify`.
@@ -192,67 +210,37 @@ fn print_extra_checks(report: &Report<'_>, args: &RunArgs, output: &mut Output) 
     if args.verify {
         let verification =
             report.verify().map_err(|error| CliError::internal(format_args!("{id}: {error}")))?;
-        for message in verification.messages() {
-            note(&format!("{id}: {message}"));
-        }
+        output.notify_all(verification.messages().into_iter().map(|text| Notice::note("verification", text)));
     }
     Ok(())
 }
 
-/// Tries to write every requested file, and returns the first error, if any.
-fn write_files(
-    report: &Report<'_>,
-    [history, trace]: [Option<OutputTarget>; 2],
-    html: Option<(ReportTarget, String)>,
-    args: &RunArgs,
-) -> Result<(), CliError> {
-    let results = [
-        history.map(|target| target.write(|file| report.write_history(file))),
-        trace.map(|target| target.write(|file| report.write_trace(file))),
-        html.map(|(target, printed)| {
-            let html = report.html()?.editable(!args.small).printed(printed);
-            target.write(|mut file| html.write(&mut file))
-        }),
-    ];
-    results.into_iter().flatten().collect()
-}
-
-/// Returns an error message if this run does not match `--expect-run` or `--engine`.
+/// Returns a failure if this run does not match `--expect-run` or `--engine`.
 pub(super) fn replay_mismatch(
     engine: Option<u32>,
     expected: Option<Fingerprint>,
     actual_engine: u32,
     actual: Fingerprint,
-) -> Option<String> {
-    if expected == Some(actual) {
-        return None;
-    }
-    // Engine version 1 printed replay commands without `--engine`.
-    let engine = engine.or(expected.map(|_| 1))?;
-    if !(ENGINE..=LATEST_ENGINE).contains(&engine) {
-        return Some(format!(
-            "cannot replay a run from engine version {engine}: this build has versions {ENGINE} to {LATEST_ENGINE}\n\
-             hint: use a build whose `anachron --version` shows `engine {engine}`\n\
-             hint: to start a new run instead, remove `--engine` and `--expect-run`"
-        ));
-    }
-    if engine != actual_engine {
-        return Some(format!(
-            "the scenario has run with engine {actual_engine}, not {engine}\n\
-             hint: `--engine` only checks a replay; to select the engine, pass `--set engine={engine}`"
-        ));
-    }
-    let expected = expected?;
-    Some(format!(
-        "fingerprint mismatch: expected {expected}, found {actual}\n\
-         hint: check that the scenario, variant and seed are those of the original run"
-    ))
-}
-
-impl From<Status> for Exit {
-    fn from(status: Status) -> Self {
-        Self::of(status.severity(), &[])
-    }
+) -> Option<Notice> {
+    let (text, hint) = match engine.filter(|&engine| engine != actual_engine) {
+        _ if expected == Some(actual) => return None,
+        Some(engine) if !(ENGINE..=LATEST_ENGINE).contains(&engine) => (
+            format!("cannot replay a run from engine version {engine}: this build has versions {ENGINE} to {LATEST_ENGINE}"),
+            format!(
+                "use a build whose `anachron --version` shows `engine {engine}`\n\
+                 to start a new run instead, remove `--engine` and `--expect-run`"
+            ),
+        ),
+        Some(engine) => (
+            format!("the scenario has run with engine {actual_engine}, not {engine}"),
+            format!("`--engine` only checks a replay; to select the engine, pass `--set engine={engine}`"),
+        ),
+        None => (
+            format!("fingerprint mismatch: expected {}, found {actual}", expected?),
+            "a fingerprint does not show what differs; a run depends on its scenario, variant, seed and build".to_owned(),
+        ),
+    };
+    Some(Notice::failure(Failure::Diverged, "different-run", text).with_hint(hint))
 }
 
 impl From<Error> for CliError {

@@ -4,12 +4,13 @@ use std::io;
 
 use anachron::programs::Server;
 use anachron_report::jsonl;
+use anachron_report::notice::Notice;
 use serde_json::json;
 
 use crate::args::ServeArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{exit_on_signal, interrupted};
-use crate::output::{Output, note};
+use crate::output::Output;
 use crate::output_target::display_path;
 
 /// Serves the `--store` directory until a signal arrives.
@@ -28,7 +29,8 @@ pub(crate) fn serve(args: &ServeArgs, output: &mut Output) -> Result<Exit, CliEr
             .with_hint(format_args!("choose another {option}"))
     })?;
     if !store.exists() {
-        note(&format!("warning: `{name}` does not exist yet\nhint: `anachron test` creates it"));
+        let text = format!("`{name}` does not exist yet");
+        output.notify(Notice::note("no-store", text).with_hint("`anachron test` creates it"));
     }
     let url = format!("http://{}/", server.address());
     output.verbatim(&format!("Serving {name} at {url} (press Ctrl-C to stop)\n"))?;

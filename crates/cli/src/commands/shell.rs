@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::args::{self, CompletionsArgs, ManArgs};
 use crate::exit::{self, CliError, Exit};
-use crate::output::{Output, note};
+use crate::output::{Output, status};
 use crate::output_target::{Outputs, display_path};
 use crate::program_name;
 
@@ -46,7 +46,7 @@ pub(crate) fn man(args: &ManArgs, output: &mut Output) -> Result<Exit, CliError>
     for (command, target) in pages.collect::<Result<Vec<_>, CliError>>()? {
         target.write(|file| write_page(command, file))?;
     }
-    note(&format!("wrote the manual pages to {}", display_path(dir)));
+    status(&format!("wrote the manual pages to {}", display_path(dir)));
     Ok(Exit::Success)
 }
 

@@ -8,6 +8,7 @@ use anachron::check::AnomalyKind;
 use anachron::runs::{Runner, ShrinkError, ShrinkOptions, Shrunk, Size};
 use anachron::scenarios::{name_after_file, quote_path};
 use anachron_report::jsonl;
+use anachron_report::notice::Notice;
 use anachron_report::number::{count, format_elapsed};
 use serde_json::json;
 
@@ -15,7 +16,7 @@ use super::run::replay_mismatch;
 use crate::args::ShrinkArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, interrupted};
-use crate::output::{Output, note};
+use crate::output::{Output, status};
 use crate::output_target::{OutputTarget, Outputs};
 use crate::program::Loaded;
 use crate::progress::Progress;
@@ -34,10 +35,11 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
     if args.engine.is_some() || args.expect_run.is_some() {
         let actual = source.experiment(variant)?.run_unobserved(seed, &INTERRUPTED).fingerprint;
         if !interrupted()
-            && let Some(message) =
+            && let Some(mismatch) =
                 replay_mismatch(args.engine, args.expect_run, source.scenario.engine_version(), actual)
         {
-            return Err(args.program.explain_divergence(CliError::Message(Exit::Diverged, message)));
+            output.notify(args.program.explain_divergence(mismatch));
+            return output.finish(None);
         }
     }
     let mut outputs = Outputs::new(&request.input_files(&source));
@@ -69,9 +71,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
         args.out.as_deref().zip(target),
         output,
     )?;
-    if let Some(change) = change {
-        note(&change);
-    }
+    output.notify_all(change.map(|text| Notice::note("changed-failure", text)));
     Ok(exit)
 }
 
@@ -111,7 +111,7 @@ impl ShrinkJob<'_> {
         }
         let text = shrunk.scenario.to_json().map_err(CliError::internal)?;
         let Shrunk { failure, before, after, runs, is_cut_short, .. } = shrunk;
-        output.json_line(|| {
+        output.json_result(None, || {
             let size = |Size { operations, faults, nodes, clients }| {
                 json!({"operations": operations, "faults": faults, "nodes": nodes, "clients": clients})
             };
@@ -122,15 +122,18 @@ impl ShrinkJob<'_> {
                 "before": size(before), "after": size(after), "runs": runs, "cut_short": is_cut_short, "story": scenario,
             });
             jsonl::line("shrunk", record)
-        })?;
+        });
         let (runs, elapsed) = (count(runs, "run"), format_elapsed(start.elapsed()));
-        note(&format!(
+        status(&format!(
             "Failure: {}\nBefore:  {before}\nAfter:   {} ({runs} in {elapsed})",
             failure.describe_for(&shrunk.scenario),
             shrunk.size_text()
         ));
         if is_cut_short {
-            note("warning: shrinking stopped early, so a smaller scenario may exist");
+            output.notify(Notice::note(
+                "shrinking-stopped",
+                "shrinking stopped early, so a smaller scenario may exist",
+            ));
         }
         if !interrupted() {
             output.notify_all(crate::program::explain_size(&shrunk.scenario));

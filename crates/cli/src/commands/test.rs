@@ -11,9 +11,10 @@ use anachron::check::IsolationLevel;
 use anachron::programs::{
     Error, Generator, Latency, Program, SearchError, Test, TestRun, Topology, Workload,
 };
-use anachron::runs::{Status, warnings_text};
+use anachron::runs::Status;
 use anachron::scenarios::quote;
 use anachron::sweeps::{Options, Results, RunIdentity};
+use anachron_report::notice::Notice;
 use anachron_report::number::{count, format_elapsed};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, verdict};
@@ -24,7 +25,7 @@ use super::sweep;
 use crate::args::{Concurrency, TestArgs};
 use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal, interrupted};
-use crate::output::{Output, note};
+use crate::output::{Output, status};
 use crate::output_target::{OutputTarget, Outputs, check_directory, display_path};
 use crate::progress::Progress;
 use crate::report_target::ReportTarget;
@@ -77,7 +78,7 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     let log = open(args.log.as_deref())?;
     let html = ReportTarget::open(args.report.as_deref(), &mut outputs)?;
 
-    warn_about_ignored_options(args);
+    output.notify_all(ignored_options(args).into_iter().flatten());
 
     let start = Instant::now();
     let show_progress = |task: &str| Progress::start(task, style);
@@ -85,13 +86,13 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     let (totals, run) = if let Some(options) = args.search.options_if_requested(args.seeds)? {
         match search(&test, &options, &inputs, &early, args, output)? {
             (totals, Some(run)) => (Some(totals), run),
-            (totals, None) => return Ok(Exit::of_search(&totals)),
+            (totals, None) => return output.finish_search(&totals),
         }
     } else {
         let _progress = show_progress("testing");
-        match run_one(&test, args.seed) {
+        match run_one(&test, args.seed, output) {
             Err(Error::Interrupted) => {
-                note("The run was interrupted, so there is no verdict.");
+                status("The run was interrupted, so there is no verdict.");
                 return Ok(Exit::Interrupted);
             }
             run => (None, run?),
@@ -102,8 +103,13 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
         let _progress = show_progress(&format!("running seed {} again", run.seed()));
         run.repeat();
     }
+    let mut notices = run.notices();
+    notices.extend(
+        args.replay.mismatch(|| run.identity()).map(|notice| args.program.explain_divergence(notice)),
+    );
+    output.add_run(run.seed(), notices, args.strict);
     let printed = print_result(&test, &run, runs, start.elapsed(), args, output)
-        .and_then(|()| print_account(&run, totals.as_ref(), output));
+        .and_then(|()| print_exercised(&run, totals.as_ref(), output));
     let replay = replay_run(&test, &run, args, Style::default());
     let report_command = replay.clone() + replay_comment(&run, args);
     // Save the run even if standard output was closed early, for example by `head`.
@@ -116,10 +122,10 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
         .map(|(_, directory)| directory);
     let saved = saved.or_else(|| {
         let _progress = Progress::start("saving the results", style);
-        save(&run, args, report_command.clone())
+        save(&run, args, report_command.clone(), output)
     });
     printed?;
-    output.json_line(|| run.json_summary(runs, (!args.live).then_some(&replay), saved.as_deref()))?;
+    output.json_result(None, || run.json_summary(runs, (!args.live).then_some(&replay), saved.as_deref()));
     if interrupted() {
         return Ok(Exit::Interrupted);
     }
@@ -133,48 +139,37 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     }
     if let Some(target) = html {
         let _progress = show_progress("saving the report");
-        target.write(|mut file| run.write_html(report_command, &mut file))?;
+        target.write(|mut file| run.write_report(report_command, &output.account(), &mut file))?;
     }
     if let Some(out) = args.shrink.as_deref().zip(shrink_target) {
         if !run.can_shrink() {
-            note("warning: the run did not fail, so there is nothing to shrink");
+            output.notify(Notice::note("not-shrunk", "the run did not fail, so there is nothing to shrink"));
         } else if shrink(&run, &program, args, out, output)? == Exit::Interrupted {
             return Ok(Exit::Interrupted);
         }
     }
-    args.replay.confirm(|| run.identity()).map_err(|error| args.program.explain_divergence(error))?;
-    let severity = run.status().severity();
-    Ok(match totals {
-        Some(totals) => Exit::of(totals.severity().max(severity), &Context::of_search(&totals))
-            .strict(args.strict, !totals.account(true).fails_only_by_warnings()),
-        None => Exit::of(severity, &[]).strict(args.strict, run.account().warnings().is_empty()),
-    })
+    output.finish_in(&totals.as_ref().map(Context::of_search).unwrap_or_default(), None)
 }
 
-/// Prints what a run or a search has exercised, and its warnings, unless it has failed.
-fn print_account(run: &TestRun<'_>, totals: Option<&Results>, output: &mut Output) -> Result<(), CliError> {
-    if run.status() != Status::Pass {
-        return Ok(());
+/// Prints what a run or a search has exercised, unless it has failed, and then the notices.
+fn print_exercised(run: &TestRun<'_>, totals: Option<&Results>, output: &mut Output) -> Result<(), CliError> {
+    if run.status() == Status::Pass {
+        output.text(&match totals {
+            Some(totals) => sweep::exercised(totals, output.style),
+            None => paragraph("Exercised: ", &run.account().summary(), output.style),
+        })?;
     }
-    if let Some(totals) = totals {
-        output.text(&sweep::exercised(totals, output.style))?;
-        return Ok(output.print_notices()?);
-    }
-    let coverage = run.exercised();
-    output.text(&paragraph("Exercised: ", &coverage.summary(), output.style))?;
-    output.flush()?;
-    warnings_text("", &coverage.warnings()).lines().for_each(note);
-    Ok(())
+    Ok(output.print_notices()?)
 }
 
-fn run_one(test: &Test, seed: Option<u64>) -> Result<TestRun<'_>, Error> {
+fn run_one<'a>(test: &'a Test, seed: Option<u64>, output: &Output) -> Result<TestRun<'a>, Error> {
     let run = test.run(seed.unwrap_or(test.default_seed()), &INTERRUPTED)?;
     // A replay command that does not name its generator may refer to the other one.
     if seed.is_some() && test.classic_failure(&run)?.is_some() {
-        note(&format!(
-            "warning: seed {} fails with the faults of the classic generator\nhint: add `--generator classic` to see that run",
-            run.seed()
-        ));
+        let text = format!("seed {} fails with the faults of the classic generator", run.seed());
+        output.notify(
+            Notice::note("classic-failure", text).with_hint("add `--generator classic` to see that run"),
+        );
     }
     Ok(run)
 }
@@ -201,7 +196,7 @@ fn search<'a>(
         if !early.contains_key(&cause) {
             run.repeat();
             let command = replay_run(test, run, args, Style::default()) + replay_comment(run, args);
-            early.extend(save(run, args, command).map(|directory| (cause, (run.seed(), directory))));
+            early.extend(save(run, args, command, output).map(|directory| (cause, (run.seed(), directory))));
         }
     };
     let (totals, run) = test.search(plan, &INTERRUPTED, &on_run).map_err(|error| match error {
@@ -295,20 +290,21 @@ fn node_names(args: &TestArgs) -> Result<Vec<String>, CliError> {
     Ok(from_file.chain(args.nodes.iter().chain(&args.node).cloned()).collect())
 }
 
-fn warn_about_ignored_options(args: &TestArgs) {
-    if args.ignored.leave_db_running {
-        note("warning: `--leave-db-running` has no effect: nodes stop when the simulation ends");
-    }
+/// Returns a note for each option that was given and has no effect.
+fn ignored_options(args: &TestArgs) -> [Option<Notice>; 3] {
+    let note = |text: &str| Notice::note("ignored-flag", text);
     let has_transactions = matches!(args.workload, Workload::TxnListAppend | Workload::TxnRwRegister);
-    if !has_transactions && args.consistency_models != [IsolationLevel::STRICT_SERIALIZABLE.into()] {
-        note(&format!(
-            "warning: `--expect` and `--consistency-models` apply only to transactions; the `{}` workload has its own check",
-            args.workload
-        ));
-    }
-    if args.ignored.logging_json {
-        note("warning: `--logging-json` has no effect\nhint: use `--output jsonl` for JSON");
-    }
+    let has_models = args.consistency_models != [IsolationLevel::STRICT_SERIALIZABLE.into()];
+    [
+        args.ignored.leave_db_running.then(|| note("`--leave-db-running` has no effect: nodes stop when the simulation ends")),
+        (has_models && !has_transactions).then(|| {
+            note(&format!(
+                "`--expect` and `--consistency-models` apply only to transactions; the `{}` workload has its own check",
+                args.workload
+            ))
+        }),
+        args.ignored.logging_json.then(|| note("`--logging-json` has no effect").with_hint("use `--output jsonl` for JSON")),
+    ]
 }
 
 fn print_result(
@@ -331,7 +327,8 @@ fn print_result(
             output.verbatim(&format!("{node}  {}\n", sanitize(&line, style)))?;
         }
     }
-    output.text(&run.text(wording(style))?)?;
+    let text = output.account().qualify(&run.text(wording(style))?, style);
+    output.text(&text)?;
     output.text(&run.statistics(style))?;
     let work = if runs == 1 { "finished".to_owned() } else { count(runs, "run") };
     output.text(&verdict::footer(&[format!("{work} in {}", format_elapsed(elapsed))], style))?;
@@ -348,17 +345,17 @@ fn print_result(
     Ok(output.flush()?)
 }
 
-/// Saves the run under the `--store` directory and returns the run's own directory. If that fails, prints a
-/// warning (unless interrupted) and returns `None`, so that the exit code still reports the verdict.
-fn save(run: &TestRun<'_>, args: &TestArgs, command: String) -> Option<PathBuf> {
+/// Saves the run under the `--store` directory and returns the run's own directory. If that fails, adds a
+/// note (unless interrupted) and returns `None`, so that the exit code still reports the verdict.
+fn save(run: &TestRun<'_>, args: &TestArgs, command: String, output: &Output) -> Option<PathBuf> {
     let saved = (!args.no_store).then(|| run.save(&args.store, command))?;
     match &saved {
-        Ok(directory) => note(&format!("Saved the results in {}", display_path(directory))),
+        Ok(directory) => status(&format!("Saved the results in {}", display_path(directory))),
         Err(_) if interrupted() => {}
-        Err(error) => note(&format!(
-            "warning: the results were not saved: {error}\n\
-             hint: choose another directory with `--store DIR`, or pass `--no-store`"
-        )),
+        Err(error) => output.notify(
+            Notice::note("not-saved", format!("the results were not saved: {error}"))
+                .with_hint("choose another directory with `--store DIR`, or pass `--no-store`"),
+        ),
     }
     saved.ok()
 }
@@ -407,7 +404,7 @@ fn shrink(
     match job.run(|progress| run.shrink(progress), Some(out), output) {
         // The exit code must still report the verdict.
         Err(CliError::Message(Exit::Usage, message)) => {
-            note(&format!("warning: {message}"));
+            output.notify(Notice::note("not-shrunk", message));
             Ok(Exit::Success)
         }
         result => result,

@@ -12,8 +12,11 @@
 use std::io;
 use std::sync::{MutexGuard, PoisonError};
 
+use anachron::studies::Render;
+use anachron::sweeps::Results;
 use anachron_report::jsonl;
-use anachron_report::notice::{Account, Notice, Shown};
+use anachron_report::notice::{Account, Failure, Level, Notice, Shown, Subject};
+use anachron_report::number::count;
 
 use super::{Output, write_stderr};
 use crate::args::Format;
@@ -64,6 +67,13 @@ impl Output {
         self.notify_all(program::observations());
         let remarks = result.remarks(self.shown());
         self.unprinted.extend(remarks);
+        let is_left_out =
+            |notice: &Notice| notice.level == Level::Warning && notice.shown == Shown::IfVerbose;
+        let left_out = result.all().filter(|(_, notice)| is_left_out(notice)).count() as u64;
+        if left_out > 0 && self.shown() == [Shown::Always] {
+            self.unprinted
+                .push(format!("hint: `-v` or `--output jsonl` shows {}", count(left_out, "further warning")));
+        }
 
         let mut account = self.account();
         let first = account.subjects.len();
@@ -71,6 +81,18 @@ impl Output {
         account.notices.extend(result.notices);
         (account.title, account.summary, account.strict) = (result.title, result.summary, result.strict);
         first
+    }
+
+    /// Adds the notices of the one run that `test` or `cluster` reports. If a search has found the run, its totals already have
+    /// the warnings of all runs, and decide about `--strict`.
+    pub(crate) fn add_run(&mut self, seed: u64, mut notices: Vec<Notice>, is_strict: bool) {
+        let is_searched = !self.account().subjects.is_empty();
+        notices.retain(|notice| !is_searched || notice.level != Level::Warning);
+        let strict = if is_searched { self.account().strict } else { is_strict.then_some(Failure::Empty) };
+
+        let name = format!("seed {seed}");
+        let subject = Subject { notices, ..Subject::new(&*name, "") };
+        self.add(Account { strict, ..Account::new(name, "", vec![subject]) });
     }
 
     /// Flushes stdout, and then prints the notices that [`add`](Self::add) has left.
@@ -86,6 +108,18 @@ impl Output {
         if let Format::Jsonl = self.format {
             self.held.push(Held::Result(render(), subject));
         }
+    }
+
+    /// Like [`print`](Self::print), for a final result whose last JSON object gets all notices.
+    pub(crate) fn print_result(&mut self, result: &dyn Render) -> io::Result<()> {
+        if let Format::Human = self.format {
+            return self.print(result);
+        }
+        let mut lines = result.json_lines();
+        let last = lines.pop();
+        lines.into_iter().try_for_each(|line| self.json_line(|| line))?;
+        self.held.extend(last.map(|line| Held::Result(line, None)));
+        Ok(())
     }
 
     /// Prints the remaining notices, and writes the JSON lines that were held back.
@@ -128,6 +162,15 @@ impl Output {
             super::error("`--strict` requires a result without warnings");
         }
         Ok(Exit::of_failure(account.failure(), contexts))
+    }
+
+    /// Like [`finish`](Self::finish), for a search whose totals are in the account and that has no outputs for CI.
+    pub(crate) fn finish_search(&mut self, totals: &Results) -> Result<Exit, CliError> {
+        if totals.is_interrupted() {
+            Ok(Exit::Interrupted)
+        } else {
+            self.finish_in(&Context::of_search(totals), None)
+        }
     }
 
     fn publish_to_github(&self) {

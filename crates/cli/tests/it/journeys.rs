@@ -9,6 +9,7 @@
 //! 4. The text, JSON, CSV, JUnit, plots, HTML, `merge`, the Rust library and Python agree on the findings and their counts.
 //! 5. A run that was cut short never passes `--strict`. Every other warning can be accepted by a name that it prints.
 //! 6. Changing the ID, name, directory, date or line ends of a saved file changes no result.
+//! 7. Whatever one output of a command says, each of its other outputs says too.
 //!
 //! `ANACHRON_JOURNEYS=0..10000` selects the seeds.
 
@@ -16,6 +17,7 @@ mod draw;
 mod examples;
 mod laws;
 mod options;
+mod outputs;
 mod released;
 mod shell;
 

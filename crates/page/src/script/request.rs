@@ -1,7 +1,7 @@
 //! Runs a script that was typed on the site.
 //!
 //! ```text
-//! {"do":"script","text":"A writes X=5\n…","strategy":"raft"}  ─▶  {"verdict":"✓ Linearizable","text":"1  A writes X=5 …","figure":"…"}
+//! {"do":"script","text":"A writes X=5\n…","strategy":"raft"}  ─▶  {"verdict":"✓ LINEARIZABLE","text":"1  A writes X=5 …","figure":"…"}
 //! ```
 
 use anachron_checker::VerdictKind;
@@ -10,6 +10,7 @@ use anachron_experiment::assess::AssessedRun;
 use anachron_experiment::strategy::built_in_strategies;
 use anachron_experiment::{Coverage, Experiment, RunResult};
 use anachron_report::Style;
+use anachron_report::notice::{Account, Level};
 use anachron_report::script::{add_findings, qualification, steps_text};
 use anachron_report::text::paragraph;
 use anachron_scenario::{Scenario, ScenarioError, Script, Strategy, Variant};
@@ -17,8 +18,9 @@ use anachron_trace::Event;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+use crate::data::violation_headline;
 use crate::requests::{Detail, MAX_NODES, MAX_STEPS, assess, check_step_limit};
-use crate::{Page, ScenarioRun, View, node_names};
+use crate::{Page, ScenarioRun, View, node_names, notices};
 
 #[derive(Deserialize)]
 pub(crate) struct ScriptParams {
@@ -127,11 +129,15 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
 
     // The figure takes its caption from the paragraph that starts with the verdict.
     let doubt = qualification(&shown.account.warned_steps());
-    let (verdict, finding) = verdict(&run, &view, script, doubt.as_deref());
-    coverage.text = format!("{verdict}\n  {finding} {}\n", remarks.replace('\n', " "));
-    if doubt.is_some() {
-        coverage.text.extend(shown.account.warnings().iter().map(|warning| format!("warning: {warning}\n")));
+    let (mut verdict, finding) = verdict(&run, &view, script, doubt.as_deref());
+    let warnings = shown.account.warnings();
+    let notices = warnings.iter().map(|warning| notices::of_coverage(warning, Level::Warning)).collect();
+    let account = Account { notices, ..Account::default() };
+    if has_passed {
+        verdict += &account.warning_clause();
     }
+    coverage.text =
+        format!("{verdict}\n  {finding} {}\n{}", remarks.replace('\n', " "), account.all_remarks());
     sections.extend((!remarks.is_empty()).then_some(remarks));
 
     let mut figure = Vec::new();
@@ -145,17 +151,17 @@ fn verdict(run: &ScenarioRun<'_>, view: &View<'_>, script: &Script, doubt: Optio
     let history = &run.trial.run.history;
     if let Some(explanation) = run.explanation {
         let finding = view.telling.violation_sentence();
-        return (format!("✗ Not linearizable: {}", explanation.kind.title().to_lowercase()), finding);
+        return (violation_headline(explanation), finding);
     }
     if let Some(failure) = run.failure() {
         return (format!("✗ {}", failure.headline()), failure.in_script(script).sentence());
     }
 
-    let but = doubt.map(|doubt| format!(", but {doubt}")).unwrap_or_default();
+    let but = doubt.map(|doubt| format!(", BUT {}", doubt.to_uppercase())).unwrap_or_default();
     let verdict = match run.trial.verdict_kind() {
-        _ if run.scenario.clients.is_empty() => format!("✓ No invariant violated{but}"),
-        _ if history.is_vacuous() => "? No successful operations".to_owned(),
-        VerdictKind::Linearizable => format!("✓ Linearizable{but}"),
+        _ if run.scenario.clients.is_empty() => format!("✓ NO INVARIANT VIOLATED{but}"),
+        _ if history.is_vacuous() => "? NO SUCCESSFUL OPERATIONS".to_owned(),
+        VerdictKind::Linearizable => format!("✓ LINEARIZABLE{but}"),
         other => format!("? The history is {}", other.name().replace('-', " ")),
     };
     (verdict, String::new())

@@ -232,13 +232,13 @@ fn script_page_gets_a_figure_with_the_verdict_and_the_comparison() {
     let failover = "A writes X=5\nA writes X=10 reaching n1\ncrash n1\npromote n2\nB reads X at n2";
     let election = "log n1 1 2\nlog n2 1\ntimeout n2\ntimeout n1\nshow";
     for (text, strategy, phrases) in [
-        (failover, "", ["Not linearizable: stale read", "Client B read X=5"]),
-        (failover, "raft", ["✓ Linearizable", "Step 2 stays open"]),
-        (election, "", ["✓ No invariant violated", "n1 refuses to vote for n2"]),
+        (failover, "", ["NOT LINEARIZABLE: stale read", "Client B read X=5"]),
+        (failover, "raft", ["✓ LINEARIZABLE", "Step 2 stays open"]),
+        (election, "", ["✓ NO INVARIANT VIOLATED", "n1 refuses to vote for n2"]),
         (
             "strategy abd\nA writes X=1\ndeliver all",
             "",
-            ["✓ Linearizable, but see step 2", "no such message"],
+            ["✓ LINEARIZABLE, BUT SEE STEP 2", "no such message"],
         ),
     ] {
         let request = serde_json::json!({ "do": "script", "text": text, "strategy": strategy }).to_string();

@@ -71,7 +71,7 @@ test("a clone plays the failover, lets clicks change its verdict, and saves what
     "crash n1",
     "promote n2",
     "B reads X at n2",
-    "✗ Not linearizable: stale read",
+    "✗ NOT LINEARIZABLE: stale read",
   ]);
   assert.match(await page.textContent(".step-notes"), /Client B read X=5 after the write of X=10/);
 
@@ -81,19 +81,19 @@ test("a clone plays the failover, lets clicks change its verdict, and saves what
   await settle(page);
   assert.match(await text(page), /reaching n1\ndeliver n1 to n2\ncrash n1\n/);
   assert.equal(await page.textContent(".caption"), "deliver n1 to n2");
-  assert.equal(await page.textContent(".verdict"), "✓ Linearizable under single-leader");
+  assert.equal(await page.textContent(".verdict"), "✓ LINEARIZABLE under single-leader");
   assert.equal(await fingerprintOfSaved(page), await page.getAttribute(".result", "data-fingerprint"));
 
   await click(page, "Undo");
   await page.selectOption("select[name=strategy]", "raft");
   await settle(page);
-  assert.equal(await page.textContent(".verdict"), "✓ Linearizable under raft");
+  assert.equal(await page.textContent(".verdict"), "✓ LINEARIZABLE under raft");
   assert.match(await page.textContent(".output"), /Step 2 stays open/);
   assert.equal(await fingerprintOfSaved(page), await page.getAttribute(".result", "data-fingerprint"));
 
   const linked = await openPage({ hash: new URL(page.url()).hash });
   assert.equal(await text(linked.page), await text(page));
-  assert.equal(await linked.page.textContent(".verdict"), "✓ Linearizable under raft");
+  assert.equal(await linked.page.textContent(".verdict"), "✓ LINEARIZABLE under raft");
   await linked.close();
   await close();
 });
@@ -119,7 +119,7 @@ test("the keyboard alone adds a step, plays it and undoes it", async () => {
   assert.equal(await page.textContent(".caption"), "deliver to n2");
 
   await page.keyboard.press("End");
-  assert.equal(await page.textContent(".caption"), "✓ Linearizable");
+  assert.equal(await page.textContent(".caption"), "✓ LINEARIZABLE");
   await page.keyboard.press("Control+z");
   assert.equal(await text(page), original);
   await close();

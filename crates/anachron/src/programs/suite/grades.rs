@@ -1,7 +1,8 @@
 //! The results of a suite, as text, JSON Lines, JUnit XML and Gradescope's JSON.
 
+use anachron_report::notice::{self, Account, Notice, Shown, Subject};
 use anachron_report::text::{paragraph, sanitize};
-use anachron_report::{Style, jsonl, junit};
+use anachron_report::{Style, jsonl};
 use serde_json::{Value as Json, json};
 
 use super::traceback::Traceback;
@@ -195,16 +196,30 @@ impl<'s> Grades<'s> {
 
     /// Renders a JUnit XML document. The format has no field for points.
     pub fn junit(&self) -> String {
-        let case = |grade: &Grade<'_>| junit::Case {
-            name: grade.name().to_owned(),
-            file: self.suite.path.display().to_string(),
-            outcome: grade.failure.as_ref().map_or(junit::Outcome::Passed, |failure| {
-                junit::Outcome::Failed(failure.message.clone(), failure.text(true, Style::default()))
-            }),
+        self.account().junit(&self.suite.title)
+    }
+
+    /// Returns the account of the suite, with a subject for each case.
+    #[doc(hidden)]
+    pub fn account(&self) -> Account {
+        let subject = |grade: &Grade<'_>| {
+            let failure = grade.failure.as_ref().map(|failure| {
+                Notice::failure(notice::Failure::Violation, "failed-case", &*failure.message)
+                    .with_details(failure.text(true, Style::default()))
+                    .shown(Shown::InResult)
+            });
+            let note = grade.warning().map(|text| Notice::note("incomplete-case", text));
+            Subject {
+                file: self.suite.path.display().to_string(),
+                notices: failure.into_iter().chain(note).collect(),
+                ..Subject::new(grade.name(), format!("{} of {}", grade.score(), grade.case.points))
+            }
         };
-        let suite =
-            junit::Suite { name: self.suite.title.clone(), cases: self.grades.iter().map(case).collect() };
-        junit::document(&self.suite.title, &[suite])
+        Account::new(
+            &*self.suite.title,
+            format!("score {}", self.score()),
+            self.grades.iter().map(subject).collect(),
+        )
     }
 
     /// Renders the `results.json` of a Gradescope autograder.

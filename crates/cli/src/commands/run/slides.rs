@@ -6,10 +6,11 @@ use std::path::Path;
 
 use anachron::runs::Report;
 use anachron::scenarios::Source;
+use anachron_report::notice::Notice;
 use anachron_report::number::count;
 
 use crate::exit::CliError;
-use crate::output::note;
+use crate::output::Output;
 use crate::output_target::{Outputs, check_directory, display_path};
 
 /// Checks before the run that it will have slides, and that they can be written.
@@ -32,6 +33,7 @@ pub(super) fn write(
     report: &Report<'_>,
     printed: String,
     outputs: &mut Outputs,
+    output: &Output,
 ) -> Result<(), CliError> {
     let slides = report.html()?.printed(printed).slides();
     fs::create_dir_all(directory).map_err(|error| {
@@ -47,20 +49,21 @@ pub(super) fn write(
         outputs.open(&directory.join(&name))?.write(|file| file.write_all(slide.as_bytes()))?;
         written.push(name);
     }
-    warn_about_other_slides(directory, &written);
+    output.notify_all(other_slides(directory, &written));
     Ok(())
 }
 
 /// Names the slides that a longer script has left in the directory. They are not deleted, because the user may have edited them.
-fn warn_about_other_slides(directory: &Path, written: &[String]) {
+fn other_slides(directory: &Path, written: &[String]) -> Option<Notice> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     let mut others: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
     others.retain(|name| name.starts_with("step-") && !written.contains(name));
-    let Some(first) = others.iter().min() else { return };
-    note(&format!(
-        "warning: `{}` also has {} from another run, starting with `{}`\nhint: delete them, or choose an empty directory",
+    let first = others.iter().min()?;
+    let text = format!(
+        "`{}` also has {} from another run, starting with `{}`",
         display_path(directory),
         count(others.len() as u64, "slide"),
         display_path(first.as_ref())
-    ));
+    );
+    Some(Notice::note("leftover-slides", text).with_hint("delete them, or choose an empty directory"))
 }

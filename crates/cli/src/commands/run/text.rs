@@ -1,9 +1,9 @@
-//! The argument-dependent parts of the output of `anachron run`: the header, notes and suggested commands.
+//! The argument-dependent parts of the output of `anachron run`: the header and suggested commands.
 
 use anachron::check::VerdictKind;
 use anachron::runs::{Advice, MAX_OTHER_VARIANTS, Report, Status, strategy_line};
 use anachron::scenarios::{quote, quote_path};
-use anachron::{Scenario, Value, Variant, VirtualTime};
+use anachron::{Scenario, Value, Variant};
 use anachron_report::number::count;
 use anachron_report::text::{self, paragraph};
 use anachron_report::{Style, jsonl};
@@ -62,32 +62,6 @@ fn drawn_options(scenario: &Scenario, variant: &Variant, style: Style) -> String
 /// Returns the title of a script, and its strategy as a `strategy` line would give it.
 fn script_header(title: &str, variant: &Variant, style: Style) -> String {
     paragraph("", title, style) + &paragraph("Strategy: ", &strategy_line(&variant.strategy), style)
-}
-
-/// Returns a `(resource, limit, note)` tuple for each limit that a run reached.
-pub(super) fn limit_notes(
-    steps: Option<u64>,
-    traced: Option<(VirtualTime, VirtualTime)>,
-    events: usize,
-) -> Vec<(&'static str, u64, String)> {
-    let steps = steps.map(|steps| {
-        let note = format!(
-            "The run stopped at the limit of {}, so the verdict covers only the history up to that point. To stay within \
-             the limit, use a shorter `duration`, fewer operations or longer timeouts.",
-            count(steps, "step")
-        );
-        ("steps", steps, note)
-    });
-    let trace = traced.map(|(from, until)| {
-        let interval =
-            if from == VirtualTime::ZERO { format!("up to {until}") } else { format!("from {from} to {until}") };
-        let note = format!(
-            "The trace was truncated: it is complete {interval}, and otherwise records only faults, crashes, pauses and role \
-             changes. The verdict covers the entire run. `--trace <FILE>` keeps as much as fits in memory."
-        );
-        ("events", events as u64, note)
-    });
-    steps.into_iter().chain(trace).collect()
 }
 
 /// Returns what to try next, the files that were written, and the replay command.

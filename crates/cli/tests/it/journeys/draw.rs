@@ -34,10 +34,12 @@ pub(super) enum Step {
     Edit,
     /// Copies the sweep file to another directory, with another name, date and line ends.
     Move,
+    /// Repeats the search and one of its runs with every output, and compares those.
+    Outputs,
 }
 
 /// The share of the journeys that take each step, in percent.
-const STEP_PERCENT: [(Step, u64); 12] = [
+const STEP_PERCENT: [(Step, u64); 13] = [
     (Step::PrintedCommands, 60),
     (Step::Merge, 50),
     (Step::Plot, 10),
@@ -50,6 +52,7 @@ const STEP_PERCENT: [(Step, u64); 12] = [
     (Step::OpenRun, 50),
     (Step::Edit, 60),
     (Step::Move, 30),
+    (Step::Outputs, 50),
 ];
 
 /// The share of the searches that print JSON, and of those that use `--chaos` besides drawing it as an option.
@@ -78,6 +81,10 @@ static DEFINED: LazyLock<BTreeMap<&str, Vec<String>>> =
 pub(super) struct Random(u64);
 
 impl Random {
+    pub(super) fn new(seed: u64) -> Self {
+        Self(seed)
+    }
+
     pub(super) fn below(&mut self, limit: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

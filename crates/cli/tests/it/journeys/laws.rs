@@ -9,7 +9,8 @@ use anachron::sweeps::Results;
 use serde_json::{Value as Json, json};
 
 use super::draw::{CUSTOM, Journey, Random, Step, draw_presentation, with_options};
-use super::shell::{Output, Shell, custom_executable, records, standard_executable};
+use super::outputs::ensure_agreement;
+use super::shell::{Output, PIPE, Shell, custom_executable, records, standard_executable};
 use crate::harness::report_skip;
 
 /// A broken law.
@@ -96,6 +97,7 @@ pub(super) fn travel(Journey { search, steps, random }: &Journey) -> Result<Endi
             Step::Python => trip.python(),
             Step::Edit => trip.edit(),
             Step::Move => trip.move_sweep_file(),
+            Step::Outputs => trip.compare_outputs(),
         }?;
     }
     Ok(Ending::Completed)
@@ -277,6 +279,19 @@ impl Trip<'_> {
             ensure_equal(6, "the records", [found, records(&original.stdout, kind)], &output)?;
         }
         Ok(())
+    }
+
+    fn compare_outputs(&self) -> Result<(), Breach> {
+        // A pipe can be read only once, and a second search would find the files of the first.
+        if !self.search.contains(PIPE)
+            && !self.has("--cases")
+            && !self.has("--replace")
+            && !self.has("--shard")
+            && !self.has("--every-run")
+        {
+            ensure_agreement(&self.shell, self.search)?;
+        }
+        ensure_agreement(&self.shell, &format!("run all.jsonl --strict {}", self.program_arguments()))
     }
 
     fn commands(&self) -> Vec<String> {

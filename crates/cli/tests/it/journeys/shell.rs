@@ -149,7 +149,10 @@ impl Shell {
 
     /// Runs any command, and applies the first law.
     pub(super) fn run(&self, mut command: Command, line: String) -> Result<Output, Breach> {
-        let result = command.current_dir(self.dir.path()).env_remove("GITHUB_ACTIONS").output().unwrap();
+        if command.get_envs().all(|(name, _)| name != "GITHUB_ACTIONS") {
+            command.env_remove("GITHUB_ACTIONS");
+        }
+        let result = command.current_dir(self.dir.path()).output().unwrap();
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let output = Output {
             command: line,

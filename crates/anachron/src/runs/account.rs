@@ -1,0 +1,116 @@
+//! Builds the account of one run: what is wrong with it, and what qualifies its verdict.
+//!
+//! ```text
+//! run failover --variant raft --expect not-linearizable
+//!   ─▶ failure `unmet-expectation`: expected `not-linearizable`, but the verdict is `linearizable`
+//! ```
+
+use anachron_experiment::CoverageWarning;
+use anachron_experiment::assess::{Expectation, LINEARIZABILITY, Policy, Severity};
+use anachron_page::notices;
+use anachron_report::Style;
+use anachron_report::notice::{Account, Failure, Level, Notice, Shown, Subject};
+use anachron_report::number::count;
+use anachron_vocabulary::VirtualTime;
+
+use super::Report;
+use crate::check::{AnomalyKind, VerdictKind};
+
+impl Report<'_> {
+    /// Returns the account of the run. Its warnings have remedies, which take further runs.
+    ///
+    /// If `has_nearby` is set, a hint may refer to the line `Nearby:` of the run's text.
+    #[doc(hidden)]
+    pub fn account(&self, expectation: Option<Expectation>, has_nearby: bool, style: Style) -> Account {
+        self.account_with(expectation, &self.warnings_after_text(has_nearby, style))
+    }
+
+    /// Like [`account`](Self::account), without an expectation or remedies.
+    pub(super) fn plain_account(&self) -> Account {
+        self.account_with(None, &self.warnings())
+    }
+
+    fn account_with(&self, expectation: Option<Expectation>, warnings: &[CoverageWarning]) -> Account {
+        let verdict = describe(self.run.verdict(), self.anomaly());
+        let mut subject = Subject::new(&*self.variant().name, &*verdict);
+        subject.notices = self.failure_notices(expectation);
+        subject.notices.extend(warning_notices(warnings));
+
+        // The text of the run has these in places of their own.
+        let promise = self.unkept_promise().map(|text| Notice::note("no-promise", text));
+        let aftermath =
+            self.unrequired_failures().into_iter().map(|text| Notice::note("after-healing", text));
+        let notes = promise.into_iter().chain(aftermath).chain(self.notes(Style::default()));
+        subject.notices.extend(notes.chain(self.coverage_notes()).map(|note| note.shown(Shown::InResult)));
+        subject.notices.extend(self.limit_notes());
+        Account::new(&*self.source().scenario.id, verdict, vec![subject])
+    }
+
+    /// Returns the findings, of which the worst has the weight of the run's status.
+    fn failure_notices(&self, expectation: Option<Expectation>) -> Vec<Notice> {
+        let result = self.status_under(Policy::RUN.expecting(expectation)).severity();
+        // An expectation alone decides about the verdict.
+        let findings = self.assessment.findings().iter();
+        let findings = findings.filter(|finding| finding.rule != LINEARIZABILITY || expectation.is_none());
+        let mut found = notices::of_findings(findings, &self.assessment.excused(), result);
+
+        let Some(failure) = notices::failure(result) else { return found };
+        let (verdict, anomaly) = (self.run.verdict(), self.anomaly());
+        let actual = describe(verdict, anomaly);
+        match expectation.filter(|expected| expected.severity(verdict, anomaly) == result) {
+            Some(expected) if result == Severity::Violation => {
+                let text = format!(
+                    "expected `{}`, but found `{actual}`",
+                    describe(expected.verdict, expected.anomaly)
+                );
+                found.insert(0, Notice::failure(Failure::Violation, "unmet-expectation", text));
+            }
+            // A mode that permits the verdict has no finding about it.
+            _ if found.iter().all(|notice| notice.level != Level::Failure(failure)) => {
+                let text = format!("the verdict is `{actual}`");
+                found.insert(0, Notice::failure(failure, "verdict", text).shown(Shown::InResult));
+            }
+            _ => {}
+        }
+        found
+    }
+
+    /// Says that the run or its trace was cut short.
+    fn limit_notes(&self) -> impl Iterator<Item = Notice> {
+        let steps = self.stopped_after_steps().map(|steps| {
+            let text = format!(
+                "the run stopped at the limit of {}, so the verdict covers only the history up to that point",
+                count(steps, "step")
+            );
+            Notice::note("step-limit", text).with_hint(
+                "to stay within the limit, use a shorter `duration`, fewer operations or longer timeouts",
+            )
+        });
+        let trace = self.traced_interval().map(|(from, until)| {
+            let start = if from == VirtualTime::ZERO { "up".to_owned() } else { format!("from {from}") };
+            let text = format!(
+                "the trace was truncated: it is complete {start} to {until}, and otherwise records only faults, crashes, \
+                 pauses and role changes; the verdict covers the entire run"
+            );
+            Notice::note("truncated-trace", text).with_hint("`--trace <FILE>` keeps as much as fits in memory")
+        });
+        steps.into_iter().chain(trace)
+    }
+}
+
+/// Returns a verdict as `--expect` spells it, such as `not-linearizable:stale-read`.
+fn describe(verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> String {
+    anomaly
+        .map_or_else(|| verdict.name().to_owned(), |anomaly| format!("{}:{}", verdict.name(), anomaly.name()))
+}
+
+/// Converts the warnings of a run. Of the idle faults with the same name and remedy, a terminal shows only the first by default.
+pub(crate) fn warning_notices(warnings: &[CoverageWarning]) -> Vec<Notice> {
+    let convert = |(index, warning): (usize, &CoverageWarning)| {
+        let is_alike = |other: &CoverageWarning| other.name == warning.name && other.hint == warning.hint;
+        let is_repeated = warning.is_about_idle_fault() && warnings[..index].iter().any(is_alike);
+        let shown = if is_repeated { Shown::IfVerbose } else { Shown::Always };
+        notices::of_coverage(warning, Level::Warning).shown(shown)
+    };
+    warnings.iter().enumerate().map(convert).collect()
+}
