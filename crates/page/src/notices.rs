@@ -2,11 +2,11 @@
 //!
 //! ```text
 //! Finding { kind: Invariant, rule: "election-safety", … }  ─▶  failure `invariant`: Election Safety violated: …
-//! CoverageWarning { name: "partition", … }                 ─▶  warning `idle-fault`: the partition had no effect
+//! CoverageWarning { name: "partition", … }                 ─▶  warning `not-exercised`: the partition had no effect
 //! ```
 
-use anachron_experiment::CoverageWarning;
 use anachron_experiment::assess::{Finding, Kind, Severity};
+use anachron_experiment::{Coverage, CoverageWarning};
 use anachron_report::notice::{Failure, Level, Notice, Shown};
 
 /// Returns the failure of a result with this severity, or `None` for a pass.
@@ -55,14 +55,7 @@ fn of_finding(finding: &Finding, limit: Severity) -> Notice {
     Notice::new(level, code, text).with_details(details)
 }
 
-/// Returns the notice that a part of a scenario was not exercised.
-pub fn of_coverage(warning: &CoverageWarning, level: Level) -> Notice {
-    let code = if warning.is_about_idle_fault() {
-        "idle-fault"
-    } else if warning.is_about_operations() {
-        "untested-operations"
-    } else {
-        "not-exercised"
-    };
-    Notice::new(level, code, &*warning.text).with_hint(&*warning.hint)
+/// Returns the notice for one of the warnings or notes of `coverage`.
+pub fn of_coverage(coverage: &Coverage, warning: &CoverageWarning, level: Level) -> Notice {
+    Notice::new(level, coverage.code_of(warning), &*warning.text).with_hint(&*warning.hint)
 }

@@ -345,7 +345,8 @@ impl ClusterRun {
         found.extend(known.map(|notice| notice.shown(Shown::InResult)));
         found.extend(self.report.notes().iter().map(|note| Notice::note("history", note)));
         found.extend(unsupported_notes(&self.outcome));
-        found.extend(warning_notices(&self.account_for_warnings().warnings()));
+        let coverage = self.account_for_warnings();
+        found.extend(warning_notices(&coverage, &coverage.warnings()));
 
         if matches!(self.finding, Some(Finding::TestFailed(_))) && !self.has_started_fault() {
             let hint =

@@ -42,8 +42,9 @@ impl TestRun<'_> {
 
         // What a run has not exercised matters little once it has failed.
         let shown = if self.status() == Status::Pass { Shown::Always } else { Shown::IfVerbose };
+        let coverage = self.exercised();
         found.extend(
-            warning_notices(&self.exercised().warnings()).into_iter().map(|notice| notice.shown(shown)),
+            warning_notices(&coverage, &coverage.warnings()).into_iter().map(|notice| notice.shown(shown)),
         );
         if self.is_deterministic() == Some(false) {
             let text =

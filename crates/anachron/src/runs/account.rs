@@ -5,8 +5,8 @@
 //!   ─▶ failure `unmet-expectation`: expected `not-linearizable`, but the verdict is `linearizable`
 //! ```
 
-use anachron_experiment::CoverageWarning;
 use anachron_experiment::assess::{Expectation, LINEARIZABILITY, Policy, Severity};
+use anachron_experiment::{Coverage, CoverageWarning};
 use anachron_page::notices;
 use anachron_report::Style;
 use anachron_report::notice::{Account, Failure, Level, Notice, Shown, Subject};
@@ -34,7 +34,7 @@ impl Report<'_> {
         let verdict = describe(self.run.verdict(), self.anomaly());
         let mut subject = Subject::new(&*self.variant().name, &*verdict);
         subject.notices = self.failure_notices(expectation);
-        subject.notices.extend(warning_notices(warnings));
+        subject.notices.extend(warning_notices(&self.coverage, warnings));
 
         // The text of the run has these in places of their own.
         let promise = self.unkept_promise().map(|text| Notice::note("no-promise", text));
@@ -105,12 +105,12 @@ fn describe(verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> String {
 }
 
 /// Converts the warnings of a run. Of the idle faults with the same name and remedy, a terminal shows only the first by default.
-pub(crate) fn warning_notices(warnings: &[CoverageWarning]) -> Vec<Notice> {
+pub(crate) fn warning_notices(coverage: &Coverage, warnings: &[CoverageWarning]) -> Vec<Notice> {
     let convert = |(index, warning): (usize, &CoverageWarning)| {
         let is_alike = |other: &CoverageWarning| other.name == warning.name && other.hint == warning.hint;
         let is_repeated = warning.is_about_idle_fault() && warnings[..index].iter().any(is_alike);
         let shown = if is_repeated { Shown::IfVerbose } else { Shown::Always };
-        notices::of_coverage(warning, Level::Warning).shown(shown)
+        notices::of_coverage(coverage, warning, Level::Warning).shown(shown)
     };
     warnings.iter().enumerate().map(convert).collect()
 }

@@ -70,7 +70,7 @@ impl Report<'_> {
         // The other notes are about what a search has not reached, which one run cannot be expected to.
         let notes = self.coverage.notes().into_iter();
         let notes = notes.filter(|note| note.name == "crashes" || self.coverage.is_observation(note));
-        notes.map(|note| notices::of_coverage(&note, Level::Note)).collect()
+        notes.map(|note| notices::of_coverage(&self.coverage, &note, Level::Note)).collect()
     }
 }
 

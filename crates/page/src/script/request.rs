@@ -131,7 +131,10 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
     let doubt = qualification(&shown.account.warned_steps());
     let (mut verdict, finding) = verdict(&run, &view, script, doubt.as_deref());
     let warnings = shown.account.warnings();
-    let notices = warnings.iter().map(|warning| notices::of_coverage(warning, Level::Warning)).collect();
+    let notices = warnings
+        .iter()
+        .map(|warning| notices::of_coverage(&shown.account, warning, Level::Warning))
+        .collect();
     let account = Account { notices, ..Account::default() };
     if has_passed {
         verdict += &account.warning_clause();
