@@ -41,8 +41,8 @@ impl Report<'_> {
         let aftermath =
             self.unrequired_failures().into_iter().map(|text| Notice::note("after-healing", text));
         let notes = promise.into_iter().chain(aftermath).chain(self.notes(Style::default()));
-        subject.notices.extend(notes.chain(self.coverage_notes()).map(|note| note.shown(Shown::InResult)));
-        subject.notices.extend(self.limit_notes());
+        let notes = notes.chain(self.coverage_notes()).chain(self.limit_notes());
+        subject.notices.extend(notes.map(|note| note.shown(Shown::InResult)));
         Account::new(&*self.source().scenario.id, verdict, vec![subject])
     }
 
@@ -76,10 +76,10 @@ impl Report<'_> {
     }
 
     /// Says that the run or its trace was cut short.
-    fn limit_notes(&self) -> impl Iterator<Item = Notice> {
+    pub(super) fn limit_notes(&self) -> Vec<Notice> {
         let steps = self.stopped_after_steps().map(|steps| {
             let text = format!(
-                "the run stopped at the limit of {}, so the verdict covers only the history up to that point",
+                "The run stopped at the limit of {}, so the verdict covers only the history up to that point",
                 count(steps, "step")
             );
             Notice::note("step-limit", text).with_hint(
@@ -89,12 +89,12 @@ impl Report<'_> {
         let trace = self.traced_interval().map(|(from, until)| {
             let start = if from == VirtualTime::ZERO { "up".to_owned() } else { format!("from {from}") };
             let text = format!(
-                "the trace was truncated: it is complete {start} to {until}, and otherwise records only faults, crashes, \
-                 pauses and role changes; the verdict covers the entire run"
+                "The trace was truncated: it is complete {start} to {until}, and otherwise records only faults, crashes, \
+                 pauses and role changes. The verdict covers the entire run"
             );
             Notice::note("truncated-trace", text).with_hint("`--trace <FILE>` keeps as much as fits in memory")
         });
-        steps.into_iter().chain(trace)
+        steps.into_iter().chain(trace).collect()
     }
 }
 

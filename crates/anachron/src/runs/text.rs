@@ -61,12 +61,14 @@ impl Report<'_> {
         self.text_with_cause(self.tested_cause(wording.style), layout, wording)
     }
 
-    pub(super) fn text_with_cause(
-        &self,
-        mut cause: Option<Cause>,
-        layout: Layout,
-        wording: Wording,
-    ) -> String {
+    pub(super) fn text_with_cause(&self, cause: Option<Cause>, layout: Layout, wording: Wording) -> String {
+        join(vec![
+            self.result_sections(cause, layout, wording),
+            notes_text(&self.limit_notes(), wording.style),
+        ])
+    }
+
+    fn result_sections(&self, mut cause: Option<Cause>, layout: Layout, wording: Wording) -> String {
         let style = wording.style;
         let content = &self.report_input().content_with(cause.as_ref(), style);
         if let Some(script) = self.experiment().simulation_settings().script.as_ref() {

@@ -128,7 +128,7 @@ fn output_and_further_runs_are_bounded() {
         let scenario = json!({"variants": variants, "clients": clients, "faults": faults});
         TestDir::new().write("s.json", scenario.to_string()).anachron(&format!("run s.json {options}")).run()
     };
-    output(1, "--strict").assert_code(5).assert_stderr_has("199 more with `-v`");
+    output(1, "--strict").assert_code(5).assert_stderr_has("199 further warnings");
     assert_eq!(output(25, "-v").stdout.matches("not run").count(), 4);
     output(1_001, "-v").assert_code(2).assert_stderr_has("at most 1000 variants");
 }

@@ -97,7 +97,12 @@ fn a_seed_has_the_same_faults_alone_and_in_a_range() {
     let dir = directory();
     let run = |seeds| {
         let flags = format!("--nodes 1 --time-limit 10 --nemesis kill --output jsonl {seeds}");
-        run_or_skip(test(&dir, "lin-kv", &flags, "")).map(|output| record(&output, "test"))
+        run_or_skip(test(&dir, "lin-kv", &flags, "")).map(|output| {
+            // A search also has the notices of its totals.
+            let mut record = record(&output, "test");
+            record["notices"].take();
+            record
+        })
     };
     let Some(single) = run("--seed 0") else { return };
     assert!(single["replay"].as_str().unwrap().contains("--generator swarm --seed 0"), "{single}");
