@@ -5,7 +5,7 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_scenario::{Check, Scenario};
+use anachron_scenario::{Check, Checks, Scenario};
 use anachron_sim::{
     AMBUSH_CUES, AfterTimeout, AmbushLimits, Distribution, Fault, NodeChoice, ScheduledFault, UnsyncedTail,
     Workload,
@@ -154,6 +154,11 @@ impl Chaos<'_> {
         scenario.faults.retain(|scheduled| scheduled.label != PLACEHOLDER);
         anachron_sorted::by_key(&mut scenario.faults, |fault| fault.at);
         scenario.keep_fault_times();
+        // The user's settings have replaced the template's checks. Without any, the rehearsal would derive them from the
+        // template's ID, which costs more than the run.
+        if scenario.stated_checks().is_none() {
+            scenario.set_checks(Some(Checks::of_mode(self.full.mode.name, None, Vec::new())));
+        }
 
         let median = scenario.cluster.network.between_nodes.latency.sample([u64::MAX / 2; 2]);
         let flight_time = median.max(VirtualDuration::micros(500)).saturating_mul(2 * limits.time_scale);
