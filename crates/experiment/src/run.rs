@@ -15,7 +15,7 @@ use anachron_watch::RunObserver;
 use anachron_watch::metrics::{MetricsCollector, TraceDetails};
 
 use crate::RunResult;
-use crate::assess::{Evidence, Finding, Observed, Requirements, convergence};
+use crate::assess::{Backlog, Evidence, Finding, Observed, Requirements, convergence};
 use crate::campaign::{CoverageObserver, with_stated_checks};
 use crate::check::{Limits, check_history};
 use crate::coverage::{ActivityObserver, Checklist, Coverage};
@@ -457,6 +457,9 @@ impl Experiment {
         interrupted: &AtomicBool,
     ) -> (RunResult, Observed) {
         let mut observer = self.states_observer(environment);
+        if self.requirements.is_some_and(|requirements| requirements.promised.is_some()) {
+            observer.backlog = Backlog::new(self.strategy.declared(), environment);
+        }
         // Only a program's run is long enough to be worth interrupting.
         let stop = if self.strategy.declared().is_program { interrupted } else { &AtomicBool::new(false) };
         let run = self.strategy.run_until(environment, &mut observer, stop);
@@ -464,7 +467,8 @@ impl Experiment {
         let violations = self.review.violations(observer.monitor, self.keeps_commits);
         let (result, failures) = self.check_run(environment.seed, run, violations, limits, interrupted);
         self.review.add_notes(self, environment, &result, &failures, &mut states);
-        (result, Observed { states, faults: environment.faults.len(), failures, ..Observed::default() })
+        let (faults, is_backlog_done) = (environment.faults.len(), observer.is_backlog_done);
+        (result, Observed { states, faults, failures, is_backlog_done, ..Observed::default() })
     }
 
     /// Runs one seed without monitoring or checking it.
@@ -588,7 +592,8 @@ impl Experiment {
         self.review.add_notes(self, &environment, &result, &failures, coverage);
         let (collected, details) =
             observer.meter.finish_workload(workload_end(&result.run.history, self.world.duration));
-        let recorded = Observed { account, states, trace, details: Some(details), faults: 0, failures };
+        let recorded =
+            Observed { account, states, trace, details: Some(details), failures, ..Observed::default() };
         (RunResult { seen: collected, ..result }, recorded)
     }
 

@@ -102,6 +102,8 @@ pub struct Observed {
     pub faults: usize,
     /// The failures that the scenario does not expect, before a campaign's requirements are applied.
     pub(crate) failures: Vec<Finding>,
+    /// Whether the nodes were seen to finish their handoffs and purges, with [`Recording::States`].
+    pub(crate) is_backlog_done: bool,
 }
 
 impl<'a> Assessor<'a> {
@@ -151,7 +153,7 @@ impl<'a> Assessor<'a> {
             }
             None => (None, experiment.classify(&result)),
         };
-        let run = Checked { result, failures: std::mem::take(&mut observed.failures), anomaly, level: None };
+        let run = Checked::new(result, &mut observed, anomaly);
         let (Checked { mut result, level, .. }, mut assessment) =
             experiment.assess(run, requirements.as_ref(), self.limits, self.interrupted);
 

@@ -14,6 +14,7 @@ use anachron_vocabulary::Operation;
 use super::{Kind, Requirements};
 use crate::strategy::mode::{Consistency, Convergence, Level, Retries, Violation};
 use crate::strategy::{Declared, Mode, Promises, Purpose};
+pub(crate) use background::Backlog;
 pub use drills::DRILL;
 pub(crate) use drills::choose_drill;
 pub(crate) use history::may_lose_synced_data;

@@ -12,7 +12,8 @@ use anachron_sim::{Environment, FinalState, Run};
 use anachron_vocabulary::{Key, Value};
 
 use super::{
-    Assessment, Evidence, Finding, Kind, LINEARIZABILITY, Requirements, Retry, Subject, assess_with_retry,
+    Assessment, Evidence, Finding, Kind, LINEARIZABILITY, Observed, Requirements, Retry, Subject,
+    assess_with_retry,
 };
 use crate::campaign::{incomplete_after_healing, is_probe_client};
 use crate::check::Limits;
@@ -32,6 +33,16 @@ pub(crate) struct Checked {
     pub anomaly: Option<AnomalyKind>,
     /// Whether the history satisfies the mode's weaker guarantee, if it has one that can be checked.
     pub level: Option<State>,
+    /// Whether the run has shown that handoffs and purges finish, so that it need not be repeated for that.
+    is_backlog_done: bool,
+}
+
+impl Checked {
+    /// Takes the failures out of a run's observations.
+    pub(crate) fn new(result: RunResult, observed: &mut Observed, anomaly: Option<AnomalyKind>) -> Self {
+        let failures = std::mem::take(&mut observed.failures);
+        Self { result, failures, anomaly, level: None, is_backlog_done: observed.is_backlog_done }
+    }
 }
 
 impl Experiment {
@@ -99,7 +110,7 @@ impl Simulation<'_> {
     /// Applies the checks that only a campaign's scenarios have. A retry passes the environment that it has `changed`.
     fn check(&self, run: Checked, changed: Option<Environment>) -> Checked {
         let Some(requirements) = &self.requirements else { return run };
-        let Checked { mut result, mut failures, anomaly, .. } = run;
+        let Checked { mut result, mut failures, anomaly, is_backlog_done, .. } = run;
         let (mode, options) = (&requirements.mode, &self.experiment.options);
         failures.retain(|failure| match &failure.evidence {
             Some(Evidence::LostValues(values)) => values.len() > updates_during_probes(&result.run.history),
@@ -127,14 +138,14 @@ impl Simulation<'_> {
         // A panic ends the run early, so the run says nothing about liveness or convergence.
         if result.panic().is_none() {
             self.check_recovery(&result.run, requirements, &mut failures);
-            failures.extend(self.check_promises(&result, requirements, changed));
+            failures.extend(self.check_promises(&result, requirements, changed, is_backlog_done));
         }
         failures.extend(result.expected_breaches.drain(..).map(|violation| Finding::from(&violation)));
         // A program that has exited or broken the protocol explains any request that is left unanswered.
         if self.experiment.strategy.declared().is_program && failures.iter().any(Finding::is_violation) {
             failures.retain(|failure| failure.kind != Kind::Liveness);
         }
-        Checked { result, failures, anomaly, level }
+        Checked { result, failures, anomaly, level, is_backlog_done }
     }
 
     fn check_promises(
@@ -142,13 +153,15 @@ impl Simulation<'_> {
         result: &RunResult,
         requirements: &Requirements,
         changed: Option<Environment>,
+        is_backlog_done: bool,
     ) -> Vec<Finding> {
         let Some((promised, faults_end)) = requirements.promised.zip(requirements.faults_end) else {
             return Vec::new();
         };
         let Self { experiment, limits, interrupted, .. } = *self;
         let environment = changed.unwrap_or_else(|| experiment.environment(result.seed));
-        let mut findings = promised.check_progress(experiment, &environment, &result.run, faults_end);
+        let mut findings =
+            promised.check_progress(experiment, &environment, &result.run, faults_end, is_backlog_done);
         // A linearizable history keeps every weaker promise.
         if !requirements.mode.is_linearizable() && result.verdict_kind() != VerdictKind::Linearizable {
             findings.extend(promised.check_history(
@@ -191,15 +204,12 @@ impl Subject for Simulation<'_> {
     type Error = Infallible;
 
     fn execute(&self, environment: Environment) -> Result<Checked, Infallible> {
-        let (result, observed) =
+        let (result, mut observed) =
             self.experiment.run_counting_states(&environment, self.limits, self.interrupted);
-        Ok(self.check(
-            Checked { result, failures: observed.failures, anomaly: None, level: None },
-            Some(environment),
-        ))
+        Ok(self.check(Checked::new(result, &mut observed, None), Some(environment)))
     }
 
-    fn assess(&self, Checked { result, failures, anomaly, level }: &Checked) -> Assessment {
+    fn assess(&self, Checked { result, failures, anomaly, level, .. }: &Checked) -> Assessment {
         let weaker =
             self.requirements.map(|requirements| requirements.mode).filter(|mode| !mode.is_linearizable());
         let consistency = match (weaker, level) {

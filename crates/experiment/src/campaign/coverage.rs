@@ -5,12 +5,13 @@
 //! [`Context::sometimes`](anachron_node::Context::sometimes).
 
 use anachron_history::History;
-use anachron_node::{Claim, LogOutline};
+use anachron_node::{Claim, LogOutline, VersionFact};
 use anachron_sim::Run;
 use anachron_trace::{Activity, Audit, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 use crate::Coverage;
+use crate::assess::Backlog;
 use crate::strategy::description::Situation;
 use crate::watch::InvariantMonitor;
 
@@ -26,6 +27,10 @@ const UNSYNCED_DATA: &str = Situation::UNSYNCED_RESTART.name;
 /// Collects the coverage of one run, and passes every event on to an invariant monitor.
 pub(crate) struct CoverageObserver {
     pub(crate) monitor: InvariantMonitor,
+    /// The handoffs and purges to follow, if there are any.
+    pub(crate) backlog: Option<Backlog>,
+    /// Whether those were done when the cluster had settled. The probes that follow could finish them by accident.
+    pub(crate) is_backlog_done: bool,
     nodes: Vec<NodeState>,
     /// The leader with the highest term so far, and that term.
     leader: Option<(NodeId, u64)>,
@@ -57,6 +62,8 @@ impl CoverageObserver {
     pub(crate) fn new(monitor: InvariantMonitor, nodes: u16) -> Self {
         Self {
             monitor,
+            backlog: None,
+            is_backlog_done: false,
             nodes: vec![NodeState::default(); nodes.into()],
             leader: None,
             has_concurrent_leaders: false,
@@ -167,6 +174,20 @@ impl Observer for CoverageObserver {
             // previous log must have come from the leader.
             self.coverage.record(SNAPSHOT_INSTALLED, log.base == log.last && log.base > previous.last);
         }
+    }
+
+    fn wants_version_facts(&self) -> bool {
+        self.backlog.is_some()
+    }
+
+    fn on_version_fact(&mut self, time: VirtualTime, node: NodeId, fact: &VersionFact) {
+        if let Some(backlog) = &mut self.backlog {
+            backlog.on_version_fact(time, node, fact);
+        }
+    }
+
+    fn on_convergence_check(&mut self, time: VirtualTime) {
+        self.is_backlog_done = self.backlog.as_ref().is_some_and(|backlog| backlog.is_done(time));
     }
 
     fn on_activity(&mut self, activity: Activity) {

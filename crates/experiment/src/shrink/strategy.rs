@@ -194,13 +194,9 @@ impl Shrinker<'_> {
         let scenario = &*with_stated_checks(entry.as_ref(), scenario, variant);
         let variant = &describe::expecting_success(variant);
         let experiment = prepare(scenario, variant).map_err(ShrinkError::Experiment)?;
-        let (result, observed) = experiment.run_observed(seed, settings.limits, false, interrupted);
-        let run = Checked {
-            anomaly: experiment.classify(&result),
-            result,
-            failures: observed.failures,
-            level: None,
-        };
+        let (result, mut observed) = experiment.run_observed(seed, settings.limits, false, interrupted);
+        let anomaly = experiment.classify(&result);
+        let run = Checked::new(result, &mut observed, anomaly);
         let result = &run.result;
         let assess = |requirements: Option<Requirements>| {
             experiment.assess(run.clone(), requirements.as_ref(), settings.limits, interrupted).1

@@ -1,6 +1,7 @@
 //! Checks that handoffs and purges finish after the faults have healed.
 //!
-//! No client can see a hint or a tombstone that stays for ever, so this repeats the run and watches what the nodes store.
+//! No client can see a hint or a tombstone that stays for ever, so a [`Backlog`] watches what the nodes store. If work is left
+//! when the run has settled, the run is repeated with much more time.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -53,19 +54,16 @@ pub(super) fn unfinished_work(
     environment: &Environment,
     run: &Run,
 ) -> Option<Finding> {
-    let rules = experiment.strategy.declared().duties.versions?;
-    let has_deletes = run.history.records.iter().any(|record| record.operation == Operation::Delete);
-    let intervals = Intervals {
-        handoff: rules.handoff_interval.filter(|&interval| is_checkable(interval, environment)),
-        purge: rules.tombstone_grace.filter(|&grace| has_deletes && is_checkable(grace, environment)),
-    };
-    let longer = with_time_to_finish(environment, intervals)?;
+    let mut backlog = Backlog::new(experiment.strategy.declared(), environment)?;
+    if !run.history.records.iter().any(|record| record.operation == Operation::Delete) {
+        backlog.intervals.purge = None;
+    }
+    let longer = with_time_to_finish(environment, backlog.intervals)?;
 
     // The longer run stops as soon as the work is done, so only a failure pays for its length.
-    let healed = VirtualTime::ZERO + environment.duration;
     let is_done = AtomicBool::new(false);
-    let mut backlog = Backlog { rules, intervals, healed, work: BTreeMap::new(), is_done: &is_done };
-    if experiment.strategy.run_until(&longer, &mut backlog, &is_done).ending != Ending::TimeUp {
+    let mut observer = UntilDone { backlog: &mut backlog, is_done: &is_done };
+    if experiment.strategy.run_until(&longer, &mut observer, &is_done).ending != Ending::TimeUp {
         return None;
     }
 
@@ -79,7 +77,7 @@ pub(super) fn unfinished_work(
     };
     let (node, allowed) = (&experiment.nodes[work.node.index()], longer.afterwards?.settle);
     let text = format!("{node} has stored a {what} since {since}, and still does {allowed} after healing");
-    Some(Finding { nodes: vec![work.node], ..finding(rule, healed, text) })
+    Some(Finding { nodes: vec![work.node], ..finding(rule, backlog.healed, text) })
 }
 
 /// The interval at which each kind of work is tried, or `None` if it is not checked.
@@ -118,17 +116,41 @@ enum Task {
 type StoredVersion = (Key, Option<NodeId>, AuditedVersion);
 
 /// Follows what the nodes store, and keeps the work that they have yet to do.
-struct Backlog<'a> {
+pub(crate) struct Backlog {
     rules: VersionRules,
     intervals: Intervals,
     healed: VirtualTime,
     /// The work that arose before healing, each with its time. Gossip may bring a purged tombstone back, so later work does not count.
     work: BTreeMap<Work, VirtualTime>,
-    /// Stops the run.
-    is_done: &'a AtomicBool,
 }
 
-impl Backlog<'_> {
+impl Backlog {
+    /// Returns `None` if the options ask for no work that can be checked.
+    pub(crate) fn new(declared: Declared, environment: &Environment) -> Option<Self> {
+        let rules = declared.duties.versions?;
+        let [handoff, purge] = [rules.handoff_interval, rules.tombstone_grace]
+            .map(|interval| interval.filter(|&interval| is_checkable(interval, environment)));
+        handoff.or(purge)?;
+        let healed = VirtualTime::ZERO + environment.duration;
+        Some(Self { rules, intervals: Intervals { handoff, purge }, healed, work: BTreeMap::new() })
+    }
+
+    pub(crate) fn on_version_fact(&mut self, time: VirtualTime, node: NodeId, fact: &VersionFact) {
+        let VersionFact::Stores(stored) = fact else { return };
+        let current = self.work_in(node, stored);
+        self.work.retain(|work, _| work.node != node || current.contains(work));
+        if time < self.healed {
+            for work in current {
+                self.work.entry(work).or_insert(time);
+            }
+        }
+    }
+
+    /// Returns whether no work is left at `time`, and none can arise any more.
+    pub(crate) fn is_done(&self, time: VirtualTime) -> bool {
+        time >= self.healed && self.work.is_empty()
+    }
+
     fn work_in(&self, node: NodeId, stored: &[StoredVersion]) -> Vec<Work> {
         let must_purge = |key| {
             self.intervals.purge.is_some() && self.rules.is_replica(node, key) && is_deleted(stored, key)
@@ -153,7 +175,13 @@ fn is_deleted(stored: &[StoredVersion], key: Key) -> bool {
     register.all(|(.., version)| version.is_tombstone)
 }
 
-impl Observer for Backlog<'_> {
+/// Stops a run once its backlog is done.
+struct UntilDone<'a> {
+    backlog: &'a mut Backlog,
+    is_done: &'a AtomicBool,
+}
+
+impl Observer for UntilDone<'_> {
     fn attention(&self) -> TraceLevel {
         TraceLevel::Nothing
     }
@@ -165,15 +193,7 @@ impl Observer for Backlog<'_> {
     }
 
     fn on_version_fact(&mut self, time: VirtualTime, node: NodeId, fact: &VersionFact) {
-        if let VersionFact::Stores(stored) = fact {
-            let current = self.work_in(node, stored);
-            self.work.retain(|work, _| work.node != node || current.contains(work));
-            if time < self.healed {
-                for work in current {
-                    self.work.entry(work).or_insert(time);
-                }
-            }
-        }
-        self.is_done.store(time >= self.healed && self.work.is_empty(), Ordering::Relaxed);
+        self.backlog.on_version_fact(time, node, fact);
+        self.is_done.store(self.backlog.is_done(time), Ordering::Relaxed);
     }
 }

@@ -28,11 +28,14 @@ impl Promised {
         environment: &Environment,
         run: &Run,
         faults_end: VirtualTime,
+        is_backlog_done: bool,
     ) -> Vec<Finding> {
         let mut findings = Vec::from_iter(failed_final_read(environment, run));
         findings.extend(self.check_deadlines(experiment, environment, run, faults_end));
         if self.forbids(Kind::Liveness) {
-            findings.extend(background::unfinished_work(experiment, environment, run));
+            if !is_backlog_done {
+                findings.extend(background::unfinished_work(experiment, environment, run));
+            }
             findings.extend(drills::check(experiment, environment.seed));
         }
         findings
