@@ -23,9 +23,10 @@ use crate::metrics::observed::{Setup, workload_end};
 use crate::metrics::{self, CustomMetric, TraceMetrics};
 use crate::run_failure::{declares_silence, response_stats, silent_since, unexpected_failures};
 use crate::strategy::{
-    OptionError, Strategy, StrategyEntry, Survives, bind, built_in_strategies, configure, did_you_mean, names,
+    Benchmark, OptionError, Strategy, StrategyEntry, Survives, bind, bind_settings, built_in_strategies,
+    configure, did_you_mean, names,
 };
-use crate::watch::{InvariantMonitor, InvariantViolation};
+use crate::watch::{InvariantMonitor, InvariantViolation, invariant_title};
 
 /// A variant of a scenario that is configured and ready to run with any seed.
 pub struct Experiment {
@@ -644,7 +645,10 @@ impl Experiment {
             check(&run.history).expect("a scenario's model supports its operations")
         });
         let is_expected = |violation: &InvariantViolation| {
-            self.expect.breaks.iter().any(|name| name == violation.invariant)
+            self.expect
+                .breaks
+                .iter()
+                .any(|name| invariant_title(name) == invariant_title(violation.invariant))
         };
         let has_panicked = violations.iter().any(|violation| violation.invariant == PANIC_INVARIANT);
         let (expected_violations, violations) = violations.into_iter().partition(is_expected);
