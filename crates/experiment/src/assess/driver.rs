@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use super::{Assessment, Excused, Finding, Kind, Severity};
-use crate::sweep::{in_batches, in_order, with_lookahead};
+use crate::sweep::{in_batches, with_lookahead};
 
 /// A system under test whose runs may need a retry.
 pub trait Subject {
@@ -135,10 +135,9 @@ impl SeedSearch<'_> {
         if let Some(lookahead) = lookahead {
             let lookahead = |index| lookahead(self.seeds.start + index);
             with_lookahead(1, &lookahead, runs, self.threads, self.interrupted, &work, &mut collect);
-        } else if self.is_slow {
-            in_batches(1, runs, self.threads, self.interrupted, &work, &mut collect);
         } else {
-            in_order(runs, self.threads, self.interrupted, &work, &mut collect);
+            // In a larger batch, a failure would be reported only after the batch's other runs.
+            in_batches(1, runs, self.threads, self.interrupted, &work, &mut collect);
         }
         is_out_of_time.into_inner() && !self.interrupted.load(Ordering::Relaxed)
     }
