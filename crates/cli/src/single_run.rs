@@ -25,7 +25,7 @@ const SWEEP_HEADER: &[u8] = br#"{"v":1,"kind":"header","#;
 pub(crate) struct SingleRun<'a> {
     pub scenario: Option<&'a OsStr>,
     flags: &'a FlagArgs,
-    chaos: &'a ChaosArg,
+    chaos: ChaosArg,
     program: &'a ProgramArgs,
     overrides: &'a OverrideArgs,
     variant: Option<&'a str>,
@@ -33,11 +33,12 @@ pub(crate) struct SingleRun<'a> {
 }
 
 impl<'a> From<&'a RunArgs> for SingleRun<'a> {
-    fn from(RunArgs { scenario, flags, chaos, program, overrides, variant, seed, .. }: &'a RunArgs) -> Self {
+    fn from(args: &'a RunArgs) -> Self {
+        let RunArgs { scenario, flags, chaos, program, overrides, variant, seed, .. } = args;
         Self {
             scenario: scenario.as_deref(),
             flags,
-            chaos,
+            chaos: chaos.replaying(args.expect_run),
             program,
             overrides,
             variant: variant.as_deref(),
@@ -47,13 +48,12 @@ impl<'a> From<&'a RunArgs> for SingleRun<'a> {
 }
 
 impl<'a> From<&'a ShrinkArgs> for SingleRun<'a> {
-    fn from(
-        ShrinkArgs { scenario, flags, chaos, program, overrides, variant, seed, .. }: &'a ShrinkArgs,
-    ) -> Self {
+    fn from(args: &'a ShrinkArgs) -> Self {
+        let ShrinkArgs { scenario, flags, chaos, program, overrides, variant, seed, .. } = args;
         Self {
             scenario: scenario.as_deref(),
             flags,
-            chaos,
+            chaos: chaos.replaying(args.expect_run),
             program,
             overrides,
             variant: variant.as_deref(),
@@ -69,7 +69,7 @@ impl SingleRun<'_> {
             return self.load_saved(path, output);
         }
         let loaded = self.request(self.scenario, self.flags.to_flags()).load(output)?;
-        Ok((loaded.select(self.overrides, self.chaos, self.variant, self.seed, output)?, self.seed))
+        Ok((loaded.select(self.overrides, &self.chaos, self.variant, self.seed, output)?, self.seed))
     }
 
     /// Returns the files that no output may overwrite: those of the loaded `source`, and a sweep file.
@@ -80,7 +80,7 @@ impl SingleRun<'_> {
     }
 
     fn request<'a>(&'a self, scenario: Option<&'a OsStr>, flags: Flags) -> Request<'a> {
-        let Self { chaos, program, overrides, .. } = *self;
+        let Self { chaos, program, overrides, .. } = self;
         Request { scenario, flags, chaos, program, placement: Placement::Alone, changes: &overrides.set }
     }
 

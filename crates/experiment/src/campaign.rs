@@ -38,7 +38,7 @@ pub use crate::released::campaign::*;
 pub use crate::released::tally::*;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::campaign::*;
-pub use chaos::CHAOS_VERSION;
+pub use chaos::{CHAOS_VERSION, WITHOUT_STANDBY};
 pub(crate) use check::is_probe_client;
 pub use check::{Cause, incomplete_after_healing};
 pub(crate) use coverage::CoverageObserver;

@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
-use anachron_experiment::campaign::{CHAOS_VERSION, Generator, Runner, find_mode, with_stated_checks};
+use anachron_experiment::campaign::{
+    CHAOS_VERSION, Generator, Runner, WITHOUT_STANDBY, find_mode, with_stated_checks,
+};
 use anachron_scenario::{Change, Variant, canonical_json};
 use anachron_sorted::SortedMap;
 use anachron_trace::Fingerprint;
@@ -14,6 +17,9 @@ use serde_json::Value as Json;
 use super::text_cache::TextCache;
 use super::{Error, Flags, Source};
 
+/// The name that sweep files record for the release which drew by the [earlier rule](WITHOUT_STANDBY).
+const BUILD_WITHOUT_STANDBY: &str = "0.1.0+78a96d8f4b49";
+
 /// The fields that flags and overrides have named.
 #[derive(Clone, Default)]
 pub(super) struct Named {
@@ -22,6 +28,8 @@ pub(super) struct Named {
     ignores_text: bool,
     /// The version of `--chaos`, if the user has named one.
     version: Option<u32>,
+    /// Whether seeds draw by the [earlier rule](WITHOUT_STANDBY) for manual failover.
+    omits_standby: bool,
     in_text: TextCache<Arc<PathsByVariant>>,
 }
 
@@ -107,6 +115,45 @@ impl Source {
         Ok(drawn)
     }
 
+    /// Like [`with_chaos`](Self::with_chaos), for the replay of a run that any release has printed with this fingerprint.
+    ///
+    /// # Errors
+    /// See [`with_chaos`](Self::with_chaos).
+    pub fn with_chaos_of_run(&self, variant: &Variant, seed: u64, run: Fingerprint) -> Result<Self, Error> {
+        let earlier = self.with_earlier_rule(variant, [seed], &|_, fingerprint| fingerprint == run, None);
+        earlier.as_ref().unwrap_or(self).with_chaos(variant, seed)
+    }
+
+    /// Returns a copy that draws by the earlier rule for manual failover, if the recorded runs of `seeds` were drawn by that.
+    ///
+    /// Two releases called their rules version 3. The first seed on which the rules differ tells which one applies. If there is
+    /// none, the `build` that made the runs decides.
+    pub(crate) fn with_earlier_rule(
+        &self,
+        variant: &Variant,
+        seeds: impl IntoIterator<Item = u64>,
+        is_recorded: &dyn Fn(u64, Fingerprint) -> bool,
+        build: Option<&str>,
+    ) -> Option<Self> {
+        let rules = self.experiment(variant).ok()?.strategy.declared().rules(&self.scenario, variant)?;
+        if !rules.has_manual_failover {
+            return None;
+        }
+        let mut earlier = self.clone();
+        earlier.named.omits_standby = true;
+
+        let runners = [self.chaos_runner(variant).ok()?, earlier.chaos_runner(variant).ok()?];
+        for seed in seeds {
+            let [current_run, earlier_run] = runners.each_ref().map(|runner| {
+                runner.case(seed).experiment.run_unobserved(seed, &AtomicBool::new(false)).fingerprint
+            });
+            if current_run != earlier_run {
+                return is_recorded(seed, earlier_run).then_some(earlier);
+            }
+        }
+        (build == Some(BUILD_WITHOUT_STANDBY)).then_some(earlier)
+    }
+
     /// Makes [`with_chaos`](Self::with_chaos) and chaos sweeps use a version other than the current one.
     ///
     /// # Errors
@@ -141,6 +188,7 @@ impl Source {
             Generator::of_chaos_version(self.chaos_version(None))
                 .map(|generator| generator.name().to_owned()),
         );
+        paths.extend(self.named.omits_standby.then(|| WITHOUT_STANDBY.to_owned()));
         paths
     }
 

@@ -1,5 +1,6 @@
 //! The `--chaos` flag, shared by `run`, `sweep`, `shrink` and `campaign`.
 
+use anachron::runs::Fingerprint;
 use anachron::scenarios::{CHAOS_VERSION, Error, Source};
 use anachron::strategy::Generator;
 use clap::Args;
@@ -16,6 +17,9 @@ pub(crate) struct ChaosArg {
     /// everything that its configuration promises. Without a version, the flag means version 3, also in later releases.
     #[arg(long, value_name = "VERSION", num_args = 0..=1, require_equals = true, default_missing_value = CURRENT, value_parser = parse_version)]
     chaos: Option<Version>,
+    /// The fingerprint of the run that is replayed.
+    #[arg(skip)]
+    replayed: Option<Fingerprint>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -38,7 +42,12 @@ fn parse_version(text: &str) -> Result<Version, String> {
 impl ChaosArg {
     /// Returns the flag of a saved sweep, which is unset without a version.
     pub(crate) fn of_version(version: Option<u32>) -> Self {
-        Self { chaos: version.map(Version::Numbered) }
+        Self { chaos: version.map(Version::Numbered), replayed: None }
+    }
+
+    /// Returns the flag of a command that has this `--expect-run`.
+    pub(crate) fn replaying(&self, replayed: Option<Fingerprint>) -> Self {
+        Self { chaos: self.chaos, replayed }
     }
 
     pub(crate) fn is_set(&self) -> bool {
@@ -77,6 +86,10 @@ impl ChaosArg {
             return Ok(source);
         }
         let variant = source.variant(variant)?;
-        source.with_chaos(variant, seed.unwrap_or(variant.seed))
+        let seed = seed.unwrap_or(variant.seed);
+        match self.replayed {
+            Some(run) => source.with_chaos_of_run(variant, seed, run),
+            None => source.with_chaos(variant, seed),
+        }
     }
 }

@@ -36,6 +36,7 @@ use crate::swarm::{Kind, Rng, Stream, Swarm};
 pub(super) use fault_model::find_excess;
 use given::Assumption;
 pub(super) use given::Given;
+pub use standby::WITHOUT_STANDBY;
 pub(super) use standby::promote_one_standby;
 pub(super) use version::Version;
 

@@ -8,7 +8,7 @@ use anachron_sim::{ClientPlan, Distribution, Workload};
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 use serde_json::Value as Json;
 
-use super::{COMMANDS, Draft, Version, clients, divide};
+use super::{COMMANDS, Draft, Version, WITHOUT_STANDBY, clients, divide};
 use crate::campaign::options;
 use crate::campaign::workload::{Operations, max_think_time};
 use crate::coverage::SearchNote;
@@ -125,6 +125,7 @@ impl Given {
         if scenario.simulation_settings().clients.values().any(|client| client.repeats_mix) {
             named.extend(["clients.name", "clients.workload.mix"].map(str::to_owned));
         }
+        let promotes_standby = version.promotes_standby && !named.iter().any(|name| name == WITHOUT_STANDBY);
         named.retain(|path| {
             is_within(path, "strategy.options") || ENVIRONMENT.iter().any(|field| is_within(path, field))
         });
@@ -134,7 +135,7 @@ impl Given {
             ..scenario.with_only_variant(variant.clone())
         };
         let omits_commands = match declared.rules(&scenario, variant) {
-            Some(rules) => rules.has_manual_failover && !version.promotes_standby,
+            Some(rules) => rules.has_manual_failover && !promotes_standby,
             None => conventions::has_manual_failover(entry, &variant.strategy),
         };
         let has_short_timeout = variant.strategy.options.iter().any(|(name, value)| {
