@@ -13,6 +13,7 @@ mod emulation;
 mod engine;
 mod fingerprints;
 mod installation;
+mod instructions;
 mod page;
 mod portability;
 mod python;

@@ -2,6 +2,7 @@
 
 use std::env;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use crate::semver::{LAST_RELEASE, extract};
 use crate::step::{Counts, run_command};
@@ -10,31 +11,49 @@ use crate::{binary, cargo, cargo_tests, target_dir};
 /// The environment variable that names the release's binary. If the user has set it, the release is not built.
 const PROGRAM_VAR: &str = "ANACHRON_RELEASED_PROGRAM";
 
+/// The last release.
+#[derive(Clone)]
+pub(crate) struct Release {
+    /// The directory that holds its files.
+    pub(crate) files: PathBuf,
+    pub(crate) program: PathBuf,
+}
+
 /// Runs the tests in `crates/cli/tests/it/journeys/released.rs`.
 pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    let release = target_dir(root).join("last-release");
-    if !extract(root, LAST_RELEASE, &release)? {
-        counts.skip(&format!("last release's binary: this checkout does not contain commit {LAST_RELEASE}"));
-        return Ok(());
-    }
-    let program = match env::var_os(PROGRAM_VAR) {
-        Some(path) => root.join(path),
-        None => build(&release)?,
-    };
+    let Some(Release { files, program }) = prepare(root, counts)? else { return Ok(()) };
 
     let mut test = cargo(root);
     test.args(["test", "--quiet", "--locked", "--workspace", "--tests", "--"]);
     test.args(["--nocapture", "results_of_the_last_release"]);
     test.env(binary::PROGRAM_VAR, binary::find_or_build_optimized(root)?);
-    test.env(PROGRAM_VAR, program).env("ANACHRON_RELEASED_SCENARIOS", release.join("scenarios"));
+    test.env(PROGRAM_VAR, program).env("ANACHRON_RELEASED_SCENARIOS", files.join("scenarios"));
     cargo_tests::run_tests(&mut test, counts)
 }
 
-/// Builds the optimized binary of the files in `release`, and returns its path.
-fn build(release: &Path) -> Result<PathBuf, String> {
-    let target = release.join("target");
+/// Extracts and builds the last release, once for all steps. Counts a skip if the checkout does not contain it.
+pub(crate) fn prepare(root: &Path, counts: &mut Counts) -> Result<Option<Release>, String> {
+    static PREPARED: OnceLock<Release> = OnceLock::new();
+    if let Some(release) = PREPARED.get() {
+        return Ok(Some(release.clone()));
+    }
+    let files = target_dir(root).join("last-release");
+    if !extract(root, LAST_RELEASE, &files)? {
+        counts.skip(&format!("last release's binary: this checkout does not contain commit {LAST_RELEASE}"));
+        return Ok(None);
+    }
+    let program = find_or_build(root, &files, PROGRAM_VAR)?;
+    Ok(Some(PREPARED.get_or_init(|| Release { files, program }).clone()))
+}
+
+/// Returns the binary that an environment `variable` names, or else builds the optimized one of the files in `workspace`.
+pub(crate) fn find_or_build(root: &Path, workspace: &Path, variable: &str) -> Result<PathBuf, String> {
+    if let Some(path) = env::var_os(variable) {
+        return Ok(root.join(path));
+    }
+    let target = workspace.join("target");
     run_command(
-        cargo(release).args(["build", "--quiet", "--release", "--locked", "--target-dir"]).arg(&target),
+        cargo(workspace).args(["build", "--quiet", "--release", "--locked", "--target-dir"]).arg(&target),
     )?;
     Ok(target.join("release").join(binary::file_name()))
 }

@@ -11,11 +11,11 @@ use crate::step::{Counts, run_command};
 use crate::{cargo, create_empty_dir, target_dir, tools};
 
 /// The commit of the last release.
-pub(crate) const LAST_RELEASE: &str = "78a96d8f";
+pub(crate) const LAST_RELEASE: &str = "90f53199";
 
 /// The other commits whose API must keep working.
 pub(crate) const EARLIER_RELEASES: &[&str] =
-    &["8f4f13f", "a9be2f9b", "8c6ad1e6", "250aee7e", "dceb7f4b", "09d7463a", "85231092"];
+    &["8f4f13f", "a9be2f9b", "8c6ad1e6", "250aee7e", "dceb7f4b", "09d7463a", "85231092", "78a96d8f"];
 
 /// The version of `cargo-semver-checks` that CI installs. It must support the toolchain's rustdoc format.
 const SEMVER_CHECKS_VERSION: &str = "0.51.0";

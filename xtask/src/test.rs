@@ -11,7 +11,8 @@ use crate::step::{Counts, OnFailure, Phase, Step, run_all, run_command};
 use crate::tools::{Tool, succeeds};
 use crate::{
     cargo, cargo_tests, compatibility, dependencies, determinism_rules, dist, emulation, fingerprints,
-    installation, page, portability, python, released_binary, released_scenarios, semver, tools,
+    installation, instructions, page, portability, python, released_binary, released_scenarios, semver,
+    tools,
 };
 
 /// The first step of every tier.
@@ -151,6 +152,11 @@ const PLATFORM_STEPS: &[Step] = &[
         name: "last release's binary",
         hint: "restore the released behaviour, or list the correction in crates/cli/tests/it/journeys/released.rs",
         run: released_binary::check,
+    },
+    Step {
+        name: "instruction counts",
+        hint: "profile the command with `valgrind --tool=callgrind` in target/last-release, which has its inputs",
+        run: instructions::check,
     },
     Step {
         name: "every scenario in a browser",
