@@ -55,7 +55,9 @@ class Flags(TypedDict, total=False):
     loss: float | str | Fraction | Sequence[float | str | Fraction]
     clock_skew: Time | Sequence[Time]
     clock_drift: float | str | Sequence[float | str]
-    faults: str | Sequence[str]
+    faults: str | Sequence[str] | Sequence[str | Sequence[str]]
+    """The faults of every row, or a list of lists with those of each row, such as `[["partition"], ["crash", "drops"]]`."""
+    benchmark: bool
 
 
 def experiment_arguments(
@@ -72,8 +74,11 @@ def experiment_arguments(
         if value is None:
             continue
         plain = json.loads(encode(value))
-        if name == "faults" and plain == []:
-            plain = "none"
+        if name == "benchmark":
+            arguments += ["--benchmark"] if plain else []
+            continue
+        if name == "faults" and isinstance(plain, list):
+            plain = _faults_text(plain)
         parts = plain if isinstance(plain, list) else [plain]
         text = ",".join(part if isinstance(part, str) else encode(part) for part in parts)
         arguments.append(f"--{name.replace('_', '-')}={text}")
@@ -84,6 +89,13 @@ def experiment_arguments(
     return arguments
 
 
+def _faults_text(faults: list[Any]) -> str:
+    """Returns the value of `--faults`, in which commas separate the faults of a row and slashes the rows."""
+    if any(isinstance(row, list) for row in faults):
+        return "/".join(_faults_text(row) if isinstance(row, list) else str(row) for row in faults)
+    return ",".join(map(str, faults)) or "none"
+
+
 def lists_of_one_value(flags: Flags) -> dict[str, object]:
     """Returns the only value of each such list, by its flag. The command takes it for a plain value, which has no column."""
     found = {}
@@ -92,6 +104,8 @@ def lists_of_one_value(flags: Flags) -> dict[str, object]:
         # A list of strategies gives the variants, and all the faults of a list apply to every row.
         if isinstance(plain, list) and len(plain) == 1 and name not in ("strategy", "faults"):
             found[name.replace("_", "-")] = plain[0]
+        elif name == "faults" and isinstance(plain, list) and [type(row) for row in plain] == [list]:
+            found[name] = _faults_text(plain)
     return found
 
 

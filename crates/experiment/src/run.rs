@@ -246,15 +246,24 @@ impl Experiment {
             return Err(ExperimentError::Kind(kind.clone()));
         }
         let keeps_commits = entry.is_some_and(|entry| entry.modes.iter().any(|mode| mode.keeps_commits));
-        let (environment, settings) = scenario.environment_and_settings(variant);
+        let (mut environment, mut settings) = scenario.environment_and_settings(variant);
         scenario.validate_steps().and_then(|()| environment.validate()).map_err(ExperimentError::World)?;
         // A strategy without an entry may be a recording, which cannot run again with probes.
         let needs_probes = !scenario.afterwards.heal
             && settings.script.is_none()
             && entry.is_some()
             && !declares_silence(&variant.expect, scenario.duration);
-        let strategy = configure(scenario).map_err(ExperimentError::Strategy)?;
+        let mut strategy = configure(scenario).map_err(ExperimentError::Strategy)?;
         let declared = strategy.declared();
+        if settings.benchmark {
+            let problem = "`simulation.benchmark` needs the modes of a strategy that is in a table";
+            let entry = entry.ok_or_else(|| ExperimentError::World(problem.to_owned()))?;
+            let benchmark = Benchmark::new(&entry, declared, scenario, variant);
+            benchmark.adapt_clients(&mut environment.clients);
+            benchmark.adapt_settings(&mut settings);
+            strategy =
+                bind_settings(strategy, scenario, settings.clone()).map_err(ExperimentError::Strategy)?;
+        }
         crate::strategy::lists::validate(declared, scenario).map_err(ExperimentError::World)?;
         let mut experiment = Self {
             strategy,

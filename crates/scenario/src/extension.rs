@@ -120,6 +120,7 @@ pub(crate) struct Simulation {
     spread_clients: Option<bool>,
     service_time: Option<bool>,
     program_disk: Option<bool>,
+    benchmark: Option<bool>,
 }
 
 impl Extension {
@@ -205,6 +206,7 @@ impl Scenario {
         settings.spread_clients = file.spread_clients.unwrap_or(settings.spread_clients);
         settings.service_time = file.service_time.unwrap_or(settings.service_time);
         settings.program_disk = file.program_disk.unwrap_or(settings.program_disk);
+        settings.benchmark = file.benchmark.unwrap_or(settings.benchmark);
         settings.script = self.script();
         settings.clients = clients.into_iter().map(|(name, fields)| (name, fields.to_settings())).collect();
         settings

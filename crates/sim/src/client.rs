@@ -41,6 +41,10 @@ pub(crate) struct Client<'w> {
     backoff_settings: Option<&'w ClientSettings>,
     source: OperationSource<'w>,
     selector: NodeSelector,
+    /// If reads and updates are routed separately, the selector of the kind that the latest operation did not have.
+    spare_selector: Option<NodeSelector>,
+    /// Whether `selector` is the one for reads.
+    is_reading: bool,
     /// Random stream for node selection and backoff. The workload has a separate stream so that retries do
     /// not change later operations.
     random: Random,
@@ -143,6 +147,7 @@ impl<'w> Client<'w> {
         let source = OperationSource::new(id, &plan.workload, repeats_mix, keys, streams.workload(id));
         let mut random = streams.client(id);
         let selector = NodeSelector::new(&plan.choice, || network.nodes_by_latency(id), &mut random);
+        let spare_selector = settings.first_read_node.and_then(|node| selector.starting_at(node));
         Self {
             id,
             session: id,
@@ -151,6 +156,8 @@ impl<'w> Client<'w> {
             backoff_settings: settings.clients.get(&plan.name),
             source,
             selector,
+            spare_selector,
+            is_reading: false,
             random,
             phase: Phase::Idle,
             wakeup: None,
@@ -214,6 +221,12 @@ impl<'w> Client<'w> {
     ) -> Action {
         let deadline = self.plan.retry.deadline.map_or(VirtualTime::MAX, |limit| now + limit);
         let first_node = self.source.scripted_node();
+        if let Some(spare) = &mut self.spare_selector
+            && operation.is_read() != self.is_reading
+        {
+            std::mem::swap(&mut self.selector, spare);
+            self.is_reading = !self.is_reading;
+        }
         self.serial += 1;
         let transaction = Transaction::from_operation(&operation);
         let operation = transaction.as_ref().map_or(operation, Transaction::snapshot_request);
@@ -253,6 +266,7 @@ impl<'w> Client<'w> {
     /// Sends all further requests to `node`.
     pub(crate) fn route_to(&mut self, node: NodeId) {
         self.selector.policy = Policy::Fixed(node);
+        self.spare_selector = None;
     }
 
     /// Returns whether the client waits to retry.
@@ -511,6 +525,14 @@ impl NodeSelector {
             }
         };
         Self { policy, failures: Failures::default() }
+    }
+
+    /// Returns a selector like this one that starts at `node`, if this one follows redirects and knows that node.
+    fn starting_at(&self, node: NodeId) -> Option<Self> {
+        let Policy::Sticky { nodes, follow_redirects: true, .. } = &self.policy else { return None };
+        let current = nodes.iter().position(|&other| other == node)?;
+        let policy = Policy::Sticky { nodes: nodes.clone(), current, follow_redirects: true };
+        Some(Self { policy, failures: Failures::default() })
     }
 
     fn choose(&mut self) -> NodeId {

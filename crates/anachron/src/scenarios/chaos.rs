@@ -207,7 +207,13 @@ impl Source {
 
     pub(crate) fn chaos_runner(&self, variant: &Variant) -> Result<Runner<'static>, Error> {
         self.refuse_steps("`--chaos`", "it draws its own clients and faults")?;
-        self.experiment(variant)?;
+        if self.experiment(variant)?.simulation_settings().benchmark {
+            return Err(Error::Flag(
+                "`--chaos` draws its own workload, so it cannot run a benchmark\n\
+                 hint: to measure, use `sweep` without `--chaos`; to find bugs, remove `--benchmark`"
+                    .to_owned(),
+            ));
+        }
         let entry = self
             .strategies
             .iter()

@@ -1,5 +1,6 @@
 //! Builds or modifies a scenario from the few settings that command-line flags express.
 
+mod benchmark;
 mod faults;
 mod strategies;
 mod timeouts;
@@ -74,6 +75,8 @@ pub struct Flags {
     pub clock_drift: Option<String>,
     /// The kinds of random fault, or `none`.
     pub faults: Vec<String>,
+    /// Whether the workload is one for measuring, instead of one for finding bugs.
+    pub benchmark: bool,
     /// The copies of the delay files, if these flags come from a sweep file.
     #[doc(hidden)]
     pub saved_delays: Option<Delays>,
@@ -165,11 +168,13 @@ impl Flags {
         // An update also waits while other workers hold the lock.
         let lock_wait = if cluster == Cluster::Locks { 40_000 * work_scale } else { 0 };
         let latency = self.longest_latency() + lock_wait;
-        let pace = PACE.max(6 * latency);
+        let pace = if self.benchmark { benchmark::pace(cluster) } else { PACE.max(6 * latency) };
         let duration = micros(self.duration.as_deref());
         let operations = self.operations.map(u64::from).or(duration.map(|duration| duration / pace));
         let operations = operations.unwrap_or(DEFAULT_OPERATIONS).max(1);
-        let duration = duration.unwrap_or(operations.max(10).saturating_mul(pace));
+        // A short run would have no room for faults, but a benchmark must keep its pace.
+        let paces = if self.benchmark { operations } else { operations.max(10) };
+        let duration = duration.unwrap_or(paces.saturating_mul(pace));
         let think_time = if self.holds_leases(cluster) {
             // A client holds its lock while it thinks, and only a fault should make it outlast its lease.
             json!({"uniform": {"low": "0ms", "high": duration_text((duration / operations).min(LEASE / 2))}})
@@ -192,7 +197,7 @@ impl Flags {
     }
 
     fn holds_leases(&self, cluster: Cluster) -> bool {
-        cluster == Cluster::Locks && matches!(self.model_name(), Some("mutex" | "fencing-lock"))
+        cluster == Cluster::Locks && self.model_name().is_some_and(is_lock_model)
     }
 
     fn model_name(&self) -> Option<&str> {
@@ -223,7 +228,7 @@ impl Flags {
         ]
     }
 
-    /// Sets one of the flags that have a single value, such as `nodes`.
+    /// Sets one of the flags that can have a value for each row of a sweep, such as `nodes`.
     ///
     /// # Errors
     /// Fails if there is no such flag, or if it takes a number and `value` is not one.
@@ -243,6 +248,7 @@ impl Flags {
             "loss" => self.loss = text,
             "clock-skew" => self.clock_skew = text,
             "clock-drift" => self.clock_drift = text,
+            "faults" => self.faults = value.split(',').map(str::to_owned).collect(),
             _ => return Err(Error::Flag(format!("unknown flag `--{}`", name.escape_debug()))),
         }
         Ok(())
@@ -296,7 +302,7 @@ impl fmt::Display for Flags {
                 write!(f, " --{flag} {}", quote(value.as_ref(), Style::default()))?;
             }
         }
-        Ok(())
+        f.write_str(if self.benchmark { " --benchmark" } else { "" })
     }
 }
 
@@ -323,10 +329,13 @@ impl Source {
     /// Like [`with_flags`](Self::with_flags), but multiplies the times of the added faults by `time_scale`.
     fn with_scaled_flags(&self, flags: &Flags, changes: &[Change], time_scale: u64) -> Result<Self, Error> {
         let mut base = self.clone();
-        let mut all = Vec::new();
+        let duration = micros(flags.duration.as_deref()).unwrap_or(self.scenario.duration.0 / 1_000);
+        let mut all = if flags.benchmark { benchmark::changes(self, flags, duration)? } else { Vec::new() };
         for (flag, path, value) in flags.fields() {
             let Some(value) = value else { continue };
             all.push(match flag {
+                // The number has become a rate.
+                "operations" if flags.benchmark => continue,
                 "clock-drift" => change(path, drift_ppm(&value)?),
                 // Between regions, a plain duration would be a constant.
                 "jitter" if micros(Some(&value)).is_some() => {
@@ -360,7 +369,6 @@ impl Source {
             file.retain(|field, _| field != "faults" && field != "fault_plan");
             base.text = Json::Object(file).to_string();
         }
-        let duration = micros(flags.duration.as_deref()).unwrap_or(self.scenario.duration.0 / 1_000);
         let mut target =
             faults::Target { duration, time_scale, nodes: nodes.len(), modes: Vec::new(), minority: 0 };
         if kinds.iter().any(|kind| kind == faults::ALL) {
@@ -401,6 +409,10 @@ impl Source {
 
 fn change(path: &str, value: impl Into<Json>) -> Change {
     Change { path: path.to_owned(), value: value.into() }
+}
+
+fn is_lock_model(name: &str) -> bool {
+    matches!(name, "mutex" | "fencing-lock")
 }
 
 /// Converts a name to kebab-case.

@@ -124,6 +124,11 @@ impl Source {
         let is_at_path = dotted(path) == dotted(&change.path);
         let mut reason = if is_at_path { message.clone() } else { format!("{path}: {message}") };
         let problem = reason.lines().next().unwrap_or_default().to_owned();
+        if change.path == "faults" && change.value.as_str().is_some_and(Flags::is_fault) {
+            return format!(
+                "{problem}\nhint: name random faults with `--faults`; in a sweep, `--faults partition/drops` has a row for each"
+            );
+        }
         let is_unknown = message.starts_with("unknown field");
         let is_mismatch =
             ["expected an array", "expected an object"].iter().any(|start| message.starts_with(start));

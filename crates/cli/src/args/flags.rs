@@ -35,6 +35,17 @@ fn parse_numbers<T: FromStr<Err = ParseIntError> + ToString>(text: &str) -> Resu
     numbers.collect::<Result<_, _>>().map(Values).map_err(|error| error.to_string())
 }
 
+/// Splits a value of `--faults` into those of its rows.
+fn parse_faults(text: &str) -> Result<Values, String> {
+    // The type of message that follows a colon may have a slash of its own.
+    let is_one_row = text.contains(':') && !text.split([',', '/']).all(Flags::is_fault);
+    let rows = if is_one_row { vec![text] } else { text.split('/').collect() };
+    match (1..rows.len()).find(|&index| rows[..index].contains(&rows[index])) {
+        Some(index) => Err(format!("duplicate row `{}`", rows[index])),
+        None => Ok(Values(rows.into_iter().map(str::to_owned).collect())),
+    }
+}
+
 /// The flags that build a scenario, or modify the one that is named.
 #[derive(Args, Debug)]
 pub(crate) struct FlagArgs {
@@ -83,14 +94,21 @@ pub(crate) struct FlagArgs {
     /// Random faults, e.g. pause,leader-crash, or `none` [default: partition,crash]
     ///
     /// `anachron list faults` shows the names, and `all` selects those that the strategies tolerate. The prefix `leader-` aims a
-    /// fault at the leader, and `client-` at a client.
-    #[arg(long, aliases = ["fault", "nemesis"], value_name = "KINDS", value_delimiter = ',', help_heading = HEADING)]
-    faults: Vec<String>,
+    /// fault at the leader, and `client-` at a client. In `sweep` and `campaign`, a slash separates rows, as in
+    /// `--faults none/partition/crash,drops`.
+    #[arg(long, aliases = ["fault", "nemesis"], value_name = "KINDS", value_parser = parse_faults, help_heading = HEADING)]
+    faults: Vec<Values>,
+    /// Use a workload for measuring, instead of one for finding bugs
+    ///
+    /// The cluster starts with a leader, and clients go to the node that serves them. Each sends ten operations per second on
+    /// average until the end, whatever the latency, and abandons one only after 50 timeouts. The faults do not change.
+    #[arg(long, help_heading = HEADING)]
+    benchmark: bool,
 }
 
 impl FlagArgs {
-    /// Returns the name and the values of each flag that is given and sets one field.
-    fn fields(&self) -> impl Iterator<Item = (&'static str, &[String])> {
+    /// Returns the name and the values of each flag that is given and can have a value for each row.
+    fn fields(&self) -> impl Iterator<Item = (&'static str, Vec<String>)> {
         let fields = [
             ("nodes", &self.nodes),
             ("clients", &self.clients),
@@ -104,7 +122,15 @@ impl FlagArgs {
             ("clock-skew", &self.clock_skew),
             ("clock-drift", &self.clock_drift),
         ];
-        fields.into_iter().filter_map(|(name, values)| Some((name, &values.as_ref()?.0[..])))
+        let given = fields.into_iter().filter_map(|(name, values)| Some((name, values.clone()?.0)));
+        given.chain(self.fault_rows().map(|rows| ("faults", rows)))
+    }
+
+    /// Returns the faults of each row. A repeated `--faults` adds its faults to every row.
+    fn fault_rows(&self) -> Option<Vec<String>> {
+        self.faults.iter().map(|Values(rows)| rows.clone()).reduce(|rows, added| {
+            rows.iter().flat_map(|row| added.iter().map(move |added| format!("{row},{added}"))).collect()
+        })
     }
 
     /// Returns the flags, with the first value of each list.
@@ -116,7 +142,7 @@ impl FlagArgs {
     pub(crate) fn split(&self, is_taken: &dyn Fn(&str) -> bool) -> (Flags, Vec<String>) {
         let mut flags = Flags::default();
         flags.strategies.clone_from(&self.strategy);
-        flags.faults.clone_from(&self.faults);
+        flags.benchmark = self.benchmark;
 
         let mut taken = Vec::new();
         for (name, values) in self.fields() {

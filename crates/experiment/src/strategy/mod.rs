@@ -2,6 +2,7 @@
 //!
 //! The simulator is generic over the replica type. [`Strategy`] erases that type, at the cost of one dynamic call per run.
 
+mod benchmark;
 pub(crate) mod conventions;
 mod declared;
 pub mod description;
@@ -43,6 +44,7 @@ use crate::watch::InvariantMonitor;
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::strategy::*;
+pub(crate) use benchmark::Benchmark;
 pub use declared::Declared;
 pub use description::Description;
 #[doc(hidden)]
@@ -55,7 +57,7 @@ pub(crate) use options::did_you_mean;
 pub use options::{OptionDoc, OptionError, Options};
 pub(crate) use promises::{Promises, Survives};
 pub use settings::AcceptsSettings;
-pub(crate) use settings::bind;
+pub(crate) use settings::{bind, bind_settings};
 #[doc(hidden)]
 pub use signature::OptionType;
 pub use warnings::option_warning;
