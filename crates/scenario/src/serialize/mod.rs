@@ -20,7 +20,7 @@ mod fault;
 pub(crate) mod layout;
 mod names;
 pub(crate) mod plan;
-mod quantity;
+pub(crate) mod quantity;
 mod variant;
 
 use anachron_vocabulary::Key;

@@ -40,7 +40,6 @@ impl Compiler<'_> {
         let allowed = clauses_of(action);
         let mut reach = Reach::default();
         let mut seen = Vec::new();
-        let mut reached = String::new();
 
         while let Some(word) = words.peek(0).filter(|_| !words.is_at_outcome()) {
             if word.is("only") && words.peek(1).is_some_and(|next| next.is_any(&["reaching", "once"])) {
@@ -68,11 +67,7 @@ impl Compiler<'_> {
                 ("at", StepAction::Call(attempt) | StepAction::Retry(attempt)) => {
                     self.read_location(word, attempt, call, seen.last() == Some(&"reaching"), words)?;
                 }
-                ("reaching", _) => {
-                    let nodes = self.read_reached_nodes(words)?;
-                    reached = format!(" reaching {}", self.echo_nodes(&nodes));
-                    reach.nodes = Some(nodes);
-                }
+                ("reaching", _) => reach.nodes = Some(self.read_reached_nodes(words)?),
                 ("without reply", _) => reach.without_reply = true,
                 ("until elected", _) => reach.until_elected = true,
                 _ => reach.once = true,
@@ -88,6 +83,7 @@ impl Compiler<'_> {
             },
             _ => String::new(),
         };
+        let reached = reach.nodes.as_ref().map(|nodes| self.echo_reach(nodes, action)).unwrap_or_default();
         let flags =
             allowed.iter().filter(|clause| seen.contains(clause) && !["at", "reaching"].contains(clause));
         Ok((reach, flags.fold(location + &reached, |echo, flag| echo + " " + flag)))

@@ -56,6 +56,10 @@ pub(super) struct Compiler<'n> {
     pub(super) active: Vec<ActiveFault>,
     /// Whether given logs or an option may keep the first node from leading at the start.
     pub(super) has_other_leader: bool,
+    /// Whether the echo of a step is [canonical](super::canonical), rather than close to its line.
+    pub(super) is_canonical: bool,
+    /// The number of `partition` and `isolate` steps in all lines, in each stretch between two `heal` steps.
+    pub(super) splits: Vec<usize>,
     logs: Logs,
     waited: VirtualDuration,
     pub(super) line: usize,
@@ -64,8 +68,20 @@ pub(super) struct Compiler<'n> {
 impl<'n> Compiler<'n> {
     /// Reads a script for a cluster with these nodes.
     pub(super) fn run<'l>(lines: impl Iterator<Item = &'l str>, nodes: &'n [String]) -> Self {
-        let mut compiler = Self { nodes, ..Self::default() };
+        Self::new(nodes).read(lines)
+    }
+
+    pub(super) fn new(nodes: &'n [String]) -> Self {
+        Self { nodes, splits: vec![0], ..Self::default() }
+    }
+
+    pub(super) fn read<'l>(self, lines: impl Iterator<Item = &'l str>) -> Self {
+        let mut compiler = self;
+        let nodes = compiler.nodes;
         let lines: Vec<_> = lines.map(|line| compiler.declare(line)).collect();
+        compiler.script.has_ordered_lists = compiler.declared_kinds.iter().any(|kind| {
+            matches!(kind, OperationKind::Append | OperationKind::Enqueue | OperationKind::Transaction)
+        });
 
         for (index, line) in lines.into_iter().enumerate() {
             compiler.line = index;
@@ -86,9 +102,6 @@ impl<'n> Compiler<'n> {
         compiler.script.start = std::mem::take(&mut compiler.logs).finish(nodes.len());
         compiler.script.nodes = nodes.to_vec();
         compiler.script.clients = compiler.clients.iter().map(|client| client.typed.clone()).collect();
-        compiler.script.has_ordered_lists = compiler.kinds.iter().any(|kind| {
-            matches!(kind, OperationKind::Append | OperationKind::Enqueue | OperationKind::Transaction)
-        });
         compiler
     }
 
@@ -113,6 +126,8 @@ impl<'n> Compiler<'n> {
                     assigned.into_iter().any(|option| option.text.to_lowercase().ends_with("leader"));
             }
             Sentence::Keyword("log" | "term", _) => self.has_other_leader = true,
+            Sentence::Keyword("heal", _) => self.splits.push(0),
+            Sentence::Keyword("partition" | "isolate", _) => *self.splits.last_mut().expect("a stretch") += 1,
             Sentence::Keyword("initially", _) => {
                 for word in assigned {
                     let place = Place::BeforeEquals;
@@ -245,7 +260,7 @@ impl<'n> Compiler<'n> {
                 }
                 self.waited.0 =
                     self.waited.0.checked_add(duration.0).filter(|&sum| sum <= MAX_WAIT.0).ok_or(too_long)?;
-                (StepAction::Wait(duration), format!("wait {text}"))
+                (StepAction::Wait(duration), format!("wait {}", self.echo_duration(duration, text)))
             }
             "show" => (StepAction::Show, keyword.to_owned()),
             _ => (StepAction::Fault, self.read_fault(keyword, first, words)?),
@@ -313,7 +328,8 @@ impl Compiler<'_> {
     fn attempt(&self, caller: Caller<'_>, client: ClientId) -> (Attempt, String) {
         let node = caller.node.or_else(|| self.home(caller.name));
         let title = if caller.name.is_plain() { "" } else { "client " };
-        (Attempt { client, node, is_retried: false }, format!("{title}{}", caller.name.text))
+        let name = if self.is_canonical { &self.clients[client.index()].typed } else { caller.name.text };
+        (Attempt { client, node, is_retried: false }, format!("{title}{name}"))
     }
 
     fn read_call(

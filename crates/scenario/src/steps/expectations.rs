@@ -90,6 +90,15 @@ impl Compiler<'_> {
         self.script.expectations.push(Expectation { step, line: self.line, text, claim });
     }
 
+    fn echo_outcome(&self, outcome: &StepOutcome) -> String {
+        match outcome {
+            StepOutcome::Returns(Value::List(items)) if !self.script.has_ordered_lists => {
+                StepOutcome::Returns(Value::List(self.in_echo_order(items.to_vec()).into())).to_string()
+            }
+            other => other.to_string(),
+        }
+    }
+
     /// Reads the outcome of the step that has just been added, if its line has one.
     pub(super) fn read_step_outcome(&mut self, words: &mut Words<'_>) -> Result<(), LineError> {
         let Some(first) = words.peek(0) else { return Ok(()) };
@@ -107,7 +116,7 @@ impl Compiler<'_> {
             }
         };
         let outcome = read_outcome(words, &allowed)?;
-        self.add_expectation(outcome.to_string(), Claim::Outcome(outcome));
+        self.add_expectation(self.echo_outcome(&outcome), Claim::Outcome(outcome));
         words.finish()
     }
 
@@ -158,7 +167,8 @@ impl Compiler<'_> {
             return Err(name.word.error(message).with_hint(FORMS).with_repairs(repair));
         };
         let outcome = read_outcome(words, &OPERATION_OUTCOMES)?;
-        let text = format!("{} {outcome}", self.echo_endpoints(&[Endpoint::Client(client)]));
+        let text =
+            format!("{} {}", self.echo_endpoints(&[Endpoint::Client(client)]), self.echo_outcome(&outcome));
         Ok((text, Claim::Operation(client, outcome)))
     }
 
@@ -193,7 +203,8 @@ impl Compiler<'_> {
         }
 
         let name = if Word::new(key).is_plain() { key.to_owned() } else { super::words::quote(key) };
-        let texts: Vec<String> = versions.iter().map(|version| version.format(&name, self.nodes)).collect();
+        let texts =
+            self.in_echo_order(versions.iter().map(|version| version.format(&name, self.nodes)).collect());
         let text = format!("{} at {}", texts.join(" and "), self.echo_nodes(&nodes));
         Ok((text, Claim::Stored { nodes, key: key.to_owned(), versions, initial: self.initial_value(key) }))
     }

@@ -35,6 +35,7 @@ impl Compiler<'_> {
             "clock" => {
                 let node = &self.nodes[self.read_node(words)?.index()];
                 let (sign, duration, text) = read_duration(words)?;
+                let text = self.echo_duration(duration, text);
                 let by = format!("{}{}ns", sign.trim_start_matches('+'), duration.0);
                 (format!("clock {node} {sign}{text}"), json!({"clock-step": {"nodes": node, "by": by}}))
             }
@@ -191,7 +192,11 @@ impl Compiler<'_> {
             ));
         }
 
-        let is_single = keyword == "isolate" && matches!(&groups[..], [only] if only.len() == 1);
+        // The two keywords differ only in that a `partition` replaces the one before it.
+        let is_alone = self.splits.get(self.script.heal_lines.len()) == Some(&1);
+        let keyword = if self.is_canonical && is_alone { "partition" } else { keyword };
+        let is_single =
+            keyword == "isolate" && !self.is_canonical && matches!(&groups[..], [only] if only.len() == 1);
         if has_rest || groups.len() == 1 {
             let listed = groups.concat();
             groups.push(self.all_nodes().map(Endpoint::Node).filter(|node| !listed.contains(node)).collect());
@@ -200,7 +205,7 @@ impl Compiler<'_> {
             return Err(first.error("the step separates nothing, because one side has every node"));
         }
 
-        let sides: Vec<String> = groups.iter().map(|group| self.echo_endpoints(group)).collect();
+        let sides = self.in_echo_order(groups.iter().map(|group| self.echo_endpoints(group)).collect());
         let shown = if is_single { &sides[..1] } else { &sides };
         let echo = format!("{keyword} {}", shown.join(if keyword == "isolate" { " from " } else { " | " }));
         Ok((echo, json!({"partition": groups.iter().map(|group| self.names(group)).collect::<Json>()})))
@@ -224,7 +229,9 @@ impl Compiler<'_> {
             (false, 2) => " ",
             (false, _) => " from ",
         };
-        let echo = format!("cut {}{separator}{}", self.echo_endpoints(&from), self.echo_endpoints(&to));
+        let sides = vec![self.echo_endpoints(&from), self.echo_endpoints(&to)];
+        let sides = if is_directed { sides } else { self.in_echo_order(sides) };
+        let echo = format!("cut {}", sides.join(separator));
         Ok((
             echo,
             json!({"cut": {"from": self.names(&from), "to": self.names(&to), "both_ways": !is_directed}}),

@@ -11,6 +11,7 @@
 //! those are validated like any others, with the positions of the lines. A field that is written out overrides its line,
 //! which is how `--strategy` and `--set` work.
 
+mod canonical;
 mod clauses;
 mod compile;
 mod expectations;

@@ -299,6 +299,6 @@ impl Compiler<'_> {
                 find_node(self.nodes, word).is_some() || word.is_any(&TITLES) || !word.is_plain();
             format!("{}{}", if is_ambiguous { "client " } else { "" }, word.text)
         };
-        endpoints.iter().map(echo).collect::<Vec<_>>().join(" ")
+        self.in_echo_order(endpoints.to_vec()).iter().map(echo).collect::<Vec<_>>().join(" ")
     }
 }

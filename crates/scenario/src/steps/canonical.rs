@@ -1,0 +1,66 @@
+//! Gives all the ways to write a step one text, so that two scripts can be compared by what they mean.
+//!
+//! The echo of a step already has one word for each verb. The canonical echo also has one form for the rest:
+//!
+//! | Written | Canonical |
+//! |-|-|
+//! | `wait 1000ms` | `wait 1s` |
+//! | `partition n3 n2 / n1`, `isolate n1` | `partition n1 \| n2 n3` |
+//! | `timeout n1 reaching n3 n1` | `timeout n1 reaching n3` |
+//! | `A reads X reaching all` | `A reads X` |
+
+use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration};
+use anachron_world::script::{Script, StepAction};
+
+use super::compile::Compiler;
+use crate::Scenario;
+
+impl Scenario {
+    /// Reads `steps` in place of the script's own steps and `expect` lines, and returns them with canonical texts.
+    /// Returns `None` if the scenario is not a script, or if `steps` do not fit its setup.
+    #[doc(hidden)]
+    pub fn canonical_script(&self, steps: &[String]) -> Option<Script> {
+        let own = self.script()?;
+        let mut setup = self.step_lines()?;
+        for line in own.steps.iter().map(|step| step.line).chain(own.expectations.iter().map(|it| it.line)) {
+            setup[line].clear();
+        }
+
+        let mut compiler = Compiler::new(&self.cluster.nodes);
+        compiler.is_canonical = true;
+        let compiler = compiler.read(setup.iter().chain(steps).map(String::as_str));
+        compiler.errors.is_empty().then_some(compiler.script)
+    }
+}
+
+impl Compiler<'_> {
+    /// Returns a list whose order has no meaning, in the order for its echo.
+    pub(super) fn in_echo_order<T: Ord>(&self, mut items: Vec<T>) -> Vec<T> {
+        if self.is_canonical {
+            anachron_sorted::ascending(&mut items);
+        }
+        items
+    }
+
+    pub(super) fn echo_duration(&self, duration: VirtualDuration, typed: String) -> String {
+        if self.is_canonical { crate::serialize::quantity::duration(duration) } else { typed }
+    }
+
+    /// Returns the `reaching` clause of a step, with a leading space.
+    pub(super) fn echo_reach(&self, nodes: &[NodeId], action: &StepAction) -> String {
+        if !self.is_canonical {
+            return format!(" reaching {}", self.echo_nodes(nodes));
+        }
+
+        // A step always reaches the nodes at which it starts.
+        let is_start = |node: &NodeId| match action {
+            StepAction::Call(attempt) | StepAction::Retry(attempt) => attempt.node == Some(*node),
+            StepAction::Promote(start) | StepAction::Timeout(start) => start == node,
+            StepAction::Deliver(links) => links.to.contains(&Endpoint::Node(*node)),
+            _ => false,
+        };
+        let others = self.all_nodes().filter(|node| !is_start(node));
+        let (reached, unreached): (Vec<_>, Vec<_>) = others.partition(|node| nodes.contains(node));
+        if unreached.is_empty() { String::new() } else { format!(" reaching {}", self.echo_nodes(&reached)) }
+    }
+}
