@@ -16,6 +16,7 @@
 //! A [`Source`] is a parsed scenario together with its text (used to locate errors) and the strategies that it may name.
 //! The built-in scenarios are compiled into the library, so they need no files at run time.
 
+mod built_in;
 mod chaos;
 mod conflicts;
 mod delays;
@@ -39,6 +40,8 @@ pub use anachron_experiment::campaign::CHAOS_VERSION;
 #[doc(hidden)]
 pub use anachron_scenario::canonical_json;
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
+pub(crate) use built_in::{LECTURE_THEME, built_in_sources_with};
+pub use built_in::{built_in_ids, built_in_sources};
 pub(crate) use chaos::undrawable;
 #[doc(hidden)]
 pub use delays::Delays;
@@ -94,7 +97,7 @@ pub struct BuiltIn {
     pub text: &'static str,
 }
 
-/// The catalogue, ordered by scenario number. Scenarios without a number come last.
+/// The timed scenarios among the [built-in ones](built_in_sources), ordered by scenario number. Scenarios without a number come last.
 pub const CATALOGUE: &[BuiltIn] = include!(concat!(env!("OUT_DIR"), "/catalogue.rs"));
 
 /// A shrunk scenario for each injectable bug that a fault-injection campaign finds.
@@ -125,7 +128,7 @@ impl BuiltIn {
     }
 }
 
-/// Returns the built-in scenario with this ID.
+/// Returns the JSON file with this ID that is compiled into the library. A script has none.
 pub fn built_in(id: &str) -> Option<&'static BuiltIn> {
     CATALOGUE.iter().chain(INJECTED_BUGS).chain(PUBLISHED).find(|scenario| scenario.id == id)
 }

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use anachron_report::notice::Notice;
 use anachron_report::{Style, text};
 use anachron_scenario::{Scenario, strip_comments};
 use anachron_sorted::SortedSet;
 use serde_json::{Deserializer, Value as Json};
 
-use super::{Error, built_in};
+use super::{Error, built_in, built_in_ids};
 
 const EXTENSIONS: [&str; 4] = ["json", "jsonc", "json5", "steps"];
 
@@ -23,10 +24,10 @@ const SCENARIO_FIELDS: [&str; 7] =
 
 /// Returns whether an argument of a catalogue is a path rather than a filter: it exists, or it is spelled as a directory.
 /// A missing directory must not pass as a filter, but `ID/` does select the variants of a built-in scenario.
-#[doc(hidden)]
 pub fn is_path(argument: &Path) -> bool {
     argument.symlink_metadata().is_ok()
-        || directory_name(argument).is_some_and(|name| built_in(name).is_none())
+        || directory_name(argument)
+            .is_some_and(|name| built_in(name).is_none() && !built_in_ids().contains(&name))
 }
 
 /// Returns the part before a trailing separator, if there is one.
@@ -42,8 +43,8 @@ fn directory_name(path: &Path) -> Option<&str> {
 ///
 /// # Errors
 /// Fails if an entry cannot be read, or if the directory is missing or has no scenario.
-pub fn scenario_files(path: &Path, warn: impl FnMut(&str)) -> Result<Vec<PathBuf>, Error> {
-    scenario_files_with(path, false, warn)
+pub fn scenario_files(path: &Path, mut warn: impl FnMut(&str)) -> Result<Vec<PathBuf>, Error> {
+    scenario_files_with(path, false, |notice| notice.lines().lines().for_each(&mut warn))
 }
 
 /// Like [`scenario_files`]. If `is_strict`, a file that wraps a scenario in an array or an object is included too, so that loading
@@ -55,7 +56,7 @@ pub fn scenario_files(path: &Path, warn: impl FnMut(&str)) -> Result<Vec<PathBuf
 pub fn scenario_files_with(
     path: &Path,
     is_strict: bool,
-    mut warn: impl FnMut(&str),
+    mut notify: impl FnMut(Notice),
 ) -> Result<Vec<PathBuf>, Error> {
     if !path.is_dir() {
         if directory_name(path).is_some() {
@@ -69,19 +70,22 @@ pub fn scenario_files_with(
     let mut scenarios = Vec::new();
     for file in files {
         let name = text::sanitize(&file.display().to_string(), Style::default());
-        if let Err(error) = check_extension(&file) {
+        if check_extension(&file).is_err() {
             match is_scenario(&file) {
                 true if is_strict => scenarios.push(file),
-                true => format!("warning: {error}").lines().for_each(&mut warn),
+                true => notify(misnamed(&file)),
                 false => {}
             }
             continue;
         }
         match other_json(&file).map(|value| contains_scenario(&value)) {
-            Some(false) => warn(&format!("warning: skipped `{name}`, which is not a scenario")),
+            Some(false) => {
+                notify(Notice::note("other-json", format!("skipped `{name}`, which is not a scenario")))
+            }
             Some(true) if !is_strict => {
-                warn(&format!("warning: skipped `{name}`, which is not a scenario, but contains one"));
-                warn("hint: give each scenario a file of its own, with its fields at the top level");
+                let text = format!("skipped `{name}`, which is not a scenario, but contains one");
+                let hint = "give each scenario a file of its own, with its fields at the top level";
+                notify(Notice::warning("wrapped-scenario", text).with_hint(hint));
             }
             _ => scenarios.push(file),
         }
@@ -99,11 +103,15 @@ pub fn check_extension(file: &Path) -> Result<(), Error> {
     if EXTENSIONS.iter().any(|known| extension == *known) {
         return Ok(());
     }
+    let Notice { text, hint, .. } = misnamed(file);
+    Err(Error::Flag(format!("{text}\nhint: {hint}")))
+}
+
+fn misnamed(file: &Path) -> Notice {
     let name = text::sanitize(&file.display().to_string(), Style::default());
-    Err(Error::Flag(format!(
-        "skipped `{name}`, which is a scenario, because of its extension\n\
-         hint: give a script the extension `.steps`, and any other scenario `.json`; to ignore a file, start its name with a dot"
-    )))
+    Notice::warning("misnamed-scenario", format!("skipped `{name}`, which is a scenario, because of its extension")).with_hint(
+        "give a script the extension `.steps`, and any other scenario `.json`; to ignore a file, start its name with a dot",
+    )
 }
 
 /// Returns whether a file would load as a scenario.

@@ -97,7 +97,9 @@ pub(super) fn format_error(
     file: &str,
     ScenarioError { line, column, path, message, .. }: &ScenarioError,
 ) -> String {
-    format!("{file}:{line}:{column} {path}: {message}")
+    // The path of the whole file, which is all that a script has, would say nothing.
+    let field = if path == "." { String::new() } else { format!(" {path}") };
+    format!("{file}:{line}:{column}{field}: {message}")
 }
 
 fn escape(input: impl Display) -> String {

@@ -16,7 +16,7 @@ pub(crate) const LECTURE_SCRIPTS: &[BuiltIn] = scripts! {
     "lecture-5-lamport-clocks" "lecture-6-one-five-one" "lecture-7-failover" "lecture-8-total-order"
 };
 
-const OTHER_SCRIPTS: &[BuiltIn] = scripts! {
+pub(super) const OTHER_SCRIPTS: &[BuiltIn] = scripts! {
     "quorums" "abd" "chain" "fencing" "paxos" "raft-figure-7" "raft-figure-8"
 };
 

@@ -116,7 +116,7 @@ impl Source {
     }
 
     /// Replaces the names of modes and aliases in the variants, but not in the text, with the strategies that they stand for.
-    fn resolve_strategy_names(&mut self) {
+    pub(super) fn resolve_strategy_names(&mut self) {
         let mut variants = std::mem::take(&mut self.scenario.variants);
         for written in
             variants.iter_mut().map(|variant| &mut variant.strategy).chain([&mut self.first_strategy])

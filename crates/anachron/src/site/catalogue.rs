@@ -9,7 +9,7 @@ use super::layout::Content;
 use super::markdown::{escape, escape_attribute};
 use super::thumbnail::thumbnail;
 use super::{Error, Site, names, title, with_run};
-use crate::scenarios::Source;
+use crate::scenarios::{Source, built_in_sources};
 use crate::studies::list::group;
 
 /// The themes of the built-in scenarios in display order, each with a description.
@@ -34,7 +34,11 @@ const SEARCH: &str = "<div class=\"find\" role=\"search\" hidden>\
     <span role=\"status\"></span></div>";
 
 /// The cards of a site's scenarios by theme, with the custom scenarios first.
-pub(super) struct Catalogue<'a>(Vec<(&'a str, Vec<Card<'a>>)>);
+pub(super) struct Catalogue<'a> {
+    themes: Vec<(&'a str, Vec<Card<'a>>)>,
+    /// The built-in scenarios that have no page, and therefore no card.
+    others: Vec<Source>,
+}
 
 struct Card<'a> {
     source: &'a Source,
@@ -55,13 +59,16 @@ impl<'a> Catalogue<'a> {
             cards.push((theme, Card { source, is_custom, thumbnail }));
         }
         anachron_sorted::by_key(&mut cards[site.custom.len()..], |(theme, _)| theme_index(theme));
-        Ok(Self(group(cards)))
+
+        let mut others = built_in_sources()?;
+        others.retain(|source| site.scenario(&source.scenario.id).is_none());
+        Ok(Self { themes: group(cards), others })
     }
 
     /// Renders the page that lists every scenario.
     pub(super) fn index_page(&self) -> Content {
         let (mut links, mut sections) = (Vec::new(), Vec::new());
-        for (index, (theme, cards)) in self.0.iter().enumerate() {
+        for (index, (theme, cards)) in self.themes.iter().enumerate() {
             let (id, name, colour) = (format!("theme-{}", index + 1), escape(theme), theme_index(theme));
             links.push(format!("<li><a href=\"#{id}\" data-colour=\"{colour}\">{name}</a></li>"));
             let description = THEMES.get(colour).map(|(_, text)| format!("<p class=\"dim\">{text}</p>"));
@@ -71,7 +78,7 @@ impl<'a> Catalogue<'a> {
                 cards.iter().map(|card| card.render(theme, "")).collect::<String>()
             ));
         }
-        let total: usize = self.0.iter().map(|(_, cards)| cards.len()).sum();
+        let total: usize = self.themes.iter().map(|(_, cards)| cards.len()).sum();
         let body = format!(
             "<h1>{}</h1>\n<p class=\"intro\">Each scenario shows a failure and how to fix it, with a simulation that you can edit. \
              In the thumbnails, time runs from left to right. The <b class=\"got\">orange</b> operation is the one that goes wrong, \
@@ -79,14 +86,35 @@ impl<'a> Catalogue<'a> {
              <nav class=\"theme-links\" aria-label=\"Themes\"><ul>{}</ul></nav>\n{}",
             count(total as u64, "failure scenario"),
             links.concat(),
-            sections.concat()
+            sections.concat() + &self.other_sections()
         );
         Content { title: "Scenarios".to_owned(), body }
     }
 
+    /// Renders a collapsed list for each theme of the scenarios that have no card.
+    fn other_sections(&self) -> String {
+        let items = self.others.iter().map(|source| {
+            let item = format!(
+                "<li><code>anachron run {}</code>: {}</li>\n",
+                source.scenario.id,
+                escape(title(source))
+            );
+            (source.scenario.theme.as_deref().unwrap_or_default(), item)
+        });
+        let lists = group(items).into_iter().map(|(theme, items)| {
+            format!(
+                "<details><summary>{} ({})</summary><ul>\n{}</ul></details>\n",
+                escape(theme),
+                items.len(),
+                items.concat()
+            )
+        });
+        format!("<h2>Further built-in scenarios</h2>\n{}", lists.collect::<String>())
+    }
+
     /// Renders the cards for the home page: every custom scenario, and the first scenario of each theme.
     pub(super) fn featured(&self) -> String {
-        let cards = self.0.iter().flat_map(|(theme, cards)| {
+        let cards = self.themes.iter().flat_map(|(theme, cards)| {
             let featured = cards.iter().enumerate().filter(|(index, card)| *index == 0 || card.is_custom);
             featured.map(|(_, card)| card.render(theme, "stories/"))
         });

@@ -1,5 +1,6 @@
 //! Checks that scenarios produce their expected results.
 
+mod account;
 mod baseline;
 mod claims;
 mod idle_faults;
@@ -9,19 +10,18 @@ mod report;
 use std::path::{Path, PathBuf};
 
 use anachron_experiment::catalogue::{Case, Mismatch, Plan, Verification, verify};
-use anachron_scenario::{ScenarioError, Variant, documented_name};
+use anachron_report::notice::{Failure, Level, Location, Notice, Shown};
+use anachron_scenario::{Variant, documented_name};
 
 use super::{Error, Evaluator, Event, Status};
-use crate::runs::{CoverageWarning, Fingerprint, warnings_text};
-use crate::scenarios::{self, CATALOGUE, INJECTED_BUGS, Source, is_path, scenario_files, strategy_warning};
+use crate::scenarios::{self, Source, built_in_sources_with, is_path, scenario_files_with};
+use account::Remark;
 pub use baseline::Baseline;
 use baseline::{Comparison, Difference};
 use claims::ClaimResult;
-use render::{HardCodedResult, Header, ScenarioResult, describe_warning, warning_field};
+use render::{HardCodedResult, Header, ScenarioResult};
 
-const SEEDS_HINT: &str = r#"hint: to test more, set `expect.seeds` in the variant: `"expect": {"verdict": "linearizable", "seeds": {"from": 0, "to": 100}}`"#;
-
-/// The [`Problem::field`] of a statement in a script that does not hold.
+/// The field of a statement in a script that does not hold, where other unmet expectations have one of `expect`.
 const STEPS_FIELD: &str = "steps";
 
 /// The scenarios and variants to check. The default is empty.
@@ -30,9 +30,17 @@ pub struct Selection {
     /// Each scenario, with the indices of its selected variants.
     valid: Vec<(Source, Vec<usize>)>,
     invalid: Vec<UnmetExpectation>,
-    /// The files and directories that were asked for.
-    paths: Vec<PathBuf>,
+    scope: Scope,
     is_strict: bool,
+}
+
+/// What a selection has asked for. A baseline reports only a scenario in this scope as missing.
+#[derive(Default)]
+struct Scope {
+    paths: Vec<PathBuf>,
+    has_all_built_in: bool,
+    /// The files and directories that could not be loaded, so that nothing is known about their scenarios.
+    unloaded: Vec<PathBuf>,
 }
 
 /// The results of [`Evaluator::verify`].
@@ -46,11 +54,13 @@ pub struct CatalogueResults<'s> {
     hard_coded: Vec<HardCodedResult<'s>>,
     /// The inputs that could not be run.
     invalid: &'s [UnmetExpectation],
-    /// The files and directories that were asked for.
-    paths: &'s [PathBuf],
+    scope: &'s Scope,
+    /// The notices that concern no single variant, claim or difference.
+    notices: Vec<Notice>,
     /// The result of comparing the catalogue with a baseline, if it has one.
     comparison: Option<Comparison>,
     is_complete: bool,
+    is_strict: bool,
 }
 
 /// An expectation that was not met, and its location in the scenario file.
@@ -69,31 +79,14 @@ pub struct UnmetExpectation {
     pub message: String,
 }
 
-impl UnmetExpectation {
-    /// Creates an unmet expectation that is located at one of the variant's fields. `fields` is the path to that
-    /// field; an empty path refers to the variant itself.
-    fn new(source: &Source, variant: &Variant, fields: &[&str], message: String) -> Self {
-        let location = source.locate(variant, fields, String::new());
-        Self {
-            file: source.file.clone().into(),
-            line: location.line,
-            column: location.column,
-            title: format!("{} {}", source.scenario.id, variant.name),
-            message,
-        }
-    }
-}
-
 struct VariantResult<'s> {
     source: &'s Source,
     /// The scenario's ID, or its file if another selected scenario has the same ID.
     label: &'s str,
     variant: &'s Variant,
     verification: Verification,
-    /// The reasons to doubt that the runs have tested the scenario, given what its other variants have exercised.
-    doubts: Vec<CoverageWarning>,
-    /// The notes about faults that have acted in almost no run.
-    rare_faults: Vec<String>,
+    /// The failures, warnings and notes. They depend on what the scenario's other variants have exercised.
+    remarks: Vec<Remark>,
     /// The maximum number of seeds, if it has shortened the variant's range.
     seed_limit: Option<u64>,
     /// The mode whose guarantees are checked, if the scenario is a campaign's case.
@@ -127,6 +120,9 @@ impl Selection {
             scenarios::Error::Encoding { line, column, .. } => (*line, *column),
             _ => (1, 1),
         };
+        if !matches!(error, scenarios::Error::NoScenarios { .. } | scenarios::Error::NoDirectory { .. }) {
+            self.scope.unloaded.push(path.to_owned());
+        }
         if self.invalid.iter().all(|other| other.file != path) {
             let title = path.display().to_string();
             self.invalid.push(UnmetExpectation {
@@ -142,7 +138,7 @@ impl Selection {
     /// Declares that every scenario at this path is selected, so that a baseline reports any other as missing.
     #[doc(hidden)]
     pub fn push_path(&mut self, path: &Path) {
-        self.paths.push(path.to_owned());
+        self.scope.paths.push(path.to_owned());
     }
 
     /// Sets whether a [warning](crate::runs::Coverage::warnings) fails its variant. The default is `false`.
@@ -150,7 +146,7 @@ impl Selection {
         self.is_strict = is_strict;
     }
 
-    /// Returns whether `filter` is a substring of some selected `SCENARIO/VARIANT`.
+    /// Returns whether a [filter](Evaluator::select) matches some selected variant.
     pub fn matches(&self, filter: &str) -> bool {
         self.variants().any(|(source, variant)| matches(source, variant, filter))
     }
@@ -173,14 +169,15 @@ impl Selection {
 }
 
 fn matches(source: &Source, variant: &Variant, filter: &str) -> bool {
-    format!("{}/{}", source.scenario.id, variant.name).contains(filter)
+    format!("{}/{}", source.scenario.id, variant.name).contains(filter) || source.is_described_by(filter)
 }
 
 impl Evaluator<'_> {
     /// Selects scenarios by path or by filter, or all built-in ones if there are no arguments.
     ///
-    /// An argument that names an existing file or directory selects its [scenarios](scenario_files). Any other is a filter,
-    /// which selects the built-in variants whose `SCENARIO/VARIANT` contains it.
+    /// An argument that names an existing file or directory selects its [scenarios](scenarios::scenario_files). Any other is a filter,
+    /// which selects the built-in scenarios that it [describes](Source::is_described_by), and the built-in variants whose
+    /// `SCENARIO/VARIANT` contains it.
     ///
     /// # Errors
     /// Fails if a file is unreadable or invalid, or if a directory is missing or has no scenario.
@@ -194,7 +191,7 @@ impl Evaluator<'_> {
         };
         for path in paths {
             selection.push_path(path.as_ref());
-            for file in scenario_files(path.as_ref(), |warning| self.emit(Event::Warning(warning)))? {
+            for file in scenario_files_with(path.as_ref(), false, |notice| self.notify(&notice))? {
                 let mut source = Source::load_with(file, self.strategies)?;
                 self.executable.clone_into(&mut source.executable);
                 selection.push(source);
@@ -205,8 +202,9 @@ impl Evaluator<'_> {
 
     fn select_built_in(&self, filters: &[&str]) -> Result<Selection, Error> {
         let mut selection = Selection::default();
-        for built_in in CATALOGUE.iter().chain(INJECTED_BUGS) {
-            let source = self.load(built_in.id)?;
+        selection.scope.has_all_built_in = filters.is_empty();
+        for mut source in built_in_sources_with(self.strategies)? {
+            self.executable.clone_into(&mut source.executable);
             let variants = &source.scenario.variants;
             let is_selected = |&index: &usize| {
                 filters.is_empty() || filters.iter().any(|filter| matches(&source, &variants[index], filter))
@@ -232,16 +230,13 @@ impl Evaluator<'_> {
     ) -> Result<CatalogueResults<'s>, Error> {
         let selected: Vec<(&Source, &Variant)> = selection.variants().collect();
         let mut cases = Vec::new();
-        let mut warnings = Vec::new();
         for &(source, variant) in &selected {
             cases.push(Case { variant, experiment: source.experiment(variant)? });
-            if let Some(warning) = strategy_warning(variant).filter(|warning| !warnings.contains(warning)) {
-                self.emit(Event::Warning(&warning));
-                warnings.push(warning);
-            }
         }
         self.emit(Event::Result(&Header { scenarios: selection.valid.len(), variants: cases.len() }));
-        let hard_coded = selection.sources().flat_map(|source| self.check_captions(source)).collect();
+        let mut notices = Vec::new();
+        let hard_coded =
+            selection.sources().flat_map(|source| self.check_captions(source, &mut notices)).collect();
         let plan = Plan { threads: self.limits.threads, limits: self.limits, most_seeds: max_seeds };
         let mut results: Vec<VariantResult<'s>> = Vec::new();
         let mut scenario_start = 0;
@@ -261,8 +256,7 @@ impl Evaluator<'_> {
                 variant,
                 is_one_sample: verification.is_met() && cases[index].samples_one_seed(),
                 verification,
-                doubts: Vec::new(),
-                rare_faults: Vec::new(),
+                remarks: Vec::new(),
                 seed_limit: seed_limit(plan, &cases[index]),
                 campaign_mode: cases[index]
                     .experiment
@@ -289,59 +283,66 @@ impl Evaluator<'_> {
             claims: Vec::new(),
             hard_coded,
             invalid: &selection.invalid,
-            paths: &selection.paths,
+            scope: &selection.scope,
+            notices,
             comparison: None,
             is_complete,
+            is_strict: selection.is_strict,
         })
     }
 
-    /// Determines the doubts about one scenario's variants, and reports each variant.
+    /// Determines the remarks about one scenario's variants, and reports each variant.
     fn finish_variants(&self, results: &mut [VariantResult<'_>]) {
         let exercised = idle_faults::exercised(results.iter().map(|result| &result.verification.coverage));
         let coverages: Vec<_> = results.iter().map(|result| &result.verification.coverage).collect();
         let rare_faults: Vec<_> =
             coverages.iter().map(|own| idle_faults::rare_fault_notes(own, &coverages)).collect();
         for (result, rare_faults) in results.iter_mut().zip(rare_faults) {
-            result.rare_faults = rare_faults;
-            result.doubts = idle_faults::doubts(&result.verification.coverage, &exercised);
-            let steps = result.verification.coverage.step_warnings();
-            let differences: Vec<_> = steps.filter(|step| step.difference.is_some()).collect();
-            result.doubts.retain(|doubt| differences.iter().all(|step| step.text != doubt.text));
-
-            let name = format!("{}/{}", result.label, result.variant.name);
-            if !result.is_strict {
-                warnings_text(&name, &result.doubts).lines().for_each(|line| self.emit(Event::Warning(line)));
-            }
-            for note in &result.rare_faults {
-                self.emit(Event::Warning(&format!("note: {name}: {note}")));
-            }
-            if result.is_one_sample {
-                let seed = result.variant.seed;
-                let warning = format!("warning: {name}: only seed {seed} of this random scenario ran");
-                self.emit(Event::Warning(&warning));
-                self.emit(Event::Warning(SEEDS_HINT));
+            let doubts = idle_faults::doubts(&result.verification.coverage, &exercised);
+            result.remarks = result.collect_remarks(&doubts, rare_faults);
+            for remark in &result.remarks {
+                self.announce(&format!("{}/{}: ", result.label, result.variant.name), &remark.notice);
             }
             self.emit(Event::Result(result));
         }
     }
 
+    /// Shows observers a notice of the results, unless the text of a result has it. `subject` goes before its text.
+    fn announce(&self, subject: &str, notice: &Notice) {
+        if notice.shown != Shown::InResult {
+            let named = Notice { text: format!("{subject}{}", notice.text), ..notice.clone() };
+            self.emit(Event::Warning(&named.lines()));
+        }
+    }
+
+    /// Adds a notice about the whole catalogue.
+    fn add_notice(&self, notices: &mut Vec<Notice>, notice: Notice) {
+        self.announce("", &notice);
+        notices.push(notice);
+    }
+
     /// Reports the results that a scenario's captions hard-code, and returns those that are errors.
     ///
-    /// A scenario without any placeholders may have been written for a release that lacked them, so it only gets a warning.
-    fn check_captions<'s>(&self, source: &'s Source) -> Vec<HardCodedResult<'s>> {
+    /// A scenario without any placeholders may have been written for a release that lacked them, so it only gets a note.
+    fn check_captions<'s>(&self, source: &'s Source, notices: &mut Vec<Notice>) -> Vec<HardCodedResult<'s>> {
         // The captions describe the variants that a program has replaced.
         if source.scenario.variants.iter().all(Source::has_default_expectation) {
             return Vec::new();
         }
         let messages = source.lint_captions();
         if source.has_placeholders() {
-            let errors = messages.into_iter().map(|message| HardCodedResult { source, message });
+            let places = source.scenario.lint_captions(&source.text);
+            let errors = messages.into_iter().zip(places).map(|(message, place)| HardCodedResult {
+                source,
+                message,
+                place,
+            });
             return errors.inspect(|error| self.emit(Event::Result(error))).collect();
         }
         if let [first, rest @ ..] = &messages[..] {
             let more =
                 if rest.is_empty() { String::new() } else { format!(" (and {} more like this)", rest.len()) };
-            self.emit(Event::Warning(&format!("warning: {first}{more}")));
+            self.add_notice(notices, Notice::note("hard-coded-result", format!("{first}{more}")));
         }
         Vec::new()
     }
@@ -353,12 +354,7 @@ impl<'s> CatalogueResults<'s> {
         if !self.is_complete {
             return Status::Interrupted;
         }
-        let has_file_error =
-            !self.hard_coded.is_empty() || !self.invalid.is_empty() || !self.differences().is_empty();
-        let file_status = has_file_error.then_some(Status::Violation);
-        let claims = self.claims.iter().map(|claim| claim.finding.status);
-        let variants = self.variants.iter().map(VariantResult::status);
-        variants.chain(claims).chain(file_status).max().unwrap_or(Status::Empty)
+        status_of(self.account().failure())
     }
 
     /// Returns the number of runs.
@@ -367,32 +363,14 @@ impl<'s> CatalogueResults<'s> {
     }
 
     /// Returns the invalid inputs, the expectations that were not met, the run failures that no expectation declares, the
-    /// claims that are refuted, undecided or untested, and the differences from a baseline.
+    /// claims that are refuted, undecided or untested, the hard-coded results, and the differences from a baseline.
     pub fn unmet(&self) -> impl Iterator<Item = UnmetExpectation> {
-        let claims = self.failed_claims().map(|claim| {
-            let replay = claim.finding.command.iter().flat_map(|command| ["\n", command]);
-            let message = claim.describe() + &replay.collect::<String>();
-            UnmetExpectation::new(claim.source, claim.variant, &[], message)
-        });
-        let expectations = self.variants.iter().flat_map(|result| {
-            result.problems().map(|Problem { field, text, replay, location, .. }| {
-                let message = format!("{text}\n{replay}");
-                let mut unmet =
-                    UnmetExpectation::new(result.source, result.variant, &["expect", field], message);
-                if let Some(location) = location {
-                    (unmet.line, unmet.column) = (location.line, location.column);
-                }
-                unmet
-            })
-        });
-        let differences = self.differences().iter().map(|difference| UnmetExpectation {
-            file: difference.file.clone().into(),
-            line: 1,
-            column: 1,
-            title: difference.title(),
-            message: difference.message(),
-        });
-        self.invalid.iter().cloned().chain(expectations).chain(claims).chain(differences)
+        self.account().annotations().into_iter().filter_map(|annotation| {
+            let Location { file, line, column } = annotation.location?;
+            let unmet =
+                UnmetExpectation { file, line, column, title: annotation.title, message: annotation.message };
+            matches!(annotation.level, Level::Failure(_)).then_some(unmet)
+        })
     }
 
     fn differences(&self) -> &[Difference] {
@@ -403,6 +381,10 @@ impl<'s> CatalogueResults<'s> {
         self.claims.iter().filter(|claim| claim.finding.status != Status::Pass)
     }
 
+    fn claims_of(&self, results: &[VariantResult<'_>]) -> impl Iterator<Item = &ClaimResult<'s>> {
+        self.claims.iter().filter(|claim| std::ptr::eq(claim.source, results[0].source))
+    }
+
     fn by_scenario(&self) -> impl Iterator<Item = &[VariantResult<'s>]> {
         self.variants.chunk_by(|a, b| std::ptr::eq(a.source, b.source))
     }
@@ -410,98 +392,34 @@ impl<'s> CatalogueResults<'s> {
 
 impl VariantResult<'_> {
     fn status(&self) -> Status {
-        let verification = &self.verification;
-        if has_step_difference(verification) && !verification.interrupted {
-            Status::Violation
-        } else if verification.is_met() {
-            match self.problems().next() {
-                None => Status::Pass,
-                Some(_) if verification.warnings.is_empty() => Status::Empty,
-                Some(_) => Status::Failure,
-            }
-        } else if verification.missed.is_empty() {
-            Status::Interrupted
-        } else if verification.is_undecided() {
-            Status::Undecided
-        } else if verification.is_vacuous() {
-            Status::Empty
-        } else {
-            Status::Violation
+        if self.verification.interrupted && self.verification.missed.is_empty() {
+            return Status::Interrupted;
         }
+        status_of(self.failures().map(|(_, failure)| failure).max())
+    }
+
+    /// Returns every reason why the variant did not pass.
+    fn failures(&self) -> impl Iterator<Item = (&Remark, Failure)> {
+        self.remarks.iter().filter_map(|remark| match remark.notice.level {
+            Level::Failure(failure) => Some((remark, failure)),
+            Level::Warning if self.is_strict => Some((remark, Failure::Empty)),
+            _ => None,
+        })
     }
 
     fn replay(&self, mismatch: &Mismatch) -> String {
         self.source.replay_command(self.variant, mismatch.seed, mismatch.fingerprint)
     }
-
-    /// Names a seed of a `within` range that has the expected result, if the variant's own seed does not.
-    fn suggest_seed(&self, mismatch: &Mismatch) -> Option<String> {
-        let own = self.variant.seed;
-        let found = self.verification.found_at.filter(|&found| mismatch.seed == own && found != own)?;
-        Some(format!("; the variant's own seed ({own}) must have the result too, so try `\"seed\": {found}`"))
-    }
-
-    fn is_about_step(&self, warning: &CoverageWarning) -> bool {
-        self.verification.coverage.step_warnings().any(|step| step.text == warning.text)
-    }
-
-    /// Returns the lines of a script whose statements do not hold and, under `--strict`, those with any other warning.
-    fn step_problems(&self) -> impl Iterator<Item = Problem> {
-        let steps = self.verification.coverage.step_warnings();
-        steps.filter(|step| self.is_strict || step.difference.is_some()).map(|step| {
-            let location = ScenarioError::in_steps(&self.source.text, step.line, String::new());
-            let problem =
-                if step.difference.is_some() { step.text.clone() } else { step.describe().to_string() };
-            Problem {
-                field: if step.difference.is_some() { STEPS_FIELD } else { "verdict" },
-                text: format!("{}:{}: {problem}", self.source.file, location.line),
-                replay: self.source.run_command(self.variant, self.variant.seed),
-                run: None,
-                location: Some(location),
-            }
-        })
-    }
-
-    /// Returns every reason why the variant did not pass.
-    fn problems(&self) -> impl Iterator<Item = Problem> {
-        let unmet = self.verification.missed.iter().map(|mismatch| Problem {
-            field: mismatch.field,
-            text: describe_mismatch(mismatch) + &self.suggest_seed(mismatch).unwrap_or_default(),
-            replay: self.replay(mismatch),
-            run: Some((mismatch.seed, mismatch.fingerprint)),
-            location: None,
-        });
-        let doubts = if self.is_strict { &self.doubts[..] } else { &[] };
-        let doubts = doubts.iter().filter(|warning| !self.is_about_step(warning)).map(|warning| Problem {
-            field: "verdict",
-            text: format!("{warning}; if this is intended, give `{}` a reason in `allow_idle`", warning.name),
-            replay: self.source.run_command(self.variant, self.variant.seed),
-            run: None,
-            location: None,
-        });
-        self.step_problems()
-            .chain(unmet)
-            .chain(self.verification.warnings.iter().map(|warning| Problem {
-                field: warning_field(warning),
-                text: describe_warning(warning),
-                replay: self.source.replay_command(self.variant, warning.seed, warning.fingerprint),
-                run: Some((warning.seed, warning.fingerprint)),
-                location: None,
-            }))
-            .chain(doubts)
-    }
 }
 
-/// An unmet expectation, or a run failure that no expectation declares.
-struct Problem {
-    /// The field of `expect` that it concerns.
-    field: &'static str,
-    text: String,
-    replay: String,
-    /// The seed and fingerprint of the run that shows it, unless it concerns all runs.
-    run: Option<(u64, Fingerprint)>,
-    /// The line of a script that it concerns.
-    location: Option<ScenarioError>,
+fn status_of(failure: Option<Failure>) -> Status {
+    match failure {
+        None => Status::Pass,
+        Some(Failure::Empty) => Status::Empty,
+        Some(Failure::Undecided) => Status::Undecided,
+        Some(Failure::Run) => Status::Failure,
+        Some(_) => Status::Violation,
+    }
 }
 
 /// Returns whether a run has contradicted what a script states.

@@ -23,13 +23,10 @@ use anachron_scenario::{PublishedTable, Scenario};
 use serde_json::json;
 
 use super::{Error, Render};
-use crate::scenarios::scripts::{self, LECTURE_SCRIPTS};
-use crate::scenarios::{CATALOGUE, Source};
+use crate::scenarios::{LECTURE_THEME, built_in_sources};
 
 pub use faults::Faults;
 pub use strategies::{Modes, Strategies, StrategyDetails};
-
-const LECTURE_THEME: &str = "The lecture's scripts, in its order";
 
 /// Built-in scenarios and scripts, grouped by theme.
 pub struct Scenarios(Vec<Scenario>);
@@ -50,32 +47,9 @@ impl Scenarios {
     /// # Errors
     /// Fails only if the library was built with an invalid scenario.
     pub fn matching(words: &[&str]) -> Result<Self, Error> {
-        let mut all = Vec::new();
-        for built_in in CATALOGUE {
-            all.push(Source::parse(built_in.text)?.scenario);
-        }
-        for script in scripts::all() {
-            let mut scenario = Source::of_script(script)?.scenario;
-            scenario.course = LECTURE_SCRIPTS.contains(script);
-            scenario.theme = Some(if scenario.course { LECTURE_THEME } else { "Other scripts" }.to_owned());
-            all.push(scenario);
-        }
-
-        let mut scenarios = Vec::new();
-        for scenario in all {
-            let matches = |word: String| {
-                let mut texts = [&scenario.id, &scenario.title].into_iter().chain(&scenario.theme);
-                if word == "course" {
-                    scenario.course
-                } else {
-                    texts.any(|text| text.to_lowercase().contains(&word))
-                }
-            };
-            if words.iter().map(|word| word.to_lowercase()).all(matches) {
-                scenarios.push(scenario);
-            }
-        }
-        Ok(Self(scenarios))
+        let mut sources = built_in_sources()?;
+        sources.retain(|source| words.iter().all(|word| source.is_described_by(word)));
+        Ok(Self(sources.into_iter().map(|source| source.scenario).collect()))
     }
 
     /// Returns the number of scenarios.

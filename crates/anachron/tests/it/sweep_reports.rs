@@ -176,7 +176,8 @@ fn a_catalogue_cell_opens_the_seed_that_missed_its_expectation() {
         r#""verdict": "linearizable", "seeds": {"from": 0, "to": 50}"#,
     );
     selection.push(Source::parse(text).unwrap());
-    let grid = evaluator.verify(&selection, Some(50)).unwrap().grid();
+    let results = evaluator.verify(&selection, Some(50)).unwrap();
+    let grid = results.grid(&results.account());
     assert_eq!(open_all(&grid), [Status::Expected, Status::Passed, Status::Passed, Status::Failed]);
     assert_eq!(grid.findings.len(), 1);
 }

@@ -66,7 +66,7 @@ pub(crate) struct ExplainArgs {
     /// Glossary term, anomaly, invariant, scenario or scenario file [default: list the topics]
     #[arg(value_name = "TOPIC")]
     pub topic: Vec<OsString>,
-    /// Describe a scenario in Markdown (all scenarios if none is given)
+    /// Describe a scenario in Markdown (an index of all built-in ones if none is given)
     #[arg(long)]
     pub markdown: bool,
 }
@@ -74,7 +74,7 @@ pub(crate) struct ExplainArgs {
 pub(super) const CATALOGUE_HELP: &str = "\
 Examples:
   anachron catalogue
-  anachron catalogue lamport-1-5-1 raft
+  anachron catalogue lecture
   anachron catalogue anomalies/
   anachron catalogue anomalies/ --baseline anomalies/baseline.txt
   anachron catalogue my-scenario.json --output jsonl
@@ -91,8 +91,8 @@ pub(crate) struct CatalogueArgs {
     /// Scenario files, directories, or filters for the built-in scenarios [default: all built-in scenarios]
     ///
     /// A directory stands for the scenario files in it and in its subdirectories. An argument that is not an existing path and
-    /// does not end in a slash is a filter, which selects each built-in variant whose full name, SCENARIO/VARIANT,
-    /// contains it as a substring.
+    /// does not end in a slash is a filter, which selects the built-in scenarios that `anachron list` shows for it, and
+    /// each built-in variant whose full name, SCENARIO/VARIANT, contains it.
     #[arg(value_name = "PATH|FILTER")]
     pub filter: Vec<OsString>,
     /// A node program.
@@ -113,10 +113,11 @@ pub(crate) struct CatalogueArgs {
     /// Exit with code 1 if what is tested, or its result, differs from this file
     ///
     /// The file records what each scenario and variant does, expects and exercises. A scenario that is missing, new or changed
-    /// is a difference. Layout, comments, descriptive fields and file names are not.
+    /// is a difference. Layout, comments, descriptive fields, the spelling of a step and the names of files and variants
+    /// are not. Only the entries under the named paths are compared.
     #[arg(long, value_name = "FILE")]
     pub baseline: Option<PathBuf>,
-    /// Write the baseline instead of comparing it, if the catalogue passes
+    /// Accept the differences from the baseline and write it, if the catalogue passes
     #[arg(long, requires = "baseline")]
     pub update_baseline: bool,
     /// Write the results as JUnit XML

@@ -5,19 +5,20 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anachron::programs::{self, Program};
-use anachron::scenarios::{Error, Source, catalogue_ids, did_you_mean, is_path, quote, scenario_files_with};
-use anachron::studies::{Baseline, CatalogueResults, Selection, Status, UnmetExpectation};
+use anachron::scenarios::{
+    Error, Source, built_in_ids, catalogue_ids, did_you_mean, is_path, quote, scenario_files_with,
+};
+use anachron::studies::{Baseline, CatalogueResults, Render as _, Selection, Status};
 use anachron_report::Style;
-use anachron_report::notice::{Annotation, Failure, Level, Location};
+use anachron_report::notice::Notice;
 
 use super::format_throughput;
 use super::sweep::report;
 use crate::args::CatalogueArgs;
-use crate::ci;
 use crate::exit::{CliError, Exit};
-use crate::output::{Output, note, status};
-use crate::output_target::{OutputTarget, Outputs, display_path};
-use crate::{caveats, source, study};
+use crate::output::{Ci, Output, status};
+use crate::output_target::{Outputs, display_path};
+use crate::{source, study};
 
 /// Checks the selected variants, and reports the results to the terminal and to CI.
 pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exit, CliError> {
@@ -26,51 +27,39 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
             "`--claims` cannot be used with `--bin`: claims are about a scenario's own variants",
         ));
     }
-    if args.report.is_some() {
-        caveats::start();
-    }
     let mut inputs = select(args, output)?;
+    let updated_path = args.baseline.as_deref().filter(|_| args.update_baseline);
     let compared_path = args.baseline.as_deref().filter(|_| !args.update_baseline);
-    let baseline = compared_path.and_then(|path| inputs.read_baseline(path, output.style));
+    let baseline = match updated_path {
+        Some(path) => Some(Baseline::read_for_update(path)?),
+        None => compared_path.and_then(|path| inputs.read_baseline(path, output.style)),
+    };
     let Inputs { mut selection, rejected, .. } = inputs;
     selection.set_strict(args.strict);
     let files = selection.sources().flat_map(Source::input_files).chain(compared_path);
     let inputs: Vec<&Path> = files.chain(rejected.iter().map(|(path, _)| &**path)).collect();
     let mut outputs = Outputs::new(&inputs);
-    let update = BaselineUpdate::open(args, &mut outputs)?;
+    let update = updated_path.map(|path| outputs.open(path)).transpose()?;
     let junit = args.junit.as_deref().map(|path| outputs.open(path)).transpose()?;
     let html = report::open(args.report.as_deref(), &mut outputs.0)?;
-    let results = if selection.sources().next().is_some() {
-        verify(&selection, baseline.as_ref(), args, output)?
-    } else {
-        // There is nothing to print, but CI still needs the reports.
-        let mut results = study::evaluator().verify(&selection, None)?;
-        if let Some(baseline) = &baseline {
-            study::evaluator().compare_with_baseline(&mut results, baseline);
-        }
-        results
-    };
-    if ci::is_github() {
-        let annotation = |UnmetExpectation { file, line, column, title, message, .. }| Annotation {
-            level: Level::Failure(Failure::Violation),
-            location: Some(Location { file, line, column }),
-            title,
-            message,
-        };
-        ci::annotate(&results.unmet().map(annotation).collect::<Vec<_>>());
-        ci::append_step_summary(&results.markdown())?;
+
+    let results = verify(&selection, baseline.as_ref(), args, output)?;
+    if results.status() == Status::Interrupted {
+        output.finish(Some(Ci { command: "catalogue", junit: None }))?;
+        return Ok(Exit::Interrupted);
     }
-    study::save(junit.filter(|_| results.status() != Status::Interrupted), || results.junit())?;
-    if let Some(target) = html
-        && results.status() != Status::Interrupted
-    {
-        report::write_with_caveats(target, results.grid())?;
+    let exit = output.finish(Some(Ci { command: "catalogue", junit }))?;
+    if let Some(target) = html {
+        let grid = results.grid(&output.account());
+        target.write(|file| grid.write(file))?;
     }
-    update.map_or(Ok(()), |update| update.write(&results))?;
-    Ok(match rejected.iter().map(|&(_, exit)| exit).min_by_key(|&exit| exit != Exit::Usage) {
-        Some(exit) if results.status() != Status::Interrupted => exit,
-        _ => results.status().into(),
-    })
+    if let (Some(path), Some(baseline), Status::Pass) = (updated_path, &baseline, results.status()) {
+        study::save(update, || baseline.updated(&results))?;
+        status(&format!("Wrote {}", display_path(path)));
+    }
+
+    // An input that cannot be run has the exit code that it has in any other command.
+    Ok(rejected.iter().map(|&(_, exit)| exit).min_by_key(|&exit| exit != Exit::Usage).unwrap_or(exit))
 }
 
 /// Checks the selected variants and prints the results.
@@ -84,7 +73,8 @@ fn verify<'s>(
     let mut results =
         study::run(args.budget.limits(), output, |evaluator| evaluator.verify(selection, args.max_seeds))?;
     let elapsed = start.elapsed();
-    if args.claims {
+    let has_scenarios = selection.sources().next().is_some();
+    if args.claims && has_scenarios {
         study::run(args.budget.limits(), output, |evaluator| {
             evaluator.verify_claims(&mut results, args.max_seeds)
         })?;
@@ -95,38 +85,18 @@ fn verify<'s>(
             Ok(())
         })?;
     }
-    output.print(&results)?;
-    output.flush()?;
-    status(&format_throughput(results.runs(), elapsed));
+
+    output.add(results.account());
+    output.print_notices()?;
+    output.json_result(None, || results.json_lines().concat());
+    // If no input can be run, their errors say it all.
+    if has_scenarios || baseline.is_some() {
+        let headline = output.account().headline(output.style);
+        output.text(&format!("{headline}\n{}", results.totals()))?;
+        output.flush()?;
+        status(&format_throughput(results.runs(), elapsed));
+    }
     Ok(results)
-}
-
-/// The baseline that `--update-baseline` replaces.
-struct BaselineUpdate<'a> {
-    path: &'a Path,
-    previous: Baseline,
-    target: OutputTarget,
-}
-
-impl<'a> BaselineUpdate<'a> {
-    fn open(args: &'a CatalogueArgs, outputs: &mut Outputs) -> Result<Option<Self>, CliError> {
-        let (Some(path), true) = (&args.baseline, args.update_baseline) else { return Ok(None) };
-        let previous = Baseline::read_for_update(path, note)?;
-        Ok(Some(Self { path, previous, target: outputs.open(path)? }))
-    }
-
-    /// Writes the baseline, unless a failure or an invalid file would become part of it.
-    fn write(self, results: &CatalogueResults<'_>) -> Result<(), CliError> {
-        let name = display_path(self.path);
-        if results.status() != Status::Pass {
-            status(&format!("note: `{name}` was not written, because the catalogue did not pass"));
-            return Ok(());
-        }
-
-        study::save(Some(self.target), || self.previous.updated(results))?;
-        status(&format!("Wrote {name}"));
-        Ok(())
-    }
 }
 
 /// The scenarios that the arguments name.
@@ -169,7 +139,7 @@ impl Inputs {
         self.selection.push_invalid(path, &error);
         let error = match error {
             Error::NotFound { name, .. } => {
-                let hint = did_you_mean(&name, &catalogue_ids());
+                let hint = did_you_mean(&name, &built_in_ids());
                 let message =
                     format!("no scenario or variant matches `{}`{hint}", quote(path.as_os_str(), style));
                 CliError::Message(Exit::Empty, message).with_hint("run `anachron list` to see all scenarios")
@@ -197,7 +167,7 @@ fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Inputs, CliError>
     let program = args.program.to_program()?;
     output.notify_all(program.iter().filter_map(Program::lockstep_notice));
     let selection = match &program {
-        Some(program) => with_program(&selection, program, style)?,
+        Some(program) => with_program(&selection, program, output)?,
         None => selection,
     };
     let mut inputs = Inputs { selection, program, tests_claims: args.claims, rejected: Vec::new() };
@@ -206,7 +176,7 @@ fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Inputs, CliError>
     }
     for path in paths {
         inputs.selection.push_path(path.as_ref());
-        match scenario_files_with(path.as_ref(), args.strict, note) {
+        match scenario_files_with(path.as_ref(), args.strict, |notice| output.notify(notice)) {
             Ok(files) => {
                 for file in &files {
                     match anachron::scenarios::check_extension(file) {
@@ -222,16 +192,23 @@ fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Inputs, CliError>
 }
 
 /// Replaces the variants of built-in scenarios with a program, and skips those that cannot apply to it.
-fn with_program(built_in: &Selection, program: &Program, style: Style) -> Result<Selection, programs::Error> {
+fn with_program(
+    built_in: &Selection,
+    program: &Program,
+    output: &Output,
+) -> Result<Selection, programs::Error> {
     let mut selection = Selection::default();
-    // The scenario of an injected bug depends on the messages of its strategy.
+    // A script, and the scenario of an injected bug, depend on the messages of their strategy.
     for source in built_in.sources().filter(|source| catalogue_ids().contains(&&*source.scenario.id)) {
         if let Some(reason) = Program::inapplicability(&source.scenario) {
-            note(&format!("note: skipping `{}`: {reason}", source.scenario.id));
+            output.notify(Notice::note(
+                "skipped-scenario",
+                format!("skipping `{}`: {reason}", source.scenario.id),
+            ));
             continue;
         }
         let mut source = source.clone();
-        program.configure(&mut source, style)?;
+        program.configure(&mut source, output.style)?;
         selection.push(source);
     }
     Ok(selection)

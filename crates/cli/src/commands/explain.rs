@@ -2,7 +2,7 @@
 
 use std::ffi::OsStr;
 
-use anachron::scenarios::{self, CATALOGUE, Source, catalogue_ids, did_you_mean};
+use anachron::scenarios::{self, built_in_ids, built_in_sources, did_you_mean};
 use anachron::site::{self, ScenarioPage, Topic, TopicIndex};
 use anachron::strategy::StrategyEntry;
 
@@ -16,8 +16,7 @@ use crate::source::{self, backticked};
 pub(crate) fn explain(args: &ExplainArgs, output: &mut Output) -> Result<Exit, CliError> {
     let name = &args.topic.join(OsStr::new(" "));
     if args.topic.is_empty() && args.markdown {
-        let sources =
-            CATALOGUE.iter().map(|scenario| Source::load(scenario.id)).collect::<Result<Vec<_>, _>>()?;
+        let sources = built_in_sources()?;
         let pages = sources.iter().map(|source| ScenarioPage::for_markdown(source, &INTERRUPTED));
         let pages = pages.collect::<Result<Vec<_>, _>>()?;
         match output.format {
@@ -57,7 +56,7 @@ fn unknown_topic(name: &OsStr) -> CliError {
         Some(entry) => {
             format!("\nhint: `{0}` is a strategy; try `anachron list --strategies {0}`", entry.name)
         }
-        None => did_you_mean(&name.to_string_lossy(), &[catalogue_ids(), Topic::names().collect()].concat()),
+        None => did_you_mean(&name.to_string_lossy(), &[built_in_ids(), Topic::names().collect()].concat()),
     };
     CliError::usage(format!("unknown topic {}{hint}", backticked(name)))
         .with_hint("run `anachron explain` to list terms, or `anachron list` for scenarios")

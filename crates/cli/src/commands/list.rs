@@ -1,6 +1,6 @@
 //! `anachron list`: prints the built-in scenarios, strategies, modes, faults, anomalies, metrics, regions or clock sizes.
 
-use anachron::scenarios::{Flags, catalogue_ids, did_you_mean};
+use anachron::scenarios::{Flags, built_in_ids, did_you_mean};
 use anachron::studies::Render as _;
 use anachron::studies::list::{
     Anomalies, ClockSizes, Faults, Modes, Regions, Scenarios, Strategies, StrategyDetails,
@@ -84,7 +84,7 @@ fn list_scenarios(filter: &[&str], output: &mut Output) -> Result<(), CliError> 
         let filter = filter.join(" ");
         let mut names =
             vec!["course", "scenarios", "strategies", "modes", "faults", "anomalies", "metrics", "regions"];
-        names.extend(catalogue_ids());
+        names.extend(built_in_ids());
         let hint = did_you_mean(&filter, &names);
         return Err(CliError::usage(format!("no scenario matches {}{hint}", backticked(filter.as_ref())))
             .with_hint("run `anachron list` to see all scenarios, or `anachron list -h` for other lists"));

@@ -6,7 +6,10 @@ mod baseline;
 mod damage;
 mod directories;
 mod invalid;
+mod judges;
+mod random;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use crate::harness::{TestCommand, TestDir, TestOutput, anachron, assert_golden};
@@ -42,10 +45,9 @@ fn run_with_own_baseline(arguments: &str) -> TestOutput {
     TestCommand::in_dir(&root, &format!("catalogue {arguments} {options} {update}")).run().assert_code(0)
 }
 
-/// Runs every script, and every built-in scenario with a few seeds from each range, which is fast enough for every CI run.
+/// Runs every built-in scenario with a few seeds from each range, which is fast enough for every CI run.
 #[test]
 fn built_in_scenarios_meet_expectations() {
-    run_with_own_baseline("scenarios/steps");
     let output = run_with_own_baseline("--output jsonl");
     let objects = output.json_objects();
     let last = objects.last().expect("a summary");
@@ -56,6 +58,39 @@ fn built_in_scenarios_meet_expectations() {
     let variants = objects.iter().filter(|object| object["kind"] == "expectation");
     assert!(variants.clone().all(|object| object["result"] == "met"));
     assert_eq!(variants.count() as u64, last["variants"].as_u64().expect("a count"));
+    assert_eq!(scenario_ids(&output, "scenario"), scenario_ids(&anachron("list --output jsonl").run(), "id"));
+}
+
+/// Returns the distinct values of a field in the objects of an output.
+fn scenario_ids(output: &TestOutput, field: &str) -> BTreeSet<String> {
+    output.json_objects().iter().filter_map(|object| Some(object[field].as_str()?.to_owned())).collect()
+}
+
+#[test]
+fn every_shipped_scenario_is_built_in_and_in_the_index() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let mut files = anachron::scenarios::scenario_files(&root.join("scenarios"), |_| {}).expect("scenarios");
+    files.retain(|file| !file.starts_with(root.join("scenarios/published")));
+    let shipped: BTreeSet<String> =
+        files.iter().map(|file| file.file_stem().expect("a name").to_string_lossy().into_owned()).collect();
+    assert_eq!(scenario_ids(&anachron("list --output jsonl").run(), "id"), shipped);
+
+    let index = std::fs::read_to_string(root.join("docs/catalogue.md")).expect("the index");
+    let anchors = index.split("<a id=\"").skip(1).filter_map(|rest| Some(rest.split_once('"')?.0.to_owned()));
+    assert_eq!(anchors.collect::<BTreeSet<_>>(), shipped);
+}
+
+#[test]
+fn filter_runs_what_it_lists() {
+    // A file of the user's own does not stand in for a built-in script.
+    let dir = TestDir::new();
+    dir.write("lecture-2-lock.steps", "not a script");
+    for (filter, count) in [("lecture", 9), ("Transactions", 3), ("lecture-7-failover", 1)] {
+        let listed = scenario_ids(&dir.anachron(&format!("list {filter} --output jsonl")).run(), "id");
+        let output =
+            dir.anachron(&format!("catalogue {filter} --max-seeds 0 --output jsonl")).run().assert_code(0);
+        assert_eq!((listed.len(), &listed), (count, &scenario_ids(&output, "scenario")));
+    }
 }
 
 #[test]

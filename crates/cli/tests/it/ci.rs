@@ -47,14 +47,14 @@ fn github_gets_capped_annotations_and_a_summary() {
         let file = dir.path().canonicalize().expect("the directory exists").join("scenario.json");
         let prefix = format!("::error file={},line=", file.display());
         assert!(
-            commands[0].starts_with(&prefix) && commands[0].contains(",title=scenario wrong-0::verdict"),
+            commands[0].starts_with(&prefix) && commands[0].contains("verdict: expected"),
             "{commands:#?}"
         );
         assert!(overflow_line.is_empty() || commands.last() == Some(&overflow_line), "{commands:#?}");
         let summary = dir.read("summary.md");
-        assert!(summary.starts_with("before\n### anachron catalogue\n"), "{summary}");
-        assert!(summary.contains(&format!("| ✗ | scenario | {failures} | ")), "{summary}");
-        assert_eq!(summary.lines().filter(|line| line.starts_with("| scenario | wrong-")).count(), failures);
+        assert!(summary.starts_with("before\n### anachron catalogue: ✗ "), "{summary}");
+        assert_eq!(summary.matches("| ✗ | scenario / wrong-").count(), failures, "{summary}");
+        assert_eq!(summary.matches("verdict: expected").count(), failures, "{summary}");
     }
 }
 

@@ -7,16 +7,18 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_checker::levels::{Level, LevelResults, StalenessBound, State, classify_with_verdict};
 use anachron_checker::proof::{Flaw, Verifier};
 use anachron_checker::{Budget, VerdictKind};
-use anachron_scenario::{Bounds, Completes, ExpectedLevel, ExpectedVerdict, Quantity, Variant};
+use anachron_scenario::{
+    Bounds, Completes, Expectation, ExpectedLevel, ExpectedVerdict, Occurs, Quantity, Variant,
+};
 use anachron_vocabulary::VirtualDuration;
 
-use super::{Case, Mismatch, VACUOUS_FIELD};
+use super::{Case, INVARIANTS_FIELD, Mismatch, VACUOUS_FIELD};
 use crate::assess::{AssessedRun, Kind, Severity};
 use crate::check::Limits;
 use crate::metrics::bounds::to_number;
 use crate::metrics::{Metrics, Sums, Unit};
 use crate::run_failure::{count_completed, silent_since};
-use crate::watch::{InvariantViolation, invariant_title};
+use crate::watch::invariant_title;
 use crate::{Experiment, RunResult, find_anomaly};
 
 /// Returns a run with the expectations that it does not meet. A campaign's case gets the campaign's checks, as in `run`
@@ -44,12 +46,14 @@ pub(super) fn check_result(
                 assessment.severity() == Severity::Undecided,
             );
         }
-        // A known stall must not switch off the check of the history.
-        if variant.expect.verdict == ExpectedVerdict::Linearizable
-            && known.is_some_and(|finding| !finding.kind.is_safety())
-            && let Some(violation) = assessment.find(Kind::Consistency)
-        {
-            collector.record("verdict", format!("only the known failure `{rule}`"), &violation.text, false);
+        // A known stall must not switch off the checks of the history and of the invariants.
+        if known.is_some_and(|finding| !finding.kind.is_safety()) {
+            if variant.expect.verdict == ExpectedVerdict::Linearizable
+                && let Some(violation) = assessment.find(Kind::Consistency)
+            {
+                collector.fail("verdict", format!("only the known failure `{rule}`"), &violation.text);
+            }
+            collector.check_invariants(variant);
         }
         let unmet = collector.unmet;
         // The bug behind a known failure may have other symptoms.
@@ -60,7 +64,9 @@ pub(super) fn check_result(
     // The assessment reports liveness and convergence as failures of the run.
     unmet.retain(|mismatch| match mismatch.field {
         "verdict" | "kind" => requirements.rejects_weak_histories,
-        field => [VACUOUS_FIELD, "invariants"].contains(&field),
+        // With an injected bug, a violated invariant is one of those failures.
+        INVARIANTS_FIELD => variant.strategy.weakenings.is_empty(),
+        field => field == VACUOUS_FIELD,
     });
     let mut collector = Collector { result: &result, unmet };
     for finding in assessment.findings() {
@@ -103,23 +109,11 @@ pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &R
     } else if let Some(expected) = expect.kind.as_ref().filter(|expected| find_anomaly(expected) != kind) {
         collector.fail("kind", expected.as_str(), kind_name);
     }
-    // A variant may violate invariants if it has an injected bug or is expected not to be linearizable.
-    let invariants_must_hold =
-        expect.verdict == ExpectedVerdict::Linearizable && variant.strategy.weakenings.is_empty();
-    let is_expected =
-        |violation: &&InvariantViolation| expect.breaks.iter().any(|name| name == violation.invariant);
-    if let Some(violation) = result
-        .invariant_violations()
-        .find(|violation| !is_expected(violation))
-        .filter(|_| invariants_must_hold)
-    {
-        collector.fail("invariants", "no invariant violations", violation.to_string());
-    }
-    if let Some(name) = expect
-        .breaks
-        .iter()
-        .find(|name| result.invariant_violations().all(|violation| violation.invariant != name.as_str()))
-    {
+    collector.check_invariants(variant);
+    let is_violated = |name: &&String| {
+        result.invariant_violations().any(|found| invariant_title(found.invariant) == invariant_title(name))
+    };
+    if let Some(name) = expect.breaks.iter().find(|name| !is_violated(name)) {
         collector.fail("breaks", format!("a violation of the invariant `{name}`"), "no such violation");
     }
     if expect.falls_silent == Some(true) && silent_since(&result.run, experiment.world.duration).is_none() {
@@ -181,6 +175,11 @@ pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &R
         }
     }
     collector.unmet
+}
+
+/// Returns whether `expect` lists an invariant, by its name or by the title under which the output shows it.
+pub(crate) fn lists_invariant(expect: &Expectation, invariant: &str) -> bool {
+    expect.breaks.iter().any(|name| invariant_title(name) == invariant_title(invariant))
 }
 
 /// Verifies the certificate and tests the expected consistency levels. This is done only for the variant's
@@ -310,6 +309,22 @@ struct Collector<'t> {
 }
 
 impl Collector<'_> {
+    /// Records the first violated invariant that the variant does not list.
+    fn check_invariants(&mut self, Variant { expect, .. }: &Variant) {
+        // An anomaly often follows from a violated invariant. A variant that lists none says nothing about them.
+        let is_forbidden = expect.seeds.is_some_and(|range| range.occurs == Occurs::Never);
+        let expects_anomaly = (expect.verdict == ExpectedVerdict::NotLinearizable) != is_forbidden;
+        if expects_anomaly && expect.breaks.is_empty() {
+            return;
+        }
+
+        let mut violations = self.result.invariant_violations();
+        if let Some(violation) = violations.find(|violation| !lists_invariant(expect, violation.invariant)) {
+            let other = if expect.breaks.is_empty() { "" } else { " other" };
+            self.fail(INVARIANTS_FIELD, format!("no{other} invariant violations"), violation.to_string());
+        }
+    }
+
     fn fail(&mut self, field: &'static str, expected: impl Into<String>, actual: impl Into<String>) {
         self.record(field, expected, actual, false);
     }

@@ -8,6 +8,7 @@
 //!   anomaly, the levels that hold, availability, convergence and progress. For the seeds in the
 //!   variant's range (`expect.seeds`), the certificate and the levels are skipped.
 //! - A run whose clients unexpectedly stop receiving responses produces a [`Warning`].
+//! - An invariant that a variant does not list fails it, unless it expects an anomaly and lists none.
 //! - A [`Mismatch`] records the expected result, the actual result and the run.
 //! - An undecided result is never a pass.
 //! - The result does not depend on the number of threads.
@@ -22,10 +23,10 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{ExpectedVerdict, Scenario, Variant};
 use anachron_sim::Workload;
-use anachron_sorted::SortedMap;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::Fingerprint;
 
-use crate::assess::{Assessor, Evidence, Variants};
+use crate::assess::{Assessor, Evidence, Severity, Variants};
 use crate::check::Limits;
 use crate::run_failure::Unanswered;
 use crate::strategy::{StrategyEntry, built_in_strategies};
@@ -36,6 +37,7 @@ pub use crate::released::catalogue::Warning;
 pub use crate::renamed::catalogue::*;
 #[doc(hidden)]
 pub use expectation::check_expectations;
+pub(crate) use expectation::lists_invariant;
 pub use outcome::{Outcome, outcome};
 pub use parallel::verify;
 pub(crate) use parallel::verify_default_seed;
@@ -93,6 +95,9 @@ impl Plan {
 /// The [`Mismatch::field`] of a run with no successful operations, whose verdict is meaningless.
 pub(crate) const VACUOUS_FIELD: &str = "observed";
 
+/// The [`Mismatch::field`] of a run that has panicked, or has violated an invariant that its variant does not list.
+const INVARIANTS_FIELD: &str = "invariants";
+
 /// The result of testing one variant's expectations.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Verification {
@@ -115,6 +120,8 @@ pub struct Verification {
     /// The number of those runs that had each anomaly or broke each rule, whether or not that was expected.
     #[doc(hidden)]
     pub failures: SortedMap<&'static str, u64>,
+    /// The titles of the invariants that those runs have violated, but that the variant does not list.
+    pub unlisted_invariants: SortedSet<&'static str>,
     /// During the search for a matching seed, the first run that did not match.
     first_mismatch: Option<Mismatch>,
 }
@@ -191,4 +198,16 @@ pub struct Mismatch {
     pub seed: u64,
     /// The run's fingerprint.
     pub fingerprint: Fingerprint,
+}
+
+impl Mismatch {
+    /// Returns the weight of the mismatch, which is the one that `run` gives to the same finding.
+    pub fn severity(&self) -> Severity {
+        match self.field {
+            _ if self.undecided => Severity::Undecided,
+            VACUOUS_FIELD => Severity::Empty,
+            INVARIANTS_FIELD => Severity::Failure,
+            _ => Severity::Violation,
+        }
+    }
 }

@@ -8,7 +8,7 @@ use anachron_scenario::{Occurs, SeedRange};
 use anachron_sorted::SortedSet;
 
 use super::expectation::{check_certificate_and_levels, check_result};
-use super::{Case, Mismatch, Plan, Verification, Warning};
+use super::{Case, INVARIANTS_FIELD, Mismatch, Plan, Verification, Warning};
 use crate::RunResult;
 use crate::assess::{Assessment, Assessor};
 use crate::check::Limits;
@@ -127,6 +127,7 @@ fn run_unit(
         let mut run = Assessor::new(&case.experiment, limits, interrupted).run(&case.experiment, seed);
         let coverage = std::mem::take(&mut run.observed.account);
         let failures = failure_names(&run.assessment);
+        let unlisted = unlisted_invariants(case, &run.assessment);
         let (result, mut unmet) = check_result(case, run);
         if is_default_seed && occurs != Occurs::Never {
             unmet.extend(check_certificate_and_levels(case, &result, limits, interrupted));
@@ -140,6 +141,7 @@ fn run_unit(
         // The seeds that a search passes over are not evidence for its result.
         if is_default_seed || occurs != Occurs::Within {
             partial.coverage.merge(&coverage);
+            partial.unlisted_invariants.extend(unlisted);
             for name in failures {
                 *partial.failures.entry(name).or_default() += 1;
             }
@@ -148,7 +150,7 @@ fn run_unit(
         if let Some(panic) = result.failures().iter().find(|failure| failure.is_panic()) {
             let (expected, fingerprint) = ("no panics".to_owned(), result.run.fingerprint);
             partial.add_unmet(Mismatch {
-                field: "invariants",
+                field: INVARIANTS_FIELD,
                 expected,
                 found: panic.to_string(),
                 undecided: false,
@@ -173,10 +175,13 @@ fn run_unit(
             (Occurs::Within, false) => {
                 partial.first_mismatch = partial.first_mismatch.take().or(unmet.into_iter().next());
             }
-            (Occurs::Never, _) if unmet.is_empty() => partial.add_unmet(forbidden_result(case, &result)),
-            // An undecided run does not show that the result did not occur.
             (Occurs::Never, _) => {
-                for mismatch in unmet.into_iter().filter(|mismatch| mismatch.undecided) {
+                if unmet.iter().all(|mismatch| mismatch.field == INVARIANTS_FIELD) {
+                    partial.add_unmet(forbidden_result(case, &result));
+                }
+                // An undecided run does not show that the result did not occur, and invariants must hold either way.
+                unmet.retain(|mismatch| mismatch.undecided || mismatch.field == INVARIANTS_FIELD);
+                for mismatch in unmet {
                     partial.add_unmet(mismatch);
                 }
             }
@@ -189,6 +194,13 @@ fn run_unit(
 fn failure_names(assessment: &Assessment) -> SortedSet<&'static str> {
     let findings = assessment.findings().iter();
     findings.map(|finding| finding.anomaly.map_or(invariant_title(finding.rule), AnomalyKind::name)).collect()
+}
+
+/// Returns the titles of the violated invariants that are neither expected nor the case's known failure.
+fn unlisted_invariants(case: &Case<'_>, assessment: &Assessment) -> Vec<&'static str> {
+    let known = case.experiment.known_failure.as_deref().map(invariant_title);
+    let violations = assessment.findings().iter().filter(|finding| finding.is_violation());
+    violations.map(|finding| invariant_title(finding.rule)).filter(|&title| Some(title) != known).collect()
 }
 
 fn forbidden_result(case: &Case<'_>, result: &RunResult) -> Mismatch {
@@ -233,6 +245,7 @@ impl Verification {
         for (name, runs) in other.failures {
             *self.failures.entry(name).or_default() += runs;
         }
+        self.unlisted_invariants.extend(other.unlisted_invariants);
         self.interrupted |= other.interrupted;
         self.found_at = self.found_at.into_iter().chain(other.found_at).min();
         for mismatch in other.missed {
@@ -249,7 +262,7 @@ impl Verification {
     }
 
     /// Adds a warning for each run failure, except for invariant violations, which count as unmet
-    /// expectations. Those allow an injected bug to violate invariants, which a campaign does not.
+    /// expectations. In a campaign's case with an injected bug, they are run failures like any other.
     fn warn_about_failures(&mut self, result: &RunResult, case: &Case<'_>) {
         let includes_invariants =
             case.experiment.requirements.is_some() && !case.variant.strategy.weakenings.is_empty();

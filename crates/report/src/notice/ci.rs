@@ -29,7 +29,7 @@ impl Account {
     /// Returns a JUnit document with a test case for each subject. Consecutive subjects of one group form a suite.
     ///
     /// Some CI systems show only the content of a failure, and not its message, so the content has all notices of the case.
-    /// A case that passes has them as its standard output.
+    /// A case that passes has them in its standard output, after its summary.
     pub fn junit(&self, name: &str) -> String {
         let mut suites: Vec<Suite> = Vec::new();
         let mut outputs: Vec<Vec<String>> = Vec::new();
@@ -62,7 +62,7 @@ impl Account {
             }
             Some((_, message)) => (Outcome::Error(message, text), String::new()),
             None if subject.is_skipped => (Outcome::Skipped(subject.summary.clone()), text),
-            None => (Outcome::Passed, text),
+            None => (Outcome::Passed, format!("{}\n{text}", subject.summary).trim().to_owned()),
         };
         (Case { name: subject.name.clone(), file: subject.file.clone(), outcome }, output)
     }

@@ -1,31 +1,50 @@
 //! Compares a catalogue with its baseline: a committed record of what each scenario tests, and with which result.
 //!
 //! A scenario that has been deleted or weakened still meets its expectations, so only a record from outside it shows the loss.
-//! `describe` and `results` turn the runs into entries, `format` reads and writes those, and `difference` compares two of them.
+//! `describe` and `results` turn the runs into entries, `format` reads and writes those, `matching` pairs the recorded ones
+//! with the current ones, and `difference` compares a pair. An update is a comparison whose differences are then accepted.
 
 mod describe;
 mod difference;
 mod format;
 mod lines;
+mod matching;
 mod paths;
 mod results;
 
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{CatalogueResults, VariantResult};
+use anachron_report::notice::{Failure, Level, Notice, Subject};
+use anachron_report::number::count;
+use serde_json::{Value as Json, json};
+
+use super::CatalogueResults;
+use super::account::{failure_in_result, subject};
 use crate::output::display_path;
-use crate::scenarios::{Error, built_in, check_extension};
-use crate::studies::{Evaluator, Event};
+use crate::scenarios::{Error, check_extension};
+use crate::studies::{Evaluator, Event, Status};
 pub(super) use difference::Difference;
+use matching::Matching;
+
+/// The name of the baseline's group in the account.
+const GROUP: &str = "baseline";
+
+/// A job that has the flag accepts every difference, so the advice must keep it out of there.
+const UPDATE_HINT: &str = "run the command locally with `--update-baseline`, and commit the file";
 
 /// The record of a catalogue that later runs are compared with.
 pub struct Baseline {
     path: PathBuf,
+    /// After a merge conflict, a scenario may have an entry from each side.
     entries: Vec<Entry>,
+    /// Whether the differences are to be accepted.
+    is_update: bool,
+    damage: Option<format::Problem>,
 }
 
 /// The record of one scenario.
+#[derive(Clone, PartialEq)]
 struct Entry {
     origin: Origin,
     /// The lines that apply to every variant.
@@ -41,7 +60,7 @@ struct VariantEntry {
 }
 
 /// Where a scenario comes from.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Origin {
     /// The ID of a scenario that has no file.
     BuiltIn(String),
@@ -52,25 +71,15 @@ enum Origin {
 /// The result of [`Evaluator::compare_with_baseline`].
 pub(super) struct Comparison {
     /// The path of the baseline, for display.
-    pub file: String,
+    file: String,
     pub differences: Vec<Difference>,
-    /// The number of the baseline's scenarios that still exist, but that the command has not selected.
-    pub unselected: usize,
-}
-
-/// A scenario that has run.
-struct Current<'r> {
-    results: &'r [VariantResult<'r>],
-    entry: Entry,
-    /// The baseline's entry for the same scenario.
-    recorded: Option<&'r Entry>,
-}
-
-/// The scenarios that have run, and the entries of the baseline that belong to none of them.
-struct Matching<'r> {
-    current: Vec<Current<'r>>,
-    missing: Vec<&'r Entry>,
-    unselected: Vec<&'r Entry>,
+    /// The number of the baseline's scenarios that the command has not selected.
+    unselected: usize,
+    /// The number of those whose files could not be loaded.
+    unloaded: usize,
+    is_update: bool,
+    /// Whether the catalogue passes apart from the differences. A failure must not become part of a baseline.
+    can_update: bool,
 }
 
 impl Baseline {
@@ -82,23 +91,23 @@ impl Baseline {
         let name = display_path(path);
         let Some(text) = read_if_present(path)? else {
             return Err(Error::Flag(format!(
-                "baseline `{name}` not found\nhint: to create it, add `--update-baseline`"
+                "baseline `{name}` not found\nhint: to create it, {UPDATE_HINT}"
             )));
         };
 
-        let entries = format::parse(&text).map_err(|problem| {
-            Error::Flag(format!(
-                "invalid baseline `{name}`: {problem}\nhint: restore the file, or write it again with `--update-baseline`"
-            ))
-        })?;
-        Ok(Self { path: path.to_owned(), entries })
+        match format::parse(&text) {
+            (entries, None) => Ok(Self { path: path.to_owned(), entries, is_update: false, damage: None }),
+            (_, Some(problem)) => Err(Error::Flag(format!(
+                "invalid baseline `{name}`: {problem}\nhint: to repair it and list what differs, {UPDATE_HINT}"
+            ))),
+        }
     }
 
-    /// Reads a baseline that is about to be replaced. A missing one is empty, and so is a damaged one, which is reported to `warn`.
+    /// Reads a baseline that is about to be replaced. A missing one is empty, and a damaged one has the entries that can be read.
     ///
     /// # Errors
     /// Fails if the file is unreadable, holds something else, or has a name that would make it a scenario.
-    pub fn read_for_update(path: &Path, warn: impl FnOnce(&str)) -> Result<Self, Error> {
+    pub fn read_for_update(path: &Path) -> Result<Self, Error> {
         let name = display_path(path);
         if check_extension(path).is_ok() {
             return Err(Error::Flag(format!(
@@ -107,64 +116,28 @@ impl Baseline {
         }
 
         let text = read_if_present(path)?.unwrap_or_default();
-        let entries = match format::parse(&text) {
-            Ok(entries) => entries,
-            Err(_) if text.trim().is_empty() => Vec::new(),
-            Err(problem) if format::has_header(&text) => {
-                warn(&format!(
-                    "warning: invalid baseline `{name}`: {problem}; the new one lists only the selected scenarios"
-                ));
-                Vec::new()
-            }
-            Err(_) => {
-                return Err(Error::Flag(format!(
-                    "`{name}` is not a baseline\nhint: choose another path, or delete the file first"
-                )));
-            }
-        };
-        Ok(Self { path: path.to_owned(), entries })
+        let is_new = text.trim().is_empty();
+        if !is_new && !format::has_header(&text) {
+            return Err(Error::Flag(format!(
+                "`{name}` is not a baseline\nhint: choose another path, or delete the file first"
+            )));
+        }
+        let (entries, damage) = if is_new { (Vec::new(), None) } else { format::parse(&text) };
+        Ok(Self { path: path.to_owned(), entries, is_update: true, damage })
     }
 
     /// Returns the text of a baseline that records `results`. It keeps the scenarios and variants that were not selected.
     pub fn updated(&self, results: &CatalogueResults<'_>) -> String {
-        let Matching { current, unselected, .. } = self.match_scenarios(results);
+        let Matching { current, unselected, .. } = Matching::new(self, results);
         let mut entries: Vec<&Entry> =
             current.iter().map(|current| &current.entry).chain(unselected).collect();
         entries.sort_by(|first, second| first.origin.cmp(&second.origin));
         format::write(&entries)
     }
 
-    fn match_scenarios<'r>(&'r self, results: &'r CatalogueResults<'_>) -> Matching<'r> {
-        let mut current: Vec<Current<'r>> = results
-            .by_scenario()
-            .map(|results| Current { results, entry: describe::entry(results, &self.path), recorded: None })
-            .collect();
-        let (unselected, mut unmatched): (Vec<&Entry>, Vec<&Entry>) =
-            self.entries.iter().partition(|entry| {
-                current.iter().all(|current| current.entry.origin != entry.origin)
-                    && self.exists_outside(&entry.origin, results.paths)
-            });
-
-        // A file that has only been renamed or moved tests the same thing, so content identifies it before its path does.
-        for is_match in [Entry::is_identical, Entry::has_same_content, Entry::has_same_origin] {
-            for current in current.iter_mut().filter(|current| current.recorded.is_none()) {
-                let position = unmatched.iter().position(|entry| is_match(entry, &current.entry));
-                current.recorded = position.map(|position| unmatched.remove(position));
-            }
-        }
-        current.iter_mut().for_each(Current::keep_unselected_variants);
-        Matching { current, missing: unmatched, unselected }
-    }
-
-    /// Returns whether a scenario still exists, but in none of the selected `paths`.
-    fn exists_outside(&self, origin: &Origin, paths: &[PathBuf]) -> bool {
-        match origin {
-            Origin::BuiltIn(id) => built_in(id).is_some(),
-            Origin::File(relative) => {
-                let file = paths::resolve(relative, &self.path);
-                file.is_file() && !paths.iter().any(|path| file.starts_with(paths::normalize(path)))
-            }
-        }
+    /// Returns whether the file of an entry no longer exists.
+    fn is_gone(&self, entry: &Entry) -> bool {
+        matches!(&entry.origin, Origin::File(relative) if !paths::resolve(relative, &self.path).is_file())
     }
 }
 
@@ -177,18 +150,6 @@ fn read_if_present(path: &Path) -> Result<Option<String>, Error> {
 }
 
 impl Entry {
-    fn is_identical(&self, other: &Self) -> bool {
-        self.has_same_origin(other) && self.has_same_content(other)
-    }
-
-    fn has_same_origin(&self, other: &Self) -> bool {
-        self.origin == other.origin
-    }
-
-    fn has_same_content(&self, other: &Self) -> bool {
-        self.lines == other.lines && self.variants == other.variants
-    }
-
     fn variant(&self, name: &str) -> Option<&VariantEntry> {
         self.variants.iter().find(|variant| variant.name == name)
     }
@@ -201,19 +162,6 @@ impl Origin {
     }
 }
 
-impl Current<'_> {
-    /// Copies the records of the variants that a filter has left out.
-    fn keep_unselected_variants(&mut self) {
-        let Some(recorded) = self.recorded else { return };
-        for variant in &self.results[0].source.scenario.variants {
-            if self.entry.variant(&variant.name).is_none() {
-                self.entry.variants.extend(recorded.variant(&variant.name).cloned());
-            }
-        }
-        self.entry.variants.sort_by(|first, second| first.name.cmp(&second.name));
-    }
-}
-
 impl Evaluator<'_> {
     /// Compares `results` with a baseline, and adds the differences to them. Does nothing after an interrupt.
     #[doc(hidden)]
@@ -222,24 +170,94 @@ impl Evaluator<'_> {
             return;
         }
         let file = display_path(&baseline.path);
-        let Matching { current, missing, unselected } = baseline.match_scenarios(results);
+        let can_update = results.status() == Status::Pass;
+        let Matching { current, missing, unselected, unloaded } = Matching::new(baseline, results);
 
         let mut differences: Vec<Difference> =
             missing.iter().map(|entry| Difference::of_missing_scenario(entry, &file)).collect();
-        for Current { results, entry, recorded } in &current {
-            differences.extend(Difference::between(*recorded, entry, &results[0].source.file));
-            if let Some(moved) = recorded.filter(|recorded| !recorded.has_same_origin(entry)) {
-                self.emit(Event::Warning(&format!(
-                    "note: `{}` has moved to `{}`; `--update-baseline` records that",
-                    moved.origin.name(),
-                    entry.origin.name()
-                )));
-            }
+        let mut notices = Vec::new();
+        for current in &current {
+            differences.extend(current.differences());
+            notices.extend(current.renamings.iter().map(|text| Notice::note("renamed", text)));
+        }
+        for entry in unselected.iter().filter(|entry| baseline.is_gone(entry)) {
+            let text =
+                format!("`{}` no longer exists, but keeps its entry in the baseline", entry.origin.name());
+            notices.push(
+                Notice::note("unselected-entry", text)
+                    .with_hint("to compare it, name a directory that contained it"),
+            );
+        }
+        if let Some(problem) = &baseline.damage {
+            let text = format!(
+                "invalid baseline `{file}`: {problem}; the comparison uses the entries that can be read"
+            );
+            notices.push(Notice::note("damaged-baseline", text));
+        }
+        if baseline.is_update && !can_update {
+            notices.push(Notice::note(
+                "not-updated",
+                format!("`{file}` was not written, because the catalogue did not pass"),
+            ));
         }
 
         for difference in &differences {
             self.emit(Event::Result(difference));
         }
-        results.comparison = Some(Comparison { file, differences, unselected: unselected.len() });
+        let (unselected, is_update) = (unselected.len(), baseline.is_update);
+        results.comparison =
+            Some(Comparison { file, differences, unselected, unloaded, is_update, can_update });
+        for notice in notices {
+            self.add_notice(&mut results.notices, notice);
+        }
+    }
+}
+
+impl Comparison {
+    fn summary(&self) -> String {
+        let differences = match self.differences.len() as u64 {
+            0 => "no differences".to_owned(),
+            number if self.is_update && self.can_update => {
+                format!("{} accepted", count(number, "difference"))
+            }
+            number => count(number, "difference"),
+        };
+        let left_out = [(self.unselected, "not selected"), (self.unloaded, "not compared")];
+        let left_out = left_out.into_iter().filter(|&(number, _)| number > 0);
+        left_out.fold(format!("Baseline {}: {differences}", self.file), |text, (number, reason)| {
+            format!("{text} ({} {reason})", count(number as u64, "scenario"))
+        })
+    }
+
+    /// Returns the advice to update, if an update is needed and would succeed.
+    fn hint(&self) -> Option<String> {
+        let is_needed = !self.differences.is_empty() && !self.is_update;
+        (is_needed && self.can_update).then(|| format!("if this is intended, {UPDATE_HINT}"))
+    }
+
+    pub(super) fn text(&self) -> String {
+        format!("{}{}\n", self.summary(), self.hint().map(|hint| format!("; {hint}")).unwrap_or_default())
+    }
+
+    /// Returns a subject that passes or fails as a whole, followed by one for each difference.
+    pub(super) fn subjects(&self) -> Vec<Subject> {
+        let level = if self.is_update { Level::Note } else { Level::Failure(Failure::Violation) };
+        let mut whole = subject(GROUP, "comparison".to_owned(), &self.file, &self.summary(), Vec::new());
+        if !self.differences.is_empty() {
+            let notice = failure_in_result(Failure::Violation, "baseline-differs", &self.summary());
+            whole.notices.push(Notice { level, ..notice }.with_hint(self.hint().unwrap_or_default()));
+        }
+        let differences = self.differences.iter().map(|difference| difference.subject(level));
+        std::iter::once(whole).chain(differences).collect()
+    }
+
+    pub(super) fn to_json(&self) -> Json {
+        let differences: Vec<Json> = self.differences.iter().map(Difference::to_json).collect();
+        let mut fields =
+            json!({ "file": self.file, "differences": differences, "unselected": self.unselected });
+        if self.is_update {
+            fields["updated"] = self.can_update.into();
+        }
+        fields
     }
 }

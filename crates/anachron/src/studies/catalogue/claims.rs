@@ -6,6 +6,7 @@
 
 use anachron_experiment::catalogue::{Case, Mismatch, Plan, Verification, verify};
 use anachron_experiment::explore::{self, ExploreError, Outcome, Progress, Settings};
+use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_scenario::{Change, Claims, Expectation, ExpectedVerdict, Occurs, SeedRange, Variant};
 
@@ -120,9 +121,11 @@ impl Evaluator<'_> {
             }
         }
         if claims.is_empty() {
-            self.emit(Event::Warning(
-                "warning: the selected variants have no claims\nhint: list fixes and causes in the scenario's `claims` field",
-            ));
+            let notice = Notice::note("no-claims", "the selected variants have no claims");
+            self.add_notice(
+                &mut results.notices,
+                notice.with_hint("list fixes and causes in the scenario's `claims` field"),
+            );
         }
         let plan = Plan { threads: self.limits.threads, limits: self.limits, most_seeds: max_seeds };
         self.task("checking claims", Some((claims.len() as u64, "claim")), || {

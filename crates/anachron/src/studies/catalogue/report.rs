@@ -4,51 +4,46 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_page::grid::{self, Cell, Finding, Grid, Row, Run, Section, Subject};
 use anachron_report::Style;
+use anachron_report::notice::{self, Account, Level};
 use anachron_report::number::count;
 use anachron_scenario::{ExpectedVerdict, documented_name};
 
+use super::account::Remark;
 use super::claims::ClaimResult;
-use super::{CatalogueResults, STEPS_FIELD, VariantResult, total_runs};
+use super::render::in_one_line;
+use super::{CatalogueResults, VariantResult, status_of, total_runs};
 use crate::check::AnomalyKind;
 use crate::scenarios::embedded::EmbeddedSources;
-use crate::studies::{Render as _, Status};
+use crate::studies::Status;
 
 impl CatalogueResults<'_> {
-    /// Returns the report, without warnings. This simulates each built-in strategy's own seed again, for its fingerprint.
+    /// Returns the report for the `account` of the whole command. This simulates each built-in strategy's own seed again,
+    /// for its fingerprint.
     #[doc(hidden)]
-    pub fn grid(&self) -> Grid {
-        let totals = self.text(Style::default());
-        let mut lines = totals.lines();
-        let mark = if self.status() == Status::Pass {
-            "✓"
-        } else if self.status() == Status::Undecided {
-            "?"
-        } else {
-            "✗"
-        };
-        let headline = format!("{mark} {}", lines.next().unwrap_or_default());
-        let deck: Vec<&str> = lines.chain(["Each cell is a variant with its expected result."]).collect();
+    pub fn grid(&self, account: &Account) -> Grid {
+        let totals = self.totals();
+        let deck: Vec<&str> =
+            totals.lines().chain(["Each cell is a variant with its expected result."]).collect();
+        let headline = account.headline(Style::default());
         let mut grid =
             Grid { title: "Catalogue".to_owned(), headline, deck: deck.join(". "), ..Grid::default() };
-        for input in self.invalid {
-            grid.findings.push(file_finding("could not be loaded", &input.title, &input.message));
-        }
-        for caption in &self.hard_coded {
-            grid.findings.push(file_finding("hard-coded result", &caption.source.file, &caption.message));
-        }
-        for difference in self.differences() {
-            grid.findings.push(file_finding(
-                "not as in the baseline",
-                &difference.title(),
-                &difference.message(),
-            ));
+
+        // The cell of a variant adds its own findings, because those can open a run.
+        let is_variant = |subject: &notice::Subject| {
+            self.variants
+                .iter()
+                .any(|result| result.label == subject.group && result.variant.name == subject.name)
+        };
+        for subject in
+            account.subjects.iter().filter(|subject| !subject.notices.is_empty() && !is_variant(subject))
+        {
+            grid.findings.extend(subject.notices.iter().map(|notice| finding(subject, notice)));
         }
         for results in self.by_scenario() {
             let mut embedded = EmbeddedSources::default();
             let mut cells: Vec<Cell> =
                 results.iter().map(|result| result.cell(&mut grid, &mut embedded)).collect();
-            let claims = self.claims.iter().filter(|claim| std::ptr::eq(claim.source, results[0].source));
-            cells.extend(claims.map(|claim| claim.cell(&mut grid)));
+            cells.extend(self.claims_of(results).map(ClaimResult::cell));
             grid.rows.push(Row {
                 label: results[0].label.to_owned(),
                 summary: count(total_runs(results), "run"),
@@ -59,17 +54,22 @@ impl CatalogueResults<'_> {
         table.extend(
             self.variants.iter().map(|result| vec![result.name(), result.verification.coverage.summary()]),
         );
-        grid.sections = vec![Section { table, ..Section::from_text("What the runs exercised", "") }];
+        grid.sections = vec![
+            // The page shows the first section beside the results.
+            Section::from_text("Warnings", &account.all_remarks()),
+            Section { table, ..Section::from_text("What the runs exercised", "") },
+        ];
         grid
     }
 }
 
-fn file_finding(cause: &str, file: &str, message: &str) -> Finding {
+fn finding(subject: &notice::Subject, notice: &notice::Notice) -> Finding {
+    let failure = if let Level::Failure(failure) = notice.level { Some(failure) } else { None };
     Finding {
-        cause: cause.to_owned(),
-        status: grid::Status::Failed,
-        label: file.to_owned(),
-        text: message.to_owned(),
+        cause: notice.code.replace('-', " "),
+        status: cell_status(status_of(failure)).max(grid::Status::Expected),
+        label: subject.label(),
+        text: format!("{}\n{}", in_one_line(notice), notice.details).trim_end().to_owned(),
         runs: Vec::new(),
         command: None,
     }
@@ -113,26 +113,19 @@ impl<'s> VariantResult<'s> {
         grid.subjects.push(subject);
         let status = cell_status(self.status());
         let mut first_problem = None;
-        for problem in self.problems() {
-            let mut run = Run { result: problem.text.clone(), ..own.clone() };
-            let mut cause = "not exercised".to_owned();
-            if let Some((seed, fingerprint)) = problem.run {
+        for (Remark { notice, field, run: shown_by, replay }, _) in self.failures() {
+            let text = in_one_line(notice);
+            let mut run = Run { result: text.clone(), ..own.clone() };
+            if let Some((seed, fingerprint)) = *shown_by {
                 run.seed = seed;
                 run.fingerprint = Some(fingerprint.to_string());
             }
-            if problem.run.is_some() || problem.field == STEPS_FIELD {
-                cause = format!("unmet expectation: {}", documented_name(problem.field));
-            }
             first_problem.get_or_insert_with(|| run.clone());
-            let command = Some(problem.replay);
-            grid.findings.push(Finding {
-                cause,
-                status,
-                label: self.name(),
-                text: problem.text,
-                runs: vec![run],
-                command,
+            let cause = field.map_or("not exercised".to_owned(), |field| {
+                format!("unmet expectation: {}", documented_name(field))
             });
+            let command = Some(replay.clone());
+            grid.findings.push(Finding { cause, status, label: self.name(), text, runs: vec![run], command });
         }
         Cell {
             label: variant.name.clone(),
@@ -159,13 +152,8 @@ impl<'s> VariantResult<'s> {
 }
 
 impl ClaimResult<'_> {
-    /// Adds a finding to `grid` unless the claim holds, and returns its cell.
-    fn cell(&self, grid: &mut Grid) -> Cell {
+    fn cell(&self) -> Cell {
         let status = cell_status(self.finding.status);
-        if status != grid::Status::Passed {
-            let finding = file_finding("unconfirmed claim", self.label, &self.describe());
-            grid.findings.push(Finding { status, command: self.finding.command.clone(), ..finding });
-        }
         let label = format!("{}: {}", self.kind.name(), self.name);
         Cell { label, text: self.finding.evidence.clone(), status, percent: 100, run: None }
     }

@@ -44,7 +44,9 @@ fn file_and_differences_match_golden() {
     dir.write("anomalies/script.steps", SCRIPT.replace(": returns 1", ""))
         .write(
             "anomalies/stale.json",
-            STALE_READ.replace("\"to\": 8", "\"to\": 2").replace("\"name\": \"any\"", "\"name\": \"all\""),
+            STALE_READ
+                .replace("\"to\": 8", "\"to\": 2")
+                .replace("\"name\": \"any\"", "\"name\": \"all\", \"seed\": 2"),
         )
         .write("anomalies/new.steps", "A writes X=1\n");
     let changed = dir.anachron(COMPARE).run().assert_code(1);
@@ -88,12 +90,54 @@ fn subset_is_compared_and_updated_alone() {
     dir.anachron(&format!("{subset} --update-baseline")).run().assert_code(0);
     dir.anachron(COMPARE).run().assert_code(0);
 
-    // A shell's pattern would give this subset too.
+    // The loss is outside the subset, so only the whole catalogue fails.
     delete(&dir, "anomalies/stale.json");
-    dir.anachron(&subset)
+    dir.anachron(&subset).run().assert_code(0).assert_stderr_has("`stale.json` no longer exists");
+    dir.anachron(COMPARE)
         .run()
         .assert_code(1)
         .assert_stdout_has("stale.json: is in the baseline, but is missing");
+}
+
+#[test]
+fn update_prints_the_differences_of_a_comparison() {
+    let dir = project();
+    delete(&dir, "anomalies/stale.json");
+    dir.write("anomalies/script.steps", SCRIPT.replace("crash n3\n", ""));
+    let compared = dir.anachron(COMPARE).run().assert_code(1).assert_stdout_has("locally");
+    let updated = dir.anachron(UPDATE).run().assert_code(0).assert_stdout_has("3 differences accepted");
+
+    let (differences, _) = compared.stdout.split_once("✗ 1 scenario").expect("a headline");
+    assert!(
+        differences.contains("- step: crash n3") && updated.stdout.starts_with(differences),
+        "{}",
+        updated.stdout
+    );
+}
+
+#[test]
+fn baseline_of_90f53199_has_no_false_difference() {
+    let data = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/baseline-90f53199");
+    let dir = TestDir::new();
+    for entry in fs::read_dir(data).expect("the test data") {
+        let entry = entry.expect("a file");
+        fs::copy(entry.path(), dir.path().join(entry.file_name())).expect("a copy");
+    }
+    let command = "catalogue . --max-seeds 2 --baseline baseline.txt --output jsonl";
+    dir.anachron(command).run().assert_code(0);
+
+    let script =
+        dir.read("spelled.steps").replace("1000ms", "1s").replace("isolate S1", "partition rest | S1");
+    delete(&dir, "spelled.steps");
+    dir.write("moved.steps", &script).anachron(command).run().assert_code(0);
+
+    delete(&dir, "moved.steps");
+    let output =
+        dir.write("spelled.steps", script.replace("-2000ms", "-3s")).anachron(command).run().assert_code(1);
+    let summary = output.json_objects().pop().expect("a summary");
+    let difference = &summary["baseline"]["differences"][0];
+    assert_eq!(difference["removed"], json!(["step: clock S2 -2s"]));
+    assert_eq!(difference["added"], json!(["step: clock S2 -3s"]));
 }
 
 #[test]
@@ -172,7 +216,7 @@ fn damaged_baseline_is_an_error_until_it_is_updated() {
     }
 
     delete(&dir, BASELINE);
-    dir.anachron(COMPARE).run().assert_code(2).assert_stderr_has("add `--update-baseline`");
+    dir.anachron(COMPARE).run().assert_code(2).assert_stderr_has("`--update-baseline`");
     assert!(!dir.path().join(BASELINE).exists());
 }
 

@@ -3,7 +3,8 @@
 //! Each seed takes one scenario, writes its baseline, and tries every edit that applies to it, at a random place.
 
 mod edits;
-mod random;
+mod projects;
+mod spellings;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,9 +12,9 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
+use super::random::Random;
 use crate::harness::{TestDir, TestOutput, runs_all_cases};
 use edits::{DAMAGE, Edit, File, HARMLESS};
-use random::Random;
 
 const COMMAND: &str = "catalogue anomalies --strict --max-seeds 1 --baseline anomalies/baseline.txt";
 
@@ -108,7 +109,10 @@ fn assert_edits(edits: &[(&'static str, Edit)], is_right: fn(i32, &[Json]) -> bo
 
 #[test]
 fn every_damage_is_a_difference() {
-    assert_edits(DAMAGE, |code, differences| code != 0 && !differences.is_empty());
+    assert_edits(DAMAGE, |code, differences| {
+        // A file that does not load is an error, and is not compared.
+        if code == 2 { differences.is_empty() } else { code != 0 && !differences.is_empty() }
+    });
 }
 
 #[test]

@@ -14,6 +14,7 @@ use super::{Promised, home};
 use crate::Experiment;
 use crate::assess::{Finding, Kind};
 use crate::campaign::removes;
+use crate::catalogue::lists_invariant;
 use crate::check::{Limits, check_history};
 use crate::run_failure::workload_records;
 use crate::strategy::{Promises, Survives};
@@ -31,8 +32,9 @@ impl Promised {
             checks.require.contains(&Check::Promises)
                 && (checks.against() == Against::Options || !may_lose_synced_data(scenario))
         });
-        let mut expected = scenario.variants.iter().flat_map(|variant| &variant.expect.breaks);
-        is_required || expected.any(|invariant| OBLIGATIONS.contains(&invariant.as_str()))
+        let is_expected =
+            |invariant| scenario.variants.iter().any(|variant| lists_invariant(&variant.expect, invariant));
+        is_required || OBLIGATIONS.iter().copied().any(is_expected)
     }
 
     /// Returns the first promise about operations that a run breaks.

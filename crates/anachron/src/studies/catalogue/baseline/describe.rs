@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::path::Path;
 
 use anachron_experiment::campaign::with_stated_checks;
-use anachron_scenario::{Claims, Script, canonical_json, documented_name, parse_duration};
+use anachron_scenario::{Claims, Scenario, Script, canonical_json, documented_name, parse_duration};
 use anachron_world::script::StepAction;
 use serde_json::{Value as Json, json};
 
@@ -48,7 +48,9 @@ pub(super) fn entry(results: &[VariantResult<'_>], baseline: &Path) -> Entry {
     }
     variants.sort_by(|first, second| first.name.cmp(&second.name));
 
-    Entry { origin, lines: scenario_lines(source, file).into(), variants }
+    let mut lines = scenario_lines(source, file).into();
+    respell_steps(&mut lines, &source.scenario);
+    Entry { origin, lines, variants }
 }
 
 fn scenario_lines(source: &Source, mut file: Json) -> Lines {
@@ -68,6 +70,9 @@ fn scenario_lines(source: &Source, mut file: Json) -> Lines {
         lines.add(&format!("client {name} calls"), &operations);
     }
     if let Some(script) = source.scenario.script() {
+        if let Some(start) = &script.start {
+            lines.add("start", &json!({ "term": start.term, "logs": start.logs }));
+        }
         add_script(&mut lines, &script);
     }
     lines
@@ -92,9 +97,6 @@ fn remove_prose(file: &mut Json) {
 
 /// Adds the steps and the statements of a script, in the words in which they were understood.
 fn add_script(lines: &mut Lines, script: &Script) {
-    if let Some(start) = &script.start {
-        lines.add("start", &json!({ "term": start.term, "logs": start.logs }));
-    }
     for statement in script.expectations_after(0) {
         lines.add_text("expect", &statement.text);
     }
@@ -111,6 +113,30 @@ fn add_script(lines: &mut Lines, script: &Script) {
             }
         }
     }
+}
+
+/// Gives the lines of [`add_script`], with which an entry ends, their canonical spelling. They stay as they are if they are
+/// no script for the nodes of `scenario`, in which case the entry differs anyway.
+pub(super) fn respell_steps(lines: &mut Vec<String>, scenario: &Scenario) {
+    let mut steps: Vec<String> = Vec::new();
+    let mut setup_length = 0;
+    for line in lines.iter() {
+        match line.split_once(": ") {
+            Some(("step", step)) => steps.push(step.to_owned()),
+            Some(("expect", claim)) => steps.push(format!("expect {claim}")),
+            Some(("outcome", step_with_outcome)) => {
+                steps.pop();
+                steps.push(step_with_outcome.to_owned());
+            }
+            _ if steps.is_empty() => setup_length += 1,
+            _ => return,
+        }
+    }
+
+    let Some(script) = scenario.canonical_script(&steps) else { return };
+    let mut canonical = Lines::default();
+    add_script(&mut canonical, &script);
+    lines.splice(setup_length.., Vec::from(canonical));
 }
 
 fn add_variant(lines: &mut Lines, mut variant: Json) {

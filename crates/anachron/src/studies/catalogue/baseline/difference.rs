@@ -1,19 +1,21 @@
 //! Finds and formats the differences between the recorded and the current entry of a scenario.
 
+use anachron_report::Style;
+use anachron_report::notice::{Level, Notice, Shown, Subject};
 use anachron_report::text::{self, paragraph};
-use anachron_report::{Style, junit};
 use serde_json::{Value as Json, json};
 
-use super::Entry;
+use super::{Entry, GROUP};
+use crate::studies::catalogue::account::{located, subject};
 use crate::studies::{Render, mark};
 
 /// A scenario or a variant that is not as the baseline has recorded it.
 pub(in crate::studies::catalogue) struct Difference {
     /// The name of the scenario in the baseline.
-    pub scenario: String,
-    pub variant: Option<String>,
+    scenario: String,
+    variant: Option<String>,
     /// The scenario's file, or the baseline if the scenario is missing.
-    pub file: String,
+    file: String,
     change: Change,
     removed: Vec<String>,
     added: Vec<String>,
@@ -31,9 +33,12 @@ impl Difference {
         Self::new(Change::Missing, recorded, None, baseline_file)
     }
 
+    pub(super) fn of_new_scenario(current: &Entry, file: &str) -> Self {
+        Self::new(Change::New, current, None, file)
+    }
+
     /// Returns the differences of a scenario that has run. `file` is its path.
-    pub(super) fn between(recorded: Option<&Entry>, current: &Entry, file: &str) -> Vec<Self> {
-        let Some(recorded) = recorded else { return vec![Self::new(Change::New, current, None, file)] };
+    pub(super) fn between(recorded: &Entry, current: &Entry, file: &str) -> Vec<Self> {
         let mut differences = Vec::new();
         if recorded.lines != current.lines {
             let edited = Self::new(Change::Edited, current, None, file);
@@ -80,7 +85,7 @@ impl Difference {
     }
 
     /// Returns the scenario and the variant.
-    pub(crate) fn title(&self) -> String {
+    fn title(&self) -> String {
         match &self.variant {
             Some(variant) => format!("{}, variant {variant}", self.scenario),
             None => self.scenario.clone(),
@@ -101,18 +106,16 @@ impl Difference {
         removed.chain(self.added.iter().map(|line| format!("+ {line}")))
     }
 
-    /// Returns a headline, followed by the lines that differ.
-    pub(crate) fn message(&self) -> String {
-        self.lines().fold(self.headline(), |message, line| message + "\n" + &line)
-    }
-
     fn headline(&self) -> String {
         format!("{}: {}", self.title(), self.summary())
     }
 
-    pub(crate) fn junit_case(&self) -> junit::Case {
-        let outcome = junit::Outcome::Failed(self.headline(), self.message());
-        junit::Case { name: self.title(), file: self.file.clone(), outcome }
+    pub(super) fn subject(&self, level: Level) -> Subject {
+        let lines: Vec<String> = self.lines().collect();
+        let notice =
+            Notice::new(level, "baseline-difference", self.headline()).with_details(lines.join("\n"));
+        let notices = vec![located(notice.shown(Shown::InResult), &self.file, 1, 1)];
+        subject(GROUP, self.title(), &self.file, "", notices)
     }
 
     pub(crate) fn to_json(&self) -> Json {

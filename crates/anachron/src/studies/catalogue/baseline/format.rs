@@ -21,7 +21,19 @@ const COMMENT: &str =
     "# `anachron catalogue --update-baseline` writes this file. Review its changes, and commit it.";
 const END: &str = "end";
 
-const CONFLICT_MARKERS: [&str; 4] = ["<<<<<<<", "|||||||", "=======", ">>>>>>>"];
+/// The versions of a file to which a line belongs. Outside a merge conflict, it belongs to both.
+#[derive(Clone, Copy, PartialEq)]
+enum Side {
+    Both,
+    Ours,
+    /// The common ancestor, which Git shows with `merge.conflictStyle=diff3`.
+    Base,
+    Theirs,
+}
+
+/// Git's markers, each with the side of the lines that follow it.
+const CONFLICT_MARKERS: [(&str, Side); 4] =
+    [("<<<<<<<", Side::Ours), ("|||||||", Side::Base), ("=======", Side::Theirs), (">>>>>>>", Side::Both)];
 
 /// The reason why a text is not a valid baseline.
 #[derive(Debug, thiserror::Error)]
@@ -59,29 +71,55 @@ pub(super) fn has_header(text: &str) -> bool {
     text.lines().any(|line| line.strip_prefix(HEADER).is_some_and(|rest| rest.trim().parse::<u32>().is_ok()))
 }
 
-pub(super) fn parse(text: &str) -> Result<Vec<Entry>, Problem> {
-    let lines: Vec<(usize, &str)> = (1..)
-        .zip(text.lines().map(str::trim))
-        .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
-        .collect();
-    for &(number, line) in &lines {
-        if CONFLICT_MARKERS.iter().any(|marker| line.starts_with(marker)) {
-            return Err(Problem::Conflict(number));
+/// Returns the entries that can be read, and the first problem of the text.
+///
+/// A conflict may cut through an entry, because Git shares the lines that two new entries have in common. Each side is therefore
+/// read as a file of its own, and the result has the entries of both.
+pub(super) fn parse(text: &str) -> (Vec<Entry>, Option<Problem>) {
+    let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+    let mut side = Side::Both;
+    let mut conflict = None;
+    for (number, line) in (1..).zip(text.lines().map(str::trim)) {
+        if let Some(&(_, next)) = CONFLICT_MARKERS.iter().find(|(marker, _)| line.starts_with(marker)) {
+            conflict.get_or_insert(Problem::Conflict(number));
+            side = next;
+        } else if !line.is_empty() && !line.starts_with('#') {
+            ours.extend(matches!(side, Side::Both | Side::Ours).then_some((number, line)));
+            theirs.extend(matches!(side, Side::Both | Side::Theirs).then_some((number, line)));
         }
     }
 
-    match lines.first().and_then(|(_, line)| line.strip_prefix(HEADER)) {
-        Some(VERSION) => {}
-        Some(_) => return Err(Problem::OtherVersion),
-        None => return Err(Problem::NoHeader),
+    let (mut entries, problem) = parse_side(&ours);
+    if conflict.is_some() {
+        let (mut others, _) = parse_side(&theirs);
+        others.retain(|entry| !entries.contains(entry));
+        entries.extend(others);
     }
-    let [_, body @ .., (_, END)] = &lines[..] else { return Err(Problem::Truncated) };
+    (entries, conflict.or(problem))
+}
+
+/// Reads numbered lines that have no conflict, and skips those that have no place.
+fn parse_side(lines: &[(usize, &str)]) -> (Vec<Entry>, Option<Problem>) {
+    let (body, mut problem) = match lines {
+        [body @ .., (_, END)] => (body, None),
+        _ => (lines, Some(Problem::Truncated)),
+    };
+    let body = match body.first().and_then(|(_, line)| line.strip_prefix(HEADER)) {
+        Some(VERSION) => &body[1..],
+        Some(_) => return (Vec::new(), Some(Problem::OtherVersion)),
+        None => {
+            problem = Some(Problem::NoHeader);
+            body
+        }
+    };
 
     let mut entries = Vec::new();
     for &(number, line) in body {
-        add_line(&mut entries, line).ok_or(Problem::Malformed(number))?;
+        if add_line(&mut entries, line).is_none() {
+            problem.get_or_insert(Problem::Malformed(number));
+        }
     }
-    Ok(entries)
+    (entries, problem)
 }
 
 /// Adds a line to the last entry, or starts another. Returns `None` if the line has no place.

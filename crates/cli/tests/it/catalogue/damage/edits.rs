@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::random::Random;
+use super::super::random::Random;
 
 #[derive(Clone)]
 pub(super) struct File {
@@ -115,6 +115,12 @@ pub(super) const HARMLESS: &[(&str, Edit)] = &[
             }
             Some(())
         })
+    }),
+    ("rename a variant", |file, random| {
+        // Claims refer to variants by name.
+        let has_references = file.text.contains("\"claims\"");
+        change(file, random, "/variants/*/name", |name| *name = "other-name".into())
+            .filter(|_| !has_references)
     }),
     ("retitle a variant", |file, random| {
         change(file, random, "/variants/*", |variant| variant["title"] = "Other words".into())

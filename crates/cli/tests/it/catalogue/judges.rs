@@ -1,0 +1,111 @@
+//! The law of the judges: `run`, `sweep`, `catalogue` and `shrink` agree on whether a run is wrong, and on its exit code.
+//!
+//! Every injectable bug goes into a generated scenario, and into the shipped one that exposes it if there is one. None of them
+//! expects a failure, so each command has only the run to go by.
+
+use std::collections::BTreeMap;
+
+use anachron::scenarios::{Source, built_in, canonical_json};
+use anachron::studies::Evaluator;
+use serde_json::{Value as Json, json};
+
+use super::random::Random;
+use crate::harness::TestDir;
+
+const NOTHING_TO_CHECK: i32 = 5;
+const RUN_FAILURE: i32 = 6;
+
+/// Returns a scenario with only its first variant.
+fn first_variant_of(text: &str) -> Json {
+    let mut scenario: Json = serde_json::from_str(&canonical_json(text)).expect("JSON");
+    scenario["variants"].as_array_mut().expect("variants").truncate(1);
+    scenario.as_object_mut().expect("an object").shift_remove("claims");
+    scenario
+}
+
+/// Returns the scenarios that have a bug, each with the bug's name.
+fn scenarios_with_bugs() -> Vec<(&'static str, Json)> {
+    let mut random = Random(0);
+    let mut scenarios = Vec::new();
+    for entry in Evaluator::default().strategies {
+        for bug in entry.injectable_bugs() {
+            if let Some(shipped) = built_in(bug.name) {
+                let mut scenario = first_variant_of(shipped.text);
+                scenario["variants"][0]["expect"] = json!({"verdict": "linearizable"});
+                scenarios.push((bug.name, scenario.clone()));
+                scenario["variants"][0]["seed"] = random.below(1000).into();
+                scenarios.push((bug.name, scenario));
+            }
+
+            let id = format!("swarm-{}-{}", random.choose(entry.campaign_modes()).name, random.below(1000));
+            let mut case = first_variant_of(&Source::load(id).expect("a generated case").text);
+            case["variants"][0]["strategy"]["weakenings"] = json!([bug.name]);
+            scenarios.push((bug.name, case));
+        }
+    }
+    scenarios
+}
+
+#[test]
+fn commands_agree_on_every_injected_bug() {
+    let dir = TestDir::new();
+    let mut runs_by_code: BTreeMap<i32, usize> = BTreeMap::new();
+    let mut disagreements = Vec::new();
+    for (bug, scenario) in scenarios_with_bugs() {
+        dir.write("s.json", scenario.to_string());
+        let seed = scenario["variants"][0]["seed"].as_u64().unwrap_or(1);
+        let commands = ["run", &format!("sweep --seeds {seed}..={seed}"), "catalogue", "shrink --max-runs 3"];
+        let codes = commands.map(|command| dir.anachron(&format!("{command} s.json --threads 1")).run().code);
+        let [run, sweep, catalogue, shrink] = codes;
+
+        let is_agreed = match run {
+            // `shrink` succeeds exactly if there is a failure to shrink.
+            0 => (sweep, catalogue, shrink) == (0, 0, NOTHING_TO_CHECK),
+            // If no operation succeeds, `run` has nothing to check, but a search may also report the stall.
+            NOTHING_TO_CHECK => {
+                catalogue == run && [run, RUN_FAILURE].contains(&sweep) && [0, run].contains(&shrink)
+            }
+            _ => (sweep, catalogue, shrink) == (run, run, 0),
+        };
+        *runs_by_code.entry(run).or_default() += 1;
+        if !is_agreed {
+            disagreements.push(format!("{bug} in {}, seed {seed}: {codes:?}", scenario["id"]));
+        }
+    }
+
+    println!("{} disagreements; scenarios by the exit code of `run`: {runs_by_code:?}", disagreements.len());
+    assert!(disagreements.is_empty(), "exit codes of run, sweep, catalogue and shrink: {disagreements:#?}");
+    assert!([0, 1, RUN_FAILURE].iter().all(|code| runs_by_code[code] >= 30), "{runs_by_code:?}");
+}
+
+/// Returns a scenario that violates two invariants and also causes an anomaly.
+fn anomaly_with_two_invariants(expect: &Json) -> String {
+    let mut scenario = first_variant_of(built_in("figure-8-overwrite").expect("a shipped scenario").text);
+    scenario["variants"][0]["expect"] = expect.clone();
+    scenario.to_string()
+}
+
+#[test]
+fn unlisted_invariant_fails_unless_an_anomaly_is_expected_and_none_is_listed() {
+    let dir = TestDir::new();
+    let both = ["Leader Completeness", "State Machine Safety"];
+    let never = json!({"from": 1, "to": 2, "occurs": "never"});
+    for (expect, code, has_note) in [
+        (json!({"verdict": "not-linearizable"}), 0, true),
+        (json!({"verdict": "not-linearizable", "violates": both}), 0, false),
+        (json!({"verdict": "not-linearizable", "violates": both[..1]}), RUN_FAILURE, false),
+        (json!({"verdict": "not-linearizable", "violates": both[1..]}), RUN_FAILURE, false),
+        (json!({"verdict": "linearizable"}), 1, false),
+        // This variant expects an anomaly not to occur, which excuses no invariant.
+        (json!({"verdict": "not-linearizable", "anomaly": "write-skew", "seeds": never}), RUN_FAILURE, false),
+    ] {
+        dir.write("s.json", anomaly_with_two_invariants(&expect));
+        let command = "catalogue s.json --baseline b.txt --update-baseline --output jsonl";
+        let output = dir.anachron(command).run().assert_code(code);
+        let notices = output.json_objects().pop().expect("a summary")["notices"].to_string();
+        assert_eq!(notices.contains("unlisted-invariant"), has_note, "{expect}: {notices}");
+        assert!(
+            !has_note || both.iter().all(|title| dir.read("b.txt").contains(&format!("{title} in 1 run")))
+        );
+    }
+}
