@@ -28,14 +28,12 @@ pub(crate) mod verify;
 
 use std::time::Duration;
 
-use anachron::check::{AnomalyKind, VerdictKind};
-use anachron::studies::{Expectation, Severity};
 use anachron_report::jsonl;
 use anachron_report::number::{count, format_elapsed, thousands};
 use clap::CommandFactory;
 use serde_json::json;
 
-use crate::args::{Cli, Expected};
+use crate::args::Cli;
 use crate::exit::{CliError, Exit};
 use crate::output::Output;
 
@@ -71,46 +69,4 @@ fn format_throughput(runs: u64, elapsed: Duration) -> String {
     // The rate is only displayed.
     let rate = (runs as f64 / elapsed.as_secs_f64().max(1e-9)) as u64;
     format!("{} in {}, {} per second", count(runs, "run"), format_elapsed(elapsed), thousands(rate))
-}
-
-/// Counts of verdicts, and their overall result.
-#[derive(Clone, Copy, Default)]
-struct VerdictCounts {
-    linearizable: u64,
-    violations: u64,
-    undecided: u64,
-    /// Histories with no successful operations, which are neither passes nor violations.
-    vacuous: u64,
-    /// Results that do not confirm `--expect`.
-    unexpected: u64,
-    severity: Severity,
-}
-
-impl VerdictCounts {
-    /// Compares a verdict with the expectation and counts it.
-    fn record(&mut self, verdict: VerdictKind, kind: Option<AnomalyKind>, expected: Option<Expected>) {
-        let expectation =
-            expected.map(|expected| Expectation { verdict: expected.verdict, anomaly: expected.kind });
-        self.record_result(verdict, expectation.unwrap_or_default().severity(verdict, kind), expected);
-    }
-
-    /// Counts a verdict that has already been compared with the expectation.
-    fn record_result(&mut self, verdict: VerdictKind, severity: Severity, expected: Option<Expected>) {
-        match verdict {
-            VerdictKind::Linearizable => self.linearizable += 1,
-            VerdictKind::NotLinearizable => self.violations += 1,
-            VerdictKind::Undecided => self.undecided += 1,
-        }
-        self.unexpected += u64::from(expected.is_some() && severity != Severity::Pass);
-        self.severity = self.severity.max(severity);
-    }
-
-    fn record_empty(&mut self) {
-        self.vacuous += 1;
-        self.severity = self.severity.max(Severity::Empty);
-    }
-
-    fn exit_code(self) -> Exit {
-        Exit::of(self.severity, &[])
-    }
 }

@@ -61,16 +61,16 @@ const CHAOS_PERCENT: u64 = 35;
 
 /// The options that describe the experiment. They are drawn more often, because most faults are where two of them meet.
 const EXPERIMENT: &str = "chaos nodes clients operations keys model duration latency jitter loss clock-skew clock-drift faults \
-                          inject-bug set vary";
+                          inject-bug set vary benchmark";
 
 /// The options that need a node program.
 const PROGRAM_OPTIONS: &str = "lockstep clean-env env";
 
 /// The options that a source refuses with any value. They are drawn rarely, so that most journeys get somewhere.
 const METRIC_OPTIONS: &str = "metric define versus distribution";
-const SCRIPTED_CLIENT_OPTIONS: &str = "clients operations keys model duration nodes";
+const SCRIPTED_CLIENT_OPTIONS: &str = "clients operations keys model duration nodes benchmark";
 const MODE_OPTIONS: &str = "nodes clients operations keys model duration latency jitter loss clock-skew clock-drift faults set vary \
-                            variant";
+                            variant benchmark";
 const UNSUITABLE_PERCENT: u64 = 10;
 
 static DEFINED: LazyLock<BTreeMap<&str, Vec<String>>> =
@@ -215,7 +215,7 @@ impl Journey {
         let mut options = Vec::new();
         if !has_word(&source.unsuitable, "chaos") && random.percent(CHAOS_PERCENT) {
             options.push("--chaos".to_owned());
-            source = source.refusing(METRIC_OPTIONS).refusing("generator");
+            source = source.refusing(METRIC_OPTIONS).refusing("generator benchmark");
             if random.percent(30) {
                 source.command = "campaign";
             }

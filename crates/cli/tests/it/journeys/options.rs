@@ -52,8 +52,10 @@ pub(super) const SAMPLES: &[(&str, &[&str])] = &[
             "--faults pause,leader-crash",
             "--faults partition",
             "--faults crash-all",
+            "--faults partition/crash,drops",
         ],
     ),
+    ("benchmark", &["--benchmark"]),
     ("variant", &["--variant VARIANT"]),
     ("inject-bug", &["--inject-bug BUG"]),
     (
