@@ -101,7 +101,8 @@ fn a_lost_update_is_told_in_the_order_of_its_steps() {
             + &event("ok", result, "2");
         let history = anachron_history::parse(text.as_bytes(), None).unwrap().history;
         let results = classify(&history, &options, &mut Budget::default()).unwrap();
-        let headlines: Vec<String> = (results.counterexamples().into_iter())
+        let headlines: Vec<String> = results
+            .counterexamples()
             .map(|counterexample| explain_counterexample(&history, &options, counterexample).headline)
             .filter(|headline| headline.contains(", but did not see"))
             .collect();
