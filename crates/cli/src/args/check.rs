@@ -53,7 +53,7 @@ pub(crate) struct CheckArgs {
     /// Python file that defines a custom model
     ///
     /// The file defines `initial` and `step(state, op)`, which returns the next state and the correct result. See
-    /// docs/guides/write-a-model.md.
+    /// docs/models.md#custom-models.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["model", "initial", "certificate", "verify"])]
     pub model_file: Option<PathBuf>,
     /// Print the mapping that the file is read with, and exit
@@ -118,7 +118,7 @@ Exit with 0 only if every file has this verdict or meets this guarantee
 
 The verdict is `linearizable`, `not-linearizable` or `undecided`. To require a specific anomaly, append its name, as in \
 `not-linearizable:stale-read`. A guarantee is an isolation level such as `snapshot-isolation`, a consistency level such as \
-`sequential` or `causal`, `at-least-once` for queues, or `eventual` for sets; docs/reference/models.md lists them.";
+`sequential` or `causal`, `at-least-once` for queues, or `eventual` for sets; docs/models.md lists them.";
 
 /// The text that follows the options in `check -h`.
 pub(super) const CHECK_HELP: &str = "\
@@ -244,7 +244,7 @@ pub(crate) struct InputArgs {
     /// `key=args[0]`, `arg=input.value`, `read=0`, `fail=409`, `cas.ret=output.swapped or false`, `unknown if error`.
     ///
     /// A condition or result that cannot be checked is an error. Declare what its field holds, as in `previous=old`, or pass
-    /// `ignore=FIELD`. docs/reference/mappings.md lists all rules. These rules override those of `--mapping`.
+    /// `ignore=FIELD`. docs/history-formats.md#mappings lists all rules. These rules override those of `--mapping`.
     #[arg(long, value_name = "NAMES", help_heading = "Input")]
     pub names: Vec<Naming>,
     /// File with the rules of `--names`, one per line
