@@ -8,7 +8,7 @@ use crate::dist::{self, Distribution, VERSION};
 use crate::step::{Counts, command_line, command_output, run_command};
 use crate::{binary, cargo, create_empty_dir, target_dir, tools};
 
-/// The first scenario in the README.
+/// A built-in scenario that is not linearizable.
 const SCENARIO: &str = "lost-acked-write-on-failover";
 
 /// A few of the files that the archive must have besides the binary.

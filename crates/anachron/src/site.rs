@@ -75,8 +75,7 @@ const CHAPTERS: &[Document] = documents! {
 };
 
 const OTHER_PAGES: &[Document] = documents! {
-    "course/README.md" "course/glossary.md" "guides/teach-a-course.md" "guides/write-a-scenario.md"
-    "guides/grade-on-gradescope.md" "reference/models.md" "reference/scenario-format.md"
+    "course/README.md" "course/glossary.md" "teaching.md" "scripts.md" "scenarios.md" "models.md"
 };
 
 /// The input files of the chapters' commands.
@@ -285,9 +284,9 @@ fn site_path(path: &str) -> String {
     match path {
         "course/README.md" => "course/index.html".to_owned(),
         // These paths must not change, because existing links refer to them.
-        "guides/teach-a-course.md" => "teaching.html".to_owned(),
-        "guides/write-a-scenario.md" => "writing-a-story.html".to_owned(),
-        other => other.trim_start_matches("reference/").replace(".md", ".html"),
+        "scripts.md" => "writing-a-story.html".to_owned(),
+        "scenarios.md" => "scenario-format.html".to_owned(),
+        other => other.replace(".md", ".html"),
     }
 }
 

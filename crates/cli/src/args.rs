@@ -77,7 +77,7 @@ pub(crate) struct Cli {
 /// The first command of a student, of a researcher and of a maintainer of CI.
 const EXAMPLES: &str = "\
 Examples:
-  anachron run lost-acked-write-on-failover             # replay a failure
+  anachron run lecture-7-failover                       # replay a failure
   anachron sweep --strategy single-leader,raft --chaos  # search many seeds
   anachron catalogue --junit results.xml                # verify in CI";
 
@@ -203,7 +203,7 @@ pub(crate) enum Command {
     ///
     /// Runs one copy of the program per node, on a simulated network and in virtual time, and checks the responses. The program
     /// may be written in any language. Maelstrom's options are accepted: replace `maelstrom test` with `anachron test`. See
-    /// docs/guides/test-a-node-program.md for a complete example.
+    /// docs/node-programs.md for a complete example.
     #[command(after_help = test::HELP, args_override_self = true)]
     Test(Box<TestArgs>),
     /// Browse the saved results of node program tests
@@ -216,13 +216,13 @@ pub(crate) enum Command {
     /// Runs real servers, such as etcd, Redis or PostgreSQL, and their clients on simulated hosts in virtual time, and checks
     /// the history. A seed replays on the same machine and in the same environment, unless the run reaches its CPU limit.
     /// The cluster file contains shell commands, so run only files that you trust.
-    /// See docs/guides/simulate-a-cluster.md for a complete example.
+    /// See docs/clusters.md for a complete example.
     #[command(after_help = cluster::HELP)]
     Cluster(Box<ClusterArgs>),
     /// Grade a node program with a test suite
     ///
     /// Runs each test case in a suite file, and awards points for the cases that pass. A case is either a scenario or a
-    /// randomized test. See docs/reference/suite-format.md for the file format.
+    /// randomized test. See docs/teaching.md for the file format.
     #[command(after_help = grade::HELP)]
     Grade(GradeArgs),
     /// Check a recorded history for linearizability or isolation
@@ -246,7 +246,7 @@ pub(crate) enum Command {
     /// Run a scenario with many seeds and summarize the results
     ///
     /// Reports how often each of the scenario's variants fails, which anomalies occur, and the first failing seed. A sweep can
-    /// also vary parameters, and collect and plot metrics; see docs/guides/measure-and-plot.md.
+    /// also vary parameters, and collect and plot metrics; see docs/sweeps.md.
     #[command(after_help = sweep::SWEEP_HELP)]
     Sweep(Box<SweepArgs>),
     /// Compare latency, availability and staleness under the same faults

@@ -1,7 +1,7 @@
 //! Machine-readable output as JSON Lines: one object per line, with fields in a fixed order.
 //!
 //! Every object has `v` (the format version, 1) and `kind`. Later versions may add fields, so consumers
-//! should ignore unknown ones. `docs/reference/json.md` lists the fields. A literal that is not valid JSON
+//! should ignore unknown ones. `docs/output-fields.json` lists the fields. A literal that is not valid JSON
 //! is written as a string.
 //!
 //! Each record is returned as one line without a trailing newline. Terminal control characters and line

@@ -301,16 +301,18 @@ mod tests {
 
     #[test]
     fn link_outside_the_site_leads_to_a_note_with_its_path() {
-        let text = "See [finding bugs](../guides/find-bugs.md#limits), [twice](../guides/find-bugs.md).";
+        let text = "See [finding bugs](../searches.md#limits), [twice](../searches.md).";
         let Content { body, .. } = rendered(text, "course/7-consensus.md");
         let (prose, notes) = body.split_once('\n').expect("two lines");
         assert_eq!(
             prose,
             "<p>See <a href=\"#repository-1\">finding bugs</a>, <a href=\"#repository-1\">twice</a>.</p>"
         );
-        assert!(notes.contains(
-            "<ul><li id=\"repository-1\"><code>docs/guides/find-bugs.md</code> (finding bugs)</li></ul>"
-        ));
+        assert!(
+            notes.contains(
+                "<ul><li id=\"repository-1\"><code>docs/searches.md</code> (finding bugs)</li></ul>"
+            )
+        );
     }
 
     #[test]
@@ -354,7 +356,7 @@ mod tests {
         let convert = |link: &str| link_target(link, "course/2-single-leader.md", &site);
         assert_eq!(convert("7-consensus.md#raft").as_deref(), Some("../course/7-consensus.html#raft"));
         assert_eq!(convert("README.md").as_deref(), Some("../course/index.html"));
-        assert_eq!(convert("../guides/write-a-scenario.md").as_deref(), Some("../writing-a-story.html"));
+        assert_eq!(convert("../scripts.md").as_deref(), Some("../writing-a-story.html"));
         assert_eq!(
             convert("../catalogue.md#lamport-1-5-1").as_deref(),
             Some("../stories/lamport-1-5-1.html")
@@ -367,7 +369,7 @@ mod tests {
     #[test]
     fn headings_have_anchors_and_scenario_ids_become_links() {
         let text = "# What a time-out means\n\nSee `lamport-1-5-1` and `x < 1`.\n";
-        let Content { title, body } = rendered(text, "reference/models.md");
+        let Content { title, body } = rendered(text, "models.md");
         assert_eq!(title, "What a time-out means");
         assert!(
             body.contains("<h1 id=\"what-a-time-out-means\">") && body.contains("stories/lamport-1-5-1.html")

@@ -15,7 +15,7 @@ use crate::scenarios::Source;
 /// Rewrites the events of the page at `path` below `docs/`. Adjacent text events must have been merged.
 pub(super) fn resolve<'a>(events: &[Event<'a>], path: &str, site: &Site) -> Vec<Event<'a>> {
     let is_scenario_page = path.starts_with("stories/");
-    // The guides and reference pages describe the command line, where the ID is what the user types.
+    // The pages of the manual describe the command line, where the ID is what the user types.
     let shows_titles = is_scenario_page || path.starts_with("course/");
     let link = |source: &Source| {
         let id = &source.scenario.id;
@@ -135,9 +135,7 @@ mod tests {
         let link = format!("<a href=\"../stories/{ID}.html\"><cite>{}</cite></a>", escape(title(&source)));
         assert_eq!(render(&format!("See `{ID}`."), "course/a.md"), format!("<p>See {link}.</p>\n"));
         assert_eq!(render(&format!("See {ID}."), "stories/story.md"), format!("<p>See {link}.</p>\n"));
-        assert!(
-            render(&format!("`{ID}`"), "reference/models.md").contains(&format!("<code>{ID}</code></a>"))
-        );
+        assert!(render(&format!("`{ID}`"), "models.md").contains(&format!("<code>{ID}</code></a>")));
     }
 
     #[test]

@@ -89,7 +89,7 @@ impl Render for Topic {
             }
             Kind::Metric(metric) => {
                 definition(metric.name, &format!("A metric: {}.", metric.says))
-                    + "\nReference: docs/reference/metrics.md\n"
+                    + "\nReference: docs/metrics.md\n"
             }
         }
     }

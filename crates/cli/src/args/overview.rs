@@ -9,17 +9,17 @@ use clap::{Command, CommandFactory as _};
 use super::Cli;
 use crate::{DEFAULT_NAME, program_name, with_program_name};
 
-/// Each heading, with its commands in display order.
-const GROUPS: [(&str, &[&str]); 5] = [
+/// Each heading, with its commands in display order. The first three are for students, researchers and maintainers of CI.
+const GROUPS: [(&str, &[&str]); 4] = [
     ("Learn and teach", &["run", "list", "explain", "new", "site"]),
-    ("Run experiments", &["sweep", "compare", "merge", "artefact", "reproduce"]),
-    ("Verify in CI", &["catalogue", "check", "verify"]),
-    ("Find bugs in a protocol", &["shrink", "explore", "campaign", "matrix", "mutants"]),
-    ("Test your own program", &["test", "cluster", "grade", "serve"]),
+    ("Run experiments", &["sweep", "compare", "merge", "shrink"]),
+    ("Verify in CI", &["catalogue", "check"]),
+    ("Test a protocol or a program", &["campaign", "explore", "test", "cluster", "grade"]),
 ];
 
-/// Commands that are listed without a description.
-const OTHERS: [&str; 3] = ["completions", "man", "help"];
+/// The commands that few users need, which share one line.
+const OTHERS: [&str; 9] =
+    ["artefact", "reproduce", "matrix", "mutants", "verify", "serve", "completions", "man", "help"];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Length {
@@ -87,10 +87,10 @@ fn template(cli: &Command, length: Length) -> String {
     let (others, options) = (OTHERS.join(", "), options.collect::<Vec<_>>().join(", "));
     format!(
         "{{about}}\n\n{{usage-heading}} {name} [OPTIONS] <COMMAND>{{after-help}}\n{groups}{gap}\
-         {header}Other commands:{header:#} {others}\n\
+         {header}Other commands:{header:#}\n  {others}\n{gap}\
          {header}Options:{header:#} {options}, -h, -V\n{gap}\
          For the course, run `{name} list course` or `{name} site <DIR>`.\n\
-         See `{name} help <COMMAND>` for details and `{name} man` for exit codes."
+         See `{name} help <COMMAND>` for a command's options and exit codes."
     )
 }
 

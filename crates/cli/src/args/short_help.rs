@@ -3,14 +3,15 @@
 use clap::{Arg, Command};
 
 /// The options that `-h` shows for each command, in order. A command that is not listed shows all its own options.
-const COMMON_OPTIONS: [(&str, &str); 14] = [
+const COMMON_OPTIONS: [(&str, &str); 15] = [
     ("run", "variant seed strategy nodes faults chaos set verbose report strict"),
-    ("sweep", "strategy seed-count chaos nodes faults vary metric plot out"),
+    ("sweep", "strategy seed-count chaos nodes faults benchmark metric plot out"),
     ("campaign", "chaos seed-count time inject-bug cases bin report junit out resume strict"),
-    ("compare", "strategy nodes latency loss faults set seed-count plot"),
+    ("compare", "strategy benchmark nodes latency loss faults set seed-count plot"),
     ("merge", "out variant metric plot label report junit strict"),
     ("shrink", "variant seed strategy chaos set inject-bug out max-runs"),
     ("explore", "variant set inject-bug timeouts crashes out budget"),
+    ("mutants", "seeds cases report"),
     ("check", "model initial expect levels strict report budget"),
     ("verify", "expect input-format mapping"),
     ("catalogue", "baseline update-baseline strict claims junit report max-seeds bin"),

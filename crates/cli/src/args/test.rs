@@ -257,7 +257,7 @@ pub(super) fn explain_maelstrom_command(error: clap::Error) -> clap::Error {
         }
         Some(ContextValue::String(name)) if name == "doc" => {
             "Maelstrom's `doc` command is not supported\n\
-             hint: run `anachron help test`, or see docs/reference/maelstrom.md\n"
+             hint: run `anachron help test`, or see docs/node-programs.md\n"
         }
         _ => return error,
     };

@@ -1,4 +1,4 @@
-//! The commands, and the verdict counting and formatting that they share.
+//! The commands, and the formatting that they share.
 
 pub(crate) mod artefact;
 pub(crate) mod campaign;
@@ -45,7 +45,7 @@ Anachron is a deterministic simulator and linearizability checker for
 distributed systems.
 
 Get started:
-  anachron run lost-acked-write-on-failover   See a failover lose a write
+  anachron run lecture-7-failover             See a failover lose a write
   anachron sweep --strategy lamport,raft      Compare strategies under faults
   anachron list                               List the built-in scenarios
   anachron list course                        List the course's scenarios

@@ -3,11 +3,10 @@
 //! A ```` ```console ```` block holds commands, each starting with `$ ` and followed by its output (stdout,
 //! then stderr). A line `…` matches any number of lines. Timings and fingerprints are ignored (see
 //! [`mask_volatile`]). Commands that need a browser, a server or minutes of CPU time belong in a
-//! ```` ```sh ```` block, which is not run. In a guide, `<!-- not run: REASON -->` must precede such a block.
+//! ```` ```sh ```` block, which is not run. In the manual, `<!-- not run: REASON -->` must precede such a block.
 //!
 //! The commands of a page run in order, in a temporary copy of `docs/`, `examples/` and `scenarios/`, so a command can read what an
-//! earlier one wrote. They run in the root of the copy, except that the pages of `docs/questions/` run in that directory. A page can
-//! supply input files in two more ways:
+//! earlier one wrote. A page can supply input files in two more ways:
 //!
 //! - The files in `docs/examples/` are also copied to the working directory.
 //! - `<!-- file: PATH -->` on the line before a code block saves that block as `PATH`.
@@ -19,6 +18,9 @@
 //! between two `…` it picks the most similar lines, so review the diff together with the text around it.
 
 mod claims;
+mod fields;
+mod names;
+mod structure;
 
 use std::fmt::Write as _;
 use std::fs;
@@ -29,11 +31,14 @@ use crate::harness::{TestCommand, TestDir, is_progress, mask_volatile, report_sk
 
 const ELLIPSIS: &str = "…";
 
-/// Worked examples, whose commands run next to their data files.
-const QUESTIONS_DIR: &str = "docs/questions";
-
 /// A page that is skipped here, because the tests of `examples/own-strategy` run its commands.
-const TESTED_ELSEWHERE: [&str; 2] = ["docs/custom-strategies.md", "docs/guides/add-a-strategy.md"];
+const TESTED_ELSEWHERE: &str = "docs/custom-strategies.md";
+
+/// A report that a benchmark writes, and that is not committed.
+const UNCOMMITTED_REPORT: &str = "reports/checker-benchmarks.md";
+
+/// The directories whose files are built, copied, or kept as an earlier release wrote them.
+const NOT_SOURCES: [&str; 7] = ["target", "node_modules", "dist", "embedded", "data", "__pycache__", ".venv"];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -47,7 +52,7 @@ fn is_blessing() -> bool {
 fn markdown_files(directories: &[&str]) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for directory in directories {
-        for entry in fs::read_dir(root().join(directory)).into_iter().flatten() {
+        for entry in fs::read_dir(root().join(directory)).expect("a documentation directory") {
             let path = Path::new(directory).join(entry.expect("a directory entry").file_name());
             if path.extension().is_some_and(|extension| extension == "md") {
                 files.push(path);
@@ -58,9 +63,41 @@ fn markdown_files(directories: &[&str]) -> Vec<PathBuf> {
     files
 }
 
+/// Returns the source files in a directory and below it, relative to the repository root.
+fn files_below(directory: impl AsRef<Path>) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(root().join(&directory)).expect("a directory") {
+        let name = entry.expect("a directory entry").file_name();
+        let path = directory.as_ref().join(&name);
+        if root().join(&path).is_file() {
+            files.push(path);
+        } else if !NOT_SOURCES.iter().any(|skipped| name == *skipped) {
+            files.extend(files_below(path));
+        }
+    }
+    files
+}
+
+/// Returns the files that may refer to a page, apart from those in the root.
+fn sources() -> impl Iterator<Item = PathBuf> {
+    ["assignments", "comparisons", "crates", "docs", "examples", "python", "reports", "scenarios"]
+        .into_iter()
+        .flat_map(files_below)
+}
+
+/// Replaces the rows of the table that follows the line `<!-- generated: NAME -->`.
+fn replace_table(page: &str, name: &str, rows: &str) -> String {
+    let marker = page.find(&format!("<!-- generated: {name} -->")).expect("the page has the table's marker");
+    let rule = "---|\n";
+    let start = marker + page[marker..].find(rule).expect("a table") + rule.len();
+    let old_rows = page[start..].split_inclusive('\n').take_while(|line| line.starts_with('|'));
+    let end = start + old_rows.map(str::len).sum::<usize>();
+    [&page[..start], rows, &page[end..]].concat()
+}
+
 /// Returns the README and every page of the manual and the course.
 fn pages() -> Vec<PathBuf> {
-    let mut pages = markdown_files(&["docs", "docs/course", "docs/guides", "docs/reference", QUESTIONS_DIR]);
+    let mut pages = markdown_files(&["docs", "docs/course"]);
     pages.push("README.md".into());
     pages
 }
@@ -104,8 +141,6 @@ fn python_directory() -> Option<String> {
 struct Session<'a> {
     path: &'a Path,
     page: &'a str,
-    /// The working directory, relative to the root of the copy.
-    directory: &'static str,
     temp_dir: TestDir,
     last_exit_code: i32,
     /// The plots in the repository that differ from those that the commands drew.
@@ -118,21 +153,21 @@ impl<'a> Session<'a> {
         for directory in ["docs", "examples", "scenarios"] {
             copy_directory(&root().join(directory), &temp_dir.path().join(directory));
         }
-        let directory = if path.starts_with(QUESTIONS_DIR) { QUESTIONS_DIR } else { "" };
-        let session = Self { path, page, directory, temp_dir, last_exit_code: 0, stale_plots: Vec::new() };
+        let session = Self { path, page, temp_dir, last_exit_code: 0, stale_plots: Vec::new() };
         let examples = root().join("docs/examples");
         if examples.is_dir() {
             copy_directory(&examples, &session.working_directory());
         }
         for (name, content) in embedded_files(page) {
-            fs::write(session.working_directory().join(name), content)
-                .expect("the embedded file can be written");
+            let file = session.working_directory().join(name);
+            fs::create_dir_all(file.parent().expect("a directory")).expect("the directory can be created");
+            fs::write(file, content).expect("the embedded file can be written");
         }
         session
     }
 
     fn working_directory(&self) -> PathBuf {
-        self.temp_dir.path().join(self.directory)
+        self.temp_dir.path().to_owned()
     }
 
     fn read(&self, file: &str) -> String {
@@ -296,10 +331,7 @@ fn documented_output_is_current() {
     for path in pages() {
         let page = fs::read_to_string(root().join(&path)).expect("a page");
         let is_selected = filter.as_ref().is_none_or(|text| path.to_string_lossy().contains(text));
-        if !is_selected
-            || TESTED_ELSEWHERE.iter().any(|name| path == Path::new(name))
-            || !page.contains("```console")
-        {
+        if !is_selected || path == Path::new(TESTED_ELSEWHERE) || !page.contains("```console") {
             continue;
         }
         println!("running {}", path.display());
@@ -339,20 +371,24 @@ fn anchors(page: &str) -> Vec<String> {
     headings.chain(explicit).collect()
 }
 
+/// Returns whether a file exists and, unless `anchor` is empty, has that anchor.
+fn resolves(target: &Path, anchor: &str) -> bool {
+    let has_anchor = |text: String| anchors(&text).iter().any(|known| known == anchor);
+    target.exists() && (anchor.is_empty() || fs::read_to_string(target).is_ok_and(has_anchor))
+}
+
 #[test]
 fn every_link_has_a_target() {
-    let others = markdown_files(&["", "comparisons", "examples/own-strategy", "reports"]);
     let mut count = 0;
     let mut broken = Vec::new();
-    for path in pages().into_iter().chain(others.into_iter().filter(|path| path != Path::new("README.md"))) {
+    let others = sources().filter(|path| path.extension().is_some_and(|it| it == "md" || it == "ipynb"));
+    for path in markdown_files(&[""]).into_iter().chain(others) {
         let source = root().join(&path);
         let page = fs::read_to_string(&source).expect("a page");
         for link in links(&page).filter(|link| !link.starts_with("http")) {
             let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
             let target = if file.is_empty() { source.clone() } else { source.with_file_name(file) };
-            let has_anchor = |text: String| anchors(&text).iter().any(|known| known == anchor);
-            if !(target.exists() && (anchor.is_empty() || fs::read_to_string(&target).is_ok_and(has_anchor)))
-            {
+            if !resolves(&target, anchor) {
                 broken.push(format!("{}: {link}", path.display()));
             }
             count += 1;
@@ -362,22 +398,45 @@ fn every_link_has_a_target() {
     assert!(count > 100, "only {count} links were found");
 }
 
+/// Covers the help, the hints of errors, the files that `new` writes, and comments.
+#[test]
+fn every_page_that_the_source_names_exists() {
+    let is_path_char = |c: char| c.is_ascii_alphanumeric() || "-_/.#".contains(c);
+    let mut count = 0;
+    let mut broken = Vec::new();
+    for path in sources() {
+        // A binary file names no page.
+        let text = fs::read_to_string(root().join(&path)).unwrap_or_default();
+        for word in text.split(|c| !is_path_char(c)).map(|word| word.trim_matches(['.', '/'])) {
+            let (file, anchor) = word.split_once('#').unwrap_or((word, ""));
+            let is_markdown = Path::new(file).extension().is_some_and(|extension| extension == "md");
+            if !is_markdown || !(file.starts_with("docs/") || file.starts_with("reports/")) {
+                continue;
+            }
+            if file != UNCOMMITTED_REPORT && !resolves(&root().join(file), anchor) {
+                broken.push(format!("{}: {word}", path.display()));
+            }
+            count += 1;
+        }
+    }
+    assert!(broken.is_empty(), "these pages do not exist:\n{}", broken.join("\n"));
+    assert!(count > 50, "only {count} references were found");
+}
+
 #[test]
 fn index_lists_every_manual_page() {
     let index = fs::read_to_string(root().join("docs/README.md")).expect("the index");
     let listed: Vec<PathBuf> = links(&index).map(|link| Path::new("docs").join(link)).collect();
-    for page in markdown_files(&["docs", "docs/guides", "docs/reference"]) {
+    for page in markdown_files(&["docs"]) {
         let is_listed = listed.contains(&page) || page == Path::new("docs/README.md");
         assert!(is_listed, "docs/README.md does not link to {}", page.display());
     }
 }
 
 #[test]
-fn guides_give_a_reason_for_each_block_that_is_not_run() {
+fn manual_gives_a_reason_for_each_block_that_is_not_run() {
     let mut count = 0;
-    for path in
-        markdown_files(&["docs", "docs/guides"]).into_iter().filter(|path| !path.ends_with("install.md"))
-    {
+    for path in markdown_files(&["docs"]) {
         let page = fs::read_to_string(root().join(&path)).expect("a page");
         for (previous, _) in page.lines().zip(page.lines().skip(1)).filter(|(_, line)| *line == "```sh") {
             assert!(

@@ -136,7 +136,7 @@ fn reference_has_the_table_of_faults() {
         rows.push(format!("| `{name}` | {targets} | {} | {summary} |", code(&fault["parameters"])));
     }
     rows.sort();
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/scenario-format.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/scenarios.md");
     let text = std::fs::read_to_string(path).unwrap();
     let (before, rest) = text.split_once(header).unwrap();
     let (_, after) = rest.split_once("\n\n").unwrap();

@@ -298,7 +298,7 @@ fn changing_a_result_changes_the_history_or_names_the_field() {
     assert_eq!(compared, WORKLOADS.len() * 2 * 13 * 16);
 }
 
-/// The table under "Differences between formats" in `docs/reference/history-formats.md`.
+/// The same record has another meaning as an operation than as a pair of Jepsen events.
 #[test]
 fn intended_differences() {
     let pass = Some(Verdict::Pass);

@@ -17,7 +17,7 @@ enum EmptyRuns {
     AllButOne,
 }
 
-/// What a command counts as a pass. `docs/reference/output.md` has the same table.
+/// What a command counts as a pass. `docs/output.md` has the same table.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(clippy::struct_excessive_bools)] // each is a row of the table
 pub struct Policy {

@@ -1,9 +1,25 @@
-//! Watches and change feeds, and key-value histories that have them. See `docs/reference/watches.md`.
+//! Watches and change feeds, and key-value histories that have them. See `docs/models.md`.
 //!
 //! ```json
 //! {"client":0,"key":"x","f":"write","arg":1,"revision":7,"call":0,"return":10}
 //! {"client":1,"f":"watch","arg":{"from":7},"ret":[{"key":"x","value":1,"revision":7}],"call":5,"return":20}
 //! ```
+//!
+//! # Changes and revisions
+//!
+//! Each write and successful `cas` is one change, even if the value stays the same. Deleting an absent key is not a change, so a
+//! feed that reports it must record the delete as a write of `null`. A `delete` may return whether the key existed. Keys start
+//! absent, or with the number or string in `--initial`. Any other operation or field is an error, except for metadata and ignored
+//! fields.
+//!
+//! A revision is a positive integer that increases with every change, such as an offset or a log sequence number. It may skip
+//! numbers. If every watch has a `key`, the keys are checked separately, and each may have its own sequence of revisions.
+//!
+//! - Either all events have a revision or none does. Without revisions, events are matched to writes by key and value, and
+//!   `{"from":0}` means from the first change.
+//! - A write, delete or `cas` may report its revision in a `revision` field. If it changed nothing, that must be the store's
+//!   current revision. A write or delete may instead return `{"revision":N}`.
+//! - `rev`, `mod_revision`, `offset` and `lsn` are synonyms of `revision`. For other names and layouts, use a mapping.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -5,7 +5,7 @@
 //! S5 becomes leader in term 2            n3 misses AppendEntries from n1
 //! ```
 //!
-//! `docs/reference/html-report.md` lists all names.
+//! `docs/html-report.md` lists all names.
 
 use anachron_node::Property;
 use anachron_trace::{Endpoint, EventKind};

@@ -10,7 +10,7 @@ use anachron::scenarios::Source;
 use super::random::Random;
 use crate::harness::runs_all_cases;
 
-const GUIDE: &str = include_str!("../../../../../docs/guides/write-a-scenario.md");
+const GUIDE: &str = include_str!("../../../../../docs/scripts.md");
 
 /// The lines before a mutated line, and the valid lines that may follow them.
 const CASES: [(&str, &[&str]); 7] = [
