@@ -109,7 +109,10 @@ fn input_cannot_inject_workflow_commands() {
             };
             let output = in_github_actions(invocation).arg("--output").arg(format).run();
             for line in output.stdout.lines().chain(output.stderr.lines()) {
-                let is_annotation = line.starts_with("::error file=/");
+                let is_annotation = ["::error", "::warning", "::notice"].iter().any(|command| {
+                    line.strip_prefix(command)
+                        .is_some_and(|rest| rest.starts_with(" file=/") || rest.starts_with(" title="))
+                });
                 assert!(
                     is_annotation || !line.trim_start().starts_with("::"),
                     "{command} {arguments}: {line}"

@@ -9,6 +9,7 @@
 use anachron_experiment::assess::Evidence;
 use anachron_experiment::catalogue::{Mismatch, Warning};
 use anachron_experiment::watch::invariant_title;
+use anachron_page::notices::of_coverage;
 use anachron_report::notice::{Account, Failure, Level, Location, Notice, Shown, Subject};
 use anachron_scenario::{ScenarioError, Variant};
 use anachron_sim::PANIC_INVARIANT;
@@ -110,10 +111,6 @@ fn invalid_subject(UnmetExpectation { title, line, column, message, .. }: &Unmet
     subject(title, "load".to_owned(), title, "could not be loaded", vec![notice])
 }
 
-fn doubt_notice(doubt: &CoverageWarning) -> Notice {
-    Notice::warning("not-exercised", &doubt.text).with_hint(&doubt.hint)
-}
-
 impl ClaimResult<'_> {
     fn subject(&self) -> Subject {
         let finding = &self.finding;
@@ -157,7 +154,9 @@ impl VariantResult<'_> {
             verification.coverage.step_warnings().any(|step| step.text == doubt.text)
         };
         let doubts = doubts.iter().filter(|doubt| !is_about_step(doubt));
-        remarks.extend(doubts.map(|doubt| self.remark(doubt_notice(doubt), None, None)));
+        remarks.extend(doubts.map(|doubt| {
+            self.remark(of_coverage(&verification.coverage, doubt, Level::Warning), None, None)
+        }));
 
         let mut notes: Vec<Notice> =
             rare_faults.into_iter().map(|text| Notice::note("rare-fault", text)).collect();
@@ -204,7 +203,7 @@ impl VariantResult<'_> {
                 ScenarioError::in_steps(&self.source.text, step.line, String::new());
             let mut notice = match step.difference {
                 Some(_) => Notice::failure(Failure::Violation, "unmet-statement", &step.text),
-                None => doubt_notice(&step.describe()),
+                None => of_coverage(&self.verification.coverage, &step.describe(), Level::Warning),
             };
             notice.text = format!("{file}:{line}: {}", notice.text);
             self.remark(

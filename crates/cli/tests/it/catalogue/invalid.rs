@@ -92,5 +92,5 @@ fn junit_failure_of_a_history_names_the_expectation() {
     let dir = TestDir::new();
     dir.write("h.jsonl", r#"{"client":0,"f":"write","arg":1,"call":0,"return":1}"#);
     dir.anachron("check h.jsonl --expect not-linearizable --junit r.xml").run().assert_code(1);
-    assert!(dir.read("r.xml").contains("expectation `not-linearizable` is not met: LINEARIZABLE"));
+    assert!(dir.read("r.xml").contains("expectation `not-linearizable` is not met: linearizable"));
 }

@@ -9,6 +9,7 @@ use std::path::Path;
 
 use anachron_experiment::campaign::with_stated_checks;
 use anachron_scenario::{Claims, Scenario, Script, canonical_json, documented_name, parse_duration};
+use anachron_sorted::SortedSet;
 use anachron_world::script::StepAction;
 use serde_json::{Value as Json, json};
 
@@ -97,21 +98,23 @@ fn remove_prose(file: &mut Json) {
 
 /// Adds the steps and the statements of a script, in the words in which they were understood.
 fn add_script(lines: &mut Lines, script: &Script) {
-    for statement in script.expectations_after(0) {
-        lines.add_text("expect", &statement.text);
-    }
-
+    add_claims(lines, script, 0);
     for (step, number) in script.steps.iter().zip(1..) {
         if step.action != StepAction::Show {
             lines.add_text("step", &step.text);
         }
-        for statement in script.expectations_after(number) {
-            if statement.is_outcome() {
-                lines.add_text("outcome", &format!("{}: {}", step.text, statement.text));
-            } else {
-                lines.add_text("expect", &statement.text);
-            }
+        if let Some((outcome, _)) = script.stated_outcome(number) {
+            lines.add_text("outcome", &format!("{}: {}", step.text, outcome.text));
         }
+        add_claims(lines, script, number);
+    }
+}
+
+/// Adds the `expect` lines after a number of steps. They are about one state, so their order has no meaning.
+fn add_claims(lines: &mut Lines, script: &Script, steps: usize) {
+    let claims = script.expectations_after(steps).iter().filter(|statement| !statement.is_outcome());
+    for claim in claims.map(|claim| &claim.text).collect::<SortedSet<_>>() {
+        lines.add_text("expect", claim);
     }
 }
 

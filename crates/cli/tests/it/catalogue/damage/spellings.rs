@@ -43,6 +43,10 @@ const MEANINGS: &[&[&str]] = &[
         "E writes Y=7\nexpect Y=7 on n3 n2 n1",
     ],
     &["E writes Y=7\nexpect Y=7 at n1 n2", "E writes Y=7\nexpect Y=7 at n2 n1"],
+    &[
+        "E writes Z=1\nexpect Z=1 at n2\nexpect E is acknowledged",
+        "E writes Z=1\nexpect E is acknowledged\nexpect Z=1 at n2",
+    ],
 ];
 
 fn spell(meanings: &[usize], random: &mut Random) -> String {
