@@ -1,4 +1,16 @@
-"""Support for the deprecated names of keyword arguments."""
+"""Support for the deprecated names of keyword arguments.
+
+These aliases of keywords, methods and attributes work, but type checkers reject the keywords:
+
+| Alias | Current name |
+|---|---|
+| `story=`, `weaken=`, `measure=`, `refused=` | `scenario=`, `inject_bug=`, `metric=`, `failed=` |
+| `folder=`, `.folder`, `.core`, `node.runs` | `directory=`, `.directory`, `.counterexample`, `node.running` |
+| `lab.cut`, `lab.does`, `lab.lose`, `lab.end` | `lab.partition`, `lab.custom`, `lab.drop_packets`, `lab.close` |
+| `fault.lasts`, `fault.begin` | `fault.duration`, `fault.inject` |
+| `lasts=`, `off=`, `by=` | `duration=`, `peers=`, `delay=` |
+| `share=`, `number=`, `make=` | `probability=`, `count=`, `factory=` |
+"""
 
 from __future__ import annotations
 

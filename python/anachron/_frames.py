@@ -3,6 +3,22 @@
 A history has one row per operation, with the fields of the JSON Lines format as columns. pandas converts
 `None` to NaN and integers to floats. These conversions are undone where that is unambiguous; otherwise
 `UncertainValue` names the row and column.
+
+A named index level counts as a column, and an Arrow table is accepted if both pandas and pyarrow are installed.
+Times may be numbers, timestamps or durations. Cells are read as follows:
+
+- `5.0`: the integer 5.
+- missing `ret`: the operation returned `null`.
+- missing `return`: the outcome is unknown.
+- a missing value in any other column: the field is omitted; a write without `arg` is an error.
+- `None` as `arg` in an `object` column: a write of `null`.
+- a datetime in `call` or `return`: a timestamp with nanosecond precision.
+- `bytes`, infinity, or a float of magnitude 2⁵³ or more: rejected.
+- a 32-bit or 16-bit float: rejected, unless it is an integer of magnitude below 2²⁴ (32-bit) or 2,048 (16-bit).
+- integers of 2⁵³ or more, if all such integers in the column are exactly representable as floats: rejected, unless
+  you convert the column with `astype(object)`.
+- a value that appears both as a number and as a string, such as `5` and `"5"`: rejected.
+- `key` in only some rows: rejected.
 """
 
 from __future__ import annotations

@@ -30,7 +30,27 @@ PREFIX = "\x1e"
 
 
 class ModelOperation(NamedTuple):
-    """An operation of a history, as a model receives it."""
+    """An operation of a history, as a model receives it.
+
+    Its attributes come from these fields of the history:
+
+    - `f`: `f`, `op` or `operation`.
+    - `arg`: `arg`, `argument`, `args`, Porcupine's `Input`, the `value` of a built-in update such as `write`, or the
+      value of an invocation.
+    - `ret`: `ret`, `result`, Porcupine's `Output`, or the value of a completion.
+    - `key`, `client`: `key`; `client`, `ClientId` or `process`.
+    - `unknown`: Whether the outcome is unknown. The checker then accepts any result, and also tries omitting the
+      operation.
+    - `fields`: A mapping of all other fields.
+
+    The history may be JSON Lines, a table, Porcupine's JSON, or Jepsen's events in JSON or EDN, whose keywords become
+    strings. Jepsen's completions often repeat the argument, in which case that is the result to return. Without a
+    mapping, outcomes come only from `return`, `outcome`, `status` and an event's `type`, and an `error` is a field like
+    any other.
+
+    A field that the model never reads also prevents a violation if it looks like the key, the argument, the result or
+    an error. The verdict names all other unread fields as ignored.
+    """
 
     f: str
     key: Any
@@ -46,7 +66,14 @@ class ModelOperation(NamedTuple):
 
 @dataclass(frozen=True)
 class Model:
-    """A sequential specification. Any object with the same attributes, such as a module, is also a model."""
+    """A sequential specification. Any object with the same attributes, such as a module, is also a model.
+
+    Dicts in different orders count as different states, so sort a dict whose order is irrelevant. A state may consist
+    of anything that `copy.deepcopy` supports. The search may try any operation in any reachable state.
+
+    A result that is a set matches a list in any order. `step` must not return `None`. `partition` may return `None` to
+    keep all keys in one state. Omit `read_only` if one result may lead to several states.
+    """
 
     initial: Any
     """The initial state, or a function that returns it."""

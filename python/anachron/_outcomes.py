@@ -20,6 +20,10 @@ Most errors that look definite describe only the last request, so they are unkno
 - `ServerSelectionTimeoutError` (pymongo): it can interrupt a multi-batch write or the retry of a commit.
 - `DuplicateKeyError` (pymongo), unique violations (SQL): this is how a repeated insert fails.
 - The SQLSTATE of other drivers: MySQL Connector/Python reports a lost connection as HY000.
+
+An exception's text goes in the history's field `note` if the operation failed, and in `error` if its outcome is
+unknown. An exception that matches both `failed` and `unknown` counts as failed only if its type in `failed` is a
+strict subclass of every matching one in `unknown`.
 """
 
 from __future__ import annotations

@@ -53,6 +53,9 @@ class Recorder:
 
     If `file` is given, each call and return is written to it immediately, so the history survives if the
     process is killed.
+
+    Times in that file start at 0. `save` instead writes those of the machine's monotonic clock, so the files of several
+    local processes can be concatenated if their client names differ.
     """
 
     @keyword_aliases("failed")

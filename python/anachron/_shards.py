@@ -2,6 +2,14 @@
 
 Only the caller writes to the results directory. It saves each shard atomically when it comes back, and does not
 run shards whose files exist.
+
+By default, there is one shard per 50,000 seeds, from 40 to 10,000 but no more than there are seeds, and each
+worker's checker may use 1 GiB. A shard that is killed runs again, up to four times in all, but a cancelled one ends
+the sweep. A shard ends with its worker and, on Dask or on the caller's machine, with its caller.
+
+A Dask client sends the input files once. A delay file in `set` or `vary` is sent only if its path is relative. An
+executor needs only `submit(function, *arguments)`, so for Ray that method can return
+`ray.remote(function).remote(*arguments).future()`. Ray is not tested.
 """
 
 from __future__ import annotations

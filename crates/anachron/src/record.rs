@@ -37,6 +37,26 @@
 //! A race shows only if operations overlap. The recorder [aligns](Recorder::align) the calls of different threads, and
 //! [`repeat`] runs a test many times. If several clients pass without any overlap, the report has a note, which
 //! [`Report::assert`] prints as a warning.
+//!
+//! # Methods by model
+//!
+//! | `Model` | Methods of `Recorder` |
+//! |---|---|
+//! | `Register`, `CasRegister` | `read`, `write`, `cas` (`CasRegister` only) |
+//! | `KeyValue` | `read`, `write`, `cas`, `append`, `delete` |
+//! | `MultiRegister` | `multi_read`, `multi_write` |
+//! | `Counter` | `read`, `increment` |
+//! | `Queue` | `enqueue`, `dequeue`, `peek`, `drain` |
+//! | `Stack` | `push`, `pop`, `peek` |
+//! | `Deque` | `push_at`, `pop_at`, `peek_at` |
+//! | `PriorityQueue` | `insert`, `extract_min`, `peek` |
+//! | `Set`, `Multiset` | `add`, `remove`, `contains`, `read` |
+//! | `List` | `append`, `read` |
+//! | `Mutex` | `acquire`, `release` |
+//! | `OwnedLock`, `ReentrantLock` | `acquire_as`, `release_as` |
+//! | `FencingLock` | `acquire_token`, `release_token` |
+//! | `Semaphore` | `acquire_permits`, `release_permits` |
+//! | `LeaderRegister` | `read`, `claim`, `resign` |
 
 pub(crate) mod custom;
 mod log;

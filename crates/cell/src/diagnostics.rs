@@ -10,6 +10,17 @@
 //! ```
 //!
 //! A report may be coloured, and may start in the middle of a line that the program has not finished.
+//!
+//! The findings have these effects on the test of a node program:
+//!
+//! - A report from Go's race detector, or from a sanitizer such as ThreadSanitizer or AddressSanitizer: The test fails with exit
+//!   code 6, and shows the first report.
+//! - An uncaught exception or panic that ends only a thread (Python, Java, Ruby, Rust): The first one is shown, even if the test
+//!   passes.
+//! - The stack trace with which a node exits (also Go and Node.js): It is shown with the exit.
+//! - Any other stack trace of Python, Java, Node.js or Go: The first one is shown if the test fails.
+//!
+//! Anachron overrides a sanitizer's `log_path`, so a script that starts the program must not set that option again.
 
 mod sanitizers;
 mod stack_traces;

@@ -1,4 +1,7 @@
 //! Configures glibc's allocator. It reads its settings from the environment at startup, so the process must execute itself again.
+//!
+//! Some Linux systems grant huge pages only on request. If there is no memory limit, `check` requests them for a file of 8 MiB or
+//! more, through `GLIBC_TUNABLES`. A user prevents the restart by setting that variable, even to an empty value.
 
 use std::ffi::{CString, OsString};
 use std::os::unix::ffi::OsStringExt as _;

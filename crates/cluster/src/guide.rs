@@ -9,6 +9,10 @@
 //!
 //! Runs are deterministic, so a branch reaches the same state again without a snapshot. Each run is chosen from the results of a
 //! fixed set of earlier ones (see [`lookahead`]), so the search does not depend on the number of threads.
+//!
+//! The first seed determines the whole search. It uses only two threads after its eighth run, and one more for every twelve runs.
+//! From then on, a seed in the output is only a number, so a failure is saved as a file, and so is the first run to reach each
+//! assertion. A search that continues an unfinished file runs the file's seeds again first.
 
 mod budget;
 mod features;

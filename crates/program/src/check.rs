@@ -13,6 +13,60 @@
 //! | `kafka` | See `check/logs.rs` |
 //! | `txn-rw-register` | See `check/write_order.rs`, which supplements the isolation checker |
 //! | All | See `check/liveness.rs` |
+//!
+//! If a workload with final reads comes from a scenario, reads must reflect every acknowledged update once a deadline has passed.
+//! The deadline is the latest of three times: 10 s after the last scheduled update, 10 s after the last fault ends, and 5 s after
+//! the last acknowledged update.
+//!
+//! # Differences from Maelstrom
+//!
+//! - No operations, as with `--rate 0`
+//!   - Maelstrom: `lin-kv` and other workloads that accept an empty history pass.
+//!   - Anachron: Exit code 5 and `:valid? false`. A workload with final reads still makes them, and can pass.
+//! - `--availability`
+//!   - Maelstrom: Counts every operation, so the `:crash` operations of `kafka` always fail `total`. Because of rounding, 9
+//!     successes out of 10 fall short of `0.9`.
+//!   - Anachron: Ignores operations that a backlog leaves pending when the run ends. There are no `:crash` operations.
+//! - Start of final reads
+//!   - Maelstrom: 10 s after the last operation completes.
+//!   - Anachron: 10 s after `--time-limit`. A read of a set or counter counts as final only if it starts at least 5 s after the
+//!     last acknowledged update.
+//! - No final read succeeds
+//!   - Maelstrom: Counters pass, sets use the last successful read, and `kafka` passes if earlier polls returned every
+//!     acknowledged message.
+//!   - Anachron: The test is undecided. If a client's final `kafka` polls reach their limit of 10 s, a missing message counts as
+//!     lost only if the node's last response had no new messages and no later request timed out.
+//! - Checker limits
+//!   - Maelstrom: A timeout in Elle's cycle search makes the result unknown in `txn-list-append`, and is ignored in
+//!     `txn-rw-register`.
+//!   - Anachron: A check that exceeds `--budget` or `--memory` is undecided.
+//! - Counters
+//!   - Maelstrom: After any error, an `add` may have taken effect. A read whose value does not fit in 64 bits is indefinite.
+//!   - Anachron: After a definite error, an `add` must not have taken effect. A final read whose value does not fit in 64 bits is
+//!     a violation.
+//! - `echo`
+//!   - Maelstrom: An unanswered request fails the test.
+//!   - Anachron: The same, unless its node was down, paused or starting up, or a backlog leaves it pending when the run ends.
+//! - `unique-ids`
+//!   - Maelstrom: IDs cannot mix types, such as numbers and strings.
+//!   - Anachron: Any JSON value is an ID.
+//!
+//! ## `broadcast` and `g-set`
+//!
+//! **Maelstrom:** A value counts as lost if it is missing from the read that started last, so a single stale node is found only
+//! by chance. Values that no client added are ignored. The result is unknown if no value is in every read from some point on.
+//!
+//! **Anachron:** Every successful final read must contain every value that was acknowledged or that an earlier read returned. It
+//! may contain only values that a client added. Only nodes that have a client are read. A test in which no value is added passes.
+//!
+//! ## Errors in `lin-kv`
+//!
+//! **Maelstrom:** Errors 20 (key does not exist) and 22 (precondition failed) count as failed operations, and are not checked. A
+//! read of `null` is valid in any state.
+//!
+//! **Anachron:** For a `read`, error 20 or `null` means that the key was missing. For a `cas`, either error means that the value
+//! was not `from`. These responses are checked, and count as successes for `--availability`. They also satisfy the rule that each
+//! kind of operation must succeed, unless another response to that kind was malformed.
 
 mod liveness;
 mod logs;

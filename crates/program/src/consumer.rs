@@ -9,6 +9,40 @@
 //!
 //! The *assigned* logs are those named in the most recent `send` requests, and one that is still empty. A long
 //! test has hundreds of other logs, which have reached the limit on writes per key and receive no more messages.
+//!
+//! A scenario file expresses the `kafka` workload as queue operations. `enqueue` appends a message to the log named by its key.
+//! For a `dequeue`, the key selects the read mode: `new` polls for new messages and commits their offsets, `committed` resumes
+//! from the committed offsets, and `all` reads every log from the start.
+//!
+//! # Differences from Maelstrom
+//!
+//! Logs that a `poll` did not request are ignored. Maelstrom checks them, and includes them in the client's later polls.
+//!
+//! ## Assignments
+//!
+//! **Maelstrom:** One operation in 64 assigns a set of logs to a client, which loses them after a crash or an indefinite result.
+//!
+//! **Anachron:** Clients poll the four most recently written logs and one empty log. One operation in 32 is a seek, which moves
+//! the client to the committed offsets. A test can pass even if no seek succeeds, and a seek that times out counts as `:info`
+//! instead of `:fail`. Clients do not crash, and keep their positions after an error.
+//!
+//! ## Requests
+//!
+//! **Maelstrom:** Each request has a timeout of 5 s. Values start at 1 in each log.
+//!
+//! **Anachron:** A whole operation has a timeout of 11 s. A client processes a late response unless it has started another
+//! operation. Message values are unique across logs, and start at 100000. A commit goes to the node that answered the poll.
+//! Clients wait 1 ms between requests.
+//!
+//! ## Final polls
+//!
+//! **Maelstrom:** Each poll is an operation. It requests every log that has a known offset, and commits the offsets that it
+//! receives.
+//!
+//! **Anachron:** All of a client's final polls are one operation, which affects `:stats` and `:msgs-per-op`. The client polls
+//! every log, and then those in which it has not reached the highest known offset, for at most 10 s. It retries after 5 s without
+//! a response, or 200 ms after an error or a response that is malformed or has no new messages. If it finishes in time, it sends
+//! one commit for the logs whose last offset no client has committed.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -7,6 +7,13 @@
 //!
 //! The node's journal has one empty record for each write, so the simulator times syncs and triggers disk faults as it does for
 //! any replica. Only a wipe can affect an ordinary directory.
+//!
+//! On a simulated disk, `disk-full` and `failing-write` stop the node without returning an error, and like `all-but-one` they
+//! lose each file's last unsynced write. Unnoticed `rot` truncates a file. Writes through `mmap` trigger no fault, and a socket
+//! reaches only its own node.
+//!
+//! Syncing a new file also makes its directory entries durable, which POSIX does not promise. A missing `fsync` of the directory
+//! is therefore found after a rename, but not after a creation.
 
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "disks/unsupported.rs")]
 mod simulated;

@@ -1,4 +1,21 @@
 //! Builds the command that starts a node, with its environment variables, limits and signals.
+//!
+//! To keep runtimes from creating files that affect later runs, Anachron starts nodes with `PYTHONDONTWRITEBYTECODE=1`,
+//! `JAVA_TOOL_OPTIONS=-XX:-UsePerfData` and `DOTNET_EnableDiagnostics=0`.
+//!
+//! Nodes never inherit ignored signals.
+//!
+//! # Differences from Maelstrom
+//!
+//! - CPUs
+//!   - Maelstrom: Those of the machine.
+//!   - Anachron: Two, although one thread runs at a time. A runtime that also reads its container's CPU quota may see only one.
+//! - Environment
+//!   - Maelstrom: Inherited.
+//!   - Anachron: Variables of the terminal session, such as `TERM`, are removed.
+//! - Working directory
+//!   - Maelstrom: The system's temporary directory.
+//!   - Anachron: The current directory.
 
 use std::env;
 use std::ffi::{OsStr, OsString};

@@ -1,4 +1,14 @@
 //! Generates the operations of a workload, in Maelstrom's proportions, except that `kafka` seeks twice as often.
+//!
+//! # Differences from Maelstrom
+//!
+//! The payloads of `echo` are unique, whereas Maelstrom's repeat. The requests of `lin-kv` differ too.
+//!
+//! **Maelstrom:** Values are 0 to 4. Half of the clients only read, and `--concurrency` must be a multiple of `2n`. A key is
+//! retired only when more than 20 Jepsen processes would otherwise use it.
+//!
+//! **Anachron:** Values are unique per key, and are not written in increasing order. A `cas` expects a recently written value.
+//! Each of the `--key-count` keys is retired after about 100 operations. `--concurrency` can have any value.
 
 use anachron_node::Random;
 use anachron_vocabulary::{Key, Operation, Step, Value};

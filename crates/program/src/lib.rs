@@ -21,6 +21,21 @@
 //! | Workload-specific checkers | `check.rs`; the `checker` crate for `lin-kv` and transactions |
 //! | Finding the messages that lead to a counterexample | `awaited.rs`, `causality.rs` and `propagation.rs` |
 //! | Exporting a history for `anachron check` | `export.rs` |
+//!
+//! # Differences from Maelstrom
+//!
+//! The reference is Maelstrom on Jepsen 0.3.7 and Elle 0.2.2. After a *definite* error, an operation did not take effect. After
+//! any other error or a timeout, its result is *indefinite*: it may have taken effect. A *node error* is an unexpected exit or a
+//! violation of the protocol. Each of these files lists its differences:
+//!
+//! | Topic | Location |
+//! |---|---|
+//! | The process and its setup | `environment.rs`, `node/setup.rs` |
+//! | Messages, the network and services | `message.rs`, `node/routing.rs`, `service.rs` |
+//! | Partitions | `test/faults.rs` |
+//! | Clients and their requests | `test.rs`, `test/backlog.rs`, `generator.rs`, `consumer.rs` |
+//! | Checkers | `check.rs`, `check/liveness.rs`, `check/logs.rs`; `check/write_order.rs` for transactions |
+//! | Options and stored results | `programs/validation.rs` and `programs/store.rs` in the crate `anachron` |
 
 mod awaited;
 mod causality;

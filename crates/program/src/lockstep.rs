@@ -13,6 +13,12 @@
 //! module then writes a marker to that pipe itself, and reads up to the marker.
 //!
 //! A program may also accept the protocol [under the supervisor](supervised), and then has the same run in both modes.
+//!
+//! A step may write 64 MiB. After five timers of less than 1 ms in a row without a message, further ones last 1 ms.
+//! `PYTHONHASHSEED` is set from the seed, unless it is set already.
+//!
+//! Nothing here controls threads or real clocks. The assignments' runtime therefore rejects threads unless it is supervised, and
+//! replaces the clocks of `time` and `datetime`, `time.sleep`, `os.urandom` and the default seeds of `random`.
 
 mod session;
 mod supervised;

@@ -3,6 +3,28 @@
 //! ```text
 //! {"src":"c1","dest":"n1","body":{"type":"read","key":0,"msg_id":7}}
 //! ```
+//!
+//! # Differences from Maelstrom
+//!
+//! - Invalid output, or an unknown `src` or `dest`
+//!   - Maelstrom: Logs an error and stops reading that node's output.
+//!   - Anachron: Fails the test. A name that consists of `c` and a 32-bit number without leading zeros counts as a client, and is
+//!     never unknown.
+//! - A node exits
+//!   - Maelstrom: Reported when the test ends.
+//!   - Anachron: Fails the test, with exit code 6.
+//! - JSON syntax
+//!   - Maelstrom: Ignores text after the first value of a line, and allows control characters in strings.
+//!   - Anachron: Both count as invalid output.
+//! - Empty message body
+//!   - Maelstrom: Accepts `"body": []` as an empty body.
+//!   - Anachron: `body` must be an object or `null`, or be omitted.
+//! - A message's `id` field
+//!   - Maelstrom: Assigned on sending, from 0.
+//!   - Anachron: Assigned on receipt, from 1.
+//! - Message bodies
+//!   - Maelstrom: Parsed and re-encoded.
+//!   - Anachron: Delivered as written, apart from whitespace. A request's fields may be in another order than in Maelstrom.
 
 use std::borrow::Cow;
 use std::fmt;

@@ -6,6 +6,18 @@
 //! | `seq-kv` | A sequentially consistent store. A request that changes nothing acts on one of the last 32 states, but never on an older one than that client has seen |
 //! | `lww-kv` | Two replicas, one of which is chosen at random for each request. As in Maelstrom, they never converge, and `cas` cannot create a key |
 //! | `lin-tso` | A timestamp oracle that returns increasing integers |
+//!
+//! # Differences from Maelstrom
+//!
+//! - Keys and values in services
+//!   - Maelstrom: `0.0` equals `-0.0`.
+//!   - Anachron: They differ.
+//! - Unknown request to a service
+//!   - Maelstrom: No response.
+//!   - Anachron: Error 10 (not supported), unless the message's type is `error` or ends in `_ok`.
+//! - `seq-kv`, whose reads return one of the last 32 states
+//!   - Maelstrom: A client that has fallen behind them may see an older state after a newer one.
+//!   - Anachron: It never does.
 
 use std::collections::{BTreeMap, VecDeque};
 

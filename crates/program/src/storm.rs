@@ -10,6 +10,13 @@
 //! end, as when it spins on a lock whose holder is paused. Chains then have a separate, larger budget.
 //!
 //! [`growth`] recognizes the usual storm before it reaches either limit. Any other may still end, so it is only named early, as a *burst*.
+//!
+//! Only the messages that nodes send after the 500th in a chain count. The budget during faults is reset whenever such a fault
+//! ends. Chains are tracked only if the mean network latency, including jitter, is at most 2 ms.
+//!
+//! After 2,000 messages in long chains, the progress line names the loop's sender, receiver and message type. If that happens
+//! during a fault, the run continues, and its result has a warning. The progress line also names the most frequent type once the
+//! nodes have sent 10,000 messages in one virtual second, plus 8n² per client request.
 
 pub(crate) mod growth;
 

@@ -6,6 +6,17 @@
 //! ```
 //!
 //! The result is an ordinary [`Scenario`], which can be saved, rerun and shrunk.
+//!
+//! # Differences from Maelstrom
+//!
+//! **Maelstrom:** The next operation goes to any free client, and none starts after `--time-limit`. After an indefinite result, a
+//! client gets a new ID, except in `lin-kv`, `unique-ids` and the transaction workloads.
+//!
+//! **Anachron:** Client IDs are fixed, and operations and keys are assigned in advance. If a node has several clients, about a
+//! quarter of its operations start together with the previous one.
+//!
+//! Maelstrom stops the nodes when the last operation completes. Anachron stops them one client timeout after the final reads
+//! start or, without any, after `--time-limit`. A node error before then fails the test.
 
 mod backlog;
 mod faults;

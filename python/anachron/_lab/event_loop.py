@@ -1,4 +1,7 @@
-"""The event loop of one `async` client, driven by that client's thread."""
+"""The event loop of one `async` client, driven by that client's thread.
+
+The loop runs the client's background tasks until the client is closed.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,8 @@
 
 Every client must complete the reads. The other steps need to succeed for only one client, because a client may be
 tied to a replica that rightly refuses writes.
+
+A lock may stay held if an `acquire` or `release` of it has raised an error.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Tells the simulator which host is the leader, so that faults can target it."""
+"""Tells the simulator which host is the leader, so that faults can target it.
+
+An extra client calls `leader()` every 200 ms, and logs `anachron: leader NAME` when the name changes. After an
+error or `None`, that client is replaced by one with the next index, so it is enough for each client to know whether
+its own server leads.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,20 @@
 
 Each test that uses `lab` runs in a child pytest, which is the client of a cluster with no servers. The lab, its
 proxies and its servers therefore share one simulated host, and run the same code as in real time.
+
+The child receives the pytest configuration, the options that `conftest.py` files define, and those for loading
+tests or showing failures, such as `-p`, `-o`, `-W` and `--tb`. Others, such as `--pdb`, `-s` and coverage
+measurement, do not apply to it. With `--junitxml`, each test's `lab_fingerprint` property is a hash of the
+simulated run and its histories.
+
+- Files: Write only to `tmp_path` and the nodes' directories. Writing elsewhere causes a warning, and can make runs
+  nondeterministic.
+- Processes: Servers run as an unprivileged user, and `user=` is ignored. Faults also affect processes that
+  daemonize. `/proc` is almost empty, so psutil does not work.
+- Fixtures: Module and session fixtures are set up again for each test. A test must declare `lab` as an argument;
+  calling `request.getfixturevalue("lab")` is an error.
+- Environment: Environment variables are cleared, except for search paths such as `PATH` and `PYTHONPATH`. Pass
+  settings as pytest options.
 """
 
 from __future__ import annotations

@@ -11,6 +11,13 @@ invalid input and 1 for an unclassified exception. A failed `assert` is also rep
 standard error.
 
 This program starts once per seed, so it and the modules that it imports avoid slow imports.
+
+Before the workload, it waits up to `boot_timeout` for every client to connect and, if the model supports reads, to
+complete one read that is not recorded. Seed 0 uses the keys `x`, `y` and `z`. Other seeds use 1 to 26 one-letter
+keys for registers, and at most those three for other models.
+
+The client can read the cluster file's `[env]` entries from `os.environ`. It may be a factory function, with the
+same `unknown` and `failed` attributes as a class.
 """
 
 from __future__ import annotations

@@ -2,6 +2,14 @@
 
 A client has one method per operation, named as in histories: `read(key)`, `write(key, value)` and so on. Each
 written value is a unique integer, so a read identifies the write that it observed.
+
+Seeds other than 0 vary the mix of operations. After an error, a recently written key is read before it is written
+again. The first queue or stack is kept at a dozen elements or more. The rate also determines how long a lock is
+held, which is half a second with six clients and `rate=12`.
+
+A bank has one account per key, numbered from 0, and five in a cluster file by default. Balances may be negative
+unless the class sets `negative_balances = False`. A client's `node` attribute names its server in messages and
+reports.
 """
 
 from __future__ import annotations

@@ -4,6 +4,10 @@
 //! anachron: assertion failed: NAME: DETAILS
 //! {"antithesis_assert":{"assert_type":"always","message":"NAME","hit":true,"must_hit":true,"condition":false}}
 //! ```
+//!
+//! A sanitizer's `log_path` file is redirected to standard error, and a server's report is found even if it has redirected that.
+//! The `anachron:` line also counts after an unfinished line, unless it is quoted. A `run` client writes it to standard error. It
+//! may then exit with any code; without the line, an exit code other than 0 or 75 is an error in the test.
 
 mod record;
 

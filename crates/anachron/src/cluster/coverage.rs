@@ -1,4 +1,6 @@
 //! Counts what one run or a sweep has exercised, which is what gives a pass its meaning.
+//!
+//! A fault on several hosts or links may count once for each.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,4 +1,13 @@
 //! Tools for debugging a run: a system call trace, a packet capture, and access to the servers' processes. None changes the run.
+//!
+//! In the trace, a call appears when it returns, and its result is `?` if the real kernel executed it. Its thread IDs differ from
+//! gdb's.
+//!
+//! A debugger's command can be `gdb -batch -p $PID -ex "thread apply all bt" -ex gcore`, for example. If the host has a root, gdb
+//! also needs `-iex "set sysroot /proc/$PID/root" /proc/$PID/exe`, which the default command passes.
+//!
+//! If the cluster fails to boot, these tools and the report cover the run up to the error, and times are measured from the boot.
+//! If a server has exited, `--attach HOST@0s` shows it at its last system call.
 
 use std::cell::Cell;
 use std::io::{self, Write};

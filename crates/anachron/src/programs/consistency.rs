@@ -1,4 +1,19 @@
 //! The consistency models that `--consistency-models` accepts, and how each is decided.
+//!
+//! Every listed model must hold. If the option is repeated, the last list applies.
+//!
+//! - The isolation levels and their synonyms, such as `read-committed`, `repeatable-read`, `strong-session-serializable` and
+//!   `PL-2`: Directly, by their definitions.
+//! - `linearizable`, `sequential`, `causal`: As `strict-serializable`, `session-serializable` and transactional causal
+//!   consistency, respectively.
+//! - `cursor-stability`, `monotonic-view`, `monotonic-snapshot-read`, `forward-consistent-view`, `update-atomic`,
+//!   `update-serializable`: Indirectly, so the test may be undecided.
+//! - The session guarantees: `PRAM`, `monotonic-reads`, `monotonic-writes`, `read-your-writes`, `writes-follow-reads`: The test
+//!   passes if `causal` holds. Otherwise it is undecided.
+//!
+//! In Maelstrom, a model holds if Elle detects none of the anomalies that it forbids. Elle defines no anomalies for
+//! `linearizable`, `sequential`, `causal`, `session-serializable`, `1SR`, `view-serializable` and the session guarantees, and
+//! ignores session order for `prefix` and `causal-cerone`. A list of models must have spaces around its commas.
 
 use std::fmt;
 

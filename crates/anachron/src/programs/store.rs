@@ -9,6 +9,27 @@
 //!
 //! Each file is written atomically, and `results.edn` comes last, so a directory that has it is complete. The
 //! links are updated after that.
+//!
+//! The time is in UTC. The links are omitted on systems without symbolic links, and a failure to save is only a warning.
+//!
+//! - `results.edn`: The overall `:valid?`, and Maelstrom's `:stats`, `:availability`, `:net` and `:workload`. `:anachron` adds
+//!   the seed, the fingerprint, and any node errors and liveness failures.
+//! - `history.edn`: The invocation and completion of each operation, in Jepsen's format. The `:final?` flag appears only on the
+//!   final reads of counters. In `kafka`, an `:assign` operation lists its logs only if it succeeds. To check a history again,
+//!   save it with `--history FILE`, because `history.edn` does not record that a failed `cas` found a different value.
+//! - `report.html`: The HTML report. For a run that passes, it shows all operations but only the first 10,000 trace events;
+//!   `--report FILE` records the whole run.
+//! - `node-logs/NODE.log`: Each node's standard error.
+//!
+//! # Differences from Maelstrom
+//!
+//! - Store
+//!   - Maelstrom: Has every test, with plots, `timeline.html`, `messages.svg`, `history.txt`, `jepsen.log` and binary files.
+//!   - Anachron: Has the reported run, with `report.html` instead. `store/current` equals `store/latest`.
+//! - `history.edn`
+//!   - Maelstrom: Includes nemesis operations and `:error` fields. Reading a missing key is a `:fail`.
+//!   - Anachron: Includes only client operations. Reading a missing key is an `:ok` with `nil`. A client gets a new `:process`
+//!     when it seeks in `kafka`.
 
 mod edn;
 mod history;

@@ -1,4 +1,33 @@
 //! Validates the settings of a test.
+//!
+//! # Differences from Maelstrom's options
+//!
+//! The node names from `--nodes-file`, `--nodes` and `--node` are combined, in that order, and each option may be repeated.
+//! `--node-count` overrides all three. In Maelstrom, it replaces only `--nodes`, and the last `--nodes` applies.
+//!
+//! - `--nemesis`
+//!   - Maelstrom: Allows spaces around commas. The last list applies.
+//!   - Anachron: Allows no spaces. Repeated lists are combined.
+//! - `--bin`
+//!   - Maelstrom: Resolves symbolic links.
+//!   - Anachron: Does not resolve them. A bare name is looked up in `PATH` if no file has that name.
+//! - `--nodes 3`, `-n 3`
+//!   - Maelstrom: A node named `3`.
+//!   - Anachron: `--nodes 3` means three nodes; `-n 3` is an error.
+//! - Node names
+//!   - Maelstrom: Any text. A name that starts with `c` counts as a client.
+//!   - Anachron: Up to 200 letters, digits, `-`, `_` and `.`, starting with a letter or digit. In `--nodes`, a name cannot start
+//!     with a digit. The names of services, and `c` followed by a number, are rejected.
+//! - Sizes
+//!   - Maelstrom: Unlimited.
+//!   - Anachron: `--rate` up to 1,000,000; `--node-count` up to 100; `--key-count` and `--max-txn-length` up to 1,000;
+//!     `--concurrency` up to `1000`, or `1000n` (1,000 clients per node).
+//! - `--log-stderr`, `--log-net-send`, `--log-net-recv`
+//!   - Maelstrom: Print during the run.
+//!   - Anachron: Print after the run, for the reported seed, with virtual times.
+//! - `serve`
+//!   - Maelstrom: Listens on all interfaces.
+//!   - Anachron: Listens on `--host`, by default 127.0.0.1.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,21 @@
 //! Divides the memory limit among the parts of a stream, and estimates what it takes to hold an entire history.
+//!
+//! A history that needs less than 12 MiB is loaded whatever the limit. Near the limit, the buffer that holds the start of a
+//! stream gives way to incremental checking, which does not affect the verdict.
+//!
+//! # Loaded files
+//!
+//! The operations of a file take up to four times its size. Its text is normally kept too, unless the file exceeds 8 MiB, has one
+//! record per line, and needs no mapping. For a gzip file, the size is the uncompressed one that its trailer states. The estimate
+//! counts a table's rows and a log's lines, so a file of very short rows needs more than its size suggests. If only a hint about
+//! a violation would exceed the limit, that hint is omitted.
+//!
+//! The search for a linearization has a separate allowance of up to the limit, which all threads share. It can run out when it
+//! has used only half of that.
+//!
+//! For an etcd report, whose files count together, and for watches and Python models, the search may use the part of the limit
+//! that the history leaves. It gets at least a quarter, if that much memory is free. The states of a Python model count towards
+//! that share, and the verdict is undecided if its process runs out of memory.
 
 use std::borrow::Cow;
 use std::fs::File;

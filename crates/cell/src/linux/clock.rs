@@ -3,6 +3,15 @@
 //! Each read advances the clock that it reads by just over a microsecond, because programs use timestamps as unique
 //! IDs. A clock can therefore be slightly ahead of the time that the caller has set, until that time catches
 //! up.
+//!
+//! # Short sleeps and busy-waiting
+//!
+//! After three consecutive sleeps of less than 1 ms, each further sleep lasts at least 0.25 ms, and after five, at least 1 ms.
+//! Go's `sysmon` thread usually sleeps for 5 ms instead of 20 µs. `getrusage` and `times` report zero usage.
+//!
+//! A loop that reads the clock, polls or yields advances virtual time in steps of 1 to 16 ms. A poll that finds a ready
+//! descriptor takes no virtual time, unless the program is already busy-waiting or has made 50,000 system calls without blocking.
+//! `ERL_AFLAGS` is set to disable Erlang's busy-waiting.
 
 use std::fs::File;
 use std::io;

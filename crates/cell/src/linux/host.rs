@@ -21,6 +21,39 @@
 //! | Traces of system calls and files, and packet captures | `call_trace.rs`, `file_accesses.rs`, `wire.rs` |
 //! | Stopping a process for a debugger | `breakpoint.rs` |
 //! | Host names, `/proc`, limits and the user | `system.rs`, `identity.rs` |
+//!
+//! # What a program sees
+//!
+//! Programs can access the user's files. If that user is root, they lose all capabilities but the one to read other users' files.
+//! They have reproducible process IDs, and start with umask 022, default signal handlers and fixed resource limits, which the
+//! user's own hard limits still cap. A power loss never reverts file permissions, timestamps or extended attributes.
+//!
+//! # Not simulated
+//!
+//! Unsupported are raw sockets, urgent data, netlink (except for listing interfaces), io_uring, `splice`, System V semaphores,
+//! message queues, `RENAME_EXCHANGE`, namespaces, profiling timers, file leases, `F_NOTIFY`, `F_SETSIG`, `SO_TIMESTAMPING`,
+//! `ptrace` (except as LeakSanitizer uses it), and privileged calls such as setting the clock. Using one, or any unknown call,
+//! fails and is reported.
+//!
+//! These differences from Linux are not reported:
+//!
+//! - There is no congestion control or multicast. The control messages of UDP cover only the destination address, the hop limit,
+//!   the traffic class and the time. The backlog of a listening socket is unlimited. A non-blocking socket cannot be reused after
+//!   it fails to connect.
+//! - `statx`, `O_TMPFILE`, `sendmmsg` and similar newer features fail with errors that make programs fall back to older calls.
+//! - A signal from another process is delivered only when the receiver blocks or is stalled. A signal that was blocked when it
+//!   was sent has the code `SI_QUEUE`, except in a `signalfd`. `O_ASYNC` signals only input. `SA_NOCLDWAIT` has no effect, and a
+//!   child that stops causes no `SIGCHLD`.
+//! - Linux AIO performs each write when it is submitted, so a sync covers writes whose completion the program has not awaited.
+//! - `mincore`, `SEEK_HOLE`, extended attributes and `/proc/PID/maps` and `auxv` show the real machine. glibc keeps real thread
+//!   IDs internally. If you are root, the permissions of directories may not be enforced.
+//! - Computation takes no CPU time. Calls that set a priority, a user ID or a file's owner succeed and have no effect.
+//! - Anachron detects that a server has exited only if its `run` command exits. A background process may exit, but not crash.
+//! - File descriptors 1000 and 1001 are reserved.
+//! - A run can depend on which existing directories are in `PATH`. Set `PATH` in `[env]` to share seeds between machines.
+//! - The `rdtsc` and `rdrand` instructions are not simulated, although `std::random_device` in libstdc++ is. A program that uses
+//!   them may not replay, but usually only the contents of its packets differ. A run's fingerprint ignores those contents. It
+//!   covers the history, without memory addresses, and the time, endpoints and length of every packet.
 
 mod addresses;
 mod aio;

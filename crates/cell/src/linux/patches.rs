@@ -1,6 +1,9 @@
 //! Decides when a program's machine code is patched, and reports the patches that do not apply.
 //!
 //! The patches recognize code by its bytes, so a new release of Go or glibc may defeat one.
+//!
+//! The output then names the program and the consequence. Abseil, which V8 includes, is made deterministic in an executable, but
+//! not in a shared library.
 
 use std::fs;
 use std::io;

@@ -13,6 +13,15 @@
 //!
 //! The threads of a node program run in a fixed order until it first writes to standard output. During
 //! startup, a runtime reads caches and temporary directories, so its number of system calls differs between runs.
+//!
+//! # The ration of stalls
+//!
+//! A stall lasts 5 to 25 ms, or 0.3 ms before a `write` system call. A node program is stalled only if it is multithreaded and is
+//! receiving messages less than 25 ms apart. Its stalls stop for 50 ms after any message beyond the 32nd in a chain, and the
+//! longer ones total at most 200 ms plus 5% of the elapsed virtual time.
+//!
+//! The stalls of a server total at most 200 ms plus a quarter of the virtual time. On a host, preemption applies to the threads
+//! of the `run` command, and to processes that fork with shared memory.
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};

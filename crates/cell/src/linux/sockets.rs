@@ -8,6 +8,9 @@
 //! | `bind`, or `connect` on a UDP socket | Succeeds, but only sets the address that `getsockname` reports |
 //! | `listen` | Succeeds, but no connection reaches the socket |
 //! | `connect` on a TCP socket, or sending to an address | Fails. This is a policy violation unless it is a DNS query |
+//!
+//! A send on a connected UDP socket only returns an error. Joining a multicast group or selecting an interface
+//! (`SO_BINDTODEVICE`, `SO_BINDTOIFINDEX`) succeeds but has no effect.
 
 use std::fs::File;
 use std::os::fd::AsFd as _;

@@ -6,6 +6,20 @@
 //!
 //! Other loops, such as those that back off, are indistinguishable from a computation. After much more CPU time, they are *presumed* to
 //! spin, and suspended for a while. That is not reproducible, but the alternative is to kill a correct program.
+//!
+//! There are thus three kinds of loop:
+//!
+//! - If every iteration takes the same path, as in a spin lock, the thread blocks until the memory changes or a signal arrives. A
+//!   loop that counts makes one iteration every 10 ms.
+//! - A short loop with a `pause` instruction whose path depends on a counter is suspended after about 0.1 s of CPU time. It
+//!   resumes when the memory changes, or after at most 10 ms at first and then later. Such a run usually replays.
+//! - Any other short loop in a multithreaded process, or any computation that holds up a runnable thread, is treated likewise
+//!   after 2.5 s of CPU time.
+//!
+//! A spin that no thread, timer or `SIGTERM` could end is killed at once. Any other counts towards a node program's limit. On a
+//! host, it may go on, and a note gives its location after one second. If it is killed there, the error names the thread, and
+//! shows its stack if `gdb` is installed. No thread is preempted for 100 ms after a spin of the first kind, and for 5 s after the
+//! others.
 
 use libc::user_regs_struct;
 use nix::errno::Errno;

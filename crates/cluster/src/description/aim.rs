@@ -1,6 +1,9 @@
 //! Adds the faults that need a host to a random schedule: aimed crashes, stalls, short sends and operator actions.
 //!
 //! The choices use only the seed and the cluster file, so they suit any server.
+//!
+//! Some aimed crashes interrupt the recovery from an earlier crash. If all of a seed's faults are aimed, it also gets one crash
+//! at a fixed time. The network faults that may reach the clients' links are `cut`, `flapping`, `slow-link` and `lossy`.
 
 use anachron_node::Random;
 use anachron_scenario::ScheduledFault;

@@ -1,4 +1,8 @@
 //! Adds file corruption to a random schedule. It affects only a minority of the servers, which a replicated system should survive.
+//!
+//! Servers without `count` form one group if there is no other, and one of them is damaged. If the schedule corrupts, wipes or
+//! removes hosts, random corruption uses only those. A damaged server that exits or is killed for looping stays down until
+//! another fault restarts it.
 
 use anachron_node::Random;
 use anachron_scenario::ScheduledFault;

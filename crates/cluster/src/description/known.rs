@@ -1,4 +1,8 @@
 //! The `[known]` tables of a cluster file: failures that are counted, but do not fail a run.
+//!
+//! The text of `log` must occur in a line since the server last started if the failure is an exit, in a line of its host for an
+//! assertion, in a line of its report for a sanitizer, and otherwise in any line. The name of a failed test matches only if the
+//! test runner exits with code 1. A search lists the number of runs and the first seed of each known failure.
 
 use std::collections::BTreeMap;
 

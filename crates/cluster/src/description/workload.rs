@@ -1,4 +1,12 @@
 //! What the clients do and what they may observe: the model, the number of keys and the expected guarantee.
+//!
+//! Under the weaker guarantees for registers, a Python client's `cas` and `delete` are not called. Each connection is then a
+//! session, so after an error, the client continues under a new ID. For `at-least-once`, a Python client keeps polling an empty
+//! queue for 30 seconds while messages are missing.
+//!
+//! A `run` client that prints only an empty line is treated as having `history = false` if some assertion is reached. Its
+//! timestamps may be in seconds, milliseconds, microseconds or nanoseconds. With a resolution of a millisecond or better, the
+//! report shows the server that handled each operation. A history with other timestamps is still checked.
 
 use std::path::PathBuf;
 

@@ -2,6 +2,14 @@
 //!
 //! A *signal* is an event on a host, without the details that vary between runs. A *feature* is a signal, or two consecutive
 //! signals of one host. The hosts of a group have the same signals.
+//!
+//! These events are signals:
+//!
+//! - An assertion is reached, whatever its details. A `reachable` or `sometimes` is the best way to mark a state.
+//! - A host logs a line. Single letters, hexadecimal IDs and words with digits are ignored.
+//! - A server opens, creates, writes, resizes, renames or removes a file in `$DATA`. Numbers in its path are ignored.
+//! - A server restarts, or the client names a new leader.
+//! - A server sends a packet of some length to another, whatever its contents.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher as _};

@@ -2,6 +2,9 @@
 //!
 //! The command runs alone, with a fixed seed, before the simulation starts. A run is therefore the same whether it fills the cache
 //! or finds it filled.
+//!
+//! The command runs before the other hosts start, with fixed random numbers. Its output is copied to the log of every run, but
+//! extended attributes are not copied. A host whose disk is wiped runs it again.
 
 use std::ffi::OsString;
 use std::io;

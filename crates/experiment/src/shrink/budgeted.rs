@@ -2,6 +2,9 @@
 //!
 //! The passes are those of any other run, but the cuts that save the most time come first, and each candidate ends at the failure.
 //! The budget is counted in simulated time, so the result does not depend on the machine.
+//!
+//! The search stops once its unsuccessful candidates have simulated about 10 times as much as the failing run, or 30 times while
+//! more than 20 operations are left. An interrupt saves the smallest scenario so far.
 
 use anachron_scenario::{Scenario, parse_duration};
 use anachron_sim::Workload;

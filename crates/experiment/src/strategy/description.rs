@@ -51,6 +51,22 @@ pub use crate::option_docs;
 type ListDrills = fn(Subject<'_>, &[NodeId]) -> Vec<Drill>;
 
 /// The description of a protocol. It accompanies the configured strategy, under whichever name that is registered.
+///
+/// `option_docs!` turns the rows into the entry's `options`, and `Description::configure` lets a function read them with
+/// `options.value` and `options.select`.
+///
+/// A run warns about a setting that lacks a *prerequisite*. Some seeds draw a *feature*, which is a combination of options and
+/// faults, as a whole. A search names each `Situation` of the description that no run reached. It learns what an option controls
+/// from its `Purpose`, and never from its name.
+///
+/// Two further parts of a description check that a feature does its job:
+///
+/// - `duties` derives rules for each step from the options. `Duties::with_lease` forbids a node to vote during a lease that it
+///   supports. A transfer of the leadership lifts that rule for its term, and a change of the members lifts it for the rest of
+///   the run.
+/// - `drills` lists short tests, such as `Drill::new(period).promote(node).expect_leader(node)`. Each seed of `--chaos` runs one
+///   on a new, healthy cluster with the options that it drew, unless a bug is injected. The built-in drills cover promotions,
+///   transfers, membership changes, sloppy quorums, rejoining leaders and lock requests.
 #[derive(Clone, Copy)]
 pub struct Description {
     pub(crate) entry: StrategyEntry,

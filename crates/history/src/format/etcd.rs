@@ -3,6 +3,45 @@
 //! Each request becomes a [raw operation](super::raw) on a single object, the store. So does each response to a
 //! watch, at the instant at which it arrived. [`EtcdHistory::decode`] gives them their types. A field that those
 //! types do not represent is an error.
+//!
+//! # What is checked
+//!
+//! - Revisions: A request that changes keys increases the revision by one. Each range, transaction and lease response has the
+//!   current revision.
+//! - Ranges: The keys, their order, values, `ModRevision`, `Version` and `Count` are right, given `Limit` and `KeysOnly`.
+//!   Versions are compared if the report has any.
+//! - Old revisions: A read returns the store as it was at that revision, which must exist and not be compacted.
+//! - Transactions: The conditions select the branch, which runs atomically. Each of its results is right.
+//! - Leases: A put needs its lease to exist, and detaches the key from any other. A revocation deletes the lease's keys in one
+//!   revision.
+//! - Compaction: It fails exactly if its revision is already compacted or does not exist yet. Omit the `Revision` of its
+//!   response, which etcd reads after later writes.
+//! - Watches: The guarantees of watches hold, no revision is split between responses, and `IsCreate` and any `PrevValue` are
+//!   right.
+//!
+//! The `Output` of a request may have these fields:
+//!
+//! - `Error`: The request may take effect at any time after its call, or never. A read or a watch response that is only an error
+//!   shows nothing.
+//! - `ClientError`: The request was rejected, and the reason must be true.
+//! - `Persisted`: The request was executed before `Return`, at `PersistedRevision` if that is set.
+//!
+//! The files may also be concatenated on standard input. In timelines, the clients `w1`, `w2` and so on are the watches, in the
+//! order of the input.
+//!
+//! # Differences from etcd's validator
+//!
+//! - Watches and reads of old revisions must agree with the same linearization as the other requests. etcd compares them with the
+//!   write-ahead log, so its model alone accepts any contents for an old revision.
+//! - A watch may not report a revision before it exists.
+//! - A successful put with a missing lease is a violation. etcd's model accepts it as having no effect.
+//!
+//! # Limits
+//!
+//! - As in etcd's model, granting or revoking a lease a second time may succeed, and has no effect.
+//! - Watches without the requests can be shown to be wrong, but never pass.
+//! - If many writes time out and no watch shows which took effect, a violation after them may be left undecided. So may a correct
+//!   history, if those writes change several keys each or leases are revoked.
 
 mod api;
 mod decode;

@@ -1,4 +1,23 @@
 //! Interprets the argument and the result of one operation, in any format.
+//!
+//! # Results that depend on the rest of the file
+//!
+//! - A word such as `"timeout"` or `"fail"` in the `ret` of a write, append or delete makes the outcome unknown, unless the
+//!   history writes that word.
+//! - `"fail"` in the `ret` of an `enqueue`, `push` or `insert` means that it failed, and `"timeout"` that its outcome is unknown,
+//!   unless the word equals the argument.
+//! - `"empty"`, `"none"`, `""` or -1 from a queue means that it was empty, if that value was never enqueued.
+//! - `null` from an `acquire` is a denial if other acquires return `true`, `"OK"` or a fencing token.
+//! - 1 and 0 from an `acquire` are a grant and a denial if the same number is returned more than once, and neither
+//!   `--model fencing-lock` nor the name `token` makes it a fencing token.
+//! - A result that repeats the argument of an `acquire` or `release` is a success. If other such operations return numbers,
+//!   however, a repeated number is interpreted like theirs.
+//! - An opaque token such as `"b7c9-4f"` from an `acquire` is a grant. A string, even of digits, is never a fencing token. An
+//!   unrecognized message of several words, such as `"held by n2"`, is an error.
+//! - A map from an `acquire` or `release` makes the outcome unknown if it contains an error. Otherwise it has the outcome that it
+//!   states, as in `{"ok":false}`, or else is a success.
+//!
+//! A history from `anachron test -w unique-ids` records each ID as a `dequeue`, so it needs `--names generate=dequeue`.
 
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 

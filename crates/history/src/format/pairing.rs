@@ -21,6 +21,27 @@
 //!
 //! A file may contain several test runs, as the console output of consecutive tests does. Each run has
 //! separate objects, named `run 1`, `run 2` and so on.
+//!
+//! # Conventions of events
+//!
+//! In JSON, a completion may have a type such as `return` or `response`, and its outcome in `status` or `outcome`. An `error`
+//! makes the outcome unknown unless the event is marked as failed. An `:info` event without an invocation is skipped, with a
+//! note, but is an error if it is an update that may have taken effect.
+//!
+//! Events also have conventions that whole operations do not:
+//!
+//! - Only `get`, `put` and `append` of strings, with keys
+//!   - As an operation: Keys start as `null`, unless requests are nested as in Porcupine's `Input`.
+//!   - As events: Keys start as `""`, which a pass notes.
+//! - `prev` beside a write's result
+//!   - As an operation: An error, because it may be a condition.
+//!   - As events: The previous value.
+//! - A successful `cas` without a result
+//!   - As an operation: An error.
+//!   - As events: `true`.
+//! - A synonym such as `op`
+//!   - As an operation: Inferred.
+//!   - As events: Inferred in JSON and tables; needs a mapping in EDN.
 
 mod batches;
 mod builder;

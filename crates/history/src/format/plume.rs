@@ -12,6 +12,8 @@
 //! transactions first appear.
 //!
 //! The reader makes one pass and two allocations per transaction.
+//!
+//! If a session consists of a single transaction that writes 0 to every key, that transaction is treated as the initial state.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -7,6 +7,20 @@
 //!
 //! Each row is a record, so a column may have any name that a field may have. A key or a client is its text, and
 //! [`values`] gives all arguments and results one type.
+//!
+//! # Accepted syntax
+//!
+//! Cells are separated by commas, semicolons, tabs, pipes (`|`) or spaces, and quoted as in RFC 4180. Excel's `sep=` line, up to
+//! ten title lines above the header, and empty rows and columns are accepted. Times may have decimal commas and thousands
+//! separators, but must not be rounded (`1.71457E+18`).
+//!
+//! If `1` is written and `1.0` is read, they are equal, and a note says so. It is an error if both are written, or if two equal
+//! numbers may be different hexadecimal words, such as `0e41` and `0e87`. If a gzip file is truncated, the last row is dropped
+//! unless it has a line end.
+//!
+//! Lines that start with `# `, `//` or `--` are comments, so quote a first cell that starts with one of these. If the first
+//! column holds keys or values, a complete row without a space after `//` or `--`, such as `--x,write,7`, is rejected as
+//! ambiguous.
 
 mod column;
 mod keys;

@@ -7,6 +7,9 @@
 //!
 //! Each operation becomes a record with the standard field names. Spacing has a meaning only in a drawing. Without bars or intervals, the
 //! operations of processes all get the time 0, and the history comes with [`Note::ProgramOrder`].
+//!
+//! Names that differ only in case or style are an error, as are tabs that could move a bar and a text over 1 MB. Without
+//! intervals, bars or events, a pass is `sequential` in JSON, and short histories may repeat values at every level.
 
 mod call;
 mod cursor;

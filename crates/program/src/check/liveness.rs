@@ -5,6 +5,13 @@
 //! | Jepsen's `stats` | A kind of operation never succeeds |
 //! | Maelstrom's `echo` checker | An echo gets no response, although its node is up |
 //! | Responsiveness | A node responds to none of its clients while the rest of the cluster works |
+//!
+//! With `--scenario`, the first rule applies only if two such operations failed at least 5 s apart, and neither overlapped with a
+//! fault. Malformed responses fail the test if no request of that type succeeds, except for `list_committed_offsets`.
+//!
+//! Unlike in Maelstrom, a node that never answers a client fails the test if two requests to it were sent at least 5 s apart and
+//! were not affected by a fault, and another node had responded successfully before the second request. The rule does not apply
+//! with `--loss`.
 
 use std::collections::BTreeSet;
 

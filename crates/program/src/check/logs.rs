@@ -12,6 +12,35 @@
 //! | Offsets that do not increase within a poll or across one client's sends | Messages are reordered |
 //! | A poll that skips an offset | The client moves past the message and never sees it |
 //! | An acknowledged message that no poll returns, not even a final one | The message is lost |
+//!
+//! As in Maelstrom, it is enough that one poll, on any node and at any time, returns each acknowledged message.
+//!
+//! # Differences from Maelstrom
+//!
+//! - An empty array in `poll_ok`
+//!   - Maelstrom: The client's next poll of that log is not compared with its earlier polls. If no poll returns a message from
+//!     that log, the result is unknown.
+//!   - Anachron: Equivalent to omitting the log.
+//! - `kafka` sends
+//!   - Maelstrom: A client's offsets in a log must increase until it crashes, has an indefinite result or is unassigned.
+//!   - Anachron: Acknowledged ones must always increase.
+//! - A `kafka` message that no client sent
+//!   - Maelstrom: The result is unknown.
+//!   - Anachron: A violation.
+//! - `kafka` offsets
+//!   - Maelstrom: Large offsets exhaust the checker's memory.
+//!   - Anachron: Offsets may have gaps of any size. If an offset does not fit in a signed 64-bit integer, a `send_ok` is a
+//!     violation and a `poll_ok` counts as malformed.
+//!
+//! ## Polls
+//!
+//! **Maelstrom:** Skipping a message or returning to an earlier offset is an error, both within a poll and between a client's
+//! polls. After a definite error from `commit_offsets`, the client's next poll can be wrongly reported as skipping messages.
+//!
+//! **Anachron:** Each poll is compared with the offset that it requested: it must neither skip a message nor return an earlier
+//! one. A poll whose commit fails or times out is not checked. If that happens to a client's final commit, none of its final
+//! polls is checked. Anachron prints a warning if `list_committed_offsets` returns an offset below the client's own last commit,
+//! unless another commit may have overwritten it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

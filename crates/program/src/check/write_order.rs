@@ -8,6 +8,53 @@
 //! Registers do not reveal the order of their writes, so the isolation checker accepts this history as read
 //! uncommitted. Maelstrom rejects it, because it assumes that a transaction's write follows the value that the
 //! transaction read. Each such dependency is also a read dependency, so stronger levels need no separate check.
+//!
+//! # Differences from Maelstrom in the transaction workloads
+//!
+//! - A register value that no transaction wrote
+//!   - Maelstrom: Accepted.
+//!   - Anachron: Violates every model except the session guarantees.
+//! - No dependencies between transactions
+//!   - Maelstrom: Does not pass.
+//!   - Anachron: Passes.
+//! - One transaction's appends
+//!   - Maelstrom: A read may skip or reorder them under `read-uncommitted` and `read-committed`.
+//!   - Anachron: Only under the session guarantees.
+//! - Lists under `read-uncommitted`
+//!   - Maelstrom: Reads may disagree on the order. The longest read orders the appends, including those of indefinite
+//!     transactions.
+//!   - Anachron: Reads must agree on the order of committed appends. Appends of indefinite transactions are ignored.
+//! - Internal consistency
+//!   - Maelstrom: `repeatable-read`, `consistent-view`, `forward-consistent-view` and `update-serializable` let a transaction
+//!     miss its own writes.
+//!   - Anachron: These models require a transaction to observe its own writes. `repeatable-read` is checked as `serializable`,
+//!     and `consistent-view` as `parallel-snapshot-isolation`.
+//! - Dirty writes in `txn-rw-register`
+//!   - Maelstrom: A transaction's write to a key is ordered after the write whose value it read from that key. The `strong-` and
+//!     `strong-session-` variants of `read-uncommitted` combine that order with real-time or session order.
+//!   - Anachron: The same order is assumed, but it is not combined with real-time or session order. Under `read-uncommitted` and
+//!     its variants, a cycle in that order is reported in `:errors`.
+//! - Sessions
+//!   - Maelstrom: End at an indefinite result.
+//!   - Anachron: Last for the whole test. A client's committed transactions must precede its later ones, but indefinite ones need
+//!     not.
+//!
+//! ## Responses
+//!
+//! **Maelstrom:** The transaction in the response is checked in place of the requested one.
+//!
+//! **Anachron:** Only the values read are taken from a response. A response fails the test unless it has the request's
+//! micro-operations, in order, with the same keys and written values. In `txn-rw-register`, a read that returns 0 or `[]` counts
+//! as `null`, and one that returns a non-empty list is reported as a violation of linearizability.
+//!
+//! ## A list that ends with the reading transaction's own appends
+//!
+//! **Maelstrom:** The list must agree with the order of all other reads, so `[2]` and `[1, 2]` are incompatible and violate
+//! `read-committed`.
+//!
+//! **Anachron:** Only the list without those appends constrains the order. If the transaction that read `[2]` appended 2 itself,
+//! the two reads are valid under `read-committed`, `read-atomic`, `causal` and `prefix`, but violate
+//! `parallel-snapshot-isolation`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

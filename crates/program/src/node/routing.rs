@@ -1,4 +1,22 @@
 //! Carries messages between a node and the other nodes, the services and the clients.
+//!
+//! A node's messages to itself have the same latency as its messages to a service.
+//!
+//! # Differences from Maelstrom
+//!
+//! Maelstrom's latency is in whole milliseconds, and 0 means immediate delivery. Here, with latency 0 or a `constant`
+//! distribution, messages among nodes and services take an extra 50 to 500 µs, and each link delivers them in order. A node may
+//! take up to 250 µs to read a message.
+//!
+//! - Queueing
+//!   - Maelstrom: A delayed message holds up later ones to the same node, including client requests.
+//!   - Anachron: Delays are independent, so latencies can be lower.
+//! - A service request with another node's `src`
+//!   - Maelstrom: The service responds to that node directly.
+//!   - Anachron: The response is subject to any network faults between the sender and the node named in `src`.
+//! - Cut links
+//!   - Maelstrom: Drop a message when it leaves the receiver's queue.
+//!   - Anachron: Drop it when it arrives.
 
 use std::sync::Arc;
 

@@ -7,6 +7,20 @@
 //! A node that restarts does not wait for the others. Maelstrom never restarts nodes, so programs can assume that
 //! the setup has a healthy network and precedes all gossip. To keep those assumptions true, time under a fault
 //! does not count towards the timeouts, and messages from other nodes are held until the node has its topology.
+//!
+//! A node has 10 s to respond to `init` and 5 s to respond to `topology`, excluding any time during which a partition, crash or
+//! pause is active.
+//!
+//! In the `broadcast` workload, messages from other nodes are also queued until the node sends `topology_ok`. However, a node
+//! that contacts its peers during the setup receives their responses immediately, and their other messages within a second. In
+//! the other workloads, messages from other nodes can arrive before the node sends `init_ok`.
+//!
+//! # Differences from Maelstrom
+//!
+//! **Maelstrom:** Each node is initialized by a separate client. The `line` topology of a single node is an empty map.
+//!
+//! **Anachron:** At each start, client `c0` sends `init` and, in `broadcast`, `topology`, with `msg_id` 1 and 2. Only the node's
+//! own responses count. The topology has an entry for every node. Nodes start within 50 ms of each other.
 
 use std::io;
 

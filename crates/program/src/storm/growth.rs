@@ -11,6 +11,10 @@
 //!
 //! Causes are learned only from steps with a single input, because any input of a batch may have caused an output.
 //! In a busy cluster, a few copies of a frequent message are therefore delivered on their own, as *probes*.
+//!
+//! Copies may differ only in `msg_id` and `in_reply_to`, so gossip that has IDs of its own or waits for a timer is subject only
+//! to the other limits. Gossip that would end only after forwarding more than 64 equal copies may be stopped. Probes start above
+//! 1,000 messages per second, and wait up to 100 ms for their receiver to become idle.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;

@@ -2,6 +2,13 @@
 //!
 //! Keys are chosen in advance and retired after a while. A client that falls behind would use only keys that the others have
 //! retired, which hides anomalies between nodes.
+//!
+//! A slow node lowers the total rate, and its clients build up a *backlog*, which they keep sending after `--time-limit`. The
+//! test is rerun with fewer operations if a backlog lasts more than 5 s past that limit in a workload with final reads, or if a
+//! client cannot finish in `lin-kv` or a transaction workload.
+//!
+//! A rerun never excuses an incorrect response or a node error. It excuses a kind of operation that never succeeded only if one
+//! succeeds in the rerun.
 
 use anachron_history::History;
 use anachron_scenario::Scenario;

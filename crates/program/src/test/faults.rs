@@ -2,6 +2,27 @@
 //!
 //! Partitions follow Maelstrom's nemesis, and are scheduled explicitly. The other nemeses, which Maelstrom
 //! lacks, become a [`FaultPlan`].
+//!
+//! The default generator, `swarm`, may deliver duplicates seconds late. Its fault durations are scaled down in a test shorter
+//! than 16 s, and up in a test longer than 400 s. `classic` injects each kind of fault once per `--nemesis-interval` on average.
+//! Given `--seed` without `--generator` or `--nemesis-interval`, the command warns if the seed fails only with `classic`.
+//!
+//! # Differences from Maelstrom
+//!
+//! **Maelstrom:** A partition isolates one node, splits off fewer than a third of the nodes, splits the cluster into a majority
+//! and a minority, or forms a ring in which each node sees a different majority. With three nodes, the ring cuts every link in
+//! one direction only.
+//!
+//! **Anachron:** With `--nemesis partition` alone, a partition isolates one node or splits the cluster into two sides, possibly
+//! with a bridge node that can reach both. Links are cut in both directions; for a one-way cut, use a `cut` fault in a scenario.
+//!
+//! - Partition timing
+//!   - Maelstrom: The test starts with a partition. Partitioned and healthy periods alternate, and each lasts up to twice
+//!     `--nemesis-interval`.
+//!   - Anachron: The same, but the interval is capped at a quarter of `--time-limit`.
+//! - The last partition
+//!   - Maelstrom: Heals once pending operations have completed, and only if the workload has final reads.
+//!   - Anachron: Heals at `--time-limit`.
 
 use anachron_node::Random;
 use anachron_scenario::{FaultPlan, PlannedFault, Scenario};

@@ -2,6 +2,13 @@
 //!
 //! A strict JSON parser would hide failures. The Python SDK writes the caller's values as they are, which may include `NaN`,
 //! lone surrogates, huge integers and deep nesting, and a crash can cut a record short.
+//!
+//! Anachron sets `ANTITHESIS_SDK_LOCAL_OUTPUT` and `ANTITHESIS_OUTPUT_DIR`, overriding the cluster file, and copies the SDK's
+//! records to the host's log, where no restart or power loss can erase them. The SDKs declare assertions in advance only in
+//! instrumented builds; otherwise an assertion is unknown until it is evaluated. A client's `setup_complete()` starts the faults,
+//! as its first line does.
+//!
+//! A record whose result cannot be read is an error in the test. If a kill has cut it short, it causes only a warning.
 
 use anachron_sorted::SortedMap;
 use serde_json::Value as Json;

@@ -7,6 +7,9 @@
 //! A key's *stable* timestamp is the highest that a majority of the nodes have reached. Every later query finds at least
 //! that one, and a query may miss any higher one. An operation is therefore safe if its timestamp is at least the stable one
 //! at its call, and at most the stable one at its response.
+//!
+//! A timestamp that is a list is compared element by element. A run passes if it satisfies the invariants with strings in
+//! alphabetical order, or with their digits read as numbers.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;

@@ -2,6 +2,8 @@
 //!
 //! Programs number their logs in different ways, and other protocols use the same field names. The decision therefore takes
 //! the entire run into account. Where two readings are possible, the one with fewer committed entries applies.
+//!
+//! In the explanation of a failure, `17×9` stands for nine entries of term 17, and indices start at 1.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 

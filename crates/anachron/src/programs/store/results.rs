@@ -1,4 +1,24 @@
 //! Builds `results.edn`, with the keys of Maelstrom's checkers.
+//!
+//! The server messages per operation are in `:net :servers :msgs-per-op`. They are counted until the last operation ends, without
+//! the requests that are forwarded with a client's `src`. The stable latencies are in `:workload :stable-latencies`.
+//!
+//! # Differences from Maelstrom
+//!
+//! `:errors` contains text instead of Maelstrom's data structures. `:anomaly-types` has Anachron's name for the first anomaly,
+//! and `:not` has the violated model, under Elle's name if there is one.
+//!
+//! Per-key results, linearizations and diagnostic fields such as `:also-not`, `:worst-stale` and `:error-types` are omitted.
+//! `:lost` follows Maelstrom's weaker rule, so a failing set test can have `:lost-count 0`. `:perf`, `:timeline` and
+//! `:exceptions` are empty and valid.
+//!
+//! ## `:stats`
+//!
+//! **Maelstrom:** An indefinite error or timeout is `:info`, except for some reads. A `lin-kv` read of `null` is `:ok`.
+//!
+//! **Anachron:** An operation that has no side effects, such as a read or an echo, may count as `:fail` after an indefinite error
+//! or a timeout. A `kafka` poll whose commit is rejected counts as `:info`, even after a definite error. An `add` with a definite
+//! error counts as `:fail`, and so does a `lin-kv` read of `null`.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,14 @@
 //! Runs the cases of a suite.
+//!
+//! The first failing run of each case is saved in the store. The result files are written even in these situations:
+//!
+//! | Situation | Effect |
+//! |---|---|
+//! | The program is missing or cannot start | Every case fails |
+//! | A node exits, or computes for too long without blocking | The case fails |
+//! | A node computes for too long before it responds to `init` | The case and all remaining cases fail |
+//! | A case exceeds `--timeout`, which defaults to two minutes of real time | The case fails, and no HTML report is written |
+//! | Anachron is interrupted | The remaining cases fail, and the exit code is 130 |
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,6 +1,8 @@
 //! Damages a file on a host's disk, as failing hardware or a faulty file system would.
 //!
 //! Only data is damaged: a page of zeros is likely to be preallocated space, whose corruption would test nothing.
+//!
+//! The disk is synced first. A stale block reverts to its contents at the start of the workload, or to zeros if it is newer.
 
 use std::collections::BTreeMap;
 use std::fs;

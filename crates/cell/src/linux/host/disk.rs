@@ -1,4 +1,12 @@
 //! A host's disk: a real directory, the changes to it that a power loss may undo, and reproducible metadata.
+//!
+//! # Injected errors
+//!
+//! On a full disk, a call fails with `ENOSPC` if it creates a file, or extends one beyond its last page and the space that
+//! `fallocate` has reserved. A write stores the part that fits, and returns a short count.
+//!
+//! A failing sync returns `EIO`, and only to its caller. As on ext4, XFS and Btrfs, the pages are marked clean, so no later sync
+//! makes them durable unless they are written again. They stay dirty if another file descriptor has unsynced writes to the file.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;

@@ -13,6 +13,40 @@
 //! every user, so that a run does not depend on who owns the source.
 //!
 //! Paths here are those that programs see, and have no symbolic links, unless they are called real.
+//!
+//! # What a host sees
+//!
+//! | Path | Contents | Lifetime of changes |
+//! |---|---|---|
+//! | `$DATA` | Empty at first | As on a disk |
+//! | `/run` | The top two levels of the root's directories and symbolic links, without files | Until a power loss |
+//! | `/dev` | `null`, `zero`, `full`, `random`, `urandom`, `fd`, the standard streams and an empty `shm` | Until a power loss |
+//! | `/proc`, `/sys` | Simulated | |
+//! | `$CLUSTER_DIR` | A view of the test's directory, which in an image is at `/anachron/test` | As on a disk |
+//! | Everything else, including `/tmp` | A view of the root. The files in `/etc` that name hosts and users describe the cluster. | As on a disk |
+//!
+//! Disk faults and aimed crashes therefore also apply to paths such as `/var/lib`. A wiped disk returns the root to its original
+//! state, `cache_setup` includes the changes to it, and `--data` saves them in `HOST.root`.
+//!
+//! The host's user owns every file and may write to every directory. Unchanged files have fixed inode numbers and are dated 1
+//! January 2000, and the seed orders directories, so a run does not depend on where the root is or who has unpacked it. The
+//! exceptions are:
+//!
+//! - A Python source file beside a `__pycache__` keeps its time.
+//! - A file that you cannot read is empty once a host changes it, and so is a directory that you cannot enter. With `"/"`, runs
+//!   can therefore differ between users.
+//! - With `"/"`, a listing of `/tmp` shows only what the host has changed there. The machine's files can still be opened.
+//!
+//! # Differences from a container
+//!
+//! As in a container, renaming one of the root's original directories fails with `EXDEV`, and a change to an original file does
+//! not reach its other hard links. Unlike in a container, each top-level directory is a separate mount, so a rename or hard link
+//! between two of them also fails with `EXDEV`. Removing an original directory is durable at once, together with all earlier
+//! creations, deletions and renames.
+//!
+//! The first change to an original file replaces it with a copy. Descriptors that were opened read-only before that keep the
+//! original and its locks, so `touch` a lock file that an image supplies in `setup`. A mount below the root that overlayfs does
+//! not support, such as FAT, appears empty.
 
 mod layout;
 mod namespace;

@@ -1,4 +1,6 @@
 //! The operator actions that are due on each host. They outlive a crash, after which an interrupted one runs again.
+//!
+//! A host runs its actions one at a time, and the command cannot see the server's processes.
 
 use anachron_trace::EventKind;
 use anachron_vocabulary::NodeId;

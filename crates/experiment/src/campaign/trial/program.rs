@@ -6,6 +6,33 @@
 //!
 //! Times are those of the program's own clocks. Whatever the trial could not observe is `unknown`, and is treated like the result
 //! that allows the fewest faults.
+//!
+//! The trial makes a few runs before the first seed, with the scenario's nodes or else three. If the nodes do not start, the
+//! search ends there. A row of `--vary` that changes one of the program's arguments has its own trial, which its replay repeats.
+//!
+//! - `startup`
+//!   - What the trial measures: The time until a new cluster acknowledges a write.
+//!   - Effect: Sets `warm_up` and `clock_speed`.
+//! - `election`
+//!   - What the trial measures: That time, or the time to do so after the leader is cut off, if it is longer.
+//!   - Effect: `--chaos` stretches its faults and deadlines.
+//! - `response`
+//!   - What the trial measures: The longest time in which a healthy cluster serves a write or a read.
+//!   - Effect: Clients wait twice that long in addition to their drawn timeout. Above 50 ms, `--chaos` also stretches the run.
+//! - `forwards`
+//!   - What the trial measures: Whether every node acknowledges writes.
+//!   - Effect: If not, clients and probes try other nodes.
+//! - `roles`
+//!   - What the trial measures: Whether a node reports that it leads.
+//!   - Effect: If so, faults are aimed at the leader.
+//! - `first`
+//!   - What the trial measures: Whether the program works with the names `n1` to `n3`, or only with `n0` to `n2`.
+//!   - Effect: Names the nodes.
+//! - `restart`
+//!   - What the trial measures: The time until a write is read back after all nodes restart. It is `lost` if the read returns
+//!     another value, `unknown` if none succeeds within 20 s, and `elsewhere` if the write also survives erased disks, as in a
+//!     service.
+//!   - Effect: Nodes crash only if the write was read back from a disk.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,4 +1,20 @@
 //! Says which kind of condition or result one value of an unfamiliar field could be.
+//!
+//! A field that is not recognized by its name is ignored, unless its values behave like one of these. It is then an error until a
+//! mapping declares or ignores it.
+//!
+//! - Values that other operations wrote, or a string that ends with what was appended, may be the previous, required or new
+//!   value.
+//! - A boolean that is set only on updates, or is the same on all reads that found a value, may be a condition or say whether the
+//!   operation applied.
+//! - 0 or 1 on deletes, or an integer on increments, insertions or `acquire` but not on reads, may be a count, a length or a
+//!   fencing token.
+//! - A word or command such as `CREATE_ONLY` or `SET k v NX` may be a condition.
+//! - An HTTP error, an `errno` or a word such as `DeadlineExceeded` on a successful operation may be the outcome.
+//!
+//! A field has one role in a file, and a zero value counts as absent. A field that is named like metadata, such as `seq` or
+//! `node`, needs stronger evidence before it is an error. Only the first 1,024 field names are classified, and a stream's fields
+//! are classified every 1,024 lines and at its end.
 
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 

@@ -1,6 +1,37 @@
 //! Checks what a leaderless or multi-leader configuration promises, in the step that breaks one of the `rules`.
 //!
 //! Replicas only identify their versions, in [`VersionFact`]s. The order of versions comes from `lineage`.
+//!
+//! A write's causal past is derived from what its client or coordinator has read, and never from the strategy's vectors.
+//!
+//! # Invariants
+//!
+//! - Write Quorum: When a write is acknowledged, `w` distinct replicas have synced it or a write that supersedes it. Fallback
+//!   replicas count only with `quorums=sloppy`.
+//! - Version Retention: A node keeps a version until it stores one that supersedes it, also across restarts. It keeps a hint
+//!   until the hint's replica has synced it.
+//! - Tombstone Purge: A tombstone is purged only after every replica has synced it.
+//! - Delete Durability: No node passes on a deleted value after agreeing to purge its tombstone. After the purge, the value does
+//!   not return, unless a message with it has outlasted the grace period.
+//! - Version Durability: A coordinator syncs a new version before it sends it, so that it cannot reuse the version after a crash.
+//! - Read Quorum: The result of a read includes the replies of `r` distinct replicas.
+//! - Reply Completeness: A reply to a read includes all that its sender stores for the key, including tombstones and hints.
+//! - Read Repair: With `background`, a read sends its result to each stale member of its quorum, and with `all-replicas` also to
+//!   those that reply later. With `blocking`, `w` replicas have synced the result before it is returned.
+//! - Clock Condition: A Lamport or hybrid timestamp exceeds every timestamp that its node has issued, stored or received.
+//! - Causal Supersession: A version is never the sibling of one in its causal past.
+//! - Delivery Order: With `delivery=causal`, a node applies a write only after all that its leader had applied. With `fifo`, only
+//!   the writes that this leader has made since it booted count, because a crash may make it a new sender.
+//!
+//! With `--chaos`, each hint must also be handed off after healing, and each tombstone purged. That is not checked with intervals
+//! over 10 s or a loss over 20%. A multi-leader node is its own quorum, with `r = w = 1`. Some options promise less:
+//!
+//! - With `tombstone_grace`, a node drops the hints and the late repairs that a tombstone supersedes once the purge of that
+//!   tombstone has begun, because sending them could undo the delete.
+//! - With `versions=client-vector`, a write may supersede its client's earlier writes without having read them.
+//! - With `versions=version-vector` and a `context` other than `coordinator`, a write may supersede its coordinator's earlier
+//!   writes without having read them. `server-vector` and `dotted` keep those values.
+//! - With `conflicts=last-applied`, versions have no order, so none of these checks applies.
 
 mod deletes;
 mod delivery;
