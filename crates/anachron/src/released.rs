@@ -14,7 +14,7 @@ use anachron_experiment::run_failure::RunFailure;
 use serde_json::{Value as Json, json};
 
 pub(crate) use campaign::{ModeRun, markdown_report, totals_json};
-pub(crate) use seed::SeedRecord;
+pub(crate) use seed::OutcomeCell;
 
 /// Converts a run's failures to the objects of the JSON field `troubles`.
 pub fn failures_json(failures: &[RunFailure]) -> Vec<Json> {

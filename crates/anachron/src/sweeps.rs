@@ -33,6 +33,7 @@ mod build_id;
 mod compare;
 mod criterion;
 mod drawn;
+mod entry;
 mod error;
 mod examples;
 mod file;
@@ -71,6 +72,7 @@ pub use compare::Comparison;
 pub(crate) use compare::released_comparison_modes;
 #[doc(hidden)]
 pub use criterion::Criterion;
+pub(crate) use entry::Entry;
 pub use error::{Error, MergeProblem, Mismatch};
 pub use merge::Merge;
 #[doc(hidden)]
@@ -97,4 +99,4 @@ pub use run::Sweep;
 pub(crate) use saved::{Programs, Repeatability};
 #[cfg(feature = "clusters")]
 pub(crate) use tally::SavedCase;
-pub(crate) use tally::{Entry, Tally};
+pub(crate) use tally::Tally;

@@ -364,8 +364,11 @@ impl ClusterRun {
     fn sweep_entry(&self, seed: u64, is_saved: bool) -> Entry {
         let mut entry = Entry::new(seed, self.fingerprint(), &self.assess());
         let counterexample = self.report.counterexample().filter(|_| !self.known.has_violation);
-        let core = counterexample.map_or(0, |operations| operations.len());
-        entry.record = entry.record.into_cluster_record(core, self.finding.is_none(), &self.run_failures());
+        entry.counterexample_size = counterexample.map_or(0, |operations| operations.len());
+        entry.ending.has_progressed = entry.ending.has_progressed.or(self.finding.is_none().then_some(true));
+        // A sweep file has one name for all violated invariants.
+        entry.failures = self.run_failures();
+        entry.failures.dedup_by_key(|failure| (!failure.is_violation()).then_some(failure.rule));
         entry.excused =
             self.known.found.iter().map(|(name, _)| format!("the known failure `{name}`")).collect();
         self.coverage().add_to(&mut entry);

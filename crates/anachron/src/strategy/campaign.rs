@@ -283,7 +283,7 @@ impl Campaign {
         search.run(&run, &mut |entries| {
             let entry = &entries[0];
             tally.add_totals(entry);
-            failures.extend(Failure::new(entry.record.seed(), &entry.assessment));
+            failures.extend(Failure::new(entry.seed, &entry.assessment));
             if stop_at_failure && !failures.is_empty() {
                 ControlFlow::Break(())
             } else {

@@ -337,7 +337,7 @@ impl ModeResult {
             return;
         }
         let replay = evaluator.replay_command(self.mode, run, generator);
-        self.failures.push(FirstFailure { cause, seed: run.seed(), verdict: entry.record.verdict(), replay });
+        self.failures.push(FirstFailure { cause, seed: run.seed(), verdict: entry.verdict_kind(), replay });
     }
 }
 

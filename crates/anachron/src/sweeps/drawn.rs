@@ -3,7 +3,9 @@
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anachron_experiment::assess::{AssessedRun, Assessment, Assessor, Finding, Policy, Recording};
+use anachron_experiment::assess::{
+    AssessedRun, Assessment, Assessor, Finding, Kind, Policy, Recording, Severity,
+};
 use anachron_experiment::campaign::{Case, NamedSubjects, Runner};
 use anachron_experiment::shrink::{Settings, ShrinkError, Size, declare_results};
 use anachron_experiment::strategy::{Mode, StrategyEntry};
@@ -13,9 +15,8 @@ use anachron_trace::Fingerprint;
 use super::fixed::FixedRow;
 use super::modes::{self, ModeSettings};
 use super::rows::{RunSettings, SmallCase};
-use super::tally::{BROKEN_GUARANTEE, Entry};
-use super::{Error, Row};
-use crate::released::SeedRecord;
+use super::tally::BROKEN_GUARANTEE;
+use super::{Entry, Error, Row};
 use crate::scenarios::{self, undrawable};
 use crate::studies::StrategyMode;
 
@@ -157,14 +158,27 @@ impl Entry {
     /// Creates the entry of a drawn scenario's run, or of the panic that has aborted it.
     pub(super) fn of_drawn(seed: u64, run: &Result<AssessedRun, Assessment>, policy: Policy) -> Self {
         let mut entry = match run {
-            Ok(run) => Self {
-                cause: run.assessment.cause().filter(|_| run.assessment.has_failed()).map(Finding::label),
-                coverage: run.observed.states.clone(),
-                ..Self::of_run(run, SeedRecord::of_drawn(run), policy)
-            },
+            Ok(run) => Self::of_drawn_run(run, policy),
             Err(panic) => Self::new(seed, Fingerprint(0), panic),
         };
         entry.counts.push((BROKEN_GUARANTEE, entry.cause.is_some().into()));
+        entry
+    }
+
+    fn of_drawn_run(run: &AssessedRun, policy: Policy) -> Self {
+        let assessment = &run.assessment;
+        let mut entry = Self::of_run(run, policy, false);
+        entry.cause = assessment.cause().filter(|_| assessment.has_failed()).map(Finding::label);
+        entry.coverage = run.observed.states.clone();
+
+        // Replicas that differ, or recover late, matter only if the configuration promises otherwise.
+        let ending = &mut entry.ending;
+        ending.has_converged = ending.has_converged.map(|_| assessment.find(Kind::Divergence).is_none());
+        ending.has_progressed = ending.has_progressed.map(|_| assessment.find(Kind::Liveness).is_none());
+        if assessment.severity() == Severity::Undecided {
+            entry.verdict = assessment.find(Kind::Undecided).cloned();
+            entry.failures.clear();
+        }
         entry
     }
 }

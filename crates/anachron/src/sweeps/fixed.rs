@@ -12,7 +12,6 @@ use anachron_scenario::Variant;
 use super::notes::ONE_LEADER;
 use super::rows::{RunSettings, SmallCase};
 use super::{Entry, Limits};
-use crate::released::SeedRecord;
 use crate::runs::Runner;
 use crate::scenarios::Source;
 
@@ -50,7 +49,12 @@ impl FixedRow {
             ..Assessor::new(experiment, limits, interrupted)
         };
         let mut run = assessor.run_to_end(experiment, seed)?;
-        let mut entry = Entry::of_run(&run, SeedRecord::of_scenario(&run, policy), policy);
+
+        // The verdict on a weak mode's case refers to its own guarantee, unless one on linearizability is expected.
+        let has_weaker_guarantee = run
+            .requirements
+            .is_some_and(|required| !required.rejects_weak_histories && !required.mode.is_linearizable());
+        let mut entry = Entry::of_run(&run, policy, has_weaker_guarantee && policy.expectation.is_none());
         if !run.unanswered.is_told {
             entry.counts.push((UNANSWERED, 1));
             entry

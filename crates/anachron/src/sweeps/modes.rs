@@ -4,6 +4,7 @@ use anachron_experiment::assess::{AssessedRun, Assessment, Policy};
 use anachron_experiment::campaign::{Case, Cause, Generator, Runner};
 use serde::{Deserialize, Serialize};
 
+use super::entry::Ending;
 use super::header::Header;
 use super::tally::{BROKEN_GUARANTEE, Tally};
 use super::{Entry, Row};
@@ -115,9 +116,11 @@ impl Entry {
         policy: Policy,
     ) -> Self {
         let mut entry = Self::of_drawn(seed, run, policy);
-        entry.record = entry.record.into_mode_record(&entry.assessment);
+        let assessed = Self::new(seed, entry.fingerprint, &entry.assessment);
+        entry.failures = assessed.failures;
         entry.cause = Cause::of(&entry.assessment).as_ref().map(ToString::to_string);
         // Only a whole row, not each run, needs a successful operation.
+        entry.ending = Ending { is_cut_off: entry.ending.is_cut_off, is_empty: false, ..assessed.ending };
         entry.milestones.clear();
 
         let mode_run = ModeRun::new(case, seed, run);

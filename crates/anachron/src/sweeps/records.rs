@@ -38,7 +38,7 @@ impl<'a> RunRecord<'a> {
 
     /// Returns whether the history is not linearizable.
     pub fn is_violation(self) -> bool {
-        self.entry.record.verdict() == VerdictKind::NotLinearizable
+        self.entry.verdict_kind() == VerdictKind::NotLinearizable
     }
 
     /// Returns whether the sweep counts the run as a failure.
@@ -76,7 +76,7 @@ impl<'a> RunRecord<'a> {
         if !case.parameters.is_empty() {
             fields["point"] = case.parameters.clone().into();
         }
-        entry.record.write_fields(&mut fields);
+        self.write_outcome(&mut fields);
         if let Some(cause) = &entry.cause {
             fields["cause"] = cause.as_str().into();
         }
@@ -84,7 +84,7 @@ impl<'a> RunRecord<'a> {
             fields["warnings"] = json!([UNANSWERED]);
         }
         fields["result"] = json!(entry.severity);
-        fields["fingerprint"] = entry.record.fingerprint().to_string().into();
+        fields["fingerprint"] = entry.fingerprint.to_string().into();
         fields["engine"] = case.parameters.get("engine").cloned().unwrap_or(header.engine.into());
         if !header.metrics.is_empty() {
             fields["measures"] = metrics::to_json(&metrics::statistics(&entry.metrics, &header.metrics));

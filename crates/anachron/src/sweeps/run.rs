@@ -19,8 +19,7 @@ use super::header::Header;
 use super::report::SeedMap;
 use super::rows::{Cases, RunSettings, SmallCase};
 use super::saved::Loaded;
-use super::tally::Entry;
-use super::{Criterion, Error, Limits, Results, RunRecord, StopAt};
+use super::{Criterion, Entry, Error, Limits, Results, RunRecord, StopAt};
 use crate::output::Outputs;
 
 /// A function that runs one seed of an input that is not a scenario, such as a cluster file. Its second argument says
@@ -364,7 +363,7 @@ impl Sweep {
 
 fn ends_sweep(entry: &Entry, header: &Header) -> bool {
     match header.stop_at {
-        Some(StopAt::Violation) => entry.record.verdict() == VerdictKind::NotLinearizable,
+        Some(StopAt::Violation) => entry.verdict_kind() == VerdictKind::NotLinearizable,
         Some(StopAt::Failure) => entry.severity > Severity::Empty || entry.cause.is_some(),
         Some(StopAt::BrokenGuarantee) => entry.cause.is_some(),
         None => false,

@@ -19,7 +19,6 @@ use super::provenance::FileHashes;
 use super::tally::Tally;
 use super::{Entry, Error, Limits, Mismatch};
 use crate::output::display_path;
-use crate::released::SeedRecord;
 
 /// The number of a row's first seeds of which its totals keep a [`Sample`].
 pub(super) const SAMPLES: usize = 16;
@@ -57,12 +56,12 @@ impl Sample {
         Self(fingerprint.and_then(|fingerprint| u32::try_from(fingerprint.0 >> 96).ok()), has_failed)
     }
 
-    pub(super) fn of(record: &SeedRecord) -> Self {
-        let has_failed = record.has_run_failure() || record.verdict() == VerdictKind::NotLinearizable;
+    pub(super) fn of(entry: &Entry) -> Self {
+        let has_failed = entry.has_run_failure() || entry.verdict_kind() == VerdictKind::NotLinearizable;
         // An undecided verdict depends on the speed of the machine.
         Self::new(
-            Some(record.fingerprint()),
-            (record.verdict() != VerdictKind::Undecided).then_some(has_failed),
+            Some(entry.fingerprint),
+            (entry.verdict_kind() != VerdictKind::Undecided).then_some(has_failed),
         )
     }
 
@@ -137,8 +136,7 @@ impl SavedRun {
     }
 
     fn matches(self, entry: &Entry) -> bool {
-        self.sample.agrees_with(Sample::of(&entry.record))
-            && (!self.has_cause || entry.severity > Severity::Empty)
+        self.sample.agrees_with(Sample::of(entry)) && (!self.has_cause || entry.severity > Severity::Empty)
     }
 }
 
@@ -269,7 +267,7 @@ impl Loaded {
         // A different run of a nondeterministic program does not show that the program has changed.
         let is_confirmed = saved.matches(&entry)
             || self.repeatability == Repeatability::Optional
-                && run(saved.row, saved.seed)?.record.fingerprint() != entry.record.fingerprint();
+                && run(saved.row, saved.seed)?.fingerprint != entry.fingerprint;
         Some(if is_confirmed { Ok(()) } else { Err(Mismatch::Run(saved.seed)) })
     }
 }

@@ -4,18 +4,18 @@ use std::collections::BTreeMap;
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::assess::{AssessedRun, Assessment, Finding, Policy, Severity};
-use anachron_experiment::metrics::{Metrics, Pairs, Sums};
+use anachron_experiment::assess::Severity;
+use anachron_experiment::metrics::{Pairs, Sums};
 use anachron_experiment::sweep::{SameRun, Summary};
 use anachron_experiment::{Coverage, intern};
 use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
 
 use super::criterion::Severities;
+use super::entry::Entry;
 use super::header::Header;
-use super::provenance::{FileHashes, RunIdentity};
+use super::provenance::FileHashes;
 use super::saved::{SAMPLES, Sample};
-use crate::released::{ModeRun, SeedRecord};
 
 /// The milestone of a scenario's run in which no operation succeeded.
 pub(super) const EMPTY_RUN: &str = "no successful operation";
@@ -34,68 +34,6 @@ pub(crate) struct SavedCase {
     pub schedule: Option<String>,
     /// The path of the file, on the machine that ran the search.
     pub file: String,
-}
-
-/// What one run contributes to a [`Tally`].
-#[derive(Debug)]
-pub(crate) struct Entry {
-    pub assessment: Assessment,
-    /// The result under the sweep's policy.
-    pub severity: Severity,
-    /// The assessment as sweep files have it.
-    pub record: SeedRecord,
-    pub metrics: Metrics,
-    /// What the run has exercised.
-    pub coverage: Coverage,
-    /// The group of a run that does not pass. A scenario's runs have none, because their summary already groups them.
-    pub cause: Option<String>,
-    /// The labels of the findings that a retry excused.
-    pub excused: Vec<String>,
-    /// Further numbers to add up, by name.
-    pub counts: Vec<(&'static str, u64)>,
-    /// The names of what the run has reached, for each of which the first seed is kept.
-    pub milestones: Vec<String>,
-    /// The binaries and other files that a run of programs has read.
-    pub binaries: FileHashes,
-    /// The identity of a run of programs that has a cause and can be replayed.
-    pub identity: Option<RunIdentity>,
-    pub saved: Option<SavedCase>,
-    /// The run of a mode.
-    pub mode_run: Option<Box<ModeRun>>,
-}
-
-impl Entry {
-    /// Creates the entry of a run for which every finding counts.
-    pub(crate) fn new(seed: u64, fingerprint: Fingerprint, assessment: &Assessment) -> Self {
-        Self {
-            cause: assessment.cause().map(Finding::label),
-            ..Self::with_record(assessment, SeedRecord::new(seed, fingerprint, assessment))
-        }
-    }
-
-    /// Creates the entry of a scenario's run.
-    pub(super) fn of_run(run: &AssessedRun, record: SeedRecord, policy: Policy) -> Self {
-        let milestones = record.is_empty().then(|| EMPTY_RUN.to_owned()).into_iter().collect();
-        Self { severity: policy.severity(run), milestones, ..Self::with_record(&run.assessment, record) }
-    }
-
-    fn with_record(assessment: &Assessment, record: SeedRecord) -> Self {
-        Self {
-            assessment: assessment.clone(),
-            severity: assessment.severity(),
-            record,
-            metrics: Metrics::default(),
-            coverage: Coverage::default(),
-            cause: None,
-            excused: assessment.excused(),
-            counts: Vec::new(),
-            milestones: Vec::new(),
-            binaries: FileHashes::default(),
-            identity: None,
-            saved: None,
-            mode_run: None,
-        }
-    }
 }
 
 #[derive(Clone, PartialEq, Default, Debug)]
@@ -142,37 +80,36 @@ impl Tally {
 
     /// Counts the run of the next seed of a sweep.
     pub(super) fn add(&mut self, entry: &Entry, header: &Header) {
-        let record = &entry.record;
         self.severities = Some(self.severities(header).plus(Severities::of_run(entry.severity)));
         // The searches of `test` and `cluster` record every run instead.
         if header.criterion.is_some() {
-            self.add_samples(&[Sample::of(record)]);
+            self.add_samples(&[Sample::of(entry)]);
         }
         self.add_totals(entry);
 
         let expectation = header.policy().expectation;
-        let of_verdict = expectation.unwrap_or_default().severity(record.verdict(), record.anomaly());
+        let of_verdict = expectation.unwrap_or_default().severity(entry.verdict_kind(), entry.anomaly());
         let is_unexpected = expectation.is_some() && of_verdict != Severity::Pass;
-        let is_undecided = record.verdict() == VerdictKind::Undecided;
+        let is_undecided = entry.verdict_kind() == VerdictKind::Undecided;
         self.unexpected += u64::from(is_unexpected && !is_undecided);
         self.unconfirmed += u64::from(is_unexpected && is_undecided);
         let problems = [
             is_unexpected,
-            record.verdict() == VerdictKind::NotLinearizable,
-            record.has_run_failure(),
+            entry.verdict_kind() == VerdictKind::NotLinearizable,
+            entry.has_run_failure(),
             is_undecided,
-            record.is_stuck(),
-            record.has_diverged(),
+            entry.ending.has_progressed == Some(false),
+            entry.ending.has_converged == Some(false),
         ];
         for (example, _) in self.examples.iter_mut().zip(problems).filter(|(_, occurred)| *occurred) {
-            example.get_or_insert((record.seed(), record.fingerprint()));
+            example.get_or_insert((entry.seed, entry.fingerprint));
         }
     }
 
     /// Adds a run to the totals that do not depend on a sweep's options.
     pub(crate) fn add_totals(&mut self, entry: &Entry) {
         let Entry {
-            record,
+            seed,
             metrics,
             coverage,
             cause,
@@ -191,7 +128,7 @@ impl Tally {
             if let Some(identity) = identity.as_ref().filter(|_| !self.causes.contains_key(cause)) {
                 self.identities.insert(cause.clone(), identity.to_string());
             }
-            self.causes.entry(cause.clone()).or_insert((0, record.seed())).0 += 1;
+            self.causes.entry(cause.clone()).or_insert((0, *seed)).0 += 1;
         }
         for label in excused {
             *self.excused.entry(label.clone()).or_default() += 1;
@@ -200,11 +137,11 @@ impl Tally {
             *self.counts.entry(name.to_owned()).or_default() += count;
         }
         for name in milestones {
-            self.first_seeds.entry(name.clone()).or_insert(record.seed());
+            self.first_seeds.entry(name.clone()).or_insert(*seed);
         }
         self.keep_first_cases(saved.as_slice());
-        record.add_to(&mut self.summary);
-        self.failed_and_vacuous += u64::from(record.is_empty() && record.has_run_failure());
+        self.summary.merge(&entry.summary());
+        self.failed_and_vacuous += u64::from(entry.ending.is_empty && entry.has_run_failure());
     }
 
     /// Adds the samples of the seeds that follow those counted so far.

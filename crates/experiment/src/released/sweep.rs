@@ -8,7 +8,7 @@ use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_trace::Fingerprint;
 
-use crate::assess::{AssessedRun, Assessment, Assessor, Kind, SeedSearch, Severity};
+use crate::assess::{AssessedRun, Assessor, SeedSearch};
 use crate::check::Limits;
 use crate::run_failure::RunFailure;
 use crate::sweep::{SameRun, Summary};
@@ -41,8 +41,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// Summarizes a run. The verdict refers to linearizability.
-    #[doc(hidden)]
-    pub fn of_run(AssessedRun { result, anomaly, .. }: &AssessedRun) -> Self {
+    fn of_run(AssessedRun { result, anomaly, .. }: &AssessedRun) -> Self {
         let violation = result.verdict().first_violation(&result.run.history);
         let final_state = result.run.rest.as_ref();
         Self {
@@ -56,33 +55,6 @@ impl Outcome {
             cut_off: result.run.step_limit_reached,
             observes_nothing: result.run.history.is_vacuous(),
             troubles: result.failures().to_vec(),
-        }
-    }
-
-    /// Summarizes the assessment of a run. The verdict refers to the consistency model that the run had to satisfy.
-    #[doc(hidden)]
-    pub fn from_assessment(seed: u64, fingerprint: Fingerprint, assessment: &Assessment) -> Self {
-        let violation = assessment.find(Kind::Consistency);
-        let failures =
-            assessment.findings().iter().filter(|finding| finding.kind.severity() == Severity::Failure);
-        let mut troubles: Vec<RunFailure> =
-            failures.map(|finding| RunFailure::Other(finding.clone().into())).collect();
-        troubles.dedup_by_key(|failure| failure.name());
-        Self {
-            seed,
-            fingerprint,
-            decision: match (violation, assessment.find(Kind::Undecided)) {
-                (Some(_), _) => VerdictKind::NotLinearizable,
-                (None, Some(_)) => VerdictKind::Undecided,
-                (None, None) => VerdictKind::Linearizable,
-            },
-            kind: violation.and_then(|violation| violation.anomaly),
-            core: violation.map_or(0, |violation| violation.operations.len()),
-            converged: assessment.find(Kind::Divergence).map(|_| false),
-            progressed: assessment.find(Kind::Liveness).map(|_| false),
-            cut_off: false,
-            observes_nothing: assessment.find(Kind::Empty).is_some(),
-            troubles,
         }
     }
 

@@ -81,17 +81,17 @@ impl Rules {
 
 impl<'a> RunResult<'a> {
     pub(super) fn new(record: RunRecord<'a>) -> Self {
-        let fields = &record.entry.record;
+        let entry = record.entry;
         Self {
-            seed: fields.seed(),
-            fingerprint: fields.fingerprint(),
-            cause: record.entry.cause.as_deref(),
-            severity: record.entry.severity,
+            seed: entry.seed,
+            fingerprint: entry.fingerprint,
+            cause: entry.cause.as_deref(),
+            severity: entry.severity,
             is_unanswered: record.is_unanswered(),
-            is_empty: fields.is_empty(),
-            verdict: fields.verdict(),
-            anomaly: fields.anomaly(),
-            failures: fields.failure_keys(),
+            is_empty: entry.ending.is_empty,
+            verdict: entry.verdict_kind(),
+            anomaly: entry.anomaly(),
+            failures: entry.failures.iter().map(|failure| failure.rule).collect(),
         }
     }
 
