@@ -16,7 +16,7 @@ use anachron_scenario::{Change, Model};
 
 use super::fixed::FixedRow;
 use super::header::{Case, Header};
-use super::plot::display_estimate;
+use super::plot::{display_estimate, distortion_note};
 use super::rows::Cases;
 use super::{Error, Limits, Options, Results, Row, Sweep};
 use crate::scenarios::Source;
@@ -194,6 +194,7 @@ impl Comparison {
         } else {
             format!(" However, {}.", Self::MARK_LEGEND)
         };
+        let caveat = distortion_note(results).into_iter().fold(caveat, |caveat, note| caveat + " " + &note);
         svg(&Plot {
             title: format!("The cost of linearizability: {}", results.scenario()),
             notes: vec![format!(

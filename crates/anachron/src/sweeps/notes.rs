@@ -9,6 +9,7 @@
 
 use anachron_experiment::CoverageWarning;
 use anachron_experiment::assess::Severity;
+use anachron_experiment::metrics::Distortion;
 use anachron_report::notice::{Level, Notice, Shown};
 use anachron_report::number::{count, thousands};
 
@@ -57,8 +58,11 @@ impl Row<'_> {
     pub(super) fn metric_notes(self) -> Vec<Notice> {
         let header = self.header();
         let sums = &self.tally().metrics;
-        let caveats = sums.named_caveats(&header.metrics);
-        let mut notes: Vec<Notice> = caveats.into_iter().map(|(code, text)| in_result(code, text)).collect();
+        let mut notes = Vec::new();
+        notes.extend(self.distortions().into_iter().map(|it| in_result(it.code, it.text).with_hint(it.hint)));
+        notes.extend(
+            sums.named_caveats(&header.metrics).into_iter().map(|(code, text)| in_result(code, text)),
+        );
         if !self.summary().all_runs_identical()
             && let Some(text) = sums.interval_caveat(&header.metrics)
         {
@@ -84,6 +88,14 @@ impl Row<'_> {
             notes.push(in_result("revised-metrics", text));
         }
         notes
+    }
+
+    /// Returns the ways in which the workload has affected the selected metrics.
+    pub(super) fn distortions(self) -> Vec<Distortion> {
+        // A flag adjusts the workload to its value. Whoever varies a field has chosen how the rows differ.
+        let has_flag_lists = !self.header().flag_lists.is_empty();
+        let first = self.results.rows().find(|row| has_flag_lists && row.variant() == self.variant());
+        self.tally().metrics.distortions(&self.header().metrics, first.map(|row| &row.tally().metrics))
     }
 
     pub(super) fn describe_empty_runs(self) -> String {

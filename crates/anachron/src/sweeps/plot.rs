@@ -12,6 +12,7 @@ mod series;
 mod style;
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::io::Write as _;
 use std::path::Path;
 
@@ -47,11 +48,21 @@ impl PlotFiles {
     /// # Errors
     /// See [`ImageFile::open`].
     pub fn open(path: &Path, outputs: &mut Outputs) -> Result<Self, Error> {
-        Ok(Self {
+        // The user has not named the CSV file, so it may replace only the data of an earlier plot.
+        let csv = path.with_extension("csv");
+        let files = Self {
             image: ImageFile::open(path, outputs)?,
-            csv: outputs.open(&path.with_extension("csv"))?,
+            csv: outputs.open(&csv)?,
             dat: outputs.open(&path.with_extension("dat"))?,
-        })
+        };
+        if csv.is_file()
+            && fs::read(&csv).is_ok_and(|old| !old.is_empty() && !old.starts_with(b"measure,variant"))
+        {
+            let reason =
+                "the plot's data would overwrite it\nhint: give the plot another name, or remove that file";
+            return Err(Error::Invalid { path: csv, reason: reason.to_owned() });
+        }
+        Ok(files)
     }
 
     /// Plots the results, and writes the image and both data files.
@@ -329,6 +340,7 @@ impl Plotter<'_> {
                 self.style.name_parts(&self.header.cases[0], &fixed).join(", ")
             ));
         }
+        notes.extend(distortion_note(self.results));
         let threshold = self.results.shared_max_wait();
         notes.extend(threshold.map(|wait| format!("A wait of {wait} or more counts as unavailable.")));
         notes
@@ -371,6 +383,14 @@ impl Plotter<'_> {
     fn unit(&self, name: &str) -> Option<Unit> {
         self.rows.iter().find_map(|row| row.statistic(name)).map(|statistic| statistic.unit)
     }
+}
+
+/// Returns a sentence on how the workload has affected the plotted metrics, if it has.
+pub(super) fn distortion_note(results: &Results) -> Option<String> {
+    let distortions: Vec<_> = results.rows().flat_map(Row::distortions).collect();
+    let effects = distinct(distortions.iter().map(|distortion| distortion.brief)).join("; ");
+    let remedy = if distortions.first()?.hint.is_empty() { "" } else { " Measure with --benchmark." };
+    Some(format!("Caution: {effects}.{remedy}"))
 }
 
 /// Groups the rows that agree in some dimensions, in order of their first rows.

@@ -35,7 +35,9 @@ pub(super) fn list(output: &mut Output) -> Result<(), CliError> {
          `n1:messages` and `n1:bytes` count what one node sends.",
         groupable.join(", ")
     );
-    for text in [statistics, &groups] {
+    let anomalies = "In a sweep, `anomalies.stale-read` is the fraction of decided runs for which that anomaly is reported, and \
+        `anomalies` selects every kind. A run counts under only one.";
+    for text in [statistics, anomalies, &groups] {
         output.text(&format!("\n{}", paragraph("", text, output.style)))?;
     }
     Ok(())
@@ -63,6 +65,8 @@ pub(super) fn print_for_run(
     if let Some((text, hint)) = experiment.measurement_warning(selected) {
         output.notify(Notice::note("omitted-service-time", text).with_hint(hint));
     }
+    let distortions = sums.distortions(selected, None).into_iter();
+    output.notify_all(distortions.map(|it| Notice::note(it.code, it.text).with_hint(it.hint)));
     output.notify_all(sums.named_caveats(selected).into_iter().map(|(code, text)| Notice::note(code, text)));
     output.notify_all(sums.max_wait().map(|wait| Notice::note("max-wait", metrics::describe_max_wait(wait))));
     if selected.is_empty() {

@@ -5,7 +5,7 @@ use anachron_vocabulary::VirtualDuration;
 
 use super::scope::{MAX_WINDOWS, split_prefix, split_window, window_length};
 use super::table::{Compute, has_idle_period, proportion};
-use super::{MetricValue, Sums, built_in_metrics, clients, is_related, waits};
+use super::{MetricValue, Sums, built_in_metrics, clients, distortions, is_related, waits};
 use crate::Experiment;
 
 /// Starts the key of a metric that was collected only as context for others. No requested name matches such a key.
@@ -23,13 +23,25 @@ const MAX_LISTED: usize = 6;
 /// A figure that is collected to qualify the selected metrics.
 pub(super) struct Context<'a> {
     pub prefix: &'a str,
-    name: &'static str,
+    pub name: &'static str,
+    /// The name of the only operation that it is about.
+    pub operation: Option<&'a str>,
     pub compute: Compute,
 }
 
 impl Context<'_> {
+    /// Creates a figure about all operations of a run.
+    pub(super) fn of_run(name: &'static str, compute: Compute) -> Self {
+        Self { prefix: "", name, operation: None, compute }
+    }
+
+    pub(super) fn name(&self) -> String {
+        let operation = self.operation.map(|operation| format!(".{operation}")).unwrap_or_default();
+        format!("{}{}{operation}", self.prefix, self.name)
+    }
+
     pub(super) fn key(&self) -> String {
-        format!("{CONTEXT}{}{}", self.prefix, self.name)
+        format!("{CONTEXT}{}", self.name())
     }
 }
 
@@ -43,8 +55,9 @@ pub(super) fn context_for<'a>(
     wanted: &'a [String],
     follows_requests: bool,
 ) -> Vec<Context<'a>> {
-    let mut all = Vec::new();
-    let mut add = |prefix, name, compute: Compute| all.push(Context { prefix, name, compute });
+    let mut all = distortions::context_for(experiment, wanted);
+    let mut add =
+        |prefix, name, compute: Compute| all.push(Context { prefix, name, operation: None, compute });
     let wants_all = built_in_metrics().iter().all(|doc| wanted.iter().any(|name| name == doc.name));
     for name in wanted {
         let (prefix, metric) = split_prefix(name);
@@ -79,20 +92,13 @@ pub(super) fn context_for<'a>(
     if experiment.measurement.has_rate() {
         add("", "queued", built_in("queued"));
         add("", "growing-backlog", clients::growing_backlog);
-        add("", "not-failed", |set| {
-            let arrivals = set.operations.len() as u64 + set.unsent();
-            proportion(
-                arrivals - set.count(|operation| operation.record.end.is_some() && !operation.is_ok()),
-                arrivals,
-            )
-        });
     }
     all
 }
 
 impl Sums {
     /// Returns the name, numerator and denominator of each metric that was collected as context.
-    fn context(&self) -> impl Iterator<Item = (&str, u128, u128)> {
+    pub(super) fn context(&self) -> impl Iterator<Item = (&str, u128, u128)> {
         self.ratios().filter_map(|(key, ratio)| Some((key.strip_prefix(CONTEXT)?, ratio.total, ratio.of)))
     }
 
@@ -126,13 +132,8 @@ impl Sums {
         Some(VirtualDuration::millis(nanos / 1_000_000))
     }
 
-    /// Returns a sentence for each reason why the statistics that `wanted` selects may mislead.
+    /// Returns a stable name and a sentence for each reason why the statistics that `wanted` selects may mislead.
     #[doc(hidden)]
-    pub fn caveats(&self, wanted: &[String]) -> Vec<String> {
-        self.named_caveats(wanted).into_iter().map(|(_, text)| text).collect()
-    }
-
-    /// Like [`caveats`](Self::caveats), with a stable name for each reason.
     pub fn named_caveats(&self, wanted: &[String]) -> Vec<(&str, String)> {
         let wants = |metric| wanted.iter().any(|name| is_related(metric, split_prefix(name).1));
         let describe = |(name, hits, total): (&str, u128, u128)| {
@@ -189,7 +190,8 @@ impl Sums {
                 (_, "completed") if misses > total / TOLERATED_ONE_IN => format!(
                     "{misses} of {total} arrivals did not succeed: the system is overloaded or unavailable, or the run is too short"
                 ),
-                (_, "not-failed") if misses > total / TOLERATED_ONE_IN => format!(
+                // Only earlier releases collected this.
+                (_, "not-failed") if misses > total / TOLERATED_ONE_IN && wants("latency") => format!(
                     "{misses} of {total} arrivals did not succeed, so `latency.*.ok` omits them: the system is overloaded or \
                      unavailable"
                 ),

@@ -20,6 +20,7 @@ mod caveats;
 mod clients;
 mod continuation;
 mod custom;
+mod distortions;
 pub(crate) mod observed;
 mod scope;
 mod selection;
@@ -38,6 +39,7 @@ use anachron_sorted::SortedSet;
 
 pub use anachron_watch::metrics::TraceMetrics;
 pub use custom::CustomMetric;
+pub use distortions::Distortion;
 pub use scope::{expand_groups, split_window};
 #[doc(hidden)]
 pub use selection::Selection;

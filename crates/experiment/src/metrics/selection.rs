@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_watch::metrics::TraceDetails;
 
-use super::clients::{Members, latencies};
+use super::clients::{Members, OperationSet, latencies};
 use super::observed::{Observed, Requests};
 use super::scope::{Group, Scope, split_prefix};
 use super::table::{Compute, LATENCY};
@@ -40,8 +40,8 @@ enum Definition {
     Latency(Vec<String>),
     /// The index of a custom metric.
     Custom(usize),
-    /// A figure that only qualifies the others.
-    Context(Compute),
+    /// A figure that only qualifies the others, and the only operation that it is about.
+    Context(Compute, Option<String>),
 }
 
 impl Selection {
@@ -87,12 +87,16 @@ impl Selection {
         self
     }
 
-    /// Selects the metrics that `wanted` names, and those that [`Sums::caveats`](super::Sums::caveats) and plots need.
+    /// Selects the metrics that `wanted` names, and those that their caveats and plots need.
     pub fn with_context(experiment: &Experiment, wanted: &[String]) -> Self {
         let mut selection = Self::default().with(experiment, wanted);
         for context in caveats::context_for(experiment, wanted, selection.needs_outcomes) {
             if let Some(scope) = Scope::find(experiment, context.prefix) {
-                selection.add(&scope, context.key(), Definition::Context(context.compute));
+                selection.add(
+                    &scope,
+                    context.key(),
+                    Definition::Context(context.compute, context.operation.map(str::to_owned)),
+                );
             }
         }
         selection
@@ -188,7 +192,12 @@ impl Selection {
                 let set = members.during(window.as_ref());
                 let value = match definition {
                     Definition::BuiltIn(doc) => (doc.compute)(&set),
-                    Definition::Context(compute) => compute(&set),
+                    Definition::Context(compute, None) => compute(&set),
+                    Definition::Context(compute, Some(name)) => {
+                        let mut operations = set.operations.to_vec();
+                        operations.retain(|operation| operation.record.operation.name() == name);
+                        compute(&OperationSet { operations: &operations, ..set })
+                    }
                     Definition::Custom(index) => experiment.own[*index].measure(&set),
                     Definition::Latency(wanted) => {
                         for ([operation, outcome], values) in latencies(set.operations.iter().copied()) {

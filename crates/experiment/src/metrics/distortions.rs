@@ -1,0 +1,312 @@
+//! Detects when a workload, rather than the strategy, accounts for part of a metric.
+//!
+//! The clients that are best at finding bugs visit every node, give up early and stop when they are done. Each run that
+//! is measured therefore also measures these effects, and the sums decide whether they matter:
+//!
+//! ```text
+//! note: abd loss=30%: the latency omits the 34% of `write` operations that did not succeed
+//! hint: to measure with a workload that avoids this, add `--benchmark`
+//! ```
+
+use anachron_sim::Workload;
+use anachron_vocabulary::{Operation, Outcome, VirtualDuration};
+
+use super::caveats::Context;
+use super::clients::OperationSet;
+use super::observed::MeasuredOperation;
+use super::scope::{split_prefix, split_window};
+use super::table::{Compute, LATENCY, proportion};
+use super::{MetricValue, Sums};
+use crate::Experiment;
+
+/// The figure whose presence says that `--benchmark` would change the workload.
+const HAS_REMEDY: &str = "has-remedy";
+
+/// The figure of the mean time between a response and the client's next request.
+const THINK_TIME: &str = "think-time";
+
+/// Two rows have another pace if one's think time exceeds the other's by this many percent.
+const PACE_TOLERANCE_PERCENT: u64 = 30;
+
+/// A way in which the workload has affected a selected metric.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Distortion {
+    /// A stable name for programs.
+    pub code: &'static str,
+    /// The effect and its size.
+    pub text: String,
+    /// The effect in a few words, for a plot.
+    pub brief: &'static str,
+    /// The remedy, or an empty string if the workload is already the one for measuring.
+    pub hint: &'static str,
+}
+
+/// An effect that is measured as a share.
+struct Effect {
+    /// The name of the figure in a sweep file.
+    figure: &'static str,
+    code: &'static str,
+    /// Returns whether the effect is part of a selected metric.
+    affects: fn(&str) -> bool,
+    share: Compute,
+    /// The share up to which the effect is negligible.
+    tolerated_percent: u128,
+    /// Describes a share in percent, and the operations that it is about.
+    describe: fn(u128, &str) -> String,
+    brief: &'static str,
+}
+
+const EFFECTS: [Effect; 7] = [
+    Effect {
+        figure: "omitted",
+        code: "omitted-operations",
+        affects: is_latency_of_successes,
+        share: unsuccessful,
+        tolerated_percent: 5,
+        describe: |percent, operations| {
+            format!("the latency omits the {percent}% of {operations} that did not succeed")
+        },
+        brief: "latencies omit unsuccessful operations",
+    },
+    Effect {
+        figure: "redirected",
+        code: "redirects",
+        affects: is_latency_of_successes,
+        share: |set| share_of_latency(set, time_in_redirects),
+        tolerated_percent: 5,
+        describe: |percent, operations| {
+            format!("redirects account for {percent}% of the latency of {operations}")
+        },
+        brief: "latencies include redirects",
+    },
+    Effect {
+        figure: "early-wait",
+        code: "first-election",
+        affects: is_latency_of_successes,
+        share: |set| share_of_latency(set, time_before_first_leader),
+        tolerated_percent: 5,
+        describe: |percent, operations| {
+            format!("the first election accounts for {percent}% of the latency of {operations}")
+        },
+        brief: "the first election is included",
+    },
+    // Success rates and availability are compared close to 100%, where one point is a real difference.
+    Effect {
+        figure: "early-failures",
+        code: "first-election",
+        affects: |name| is_one_of(name, &["completed"]),
+        share: early_failures,
+        tolerated_percent: 1,
+        describe: |percent, operations| {
+            format!("{percent}% of {operations} failed during the first election")
+        },
+        brief: "the first election is included",
+    },
+    Effect {
+        figure: "early-time",
+        code: "first-election",
+        affects: |name| is_one_of(name, &["available", "outage", "throughput"]),
+        share: |set| proportion(set.overlap(&(0..first_leader_at(set))), set.overlap(&set.period)),
+        tolerated_percent: 1,
+        describe: |percent, _| format!("the first election takes {percent}% of the measured time"),
+        brief: "the first election is included",
+    },
+    Effect {
+        figure: "idle-in-period",
+        code: "idle-clients",
+        affects: |name| split_window(name).is_none() && is_one_of(name, &["throughput"]),
+        share: |set| idle_share(set, set.period.end),
+        tolerated_percent: 5,
+        describe: |percent, _| {
+            format!(
+                "clients that have finished their operations are idle for {percent}% of the measured time"
+            )
+        },
+        brief: "clients finish early",
+    },
+    Effect {
+        figure: "idle-in-run",
+        code: "idle-clients",
+        affects: |name| split_window(name).is_some(),
+        share: |set| idle_share(set, set.run.experiment.world.duration.0),
+        tolerated_percent: 5,
+        describe: |percent, _| {
+            format!("clients that have finished their operations are idle for the last {percent}% of the run")
+        },
+        brief: "clients finish early",
+    },
+];
+
+/// Returns the parts of a metric's name without its group or window, such as `latency`, `write` and `ok`.
+fn parts(name: &str) -> impl Iterator<Item = &str> {
+    split_prefix(name).1.split('.')
+}
+
+fn is_one_of(name: &str, metrics: &[&str]) -> bool {
+    parts(name).next().is_some_and(|metric| metrics.contains(&metric))
+}
+
+fn is_latency_of_successes(name: &str) -> bool {
+    is_one_of(name, &[LATENCY]) && parts(name).nth(2).is_none_or(|outcome| outcome == "ok")
+}
+
+/// Returns whether a metric depends on how often the clients send requests. The time that something takes hardly does.
+fn depends_on_pace(name: &str) -> bool {
+    !is_one_of(name, &[LATENCY, "election", "leaderless", "idle-messages", "version-bytes"])
+}
+
+/// Returns each effect that is part of a selected metric, as the figure that measures it.
+fn selected_effects(wanted: &[String]) -> Vec<(&'static Effect, Context<'_>)> {
+    let mut selected: Vec<(&Effect, Context<'_>)> = Vec::new();
+    for effect in &EFFECTS {
+        for name in wanted.iter().filter(|name| (effect.affects)(name)) {
+            let operation = if is_one_of(name, &[LATENCY]) { parts(name).nth(1) } else { None };
+            let context = Context { operation, ..Context::of_run(effect.figure, effect.share) };
+            if selected.iter().all(|(_, other)| other.key() != context.key()) {
+                selected.push((effect, context));
+            }
+        }
+    }
+    selected
+}
+
+/// Returns the figures that a run must collect for [`Sums::distortions`].
+pub(super) fn context_for<'a>(experiment: &Experiment, wanted: &'a [String]) -> Vec<Context<'a>> {
+    let mut all: Vec<Context<'a>> =
+        selected_effects(wanted).into_iter().map(|(_, context)| context).collect();
+    if wanted.iter().any(|name| depends_on_pace(name)) {
+        all.push(Context::of_run(THINK_TIME, think_time));
+    }
+    let is_generated =
+        experiment.world.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
+    if !all.is_empty() && is_generated && !experiment.measurement.settings.benchmark {
+        all.push(Context::of_run(HAS_REMEDY, |_| proportion(1, 1)));
+    }
+    all
+}
+
+/// A compare-and-set or an acquire that is refused has its result, whereas a read or a write that fails has none.
+fn has_no_result(operation: &MeasuredOperation<'_>) -> bool {
+    match operation.record.outcome {
+        Outcome::Ok(_) => false,
+        Outcome::Failed => matches!(operation.record.operation, Operation::Read | Operation::Write(_)),
+        Outcome::Unknown => operation.record.end.is_some(),
+    }
+}
+
+fn unsuccessful(set: &OperationSet<'_>) -> Option<MetricValue> {
+    proportion(set.count(has_no_result), set.operations.len() as u64)
+}
+
+fn early_failures(set: &OperationSet<'_>) -> Option<MetricValue> {
+    let elected = first_leader_at(set);
+    let failures = set.count(|operation| operation.arrival < elected && has_no_result(operation));
+    proportion(failures, set.operations.len() as u64)
+}
+
+/// Returns the time at which the first election ended, which is zero for a strategy without a leader.
+fn first_leader_at(set: &OperationSet<'_>) -> u64 {
+    set.run.details().first_leader_at.map_or(0, |time| time.0)
+}
+
+/// Returns the share of the successful operations' total latency that `part` accounts for.
+fn share_of_latency(
+    set: &OperationSet<'_>,
+    part: fn(&OperationSet<'_>, &MeasuredOperation<'_>) -> u64,
+) -> Option<MetricValue> {
+    let successes = set.operations.iter().filter(|operation| operation.is_ok());
+    let total = successes.clone().filter_map(|operation| operation.latency()).sum();
+    proportion(successes.map(|operation| part(set, operation)).sum::<u64>().min(total), total)
+}
+
+fn time_before_first_leader(set: &OperationSet<'_>, operation: &MeasuredOperation<'_>) -> u64 {
+    first_leader_at(set).min(operation.end).saturating_sub(operation.arrival)
+}
+
+/// A client that moves to another node before its timeout has been turned away.
+fn time_in_redirects(set: &OperationSet<'_>, operation: &MeasuredOperation<'_>) -> u64 {
+    let Some(client) = set.run.experiment.world.clients.get(operation.record.client.index()) else {
+        return 0;
+    };
+    let moves = set.run.attempts(operation).windows(2).filter(|pair| pair[0].node != pair[1].node);
+    moves.map(|pair| pair[1].sent.0 - pair[0].sent.0).filter(|&wait| wait < client.timeout.0).sum()
+}
+
+/// Returns the operations of each generated client that waits for a response before it continues.
+fn closed_loops<'a>(set: &OperationSet<'a>) -> Vec<Vec<&'a MeasuredOperation<'a>>> {
+    let clients = &set.run.experiment.world.clients;
+    let mut loops = vec![Vec::new(); clients.len()];
+    for &operation in set.operations.iter().filter(|operation| !operation.is_open_loop) {
+        let index = operation.record.client.index();
+        if clients.get(index).is_some_and(|client| matches!(client.workload, Workload::Generated(_))) {
+            loops[index].push(operation);
+        }
+    }
+    loops
+}
+
+/// Returns the share of the time until `end` that follows a client's last operation.
+fn idle_share(set: &OperationSet<'_>, end: u64) -> Option<MetricValue> {
+    let finishes: Vec<u64> =
+        closed_loops(set).iter().filter_map(|operations| Some(operations.last()?.end)).collect();
+    let idle = finishes.iter().map(|&finish| end.saturating_sub(finish)).sum();
+    proportion(idle, finishes.len() as u64 * end.saturating_sub(set.period.start))
+}
+
+fn think_time(set: &OperationSet<'_>) -> Option<MetricValue> {
+    let loops = closed_loops(set);
+    let pauses = loops.iter().flat_map(|operations| operations.windows(2));
+    let total = pauses.clone().map(|pair| pair[1].arrival.saturating_sub(pair[0].end)).sum();
+    let count = pauses.count() as u64;
+    (count > 0).then_some(MetricValue::Ratio { total, of: count })
+}
+
+impl Sums {
+    /// Returns the ways in which the workload accounts for a real share of the statistics that `wanted` selects.
+    ///
+    /// `reference` has the runs that these are compared with, if their clients should have the same pace.
+    #[doc(hidden)]
+    pub fn distortions(&self, wanted: &[String], reference: Option<&Self>) -> Vec<Distortion> {
+        let hint = match self.figure(HAS_REMEDY) {
+            Some(_) => "for a workload that is meant for measuring, add `--benchmark`",
+            None => "",
+        };
+        let mut found = Vec::new();
+        for (effect, context) in selected_effects(wanted) {
+            let Some((part, whole)) = self.figure(&context.name()) else { continue };
+            if part.saturating_mul(100) > whole.saturating_mul(effect.tolerated_percent) {
+                let percent = part.saturating_mul(100).saturating_add(whole / 2) / whole;
+                let operations =
+                    context.operation.map_or("operations".to_owned(), |name| format!("`{name}` operations"));
+                let text = (effect.describe)(percent, &operations);
+                found.push(Distortion { code: effect.code, text, brief: effect.brief, hint });
+            }
+        }
+
+        if let Some((own, other)) = self.think_time().zip(reference.and_then(Self::think_time))
+            && wanted.iter().any(|name| depends_on_pace(name))
+            && own.0.abs_diff(other.0) > own.0.min(other.0) / 100 * PACE_TOLERANCE_PERCENT
+        {
+            let text = format!(
+                "the clients pause for {own} between operations, but for {other} in the variant's first row, so the rows \
+                 have different workloads"
+            );
+            found.push(Distortion { code: "different-pace", text, brief: "the clients' pace differs", hint });
+        }
+        found
+    }
+
+    /// Returns the numerator and the denominator of a figure that was collected as context.
+    fn figure(&self, name: &str) -> Option<(u128, u128)> {
+        self.context()
+            .find(|&(other, _, whole)| other == name && whole > 0)
+            .map(|(_, part, whole)| (part, whole))
+    }
+
+    /// Returns the mean think time, rounded to a tenth of a millisecond.
+    fn think_time(&self) -> Option<VirtualDuration> {
+        let (total, pauses) = self.figure(THINK_TIME)?;
+        Some(VirtualDuration(u64::try_from(total / pauses / 100_000 * 100_000).ok()?))
+    }
+}
