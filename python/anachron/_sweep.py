@@ -75,6 +75,8 @@ def sweep(
     Workers need the same build of this package, but no shared disk. Each uses one thread and at most `memory` for
     checking. A shard that is killed runs again. The results are byte-identical to those of a single process.
     """
+    if not hasattr(seeds, "__index__") and not isinstance(seeds, range):
+        raise InputError(f"seeds: expected a count or a range, such as 100 or range(100, 200), found {seeds!r}")
     seed_range = seeds if isinstance(seeds, range) else range(seeds)
     if seed_range.step != 1 or seed_range.start < 0 or not seed_range:
         raise InputError(
@@ -243,6 +245,7 @@ class Sweep(Renderable):
         prefix `metric.`, as in `metric.violations`. `failed` counts the runs with an invariant, liveness or convergence
         failure or without successful operations, and `warnings` counts the row's entries in `Sweep.warnings`.
         With `chaos`, `broken_guarantees` counts the runs that broke a guarantee of their own configuration.
+        Each anomaly that occurred has a share such as `anomalies.stale-read`. A run counts under the one reported for it.
         """
         fixed = ["variant", *self._varied, *COUNT_COLUMNS, *RATE_COLUMNS]
         fields = {"value": "", "low": "_low", "high": "_high"}
@@ -253,15 +256,22 @@ class Sweep(Renderable):
         }
         rows = []
         for record in self._records("sweep"):
+            anomalies = {
+                f"anomalies.{kind}{suffix}": share[field]
+                for kind, share in record.get("anomalies", {}).items()
+                for field, suffix in fields.items()
+                if f"anomalies.{kind}" not in metrics
+            }
             estimates = record.get("measures", {})
             values = {column: estimates.get(name, {}).get(field) for column, (name, field) in metrics.items()}
             record["warnings"] = len(_warnings(record))
-            rows.append({**record, "seeds": record["judged"], **record.get("point", {}), **values})
+            rows.append({**record, "seeds": record["judged"], **record.get("point", {}), **values, **anomalies})
+        shares = [name for name in _frames.column_names(rows) if name.startswith("anomalies.") and name not in metrics]
         failures = [name for name in FAILURE_COLUMNS if name not in (*fixed, *metrics)]
         if "chaos" in self._header:
             failures.append("broken_guarantees")
-        columns = [*fixed, *metrics, *failures]
-        return self._frame(rows, columns, [*COUNT_COLUMNS, *failures], [*RATE_COLUMNS, *metrics])
+        columns = [*fixed, *metrics, *failures, *shares]
+        return self._frame(rows, columns, [*COUNT_COLUMNS, *failures], [*RATE_COLUMNS, *metrics, *shares])
 
     @cached_property
     def differences(self) -> pd.DataFrame:
@@ -384,6 +394,11 @@ class Sweep(Renderable):
     @cached_property
     def _snapshot(self) -> Path:
         """The file or, if that is unfinished, a copy of its finished seeds that has one summary per row."""
+        if self.file.suffix.lower() == ".csv":
+            raise InputError(
+                f"{self.file} is a CSV file, which lacks the details of a sweep\n"
+                "hint: read it with `pandas.read_csv`, or save the sweep as `.jsonl`"
+            )
         if _is_complete(self.file):
             return self.file
         self._snapshot_directory = Directory()

@@ -60,7 +60,7 @@ use sandbox::{Sandbox, check_path, read_inside};
 /// The file whose presence makes a directory an artefact.
 const MANIFEST: &str = "artefact.json";
 /// The revision of human-readable output. Increase it when wording or layout changes without a new version number.
-const TEXT_FORMAT: u32 = 13;
+const TEXT_FORMAT: u32 = 14;
 /// The first [`TEXT_FORMAT`] with the current defaults: campaigns use the `swarm` fault generator, and comparisons
 /// include pipelined Raft. Older artefacts are rerun with the defaults that created them.
 const SWARM_TEXT_FORMAT: u32 = 5;
@@ -74,6 +74,8 @@ const CHAOS_2_TEXT_FORMAT: u32 = 10;
 const WIDE_TABLES_TEXT_FORMAT: u32 = 11;
 /// The first [`TEXT_FORMAT`] in which `--chaos` means version 3.
 const CHAOS_3_TEXT_FORMAT: u32 = 12;
+/// The first [`TEXT_FORMAT`] in which an artefact has the summaries of its sweeps as JSON, so that their text is not compared.
+const SUMMARIES_TEXT_FORMAT: u32 = 14;
 
 /// An error from creating or reproducing an artefact.
 #[derive(Debug, thiserror::Error)]

@@ -40,6 +40,8 @@ pub(super) struct Command {
     /// The arguments, without the program name.
     arguments: Vec<String>,
     approved: Approved,
+    /// Whether the command also writes the summaries of its sweep.
+    saves_summaries: bool,
 }
 
 /// The results of running a [`Command`].
@@ -50,6 +52,8 @@ pub(super) struct Run<'a> {
     pub stderr: Option<String>,
     /// The name of the file that holds standard output.
     pub stdout_file: String,
+    /// Whether another file has the data that standard output shows.
+    pub has_summaries: bool,
     /// The checksums of the files that the command created or changed, by path.
     pub files: BTreeMap<String, String>,
 }
@@ -77,7 +81,8 @@ impl Command {
                 .to_owned());
         }
         let approved = approve((executable.parse)(&words)?)?;
-        Ok(Self { arguments: words.split_off(1), approved })
+        let saves_summaries = ["sweep", "merge", "campaign", "compare"].contains(&&*approved.subcommand);
+        Ok(Self { arguments: words.split_off(1), approved, saves_summaries })
     }
 
     /// Adds arguments that select the defaults of older releases, unless the command overrides them: the `classic` fault
@@ -102,7 +107,12 @@ impl Command {
         if has_tables && text_format < super::WIDE_TABLES_TEXT_FORMAT {
             arguments.push("--long-tables");
         }
-        let end = self.arguments.iter().position(|argument| argument == "--").unwrap_or(self.arguments.len());
+        // Only the text of an earlier artefact has its results, so the rerun must print all of them.
+        if self.saves_summaries && text_format < super::SUMMARIES_TEXT_FORMAT {
+            self.saves_summaries = false;
+            arguments.push("--full-tables");
+        }
+        let end = self.end_of_options();
         if text_format < super::CHAOS_3_TEXT_FORMAT {
             let version = if text_format < super::CHAOS_2_TEXT_FORMAT { "=1" } else { "=2" };
             let flags = self.arguments[..end].iter_mut().filter(|argument| *argument == "--chaos");
@@ -110,6 +120,10 @@ impl Command {
         }
         self.arguments.splice(end..end, arguments.into_iter().map(str::to_owned));
         self
+    }
+
+    fn end_of_options(&self) -> usize {
+        self.arguments.iter().position(|argument| argument == "--").unwrap_or(self.arguments.len())
     }
 
     /// Returns the files under `root` that the command reads, including its scenarios' delay files. An argument that is not
@@ -140,10 +154,12 @@ impl Command {
         let before = checksum::hash_directory(sandbox.path())?;
         // The output goes to a file, so tables need not fit a terminal.
         let width: &[&str] = if self.approved.has("--width") { &[] } else { &["--width", "140"] };
+        let (options, rest) = self.arguments.split_at(self.end_of_options());
+        let summaries = self.saves_summaries.then(|| format!("--summaries=output-{number}.jsonl"));
         // A relative path might be resolved against the sandbox, whose files are untrusted.
         let output = std::process::Command::new(std::path::absolute(&executable.path).map_err(Error::Spawn)?)
             .args(width)
-            .args(&self.arguments)
+            .args(options.iter().chain(&summaries).chain(rest))
             .current_dir(sandbox.path())
             .env_clear()
             .envs(sandbox.environment())
@@ -168,7 +184,8 @@ impl Command {
         let code = output.status.code().unwrap_or(INTERNAL_ERROR);
         let stderr = (!RESULT_CODES.contains(&code))
             .then(|| String::from_utf8_lossy(&output.stderr).trim_end().to_owned());
-        Ok(Run { subcommand: &self.approved.subcommand, code, stderr, stdout_file, files })
+        let has_summaries = files.contains_key(&format!("output-{number}.jsonl"));
+        Ok(Run { subcommand: &self.approved.subcommand, code, stderr, stdout_file, has_summaries, files })
     }
 }
 
@@ -212,10 +229,11 @@ mod tests {
         let arguments = |format| {
             Command::parse("anachron sweep --chaos", &executable).unwrap().with_defaults_of(format).arguments
         };
-        assert_eq!(arguments(9), ["sweep", "--chaos=1", "--verbose", "--long-tables"]);
-        assert_eq!(arguments(10), ["sweep", "--chaos=2", "--long-tables"]);
-        assert_eq!(arguments(11), ["sweep", "--chaos=2"]);
-        assert_eq!(arguments(12), ["sweep", "--chaos"]);
+        assert_eq!(arguments(9), ["sweep", "--chaos=1", "--verbose", "--long-tables", "--full-tables"]);
+        assert_eq!(arguments(10), ["sweep", "--chaos=2", "--long-tables", "--full-tables"]);
+        assert_eq!(arguments(11), ["sweep", "--chaos=2", "--full-tables"]);
+        assert_eq!(arguments(13), ["sweep", "--chaos", "--full-tables"]);
+        assert_eq!(arguments(14), ["sweep", "--chaos"]);
     }
 
     #[test]

@@ -3,7 +3,8 @@
 //! Files from the same release must be identical, except for wall-clock times, layout and colours in the standard
 //! output of `check` and `run`. Wording and layout change between releases, so files from another release are compared by
 //! their results instead: see [`super::results`]. Its plots and HTML reports are not compared, and its CSV and `.dat` files
-//! must hold the same values, to which a later release may add.
+//! must hold the same values, to which a later release may add. Nor is the text of a sweep compared, if the artefact has its
+//! summaries as JSON.
 
 use std::path::Path;
 
@@ -61,8 +62,9 @@ impl Differences {
             }
             // A sweep file names its build, and one release can have several.
             let is_sweep_file = intact.is_some_and(|(old, _)| old.starts_with(r#"{"v":1,"kind":"header","#));
+            let is_only_presentation = is_stdout && run.has_summaries && intact.is_some();
             if (is_sweep_file || !artefact.is_from_this_release())
-                && has_same_results(name, is_stdout, run.subcommand, intact)
+                && (is_only_presentation || has_same_results(name, is_stdout, run.subcommand, intact))
             {
                 differences.reformatted.push(name.clone());
             } else {

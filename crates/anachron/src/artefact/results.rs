@@ -123,8 +123,10 @@ pub(super) fn extract_from_stdout(subcommand: &str, text: &str) -> Vec<String> {
     match subcommand {
         "sweep" | "merge" | "compare" | "campaign" | "matrix" => {
             // Earlier releases lacked the last columns of the first table, which ends at its legend.
-            let mut new_columns =
-                ["violations:", "failed:"].iter().filter(|entry| all_words.contains(entry)).count();
+            let mut new_columns = ["violations:", "failed:", "failures:"]
+                .iter()
+                .filter(|entry| all_words.contains(entry))
+                .count();
             for block in split_blocks(text) {
                 if block.starts_with('(') || ["campaign", "matrix"].contains(&subcommand) {
                     new_columns = 0;
@@ -142,7 +144,7 @@ pub(super) fn extract_from_stdout(subcommand: &str, text: &str) -> Vec<String> {
                     results.extend([
                         anachron_experiment::find_anomaly(anomaly).map_or(anomaly, |kind| kind.name()),
                         runs,
-                        seed,
+                        seed.trim_end_matches(','),
                     ]);
                 }
             }

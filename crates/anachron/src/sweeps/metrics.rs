@@ -12,6 +12,7 @@
 //! A [`Statistic`] stores times in nanoseconds and proportions as fractions. Files and JSON give times in
 //! milliseconds.
 
+pub(super) mod anomalies;
 pub(super) mod counts;
 
 use std::sync::atomic::AtomicBool;
@@ -86,8 +87,11 @@ pub(super) fn select_saved(results: &Results, names: &[String]) -> Result<(Vec<S
     let mut metrics = Vec::new();
     let mut statistics = Vec::new();
     for name in names {
+        let kinds = anomalies::expand(name);
         let mut found = if name == "all" {
             header.statistics.clone()
+        } else if !kinds.is_empty() {
+            kinds
         } else {
             collected_statistics(&header.statistics, name)
         };
@@ -213,9 +217,41 @@ pub fn format(unit: Unit, estimate: Estimate, dash: &str) -> String {
     format!("{value}{suffix} ({low_text}{dash}{high})")
 }
 
+/// Like [`format()`], but without the digits that the interval does not support, as in `14 % (10–20)`.
+///
+/// Returns the text without the interval, and with it.
+pub(super) fn format_rounded(unit: Unit, estimate: Estimate, dash: &str) -> [String; 2] {
+    let (factor, suffix) = display_unit(unit);
+    let value = estimate.value * factor;
+    let (low, high) = estimate.interval.map_or((value, value), |(low, high)| (low * factor, high * factor));
+    let is_enough = |decimals: &u8| {
+        let scale = f64::from(10_u32.pow((*decimals).into()));
+        // Rounding must not turn a rare event into none, or into all.
+        let hides = |distance: f64| distance != 0.0 && distance.abs() * scale < 1.0;
+        (high - low) * scale >= 3.0 && !hides(value) && !(unit == Unit::Share && hides(100.0 - value))
+    };
+    let Some(decimals) = (0..=4_u8).find(is_enough).filter(|_| high.is_finite() && high.abs() < 1000.0)
+    else {
+        let text = format(unit, estimate, dash);
+        let value = format(unit, estimate.without_interval(), dash);
+        return [value, text];
+    };
+
+    let dash = if low < 0.0 { " to " } else { dash };
+    let [value, low, high] = [value, low, high].map(|number| {
+        let text = format!("{number:.*}", usize::from(decimals));
+        if text.trim_matches(['-', '0', '.']).is_empty() { "0".to_owned() } else { text }
+    });
+    [format!("{value}{suffix}"), format!("{value}{suffix} ({low}{dash}{high})")]
+}
+
 /// Like [`format()`], but gives the difference of two proportions in percentage points.
 pub fn format_difference(unit: Unit, estimate: Estimate, dash: &str) -> String {
-    let text = format(unit, estimate, dash);
+    in_points(&format(unit, estimate, dash))
+}
+
+/// Changes the unit of a formatted proportion to percentage points.
+pub(super) fn in_points(text: &str) -> String {
     let is_one = text.trim_start_matches('-').starts_with("1 %");
     text.replace(" %", if is_one { " point" } else { " points" })
 }

@@ -146,15 +146,24 @@ impl Sweep {
         limits: Limits,
     ) -> Result<Self, Error> {
         let outputs = Outputs::new(&rows[0].source.input_files());
-        if header.chaos.is_some() && !(header.metrics.is_empty() && header.custom_metrics.is_empty()) {
+        // Anomalies follow from the counts, so no run has to measure them.
+        let (anomalies, measured): (Vec<_>, Vec<_>) =
+            header.metrics.iter().cloned().partition(|name| !metrics::anomalies::expand(name).is_empty());
+        if header.chaos.is_some() && !(measured.is_empty() && header.custom_metrics.is_empty()) {
             let message = "metrics need the same environment for every seed\n\
                            hint: remove `--chaos`, or remove the metrics to plot the rate of violations";
             return Err(Error::Syntax(message.to_owned()));
         }
         if header.statistics.is_empty() {
             let experiments: Vec<&Experiment> = rows.iter().map(|row| &row.experiment).collect();
-            header.metrics = metrics::select_for_rows(&experiments, &header.metrics)?;
+            header.metrics = metrics::select_for_rows(&experiments, &measured)?;
             header.statistics = metrics::union(&experiments, |row| statistic_names(row, &header.metrics));
+            for name in anomalies.iter().flat_map(|name| metrics::anomalies::expand(name)) {
+                if !header.statistics.contains(&name) {
+                    header.statistics.push(name);
+                }
+            }
+            header.metrics.extend(anomalies);
         }
         header.metric_version =
             rows.iter().filter_map(|row| header.current_metric_version(&row.experiment)).max();

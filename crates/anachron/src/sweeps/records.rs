@@ -182,6 +182,7 @@ pub fn summary_json(row: Row<'_>) -> String {
         extra_fields["nothing_observed"] = summary.nothing_observed.into();
         extra_fields["diverged"] = summary.diverged.into();
         extra_fields["stuck"] = summary.stuck.into();
+        extra_fields["anomalies"] = metrics::anomalies::to_json(row);
         extra_fields["coverage"] = row.coverage().to_json();
     }
     jsonl::sweep_with_fields(&sweep, extra_fields)
@@ -206,9 +207,17 @@ pub(super) fn summary_csv(row: Row<'_>) -> String {
     ];
     let values =
         statistic_values(&row.header().statistics, &row.statistics()).into_iter().flatten().map(cell);
+    let anomalies: Vec<String> =
+        summary.kinds.iter().map(|(kind, (runs, _))| format!("{}={runs}", kind.name())).collect();
     let notices = row.subject().notices.len().to_string();
     let broken = row.broken_guarantees().map(|runs| runs.to_string());
-    csv_line(case_cells(row.header(), row.case()).chain(cells).chain(values).chain(broken).chain([notices]))
+    csv_line(
+        case_cells(row.header(), row.case())
+            .chain(cells)
+            .chain(values)
+            .chain(broken)
+            .chain([anomalies.join(" "), notices]),
+    )
 }
 
 pub(super) fn csv_header_row(header: &Header) -> String {
@@ -221,7 +230,7 @@ pub(super) fn csv_header_row(header: &Header) -> String {
     // These come last, so that the other columns keep their released positions.
     if !header.every_run {
         names.extend(header.checks_guarantees().then(|| "broken_guarantees".to_owned()));
-        names.push("notices".to_owned());
+        names.extend(["anomalies", "notices"].map(str::to_owned));
     }
     csv_line(names)
 }

@@ -11,7 +11,7 @@ use serde_json::{Map, Value as Json};
 
 use super::file::StoredSweep;
 use super::header::{Case, Header};
-use super::metrics::{Estimate, Statistic};
+use super::metrics::{Estimate, Statistic, anomalies};
 use super::report::SeedMap;
 use super::tally::{BROKEN_GUARANTEE, EMPTY_RUN, SavedCase, Tally};
 use super::{Criterion, Error, RunIdentity, Summary, records};
@@ -380,12 +380,14 @@ impl<'a> Row<'a> {
                 statistic.estimate = statistic.estimate.without_interval();
             }
         }
+        statistics.extend(anomalies::statistics(self));
         statistics
     }
 
     /// Returns the statistics for tables and plots, in which a constant share has no interval.
     pub(super) fn displayed_statistics(self) -> Vec<Statistic> {
         let mut statistics = self.statistics();
+        statistics.retain(|statistic| !anomalies::is_hidden(self.results, &statistic.name));
         for statistic in statistics.iter_mut().filter(|it| self.tally().metrics.is_constant_share(&it.name)) {
             statistic.estimate = statistic.estimate.without_interval();
         }

@@ -1,5 +1,6 @@
 //! Describes the results of a sweep or a campaign for people.
 
+mod counts;
 mod coverage;
 mod headline;
 mod metrics;
@@ -15,7 +16,7 @@ pub use super::records::summary_json;
 pub use coverage::exercised;
 pub(super) use headline::summary;
 pub use headline::{injected_bugs, verdict};
-pub use metrics::{Table, metrics_table};
+pub use metrics::{Table, metrics_table, value};
 pub(crate) use remarks::describe_anomaly;
 pub use remarks::{describe_group, notes};
 pub use tables::dash;
@@ -32,6 +33,8 @@ pub struct Layout {
     pub omits_exercised: bool,
     /// Whether to omit the table of metrics, because they were collected only for a plot.
     pub omits_metrics: bool,
+    /// Whether to print the columns of zeros, every legend and three digits of each figure.
+    pub is_full: bool,
     /// Whether to print every statistic on a line of its own, and a row's name in one column. The artefacts of earlier
     /// releases are compared in this form.
     pub has_long_tables: bool,
@@ -39,16 +42,31 @@ pub struct Layout {
 
 /// Returns the headline of the sweep's `account`, the tables and the remarks.
 pub fn totals(results: &Results, account: &Account, layout: Layout, style: Style) -> String {
-    let mut remarks = paragraphs(&remarks::all_remarks(results, layout), style) + &notes(results, style);
+    // The answer to a measurement is its table of metrics, which takes over any counts that are not zero.
+    let is_measurement = !layout.is_full && !layout.omits_metrics && !results.statistic_names().is_empty();
+    let is_varied = results.rows().len() > results.variants().len();
+    let layout = Layout {
+        is_brief: layout.is_brief || is_measurement,
+        omits_exercised: layout.omits_exercised || is_varied && !layout.is_full,
+        ..layout
+    };
+
+    let mut remarks = remarks::all_remarks(results, layout, style) + &notes(results, style);
     if !layout.is_brief && (layout.has_long_tables || !layout.omits_exercised) {
         remarks += &exercised(results, style);
     }
-    let mut sections = vec![
-        verdict(results, account, style),
-        tables::summary_table(results, layout, style),
-        metrics::metrics_text(results, layout, style),
-        remarks,
-    ];
+    let mut counts = counts::columns(results, layout, style);
+    let mut sections = vec![verdict(results, account, style)];
+    if is_measurement {
+        counts.retain(|column| {
+            column.is_unusual && !results.statistic_names().iter().any(|name| name == column.heading)
+        });
+        sections.push(metrics::metrics_text(results, &counts, layout, style));
+    } else {
+        sections.push(counts::table(results, &counts, layout, style));
+        sections.push(metrics::metrics_text(results, &[], layout, style));
+    }
+    sections.push(remarks);
     sections.retain(|section| !section.is_empty());
     sections.join("\n")
 }

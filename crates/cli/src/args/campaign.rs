@@ -92,7 +92,10 @@ pub(crate) struct CampaignArgs {
     /// Also list the states and operations that the runs reached
     #[arg(short, long)]
     pub verbose: bool,
-    /// Exit with code 5 if a pass has a warning, such as an unreachable situation
+    /// The options with which an artefact runs the command.
+    #[command(flatten)]
+    pub tables: super::sweep::TableArgs,
+    /// Exit with code 5 if a pass has a warning, such as an operation that never succeeded
     #[arg(long)]
     pub strict: bool,
     /// Plot the share of the runs that break a guarantee, as .svg, .pdf or .png

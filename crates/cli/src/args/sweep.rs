@@ -77,9 +77,12 @@ pub(crate) struct SweepArgs {
     /// option to give such a variant as many replicas as the other variants. May be repeated.
     #[arg(long, value_name = "VARIANT=N", value_parser = parse_extra_nodes)]
     pub extra_nodes: Vec<(String, u16)>,
-    /// Also show each variant's anomalies, small example and commands
+    /// Also show all columns and notes, and each variant's anomalies and example
     #[arg(short, long)]
     pub verbose: bool,
+    /// The options with which an artefact runs the command.
+    #[command(flatten)]
+    pub tables: TableArgs,
     /// Write an HTML report in which each cell opens its run
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
@@ -108,7 +111,7 @@ pub(crate) struct SweepArgs {
 
     /// Report metrics, e.g. stale-reads,latency.read.ok.p99 or `all`
     ///
-    /// `anachron list --metrics` lists the metrics.
+    /// `anachron list --metrics` lists the metrics. `anomalies` gives the share of the runs with each kind of anomaly.
     #[arg(
         long = "metric",
         aliases = ["measure", "metrics", "measures"],
@@ -178,6 +181,17 @@ impl VariedParameter {
     pub(crate) fn to_parameter(&self) -> Parameter {
         Parameter::new(&self.path, self.changes.iter().map(|change| change.value.clone()))
     }
+}
+
+/// The options with which an artefact runs a command that prints the tables of a sweep.
+#[derive(Args, Debug)]
+pub(crate) struct TableArgs {
+    /// Print every column, for comparing with the text in the artefacts of earlier releases
+    #[arg(long, hide = true)]
+    pub full_tables: bool,
+    /// Also write the summary of each row to this file, as JSON Lines
+    #[arg(long, value_name = "FILE", hide = true)]
+    pub summaries: Option<PathBuf>,
 }
 
 /// Plot options.
@@ -284,6 +298,12 @@ pub(crate) struct CompareArgs {
     /// Replace the clients' routing and drop operator commands, for rerunning the artefacts of earlier releases
     #[arg(long, hide = true)]
     pub rewrite_scenario: bool,
+    /// Also show all columns and notes
+    #[arg(short, long)]
+    pub verbose: bool,
+    /// The options with which an artefact runs the command.
+    #[command(flatten)]
+    pub tables: TableArgs,
     /// Exit with code 5 if a fault, command, option or operation was not exercised
     ///
     /// Without this option, that is a warning. A scenario can accept it in its `allow_idle` field.
@@ -334,9 +354,12 @@ pub(crate) struct MergeArgs {
     /// Compare the metrics with another baseline: a variant or PATH=VALUE
     #[arg(long, value_name = "BASELINE")]
     pub against: Vec<String>,
-    /// Also show each variant's anomalies, what it exercised, and every note
+    /// Also show all columns and notes, and each variant's anomalies
     #[arg(short, long)]
     pub verbose: bool,
+    /// The options with which an artefact runs the command.
+    #[command(flatten)]
+    pub tables: TableArgs,
     /// Print and plot only these of the saved metrics
     ///
     /// Any percentile of a saved distribution can be named. The `--out` file keeps all metrics.

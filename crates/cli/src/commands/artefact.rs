@@ -212,6 +212,8 @@ mod tests {
                             "--lockstep",
                             "--trial",
                             "--long-tables",
+                            "--full-tables",
+                            "--summaries",
                             "--clean-env",
                             "--env",
                             "--model-file",

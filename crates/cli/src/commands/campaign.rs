@@ -26,7 +26,7 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         |path: &&Path| path.extension().is_some_and(|end| end.eq_ignore_ascii_case("html") || end == "htm");
     let html = args.report.as_deref().filter(is_html);
     let markdown = args.report.as_deref().filter(|_| html.is_none());
-    output.is_verbose = args.verbose;
+    super::sweep::set_detail(args.verbose, args.tables.full_tables, output);
     let requested = Requested {
         command: "campaign",
         html,
@@ -34,6 +34,7 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         junit: args.junit.as_deref(),
         plot: args.plot.as_deref(),
         style: &args.style,
+        summaries: args.tables.summaries.as_deref(),
         is_strict: args.strict,
     };
     let mut options = args.search.options(args.seeds.selected())?;

@@ -1,10 +1,10 @@
 //! `anachron compare`: compares the cost of strategies under the same operations and faults.
 
 use anachron::scenarios::Source;
-use anachron::sweeps::{Comparison, Error, ImageFile, Results, metrics, text};
+use anachron::sweeps::{Comparison, Error, ImageFile, Results, text};
 use anachron_report::notice::Notice;
 use anachron_report::number::thousands;
-use anachron_report::text::{paragraph, table};
+use anachron_report::text::{paragraph, split_table};
 use anachron_report::{Style, jsonl};
 use serde_json::json;
 
@@ -15,11 +15,22 @@ use crate::interrupt::exit_on_signal;
 use crate::output::Output;
 use crate::program::{self, Loaded, Placement, Request};
 
-const LEGEND: &str = "(read, write: median latency; success: operations that succeeded; minority: success rate on the \
-                      minority side of a partition; stale: stale reads; violations: runs that are not linearizable; failed: \
-                      runs with an invariant or liveness failure, or without successful operations)";
+/// The headings of the table, each with its meaning unless that is obvious.
+const COLUMNS: [(&str, &str); 10] = [
+    ("mode", ""),
+    ("guarantee", ""),
+    ("read", ""),
+    ("write", ""),
+    ("msgs/op", ""),
+    ("success", ""),
+    ("minority", "success rate on the minority side of a partition"),
+    ("stale", "stale reads"),
+    ("violations", "runs that are not linearizable"),
+    ("other failures", "runs with an invariant or liveness failure, or without successful operations"),
+];
 
 pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, CliError> {
+    sweep::set_detail(args.verbose, args.tables.full_tables, output);
     let (source, modes) = load(args, output)?;
     let seeds = args.seeds.selected().map_or(0..args.seed_count, |seeds| seeds.first..seeds.end);
     let plan = if args.rewrite_scenario { Comparison::plan_rewritten } else { Comparison::plan };
@@ -40,11 +51,12 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
     for (change, modes) in &comparison.overrides {
         output.json_line(|| jsonl::line("override", json!({ "variants": modes, "text": change })))?;
     }
-    output.text(&render(&comparison, &results, output.style))?;
+    output.text(&render(&comparison, &results, output.layout, output.style))?;
     output.print_notices()?;
     if !results.is_complete() {
         return Ok(Exit::Interrupted);
     }
+    sweep::save_summaries(&results, args.tables.summaries.as_deref())?;
     if let Some(plot) = plot.filter(|_| results.rows().all(|row| row.first_panic().is_none())) {
         plot.write(&comparison.to_svg(&results))?;
     }
@@ -80,45 +92,38 @@ fn load(args: &CompareArgs, output: &Output) -> Result<(Source, Vec<String>), Cl
     Ok((source, modes))
 }
 
-fn render(comparison: &Comparison, results: &Results, style: Style) -> String {
-    let dash = sweep::dash(style);
-    let heading = [
-        "mode",
-        "guarantee",
-        "read",
-        "write",
-        "msgs/op",
-        "success",
-        "minority",
-        "stale",
-        "violations",
-        "failed",
-    ];
-    let mut rows = vec![heading.map(str::to_owned)];
+/// Returns the headings, and a line for each mode.
+fn cells(comparison: &Comparison, results: &Results, layout: text::Layout, dash: &str) -> Vec<Vec<String>> {
+    let mut lines = vec![COLUMNS.map(|(heading, _)| heading.to_owned()).to_vec()];
     for (mode, row) in comparison.modes.iter().zip(results.rows()) {
         let statistics = row.statistics();
-        let [read, write, messages, success, minority, stale_reads] = Comparison::METRICS.map(|name| {
+        let mut line = vec![Comparison::marked_name(row), mode.promise.label().to_owned()];
+        for name in Comparison::METRICS {
             let found = statistics.iter().find(|statistic| statistic.name == name);
-            found.map_or(dash.to_owned(), |statistic| {
-                metrics::format(statistic.unit, statistic.estimate.without_interval(), dash)
-            })
-        });
-        let guarantee = mode.promise.label().to_owned();
-        let [violations, failed] = [row.summary().violations, row.failed()].map(thousands);
-        rows.push([
-            Comparison::marked_name(row),
-            guarantee,
-            read,
-            write,
-            messages,
-            success,
-            minority,
-            stale_reads,
-            violations,
-            failed,
-        ]);
+            line.push(found.map_or(dash.to_owned(), |statistic| text::value(statistic, layout)));
+        }
+        line.extend([row.summary().violations, row.failed()].map(thousands));
+        lines.push(line);
     }
-    let mut text = table(&rows, style) + &paragraph("", LEGEND, style) + &text::notes(results, style);
+    lines
+}
+
+fn render(comparison: &Comparison, results: &Results, layout: text::Layout, style: Style) -> String {
+    let dash = sweep::dash(style);
+    let mut lines = cells(comparison, results, layout, dash);
+    let mut legend = Vec::new();
+    for (column, (heading, meaning)) in COLUMNS.into_iter().enumerate().rev() {
+        // A count of zero or a missing value says nothing, whereas a measured zero has a unit.
+        if !layout.is_full && lines[1..].iter().all(|line| ["0", dash].contains(&&*line[column])) {
+            lines.iter_mut().for_each(|line| drop(line.remove(column)));
+        } else if !meaning.is_empty() {
+            legend.insert(0, format!("; {heading}: {meaning}"));
+        }
+    }
+
+    let legend = format!("(read, write: median latency{})", legend.concat());
+    let mut text = split_table(&lines, lines[0].len(), &[], style) + &paragraph("", &legend, style);
+    text += &text::notes(results, style);
     text.extend(
         comparison
             .overrides

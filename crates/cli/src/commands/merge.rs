@@ -21,7 +21,7 @@ use crate::output::Output;
 use crate::{source, study};
 
 pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliError> {
-    output.is_verbose = args.verbose;
+    super::sweep::set_detail(args.verbose, args.tables.full_tables, output);
     // A path may be a named pipe, and opening one can block, so let a signal exit immediately.
     let mut merge = exit_on_signal(|| Merge::open(&args.files))?;
     if let Some(path) = &args.scenario {
@@ -62,6 +62,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
         junit: args.junit.as_deref(),
         plot: args.plot.as_deref(),
         style: &args.style,
+        summaries: args.tables.summaries.as_deref(),
         is_strict: args.strict,
     };
     let mut reports = Reports::open(&requested, &results, merge.outputs(), output)?;

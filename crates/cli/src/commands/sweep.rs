@@ -8,7 +8,7 @@ pub(super) mod search;
 mod subject;
 
 use std::ops::ControlFlow;
-use std::path::{PathBuf, absolute};
+use std::path::{Path, PathBuf, absolute};
 
 use anachron::scenarios::Source;
 use anachron::sweeps::{Results, Sweep};
@@ -19,9 +19,9 @@ use crate::args::SweepArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, request_stop};
 use crate::output::Output;
-use crate::output_target::display_path;
+use crate::output_target::{OutputTarget, display_path};
 use crate::progress::Progress;
-use crate::source;
+use crate::{source, study};
 pub(super) use anachron::sweeps::text::{dash, exercised};
 pub(super) use render::{print_causes, print_results, print_summaries};
 use report::Requested;
@@ -29,7 +29,7 @@ use search::{Examples, Search, Target, View};
 pub(crate) use subject::{Subject, accepted_by};
 
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
-    output.is_verbose = args.verbose;
+    set_detail(args.verbose, args.tables.full_tables, output);
     let subject = Subject::from(args);
     let mut options = args.to_options();
     options.accepted_warnings = subject.accepted_warnings();
@@ -51,10 +51,14 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         junit: args.junit.as_deref(),
         plot: args.plot.as_deref(),
         style: &args.style,
+        summaries: args.tables.summaries.as_deref(),
         is_strict: args.strict,
     };
     output.layout.omits_exercised = options.chaos && !args.verbose && args.program.bin.is_none();
-    let examples = if !args.verbose && args.program.bin.is_none() && args.expect.is_none() {
+    let has_metrics = !args.metrics.is_empty() || !args.define.is_empty();
+    let examples = if has_metrics && !output.layout.is_full {
+        Examples::Command
+    } else if !args.verbose && args.program.bin.is_none() && args.expect.is_none() {
         Examples::First
     } else if is_measurement(args) || args.expect.is_some() {
         Examples::None
@@ -71,6 +75,18 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         held_fixed,
     };
     search.run(output)
+}
+
+/// Sets how much of the results a command prints.
+pub(super) fn set_detail(is_verbose: bool, has_full_tables: bool, output: &mut Output) {
+    output.is_verbose = is_verbose;
+    output.layout.is_full = is_verbose || has_full_tables || output.layout.has_long_tables;
+}
+
+/// Writes the summaries that an artefact keeps as the data of a command's text.
+pub(super) fn save_summaries(results: &Results, path: Option<&Path>) -> Result<(), CliError> {
+    let target = path.map(|path| OutputTarget::open(path, &[])).transpose()?;
+    study::save(target, || results.rows().map(|row| row.to_json() + "\n").collect())
 }
 
 fn is_measurement(args: &SweepArgs) -> bool {

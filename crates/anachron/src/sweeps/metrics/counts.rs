@@ -60,12 +60,16 @@ pub(in crate::sweeps) fn problems(results: &Results) -> Vec<&'static str> {
 
 /// Returns the share for each name that is a count, unless the sweep has collected a metric with that name.
 pub(in crate::sweeps) fn statistics(row: Row<'_>, names: &[String]) -> Vec<Statistic> {
-    let share = |name: &String| {
-        let (hits, total) = runs(row, name).filter(|(_, total)| *total > 0)?;
-        let rate = wilson(hits.min(total), total);
-        let interval = (!row.summary().all_runs_identical()).then_some((rate.low, rate.high));
-        let estimate = Estimate { value: rate.estimate, interval };
-        Some(Statistic { name: name.clone(), unit: Unit::Share, estimate })
+    let of_name = |name: &String| {
+        let (hits, total) = runs(row, name)?;
+        share(row, name.clone(), hits, total)
     };
-    names.iter().filter_map(share).filter(|share| !row.header().metrics.contains(&share.name)).collect()
+    names.iter().filter(|name| !row.header().metrics.contains(name)).filter_map(of_name).collect()
+}
+
+/// Returns `hits` of `total` runs as a statistic, unless `total` is zero.
+pub(super) fn share(row: Row<'_>, name: String, hits: u64, total: u64) -> Option<Statistic> {
+    let rate = (total > 0).then(|| wilson(hits.min(total), total))?;
+    let interval = (!row.summary().all_runs_identical()).then_some((rate.low, rate.high));
+    Some(Statistic { name, unit: Unit::Share, estimate: Estimate { value: rate.estimate, interval } })
 }

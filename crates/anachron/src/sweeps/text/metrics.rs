@@ -1,9 +1,9 @@
 //! Formats the metrics of a sweep as a table.
 //!
 //! ```text
-//! variant  loss  stale-reads         difference in stale-reads
-//! raft     0     0 %
-//! lamport  0     14.2 % (9.74–20.2)  14.2 points (8.2–20.1)
+//! variant  loss  stale-reads   difference        violations
+//! raft     0     0 %                             0
+//! lamport  0     14 % (10–20)  14 points (8–20)  19
 //! ```
 //!
 //! A sweep with only one row, or with a metric for each of several groups or periods, has a line for each statistic instead.
@@ -17,8 +17,8 @@ use anachron_report::number::{count, thousands, wilson};
 use anachron_report::text::{sanitize, split_table};
 
 use super::tables::{dash, decided_runs, format_table, group_rows, key_columns, name_rows};
-use super::{Layout, paragraphs};
-use crate::sweeps::metrics::{self, Statistic, counts};
+use super::{Layout, counts, paragraphs};
+use crate::sweeps::metrics::{self, Estimate, Statistic, Unit};
 use crate::sweeps::{Results, Row, Summary};
 
 /// The statistics that are shown of a distribution that is selected as a whole.
@@ -52,26 +52,56 @@ pub fn metrics_table(results: &Results, style: Style) -> Table {
     Table { cells, notes: notes(results, &columns) }
 }
 
-/// Returns the table and its notes for the terminal.
-pub(super) fn metrics_text(results: &Results, layout: Layout, style: Style) -> String {
+/// Returns the table and its notes for the terminal. It also shows the `counts`.
+pub(super) fn metrics_text(
+    results: &Results,
+    counts: &[counts::Column],
+    layout: Layout,
+    style: Style,
+) -> String {
     if layout.omits_metrics && !layout.has_long_tables {
         return String::new();
     }
     let columns = columns(results, layout, style);
     let mut notes = notes(results, &columns);
-    let table = if columns.is_empty() {
-        String::new()
-    } else if layout.has_long_tables || is_broken_down(&columns) || results.rows().len() == 1 {
+    let is_long = layout.has_long_tables || is_broken_down(&columns) || results.rows().len() == 1;
+    if !is_long && !columns.is_empty() {
+        let mut legend = vec!["in parentheses: 95% confidence interval".to_owned()];
+        if columns.iter().any(|column| has_text(&column.differences)) {
+            legend.push(format!("differences are from {}", baseline(results)));
+        }
+        legend.extend(counts::legend(counts));
+        notes.insert(0, format!("({})", legend.join("; ")));
+        return wide_table(keys(results, layout), &columns, counts, layout, style)
+            + &paragraphs(&notes, style);
+    }
+
+    let mut text = String::new();
+    if !counts.is_empty() {
+        text = counts::table(results, counts, layout, style) + "\n";
+    }
+    if !columns.is_empty() {
         let keys = 1 + keys(results, layout)[0].len();
-        format_table(&long_cells(results, &columns, layout, style), keys, layout, style)
-    } else {
-        let has_differences = columns.iter().any(|column| has_text(&column.differences));
-        let difference = format!("; differences are from {}", baseline(results));
-        let difference = if has_differences { &difference } else { "" };
-        notes.insert(0, format!("(in parentheses: 95% confidence interval{difference})"));
-        wide_table(keys(results, layout), &columns, style)
-    };
-    table + &paragraphs(&notes, style)
+        text += &format_table(&long_cells(results, &columns, layout, style), keys, layout, style);
+    }
+    text + &paragraphs(&notes, style)
+}
+
+/// Formats a statistic without its interval, with the digits that the interval supports.
+pub fn value(statistic: &Statistic, layout: Layout) -> String {
+    if layout.is_full {
+        return metrics::format(statistic.unit, statistic.estimate.without_interval(), "");
+    }
+    let [value, _] = metrics::format_rounded(statistic.unit, statistic.estimate, "");
+    value
+}
+
+fn value_with_interval(unit: Unit, estimate: Estimate, layout: Layout, style: Style) -> String {
+    if layout.is_full {
+        return metrics::format(unit, estimate, dash(style));
+    }
+    let [_, text] = metrics::format_rounded(unit, estimate, dash(style));
+    text
 }
 
 /// Returns the columns that name the rows. The name of the only variant would just widen the table.
@@ -125,12 +155,12 @@ fn columns(results: &Results, layout: Layout, style: Style) -> Vec<Column<'_>> {
     }
 
     for row in results.rows() {
-        let statistics = [row.displayed_statistics(), counts::statistics(row, names)].concat();
+        let statistics = [row.displayed_statistics(), metrics::counts::statistics(row, names)].concat();
         let doubtful = row.tally().metrics.doubtful_percentiles(&results.header.metrics);
         for column in &mut columns {
             let statistic = statistics.iter().find(|statistic| statistic.name == column.name);
             let value = statistic.map(|statistic| {
-                let mut value = metrics::format(statistic.unit, statistic.estimate, dash(style));
+                let mut value = value_with_interval(statistic.unit, statistic.estimate, layout, style);
                 let is_doubtful = statistic.estimate.interval.is_some() && doubtful.contains(&statistic.name);
                 value.extend((is_doubtful && !layout.has_long_tables).then_some(DOUBTFUL));
                 value
@@ -154,7 +184,7 @@ fn difference(row: Row<'_>, statistic: &Statistic, layout: Layout, style: Style)
     if own && other || layout.has_long_tables && (own || other) {
         estimate = estimate.without_interval();
     }
-    Some(metrics::format_difference(statistic.unit, estimate, dash(style)))
+    Some(metrics::in_points(&value_with_interval(statistic.unit, estimate, layout, style)))
 }
 
 /// Names the row, or the rows, that the others are compared with.
@@ -166,7 +196,13 @@ fn baseline(results: &Results) -> String {
 }
 
 /// Formats a table with one line per row. It keeps the columns of a metric together.
-fn wide_table(mut cells: Vec<Vec<String>>, columns: &[Column<'_>], style: Style) -> String {
+fn wide_table(
+    mut cells: Vec<Vec<String>>,
+    columns: &[Column<'_>],
+    counts: &[counts::Column],
+    layout: Layout,
+    style: Style,
+) -> String {
     let keys = cells[0].len();
     let mut groups: Vec<Range<usize>> = Vec::new();
     let metric = |column: &Column<'_>| distribution_name(column.name).unwrap_or(column.name).to_owned();
@@ -177,15 +213,20 @@ fn wide_table(mut cells: Vec<Vec<String>>, columns: &[Column<'_>], style: Style)
             // Percentiles are not paired by seed, so their differences are shown only on request.
             let is_compared = !column.is_implied || column.name.strip_suffix(".mean").is_some();
             if is_compared && has_text(&column.differences) {
-                push_column(
-                    &mut cells,
-                    sanitize(&format!("difference in {}", column.name), style),
-                    &column.differences,
-                );
+                let is_obvious = columns.len() == 1 && !layout.is_full;
+                let heading = if is_obvious {
+                    "difference".to_owned()
+                } else {
+                    format!("difference in {}", column.name)
+                };
+                push_column(&mut cells, sanitize(&heading, style), &column.differences);
             }
         }
         groups.push(start..cells[0].len());
     }
+    let start = cells[0].len();
+    counts::append(&mut cells, &Vec::from_iter(counts));
+    groups.push(start..cells[0].len());
     split_table(&cells, keys, &groups, style)
 }
 

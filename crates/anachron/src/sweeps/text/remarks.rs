@@ -6,25 +6,32 @@ use anachron_report::notice::{Level, Notice, Shown};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
 
-use super::Layout;
-use super::tables::{group_rows, name_rows};
-use crate::sweeps::{Criterion, Results, Row};
+use super::tables::{dash, group_rows, name_rows};
+use super::{Layout, paragraphs};
+use crate::sweeps::{Criterion, Results, Row, metrics};
 
 /// Returns the anomalies and the failures of each row.
-pub(super) fn all_remarks(results: &Results, layout: Layout) -> Vec<String> {
-    let has_phantom = results.rows().any(|row| row.summary().kinds.contains_key(&AnomalyKind::Phantom));
-    let legend = (has_phantom && !layout.is_brief).then(|| {
-        "(A sibling read returns several versions. In JSON, it and a garbage read are both `phantom`.)"
-            .to_owned()
-    });
-    let mut remarks = Vec::new();
+pub(super) fn all_remarks(results: &Results, layout: Layout, style: Style) -> String {
+    let mut text = String::new();
+    let mut has_anomalies = false;
     for row in results.rows() {
         // A campaign of modes lists its anomalies beside their guarantees.
-        remarks.extend(anomalies(row).filter(|_| !layout.is_brief && !results.shows_modes));
-        remarks.extend(failures(results, row));
+        if let Some(anomalies) = anomalies(row, style).filter(|_| !layout.is_brief && !results.shows_modes) {
+            text += &paragraph("Anomalies ", &anomalies, style);
+            has_anomalies = true;
+        }
+        text += &paragraphs(&failures(results, row), style);
     }
-    remarks.extend(legend);
-    remarks
+
+    if has_anomalies {
+        text += &paragraph("", "(A run counts only under the anomaly that is reported for it.)", style);
+    }
+    if !layout.is_brief && results.rows().any(|row| row.summary().kinds.contains_key(&AnomalyKind::Phantom)) {
+        let legend =
+            "(A sibling read returns several versions. In JSON, it and a garbage read are both `phantom`.)";
+        text += &paragraph("", legend, style);
+    }
+    text
 }
 
 pub fn describe_group(cause: &str, runs: u64, seed: u64) -> String {
@@ -39,11 +46,15 @@ pub(crate) fn describe_anomaly(kind: AnomalyKind, runs: u64, seed: u64) -> Strin
 }
 
 /// Lists the kinds of anomaly in a row, unless its failures are grouped by cause.
-fn anomalies(row: Row<'_>) -> Option<String> {
-    let kinds = row.summary().kinds.iter().map(|(&kind, &(runs, seed))| describe_anomaly(kind, runs, seed));
-    let kinds: Vec<String> = kinds.collect();
+fn anomalies(row: Row<'_>, style: Style) -> Option<String> {
+    let mut kinds = Vec::new();
+    for (&kind, &(runs, seed)) in &row.summary().kinds {
+        let share = metrics::anomalies::statistic(row, kind)?;
+        let [_, share] = metrics::format_rounded(share.unit, share.estimate, dash(style));
+        kinds.push(format!("{} in {share}", describe_anomaly(kind, runs, seed)));
+    }
     (row.causes().is_empty() && !kinds.is_empty())
-        .then(|| format!("Anomalies in {}: {}", row.label(), kinds.join(", ")))
+        .then(|| format!("in {}: {}", row.label(), kinds.join(", ")))
 }
 
 /// Describes each kind of failure in one row.

@@ -1,17 +1,12 @@
-//! Formats the counts of a sweep as a table, and names its rows.
+//! Names the rows of a sweep, in tables and in sentences.
 
-use anachron_experiment::assess::Severity;
 use anachron_report::Style;
-use anachron_report::number::{count, thousands, wilson};
-use anachron_report::text::{paragraph, sanitize, split_table};
+use anachron_report::text::{sanitize, split_table};
 
-use super::{Layout, paragraphs};
+use super::Layout;
 use crate::sweeps::header::Case;
 use crate::sweeps::records::unquoted;
 use crate::sweeps::{Results, Row, Summary};
-
-/// The columns of counts: their headings, a line for each row of the sweep, and a legend.
-type Counts = (Vec<Vec<String>>, String);
 
 /// Returns the columns that name the rows: a line of headings, followed by a line for each row. The first column has
 /// the variant, and each further one a varied field.
@@ -78,101 +73,11 @@ pub(in crate::sweeps) fn failed(row: Row<'_>) -> u64 {
     if row.has_few_empty_runs() { row.summary().unsound } else { row.failed() }
 }
 
-/// Returns the counts of a campaign or a chaos sweep, which separate the anomalies that a strategy allows from its bugs.
-fn guarantee_counts(results: &Results, style: Style) -> Counts {
-    let cross = if style.ascii { "X" } else { "✗" };
-    let mut cells = vec![["seeds", cross, "?", "broken", "result"].map(str::to_owned).to_vec()];
-    for row in results.rows() {
-        let seeds = row.summary().seeds;
-        let outside = row.coverage().runs_outside_fault_model();
-        let results = [
-            (row.broken() > 0, "broke its own guarantee"),
-            (row.undecided() > 0, "undecided"),
-            (outside > 0, &format!("{} outside the fault model", count(outside, "run"))),
-            (row.not_linearizable() > 0, "not linearizable, as expected"),
-            (seeds == 0 || row.severity() != Severity::Pass, "too little tested"),
-        ];
-        let result =
-            results.into_iter().find_map(|(applies, text)| applies.then_some(text)).unwrap_or("passed");
-        let [seeds, violations, undecided, broken] =
-            [seeds, row.not_linearizable(), row.undecided(), row.broken()].map(thousands);
-        cells.push(vec![seeds, violations, undecided, broken, result.to_owned()]);
-    }
-    let legend = format!("({cross}: not linearizable; ?: undecided; broken: violates its own guarantee)");
-    (cells, legend)
-}
-
-/// Returns the counts of each row.
-pub(super) fn summary_table(results: &Results, layout: Layout, style: Style) -> String {
-    let first_heading = if results.shows_modes { "mode" } else { "variant" };
-    let (counts, legend) = if results.shows_modes || results.header.chaos.is_some() {
-        guarantee_counts(results, style)
-    } else {
-        verdict_counts(results, style)
-    };
-    let mut cells = key_columns(results, first_heading, layout);
-    let keys = cells[0].len();
-    cells.iter_mut().zip(counts).for_each(|(line, counts)| line.extend(counts));
-    let table = format_table(&cells, keys, layout, style);
-
-    // The headings may take two lines. Any more mean that the table is too wide, so it does without its columns of zeros.
-    let is_zero = |column: &usize| cells[1..].iter().all(|line| line[*column] == "0");
-    let zeros: Vec<usize> = (keys + 2..cells[0].len()).filter(is_zero).collect();
-    if layout.has_long_tables || zeros.is_empty() || table.lines().count() <= cells.len() + 1 {
-        return table + &paragraph("", &legend, style);
-    }
-    let omitted: Vec<&str> = zeros.iter().map(|&column| cells[0][column].as_str()).collect();
-    let note = format!("(0 in every row: {})", omitted.join(", "));
-    for line in &mut cells {
-        for &column in zeros.iter().rev() {
-            line.remove(column);
-        }
-    }
-    format_table(&cells, keys, layout, style) + &paragraphs(&[note, legend], style)
-}
-
 /// Formats a table whose first `keys` columns name its lines.
 pub(super) fn format_table(cells: &[Vec<String>], keys: usize, layout: Layout, style: Style) -> String {
     let columns = cells[0].len();
     let keys = if layout.has_long_tables { columns } else { keys };
     split_table(cells, keys, std::slice::from_ref(&(keys..columns)), style)
-}
-
-fn verdict_counts(results: &Results, style: Style) -> Counts {
-    let (dash, cross) = (dash(style), if style.ascii { "X" } else { "✗" });
-    let heading = ["seeds", cross, "per 1,000 (95%)", "?", "first", "size", "diverged", "stuck", "failed"];
-    let mut cells = vec![heading.map(str::to_owned).to_vec()];
-    for row in results.rows() {
-        let summary = row.summary();
-        // Identical runs are not a random sample, so they have no rate.
-        let has_rate = decided_runs(summary) > 0 && !summary.all_runs_identical();
-        cells.push(vec![
-            thousands(summary.seeds),
-            thousands(summary.violations),
-            if has_rate {
-                wilson(summary.violations, decided_runs(summary)).per_thousand(dash)
-            } else {
-                dash.to_owned()
-            },
-            thousands(summary.undecided),
-            summary.first_violation.map_or(dash.to_owned(), |seed| seed.to_string()),
-            summary.smallest_core.map_or(dash.to_owned(), |size| size.to_string()),
-            if summary.diverged == 0 && row.coverage().is_convergence_unknown {
-                dash.to_owned()
-            } else {
-                thousands(summary.diverged)
-            },
-            thousands(summary.stuck),
-            thousands(failed(row)),
-        ]);
-    }
-    let legend = format!(
-        "({cross}: runs with a violation; 95%: confidence interval; ?: undecided runs; first: first seed with a \
-         violation; size: operations in the smallest counterexample; diverged: runs whose replicas did not converge \
-         after all faults ended; stuck: runs in which no operation completed after all faults ended; failed: runs \
-         with an invariant, liveness or convergence failure, or without successful operations)"
-    );
-    (cells, legend)
 }
 
 pub(super) fn decided_runs(summary: &Summary) -> u64 {

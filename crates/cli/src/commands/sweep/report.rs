@@ -25,6 +25,7 @@ pub(crate) struct Requested<'a> {
     pub junit: Option<&'a Path>,
     pub plot: Option<&'a Path>,
     pub style: &'a PlotArgs,
+    pub summaries: Option<&'a Path>,
     pub is_strict: bool,
 }
 
@@ -125,6 +126,7 @@ impl<'a> Reports<'a> {
             return Ok(Exit::Interrupted);
         }
 
+        super::save_summaries(results, self.requested.summaries)?;
         let is_for_ci = self.is_for_ci();
         let style = self.requested.style.to_style();
         if let Some(files) = self.plot {

@@ -48,6 +48,8 @@ impl View {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Examples {
     None,
+    /// None, and only the first replay command, because the figures are what was asked for.
+    Command,
     /// The most important one, in place of the details of each row and the throughput.
     First,
     All,
@@ -124,7 +126,7 @@ impl Search<'_> {
         if let Some(directory) = self.cases {
             self.save_cases(&sweep, &all, campaign.as_ref(), directory, output)?;
         }
-        if self.examples != Examples::First {
+        if matches!(self.examples, Examples::None | Examples::All) {
             status(&format_throughput(results.runs().saturating_sub(planned.runs()), elapsed));
         }
 
@@ -168,7 +170,7 @@ impl Search<'_> {
         let layout = text::Layout { is_brief, omits_metrics, ..output.layout };
         let totals = text::totals(results, &output.account(), layout, output.style);
         output.text(&totals)?;
-        // Unlike the first table, that of the metrics has no legend to end it.
+        // The example needs a gap after the table of the metrics.
         if is_brief && !omits_metrics && !results.statistic_names().is_empty() {
             output.text("\n")?;
         }
@@ -185,11 +187,12 @@ impl Search<'_> {
             _ => String::new(),
         };
         output.verbatim(&example)?;
+        let commands = results.replay_commands();
         if examples != Examples::First || example.is_empty() {
-            for command in results.replay_commands() {
+            for command in commands.iter().take(if examples == Examples::Command { 1 } else { usize::MAX }) {
                 output.line(&format!("Replay: {command}"))?;
             }
-        } else if results.replay_commands().len() > 1 {
+        } else if commands.len() > 1 {
             output.line("Add `-v` for the other failures.")?;
         }
         let is_plain = results.rows().all(|row| row.broken_guarantees().is_none());
