@@ -36,7 +36,7 @@ use checklist::Subject;
 pub(crate) use faults::FaultClasses;
 pub use named::NamedSubjects;
 pub use notes::CUT_SHORT;
-pub(crate) use notes::{SearchNote, UNREACHABLE};
+pub(crate) use notes::SearchNote;
 pub(crate) use observer::ActivityObserver;
 pub use programs::{Miss, Request};
 pub use warnings::CoverageWarning;

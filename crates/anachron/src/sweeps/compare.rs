@@ -9,7 +9,7 @@ use anachron_experiment::metrics::statistic_names;
 use anachron_experiment::strategy::mode::{Cluster, Object};
 use anachron_experiment::strategy::{Mode, StrategyEntry, built_in_strategies, modes_in};
 use anachron_experiment::{Experiment, campaign};
-use anachron_report::notice::{Account, Failure, Level, Notice, Shown};
+use anachron_report::notice::{Account, Failure, Level, Notice};
 use anachron_report::number::count;
 use anachron_report::plot::{Chart, Panel, Plot, svg};
 use anachron_scenario::{Change, Model};
@@ -168,7 +168,7 @@ impl Comparison {
         }
         for (change, modes) in &self.overrides {
             let text = format!("{}: {change}", modes.join(", "));
-            account.notices.push(Notice::note("adapted-scenario", text).shown(Shown::InResult));
+            account.notices.push(Notice::note("adapted-scenario", text));
         }
         account
     }

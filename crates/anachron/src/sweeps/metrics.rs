@@ -35,6 +35,8 @@ use super::{Error, Results};
 /// The statistics that the name of a distribution selects.
 const WHOLE_DISTRIBUTION: [&str; 6] = [".mean", ".p50", ".p90", ".p99", ".p99.9", ".max"];
 
+const MAX_DECIMALS: u8 = 6;
+
 /// Validates and expands the requested metrics. `all` selects every metric, and custom metrics are always included.
 ///
 /// # Errors
@@ -224,19 +226,19 @@ pub(super) fn format_rounded(unit: Unit, estimate: Estimate, dash: &str) -> [Str
     let (factor, suffix) = display_unit(unit);
     let value = estimate.value * factor;
     let (low, high) = estimate.interval.map_or((value, value), |(low, high)| (low * factor, high * factor));
+    if !high.is_finite() || low >= high || low.abs().max(high.abs()) >= 1000.0 {
+        return [estimate.without_interval(), estimate].map(|estimate| format(unit, estimate, dash));
+    }
+
     let is_enough = |decimals: &u8| {
         let scale = f64::from(10_u32.pow((*decimals).into()));
+        // The interval spans three units of the last digit, unless that takes more than four digits.
+        let is_resolved = (high - low) * scale >= 3.0 || value.abs() * scale >= 1000.0;
         // Rounding must not turn a rare event into none, or into all.
         let hides = |distance: f64| distance != 0.0 && distance.abs() * scale < 1.0;
-        (high - low) * scale >= 3.0 && !hides(value) && !(unit == Unit::Share && hides(100.0 - value))
+        is_resolved && !hides(value) && !(unit == Unit::Share && hides(100.0 - value))
     };
-    let Some(decimals) = (0..=4_u8).find(is_enough).filter(|_| high.is_finite() && high.abs() < 1000.0)
-    else {
-        let text = format(unit, estimate, dash);
-        let value = format(unit, estimate.without_interval(), dash);
-        return [value, text];
-    };
-
+    let decimals = (0..MAX_DECIMALS).find(is_enough).unwrap_or(MAX_DECIMALS);
     let dash = if low < 0.0 { " to " } else { dash };
     let [value, low, high] = [value, low, high].map(|number| {
         let text = format!("{number:.*}", usize::from(decimals));

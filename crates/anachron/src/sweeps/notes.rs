@@ -10,6 +10,7 @@
 use anachron_experiment::CoverageWarning;
 use anachron_experiment::assess::Severity;
 use anachron_experiment::metrics::Distortion;
+use anachron_page::notices::of_coverage;
 use anachron_report::notice::{Level, Notice, Shown};
 use anachron_report::number::{count, thousands};
 
@@ -50,7 +51,7 @@ impl Row<'_> {
 
         let observations =
             self.search_notes().into_iter().filter(|note| self.coverage().is_observation(note));
-        notes.extend(observations.map(|note| self.coverage_notice(Level::Note, &note)));
+        notes.extend(observations.map(|note| of_coverage(self.coverage(), &note, Level::Note)));
         notes
     }
 
@@ -132,7 +133,7 @@ impl Row<'_> {
         for note in self.search_notes().iter().filter(|note| !self.coverage().is_observation(note)) {
             let shown =
                 if self.coverage().follows_from_options(note) { Shown::IfVerbose } else { Shown::Always };
-            notes.push(self.coverage_notice(Level::Note, note).shown(shown));
+            notes.push(of_coverage(self.coverage(), note, Level::Note).shown(shown));
         }
         notes
     }
@@ -160,10 +161,5 @@ impl Row<'_> {
         // A measurement has the environment that its question needs.
         let shown = if self.header().metrics.is_empty() { Shown::Always } else { Shown::IfVerbose };
         Some(Notice::note("no-leader-change", text).shown(shown))
-    }
-
-    /// Converts a warning or a note of the row's coverage.
-    pub(super) fn coverage_notice(self, level: Level, remark: &CoverageWarning) -> Notice {
-        Notice::new(level, self.coverage().code_of(remark), &remark.text).with_hint(&remark.hint)
     }
 }

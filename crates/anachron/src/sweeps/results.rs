@@ -212,6 +212,14 @@ impl Results {
     pub fn replay_commands(&self) -> &[String] {
         &self.replay_commands
     }
+
+    /// Returns the first of the [`replay_commands`](Self::replay_commands) whose row does not pass.
+    #[doc(hidden)]
+    pub fn first_failing_command(&self) -> Option<&str> {
+        let mut commands = self.rows_of_commands.iter().zip(&self.replay_commands);
+        let failing = commands.find(|&(&index, _)| Row { results: self, index }.severity() != Severity::Pass);
+        failing.map(|(_, command)| command.as_str())
+    }
 }
 
 /// The results of one variant at one combination of parameter values.

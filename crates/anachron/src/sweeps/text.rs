@@ -61,12 +61,12 @@ pub fn totals(results: &Results, account: &Account, layout: Layout, style: Style
         counts.retain(|column| {
             column.is_unusual && !results.statistic_names().iter().any(|name| name == column.heading)
         });
-        sections.push(metrics::metrics_text(results, &counts, layout, style));
+        sections.push(metrics::metrics_text(results, &counts, layout, style) + &remarks);
     } else {
         sections.push(counts::table(results, &counts, layout, style));
         sections.push(metrics::metrics_text(results, &[], layout, style));
+        sections.push(remarks);
     }
-    sections.push(remarks);
     sections.retain(|section| !section.is_empty());
     sections.join("\n")
 }

@@ -5,6 +5,7 @@
 use anachron_experiment::CUT_SHORT;
 use anachron_experiment::assess::{Severity, UNANSWERED};
 use anachron_history::describe_unanswered;
+use anachron_page::notices::of_coverage;
 use anachron_report::notice::{Level, Notice};
 use anachron_report::number::{count, thousands};
 
@@ -23,7 +24,7 @@ impl Row<'_> {
         let mut found = coverage.warnings();
         found.retain(|warning| warning.name == CUT_SHORT || !self.accepts(&warning.name));
         let mut warnings: Vec<Notice> =
-            found.iter().map(|warning| self.coverage_notice(Level::Warning, warning)).collect();
+            found.iter().map(|warning| of_coverage(self.coverage(), warning, Level::Warning)).collect();
 
         // The totals of an earlier release have only the count.
         let cut_off = self.summary().cut_off;

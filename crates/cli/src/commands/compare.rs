@@ -113,25 +113,25 @@ fn render(comparison: &Comparison, results: &Results, layout: text::Layout, styl
     let mut lines = cells(comparison, results, layout, dash);
     let mut legend = Vec::new();
     for (column, (heading, meaning)) in COLUMNS.into_iter().enumerate().rev() {
-        // A count of zero or a missing value says nothing, whereas a measured zero has a unit.
-        if !layout.is_full && lines[1..].iter().all(|line| ["0", dash].contains(&&*line[column])) {
+        // A count of zero or a missing value says nothing, whereas a measured zero has a unit. No headline counts the violations.
+        if !layout.is_full
+            && heading != "violations"
+            && lines[1..].iter().all(|line| ["0", dash].contains(&&*line[column]))
+        {
             lines.iter_mut().for_each(|line| drop(line.remove(column)));
         } else if !meaning.is_empty() {
             legend.insert(0, format!("; {heading}: {meaning}"));
         }
     }
 
-    let legend = format!("(read, write: median latency{})", legend.concat());
-    let mut text = split_table(&lines, lines[0].len(), &[], style) + &paragraph("", &legend, style);
-    text += &text::notes(results, style);
-    text.extend(
-        comparison
-            .overrides
-            .iter()
-            .map(|(change, modes)| paragraph("note: ", &format!("{}: {change}", modes.join(", ")), style)),
-    );
     if !results.is_fully_exercised() {
-        text += &paragraph("note: ", Comparison::MARK_LEGEND, style);
+        legend.push(format!("; {}", Comparison::MARK_LEGEND));
     }
-    text
+
+    // A table that is too wide continues below, unless it must keep the form that artefacts have.
+    let columns = lines[0].len();
+    let keys = if layout.is_full { columns } else { 1 };
+    let table = split_table(&lines, keys, std::slice::from_ref(&(keys..columns)), style);
+    let legend = format!("(read, write: median latency{})", legend.concat());
+    table + &paragraph("", &legend, style) + &text::notes(results, style)
 }

@@ -176,7 +176,7 @@ fn compare_keeps_commands_and_marks_rows_that_missed_a_fault() {
     }));
     let output =
         dir.anachron("compare s.json single-leader-synchronous raft-log --seed-count 1 --width 140").run();
-    let output = output.assert_stdout_has("overrides the scenario's option `reads`");
+    let output = output.assert_stderr_has("overrides the scenario's option `reads`");
     output.assert_stderr_has(
         "the command `promote n3` at 300 ms had no effect: the node is already the leader",
     );

@@ -1,5 +1,6 @@
 //! `anachron sweep`: one scenario with many seeds.
 
+mod answers;
 mod figures;
 mod labels;
 mod notices;

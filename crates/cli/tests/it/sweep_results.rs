@@ -257,7 +257,8 @@ fn path_is_not_treated_as_figure_filter() {
 #[test]
 fn strategies_are_compared_under_the_same_faults() {
     let dir = fixture();
-    let args = "compare rough.json raft-read-index abd raft-local --seeds 0..20 --plot price.svg --width 120";
+    let args =
+        "compare rough.json raft-read-index abd raft-local --seeds 0..20 --plot price.svg --width 120 -v";
     let routing = r#"clients.c.node={"round-robin":"nodes"}"#;
     let compared = dir.anachron(args).arg("--set").arg(routing).run().assert_code(0);
     let stale = |name: &str| compared.find_line(name).split_whitespace().rev().nth(3).map(str::to_owned);

@@ -162,6 +162,7 @@ impl Coverage {
                 .filter(|&state| situations.get(state) != Some(&Status::Off))
                 .map(|state| -> &str { state }),
         );
+        missed.retain(|&name| self.notes.iter().flat_map(|note| &note.situations).all(|other| other != name));
         missed.sort_unstable();
         list_note("unreached", "not tested, because no run reached it", &missed)
     }

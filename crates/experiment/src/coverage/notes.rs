@@ -9,9 +9,6 @@ use super::{Coverage, CoverageWarning, FaultClasses};
 #[doc(hidden)]
 pub const CUT_SHORT: &str = "cut-short";
 
-/// The name of the note on the situations that the user's settings rule out. In a saved sweep, it may be marked as a warning.
-pub(crate) const UNREACHABLE: &str = "unreachable-situations";
-
 /// A remark on the runs of a search.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct SearchNote {
@@ -25,6 +22,9 @@ pub(crate) struct SearchNote {
     is_observation: Option<bool>,
     /// The runs that it is about, unless it is about the whole search.
     runs: Option<Runs>,
+    /// The situations of which it says why no run reaches them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) situations: Vec<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -42,6 +42,7 @@ impl SearchNote {
             is_warning: false,
             is_observation: Some(false),
             runs: None,
+            situations: Vec::new(),
         }
     }
 
@@ -53,6 +54,10 @@ impl SearchNote {
     fn is_observation(&self) -> bool {
         // The wording of the releases that stored no kind can no longer change.
         self.is_observation.unwrap_or_else(|| self.text.starts_with("observed"))
+    }
+
+    pub(crate) fn explaining<'a>(self, situations: impl Iterator<Item = &'a str>) -> Self {
+        Self { situations: situations.map(str::to_owned).collect(), ..self }
     }
 
     pub(crate) fn into_warning(self) -> Self {
@@ -73,7 +78,7 @@ impl SearchNote {
 
     /// A saved sweep may have a warning for a check that the user's own settings rule out.
     fn makes_pass_doubtful(&self) -> bool {
-        self.is_warning && ![UNREACHABLE, "recovery"].contains(&&*self.name)
+        self.is_warning && self.name != "recovery"
     }
 
     /// A saved sweep may list the kinds of scenario that its generator has ruled out, although its runs tested the same things.

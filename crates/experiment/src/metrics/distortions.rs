@@ -180,7 +180,7 @@ pub(super) fn context_for<'a>(experiment: &Experiment, wanted: &'a [String]) -> 
     }
     let is_generated =
         experiment.world.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
-    if !all.is_empty() && is_generated && !experiment.measurement.has_rate() {
+    if !all.is_empty() && is_generated && !experiment.measurement.settings.benchmark {
         all.push(Context::of_run(HAS_REMEDY, |_| proportion(1, 1)));
     }
     all

@@ -34,7 +34,8 @@ impl Situation {
         Self { conditions, ..self }
     }
 
-    /// Lists what a run needs in order to reach it. If the user's values leave no run with all of that, a note says so.
+    /// Lists what a run needs in order to reach it. If the user's values leave no run with all of that, `--strict` fails,
+    /// unless only their choice of faults is the reason.
     #[must_use]
     pub const fn needs(self, needs: &'static [Need]) -> Self {
         Self { needs, ..self }

@@ -66,7 +66,7 @@ pub(super) fn metrics_text(
     let mut notes = notes(results, &columns);
     let is_long = layout.has_long_tables || is_broken_down(&columns) || results.rows().len() == 1;
     if !is_long && !columns.is_empty() {
-        let mut legend = vec!["in parentheses: 95% confidence interval".to_owned()];
+        let mut legend = vec!["with 95% confidence intervals".to_owned()];
         if columns.iter().any(|column| has_text(&column.differences)) {
             legend.push(format!("differences are from {}", baseline(results)));
         }

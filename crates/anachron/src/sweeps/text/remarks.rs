@@ -107,9 +107,12 @@ pub fn notes(results: &Results, style: Style) -> String {
     hints.iter().fold(text, |text, hint| text + &paragraph("hint: ", hint, style))
 }
 
-/// States the first of some notes that differ only in their figures, and names the rows of the others.
+/// Of some notes that differ only in their figures, states the one whose first figure is largest, and names the other rows.
 fn describe_similar(results: &Results, similar: &[(Notice, Row<'_>)]) -> String {
-    let text = &similar[0].0.text;
+    let first_figure =
+        |text: &str| text.split(|c: char| !c.is_ascii_digit()).find_map(|digits| digits.parse::<u64>().ok());
+    let texts = similar.iter().map(|(note, _)| &note.text);
+    let text = texts.rev().max_by_key(|text| first_figure(text)).expect("a group has a note");
     let [same, others] = [true, false].map(|is_same| {
         let rows = similar.iter().filter(|(other, _)| (other.text == *text) == is_same);
         name_rows(results, &rows.map(|(_, row)| *row).collect::<Vec<_>>())

@@ -48,7 +48,7 @@ impl View {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Examples {
     None,
-    /// None, and only the first replay command, because the figures are what was asked for.
+    /// None, and only the replay command of the first failure, because the figures are what was asked for.
     Command,
     /// The most important one, in place of the details of each row and the throughput.
     First,
@@ -188,8 +188,12 @@ impl Search<'_> {
         };
         output.verbatim(&example)?;
         let commands = results.replay_commands();
-        if examples != Examples::First || example.is_empty() {
-            for command in commands.iter().take(if examples == Examples::Command { 1 } else { usize::MAX }) {
+        if examples == Examples::Command {
+            results
+                .first_failing_command()
+                .map_or(Ok(()), |command| output.line(&format!("Replay: {command}")))?;
+        } else if examples != Examples::First || example.is_empty() {
+            for command in commands {
                 output.line(&format!("Replay: {command}"))?;
             }
         } else if commands.len() > 1 {
@@ -219,7 +223,9 @@ impl Search<'_> {
             let hint = "to distinguish that from a bug, sweep without them";
             output.notify(Notice::note("named-assumptions", text).with_hint(hint));
         }
-        render::note_harmless_replays(results, output);
+        if examples != Examples::Command {
+            render::note_harmless_replays(results, output);
+        }
         Ok(())
     }
 

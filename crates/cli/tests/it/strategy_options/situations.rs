@@ -27,7 +27,7 @@ fn account(entry: &StrategyEntry, command: &str) -> [usize; 2] {
         let is_reached = output.stdout.contains(&format!("%  {name} ("))
             && !output.stdout.contains(&format!("%  {name} (0 "));
         let mut gaps = output.stderr.lines().filter(|line| line.contains(": not tested, "));
-        let is_named = gaps.any(|line| line.split([':', ';']).any(|item| item.trim() == name));
+        let is_named = gaps.any(|line| line.split([':', ';', ',']).any(|item| item.trim() == name));
         assert!(is_reached != is_named, "{command}: {name}\n{}{}", output.stdout, output.stderr);
         counts[usize::from(is_named)] += 1;
     }
@@ -86,17 +86,36 @@ fn a_short_search_passes_strict_and_lists_only_its_gaps() {
 }
 
 #[test]
-fn an_unreachable_situation_is_a_note() {
+fn an_unreachable_situation_fails_strict() {
     for (arguments, situation) in [
         ("single-leader --set strategy.options.failover=manual --chaos=2", "leader change"),
         ("raft --chaos --set strategy.options.snapshot_after=1000000", "snapshot installed"),
+        ("raft --chaos --faults crash --set strategy.options.snapshot_after=1000000", "snapshot installed"),
         ("lamport --chaos --set strategy.options.tombstone_grace=1h", "tombstone purged"),
     ] {
         let command = format!("campaign --strategy {arguments} --seed-count 3 --strict -v");
         let (code, output) = run(&command);
-        assert!(code == 0 && output.contains(&format!("{situation}, which needs")), "{command}: {output}");
+        assert!(code == 5 && output.contains(&format!("{situation}, which needs")), "{command}: {output}");
+        assert_eq!(
+            run(&format!("{command} --set allow_idle.unreachable-situations=intended")).0,
+            0,
+            "{command}"
+        );
     }
     assert_eq!(run("campaign --strategy lamport --chaos --set strategy.options.tombstone_grace=80ms --seed-count 1 --strict").0, 0);
+}
+
+#[test]
+fn a_situation_that_the_named_faults_rule_out_is_a_note() {
+    let dir = crate::harness::TestDir::new();
+    dir.write(
+        "s.json",
+        r#"{"engine": 4, "strategy": {"name": "single-leader", "options": {"replication": "semi-synchronous"}},
+            "clients": [{"name": "c", "count": 3, "workload": {"operations": 20, "think_time": "50ms"}}],
+            "fault_plan": {"kinds": {"partition": {"every": "400ms", "lasting": "100ms"}}}}"#,
+    );
+    let output = dir.anachron("sweep s.json --chaos=3 --seed-count 5 --strict").run().assert_code(0);
+    output.assert_stderr_has("your choice of faults rules it out: leader change");
 }
 
 #[test]

@@ -35,7 +35,7 @@ fn each_row_is_one_line_with_a_column_per_field() {
             assert!(table[1..].iter().zip(&keys).all(|(line, key)| line.starts_with(key)), "{stdout}");
             headings.extend(&table[0][3..]);
         }
-        assert!(headings.contains(&"seeds") && headings.contains(&"stale-reads"), "{stdout}");
+        assert!(headings.contains(&"violations") && headings.contains(&"stale-reads"), "{stdout}");
         headings.retain(|heading| heading.starts_with("latency"));
         headings.dedup();
         assert_eq!(

@@ -2,10 +2,11 @@
 //!
 //! What the runs themselves have not done is known only afterwards, from their [`Coverage`](crate::Coverage).
 
-use anachron_scenario::Check;
+use anachron_scenario::{Check, OperatorAction, Scenario};
+use anachron_vocabulary::{NodeId, OperatorCommand, VirtualTime};
 
-use super::Chaos;
-use crate::coverage::{SearchNote, UNREACHABLE};
+use super::{Chaos, Given};
+use crate::coverage::SearchNote;
 use crate::strategy::description::{Need, Situation};
 use crate::strategy::mode::{Cluster, RequiredLinks};
 use crate::swarm::{Kind, Rng, Stream};
@@ -39,34 +40,67 @@ impl Chaos<'_> {
         notes
     }
 
-    /// Returns a note if the guarantees of the user's configuration are about a situation that no run can reach.
-    fn unreachable(&self) -> Option<SearchNote> {
-        let own = self.given?.subject()?;
-        let mut problems = Vec::new();
-        for situation in own.description.situations.iter().filter(|situation| situation.applies_to(own)) {
-            if let Some(need) = self.need_of_every_run(situation) {
-                problems.push(format!("{}, which needs {}", situation.name, need.describe()));
-            }
-        }
-        if problems.is_empty() {
-            return None;
-        }
+    /// Names the situations that the guarantees of the user's configuration are about, and that no run can reach.
+    ///
+    /// That is a warning, unless the user's choice of faults is the reason: naming some faults is meant to exclude others.
+    fn unreachable(&self) -> Vec<SearchNote> {
+        let Some(own) = self.given.and_then(Given::subject) else { return Vec::new() };
+        let situations = own.description.situations.iter().filter(|situation| situation.applies_to(own));
+        let unmet =
+            situations.filter_map(|situation| Some((situation.name, self.need_of_every_run(situation)?)));
+        let (by_faults, by_options): (Vec<_>, Vec<_>) =
+            unmet.partition(|(_, need)| self.needs_other_faults(need));
 
-        let text = format!("not tested, because your settings rule it out: {}", problems.join("; "));
-        Some(SearchNote::new(UNREACHABLE, &text, ""))
+        let describe = |name, cause, hint, unmet: &[(&str, &Need)]| {
+            let problems =
+                unmet.iter().map(|(situation, need)| format!("{situation}, which needs {}", need.describe()));
+            let text =
+                format!("not tested, because {cause} it out: {}", problems.collect::<Vec<_>>().join("; "));
+            let situations = unmet.iter().map(|&(situation, _)| situation);
+            (!unmet.is_empty()).then(|| SearchNote::new(name, &text, hint).explaining(situations))
+        };
+        let note = describe("ruled-out-by-faults", "your choice of faults rules", "", &by_faults);
+        let remedy = "name fewer values, or add what is missing";
+        let warning = describe("unreachable-situations", "your settings rule", remedy, &by_options);
+        note.into_iter().chain(warning.map(SearchNote::into_warning)).collect()
     }
 
     /// Returns a prerequisite of a situation that the last draft lacks, unless some draft has them all.
     fn need_of_every_run(&self, situation: &Situation) -> Option<&'static Need> {
         let mut missing = None;
-        for seed in 0..REACHABILITY_DRAFTS {
-            let rng = &mut Rng::unscaled(seed, Stream::Theme);
-            let theme = self.sample_theme(seed, rng);
-            let scenario = self.compose(seed, theme, self.sample_feature(seed, theme), rng).scenario;
+        for scenario in self.drafts() {
             let subject = self.full.declared.subject(&scenario, &scenario.variants[0])?;
             missing = Some(situation.missing_need(subject)?);
         }
         missing
+    }
+
+    /// Returns whether the user has named the faults, and a draft would meet `need` with those that the seed chooses.
+    fn needs_other_faults(&self, need: &Need) -> bool {
+        if !self.given.is_some_and(Given::fixes_faults) {
+            return false;
+        }
+        let unrestricted = Self { given: None, ..*self };
+        self.drafts().zip(unrestricted.drafts()).any(|(mut scenario, other)| {
+            scenario.faults = other.faults;
+            // A search promotes nodes as part of its faults, but only if the strategy has manual failover.
+            let promotion =
+                OperatorAction { at: VirtualTime::ZERO, node: NodeId(0), command: OperatorCommand::Promote };
+            scenario.operator.push(promotion);
+            self.full
+                .declared
+                .subject(&scenario, &scenario.variants[0])
+                .is_some_and(|subject| need.is_met(subject))
+        })
+    }
+
+    /// Draws the scenarios that show what the search can reach.
+    fn drafts(&self) -> impl Iterator<Item = Scenario> {
+        (0..REACHABILITY_DRAFTS).map(|seed| {
+            let rng = &mut Rng::unscaled(seed, Stream::Theme);
+            let theme = self.sample_theme(seed, rng);
+            self.compose(seed, theme, self.sample_feature(seed, theme), rng).scenario
+        })
     }
 
     /// Returns a note on the checks that run, but cannot fail.

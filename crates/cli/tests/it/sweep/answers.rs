@@ -1,0 +1,124 @@
+//! The default output of a measurement: its table, its anomalies, and the notes on misleading figures.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value as Json;
+
+use crate::harness::{TestDir, anachron};
+
+const DISTORTIONS: [&str; 5] =
+    ["omitted-operations", "redirects", "first-election", "idle-clients", "different-pace"];
+
+fn summaries(command: &str) -> Vec<Json> {
+    let mut records = anachron(&format!("{command} --output jsonl")).run().json_objects();
+    records.retain(|record| record["kind"] == "sweep");
+    assert!(!records.is_empty(), "{command}");
+    records
+}
+
+/// Returns the codes of the notes on the workload in the last row of a sweep.
+fn distortions(flags: &str) -> BTreeSet<&'static str> {
+    let last = summaries(&format!("sweep --faults none --seed-count 6 {flags}")).pop().unwrap();
+    let has = |code: &&str| last["notices"].as_array().unwrap().iter().any(|notice| notice["code"] == *code);
+    DISTORTIONS.into_iter().filter(has).collect()
+}
+
+#[test]
+fn a_note_depends_on_the_runs_and_on_the_selected_metric() {
+    for (flags, expected) in [
+        ("--strategy abd --loss 30% --metric latency.write.ok.mean", &["omitted-operations"][..]),
+        ("--strategy abd --loss 30% --metric completed", &[]),
+        ("--strategy abd --metric latency.write.ok.mean", &[]),
+        ("--strategy raft --metric latency.write.ok.p50", &["redirects"]),
+        ("--strategy raft --metric latency.write.ok.p50 --set clients.c.node=leader", &[]),
+        ("--strategy raft --metric latency,throughput --benchmark", &[]),
+        ("--strategy raft --metric stale-reads", &[]),
+        ("--strategy lamport --latency 10ms,200ms --metric stale-reads --benchmark", &[]),
+        ("--strategy lamport --latency 10ms,200ms --metric stale-reads", &["different-pace"]),
+        ("--strategy lamport --vary cluster.network.latency=10ms,20ms --metric stale-reads", &[]),
+        ("--strategy lamport --nodes 3,5 --metric stale-reads", &[]),
+        ("--strategy lamport --duration 4s --metric every-1s:throughput", &["idle-clients"]),
+    ] {
+        assert_eq!(distortions(flags), expected.iter().copied().collect(), "{flags}");
+    }
+}
+
+#[test]
+fn a_first_election_is_named_unless_the_warm_up_covers_it() {
+    let dir = TestDir::new();
+    dir.write(
+        "s.json",
+        r#"{"duration": "2s", "strategy": "raft",
+            "clients": [{"name": "c", "count": 2, "timeout": "20ms", "workload": {"operations": 60, "think_time": "20ms"}}]}"#,
+    );
+    let has_note = |flags: &str| {
+        let output = dir.anachron(&format!("sweep s.json --seed-count 4 --metric completed {flags}")).run();
+        output.stdout.contains("during the first election")
+    };
+    assert!(has_note(""));
+    assert!(!has_note("--set measurement.warm_up=1s"));
+}
+
+#[test]
+fn nine_rows_take_twenty_lines_and_the_plot_has_their_caution() {
+    let dir = TestDir::new();
+    let sweep = "sweep --strategy single-leader,lamport,raft --nodes 3,5,9 --faults none --metric latency.write.ok.mean";
+    let output = dir.anachron(&format!("{sweep} --seed-count 10 --plot p.svg")).run();
+    assert!(output.stdout.lines().count() <= 20, "{}", output.stdout);
+    output.assert_stdout_has("redirects account for").assert_stdout_has("`--benchmark`");
+    assert!(dir.read("p.svg").contains("redirects") && dir.read("p.svg").contains("--benchmark"));
+}
+
+#[test]
+fn the_share_of_an_anomaly_is_that_of_the_runs_that_report_it() {
+    for flags in ["", "--chaos"] {
+        let dir = TestDir::new();
+        let sweep = format!("sweep --strategy lamport --faults partition --seed-count 30 {flags}");
+        let output = dir.anachron(&format!("{sweep} --metric anomalies --out s.jsonl --output jsonl")).run();
+        let records = output.json_objects();
+        let mut expected: BTreeMap<&str, u32> = BTreeMap::new();
+        for anomaly in records.iter().filter_map(|record| record["anomaly"].as_str()) {
+            *expected.entry(anomaly).or_default() += 1;
+        }
+        assert!(expected.len() > 1, "{sweep}: {expected:?}");
+
+        let summary = records.last().unwrap();
+        assert_eq!(summary["anomalies"].as_object().unwrap().len(), expected.len());
+        let table = dir.anachron("merge s.jsonl --out s.csv").run().stdout;
+        for (kind, runs) in expected {
+            let (entry, metric) =
+                (&summary["anomalies"][kind], &summary["measures"][format!("anomalies.{kind}")]);
+            let [low, value, high] = ["low", "value", "high"].map(|field| entry[field].as_f64().unwrap());
+            assert!((value - f64::from(runs) / 30.0).abs() < 1e-9 && low < value && value < high, "{entry}");
+            assert_eq!(metric["high"], entry["high"]);
+            assert!(table.contains(kind) && dir.read("s.csv").contains(&format!("{kind}={runs}")), "{table}");
+        }
+        assert!(!table.contains("write-skew"), "{table}");
+    }
+}
+
+#[test]
+fn a_plot_does_not_overwrite_a_csv_file_of_the_user() {
+    let dir = TestDir::new();
+    let sweep = "sweep --strategy raft --seed-count 1 --plot mine.svg";
+    dir.anachron(sweep).run().assert_code(0);
+    dir.anachron(sweep).run().assert_code(0);
+    dir.write("mine.csv", "a,b\n");
+    dir.anachron(sweep).run().assert_code(2).assert_stderr_has("mine.csv");
+    assert_eq!(dir.read("mine.csv"), "a,b\n");
+}
+
+#[test]
+fn an_artefact_of_another_release_is_compared_by_its_summaries() {
+    let dir = TestDir::new();
+    dir.write("commands.txt", "anachron sweep --strategy lamport --seed-count 3 --metric stale-reads\n");
+    dir.anachron("artefact a commands.txt --without-binary").run().assert_code(0);
+    assert!(dir.read("a/output-1.jsonl").contains("stale-reads"));
+    dir.anachron("reproduce ./a").run().assert_code(0);
+
+    let manifest = dir.read("a/artefact.json").replace(env!("CARGO_PKG_VERSION"), "99.0.0");
+    dir.write("a/artefact.json", manifest.replace("--seed-count 3", "--seed-count 3 -v"));
+    dir.anachron("reproduce ./a").run().assert_code(0).assert_stdout_has("formats output-1.txt differently");
+    dir.write("a/artefact.json", manifest.replace("--seed-count 3", "--seed-count 4"));
+    dir.anachron("reproduce ./a").run().assert_code(4).assert_stdout_has("output-1.jsonl differs");
+}
