@@ -83,8 +83,11 @@ pub enum Detail {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Pace {
-    /// Anomalies are counted and weaker levels are searched for until the time limit.
+    /// Anomalies are counted and weaker levels are searched for until the time limit, and a violation does not end the check of
+    /// other objects.
     Exhaustive,
+    /// Weaker levels are searched for until the time limit. Anomalies are counted until that becomes expensive.
+    Full,
     /// Both get a number of steps that is proportional to the verdict's, and only the counterexample that the text shows is
     /// minimized. The report is then fit only for text.
     Brief,
@@ -127,7 +130,7 @@ impl Default for Checker {
             certify: false,
             verify: false,
             detail: Detail::default(),
-            pace: Pace::Exhaustive,
+            pace: Pace::Full,
             syntax: Syntax::default(),
             model_file: None,
             observer: None,

@@ -251,6 +251,7 @@ impl Task {
 
     fn minimize(&self) -> Minimize {
         match (self.is_brief(), self.checker.all_levels) {
+            _ if self.checker.pace == Pace::Exhaustive => Minimize::EveryOfAll,
             (false, _) => Minimize::Every,
             (true, true) => Minimize::Earliest,
             (true, false) => Minimize::EarliestOfFew,
@@ -408,7 +409,7 @@ impl Task {
 
     /// Returns whether the work after the verdict is limited in steps. A guarantee may use every object's counterexample.
     fn is_brief(&self) -> bool {
-        self.checker.pace != Pace::Exhaustive && self.guarantee().is_none()
+        matches!(self.checker.pace, Pace::Brief | Pace::VerdictFirst) && self.guarantee().is_none()
     }
 
     /// Returns the work that the verdict took: one step for each operation and each configuration.
@@ -416,18 +417,18 @@ impl Task {
         self.parsed.history.records.len() as u64 + verdict.configurations()
     }
 
-    fn counting_steps(&self, verdict: &HistoryVerdict) -> u64 {
-        if self.checker.pace == Pace::Exhaustive {
-            u64::MAX
-        } else if verdict.parts.iter().any(|part| part.verdict.kind() == VerdictKind::Undecided) {
-            self.verdict_steps(verdict) / VERDICT_STEPS_PER_PARTIAL_COUNTING_STEP
-        } else {
-            MIN_COUNTING_STEPS + self.verdict_steps(verdict) / VERDICT_STEPS_PER_COUNTING_STEP
+    fn counting_steps(&self, verdict: &HistoryVerdict) -> Option<u64> {
+        let is_partial = verdict.parts.iter().any(|part| part.verdict.kind() == VerdictKind::Undecided);
+        match self.checker.pace {
+            Pace::Exhaustive => None,
+            Pace::Full => Some(u64::MAX),
+            _ if is_partial => Some(self.verdict_steps(verdict) / VERDICT_STEPS_PER_PARTIAL_COUNTING_STEP),
+            _ => Some(MIN_COUNTING_STEPS + self.verdict_steps(verdict) / VERDICT_STEPS_PER_COUNTING_STEP),
         }
     }
 
     fn retry_steps(&self, verdict: &HistoryVerdict) -> u64 {
-        if self.checker.pace == Pace::Exhaustive {
+        if matches!(self.checker.pace, Pace::Exhaustive | Pace::Full) {
             return u64::MAX;
         }
         MIN_RETRY_STEPS + self.verdict_steps(verdict) * RETRY_STEPS_PER_VERDICT_STEP

@@ -319,14 +319,15 @@ fn validate(args: &CheckArgs) -> Result<(), CliError> {
 fn pace(args: &CheckArgs, format: args::Format) -> Pace {
     let needs_evidence = args.verify || args.certificate.is_some() || args.report.is_some();
     match format {
-        args::Format::Human if !args.exhaustive && !needs_evidence => {
+        _ if args.exhaustive => Pace::Exhaustive,
+        args::Format::Human if !needs_evidence => {
             if args.histories() == 1 {
                 Pace::VerdictFirst
             } else {
                 Pace::Brief
             }
         }
-        _ => Pace::Exhaustive,
+        _ => Pace::Full,
     }
 }
 

@@ -532,6 +532,33 @@ fn only_the_text_limits_the_count_of_anomalies() {
 }
 
 #[test]
+fn exhaustive_decides_every_key_and_counts_every_anomaly() {
+    let mut lines = String::new();
+    let mut add = |client: i64, key: &str, f: &str, field: &str, value: i64, call: i64| {
+        let line =
+            json!({ "client": client, "key": key, "f": f, field: value, "call": call, "return": call + 2 });
+        writeln!(lines, "{line}").expect("writing to a String cannot fail");
+    };
+    // Every read of `a` misses one of seven concurrent increments, which makes the count expensive.
+    for round in 0..40 {
+        (1..=7).for_each(|client| add(client, "a", "increment", "arg", client, 10 * round));
+        add(0, "a", "read", "ret", 28 * (round + 1) - 1, 10 * round + 4);
+    }
+    // `b` is correct, but too long for the first pass.
+    for round in 0..5_000 {
+        add(8, "b", "increment", "arg", 1, 10 * round);
+        add(8, "b", "read", "ret", round + 1, 10 * round + 4);
+    }
+
+    let dir = TestDir::new();
+    dir.write("h.jsonl", lines);
+    let [brief, exhaustive] = ["", " --exhaustive"]
+        .map(|flags| dir.anachron(&format!("check h.jsonl{flags}")).run().assert_code(1).stdout);
+    assert!(!brief.contains("40 of 5,040") && brief.contains("undecided"), "{brief}");
+    assert!(exhaustive.contains("  40 of 5,040 reads") && !exhaustive.contains("undecided"), "{exhaustive}");
+}
+
+#[test]
 fn levels_that_follow_the_verdict_are_the_same() {
     let dir = TestDir::new();
     dir.write("h.jsonl", stale_keys(80));
