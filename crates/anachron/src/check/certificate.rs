@@ -51,12 +51,11 @@ impl Checker {
         }
 
         let (notes, note_texts) = (input.0.parsed.notes.clone(), input.notes());
-        let mut dependence = self.with_settings_of(certificate, &input).find_dependence(claim, &mut input);
+        let doubts = self.with_settings_of(certificate, &input).find_dependence(claim, &mut input);
         let result = verify(certificate, input);
-        if result.is_err() {
-            // Only a verified claim is a verdict.
-            dependence = Dependence::default();
-        }
+        // Only a verified claim is a verdict.
+        let (verdict, mut dependence) =
+            if result.is_ok() { (claim.into(), doubts) } else { (Verdict::Undecided, Dependence::default()) };
         if let Ok(verified) | Err(VerifyError::Inconclusive { verified, .. }) = &result
             && verified.assumes_failed_cas_observed
         {
@@ -66,8 +65,7 @@ impl Checker {
         let conclusion = if is_total { "constant total".to_owned() } else { claim.to_string() };
         let (summary, judgement) = self.conclude(&result, claim, &(conclusion + &dependence.qualification()));
         let mut notices = Vec::from_iter(judgement);
-        notices
-            .extend(reader_notices(&notes, if result.is_ok() { claim.into() } else { Verdict::Undecided }));
+        notices.extend(reader_notices(&notes, verdict));
         notices.extend(IgnoredFields::from_notes(&notes).notice().map(|notice| notice.shown(Shown::Always)));
         notices.extend(dependence.notices);
 
@@ -99,12 +97,8 @@ impl Checker {
         let readings = Readings::take(input);
         let mut dependence =
             if claim == VerdictKind::Linearizable { self.find_doubts(input) } else { Dependence::default() };
-        readings.compare(
-            self,
-            claim.into(),
-            || can_copy(input.history(), self.limits.memory),
-            &mut dependence,
-        );
+        let is_room = || can_copy(input.history(), self.limits.memory);
+        readings.compare(self, claim.into(), is_room, &mut dependence);
         dependence
     }
 

@@ -249,10 +249,10 @@ impl Checker {
 
         let checker = self.clone().strict(false);
         let input = Input::parse(bytes, &checker.read_options)?;
-        let warnings =
-            input.notices(Verdict::Pass).into_iter().filter(|notice| notice.level == Level::Warning);
-        let doubts = warnings.chain(checker.find_doubts(&input).notices).map(|notice| notice.lines() + "\n");
-        let doubts: String = doubts.collect();
+        let mut doubts = input.notices(Verdict::Pass);
+        doubts.retain(|notice| notice.level == Level::Warning);
+        doubts.extend(checker.find_doubts(&input).notices);
+        let doubts = doubts.iter().map(Notice::lines).collect::<Vec<_>>().join("\n");
         let comment = |text: String, line| text + "# " + &sanitize(line, Style::default()) + "\n";
         Ok(doubts.lines().fold(if doubts.is_empty() { mapping } else { mapping + "\n" }, comment))
     }

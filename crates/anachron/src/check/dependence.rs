@@ -15,6 +15,7 @@ use anachron_history::format::Ambiguities;
 use anachron_report::notice::{Level, Notice};
 use serde_json::json;
 
+use super::account::join_hints;
 use super::{Error, OperationId, Setting, Syntax, Verdict};
 
 /// The assumptions on which a verdict depends. It is empty if all readings agree.
@@ -133,12 +134,8 @@ impl Dependence {
 
     /// Fails if there is a doubt that a strict check rejects.
     pub(super) fn require_no_warning(&self) -> Result<(), Error> {
-        match self.notices.iter().find(|notice| notice.level == Level::Warning) {
-            Some(Notice { text, hint, .. }) => Err(Error::Unchecked(
-                hint.lines().fold(text.clone(), |message, hint| message + "\nhint: " + hint),
-            )),
-            None => Ok(()),
-        }
+        let warning = self.notices.iter().find(|notice| notice.level == Level::Warning);
+        warning.map_or(Ok(()), |warning| Err(Error::Unchecked(join_hints(warning, "\nhint: "))))
     }
 
     /// Returns the words that continue a headline, which are empty if the verdict depends on no assumption.

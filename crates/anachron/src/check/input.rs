@@ -189,7 +189,7 @@ impl Input {
     ///
     /// [`Report::notes`]: super::Report::notes
     pub fn notes(&self) -> Vec<String> {
-        self.0.parsed.notes.iter().filter(|note| is_shown(note)).map(ToString::to_string).collect()
+        self.notices(Verdict::Undecided).into_iter().map(|notice| notice.text).collect()
     }
 
     /// Returns the [`notes`](Self::notes) as notices. Their levels are those for a history with this verdict.

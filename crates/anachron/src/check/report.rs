@@ -24,7 +24,7 @@ use anachron_history::format::EventTimes;
 use anachron_report::ReportInput;
 use anachron_report::notice::Notice;
 
-use super::account::sentence;
+use super::account::join_hints;
 use super::analysis::{Deadline, Levels, Verification, Wording};
 use super::dependence::Dependence;
 use super::ignored::IgnoredFields;
@@ -260,8 +260,9 @@ impl Report {
 
     /// Returns caveats: how the input was interpreted, what the verdict depends on, and which phases ran out of time.
     pub fn notes(&self) -> &[String] {
-        self.note_texts
-            .get_or_init(|| self.notes.iter().chain(&self.dependence.notices).map(sentence).collect())
+        self.note_texts.get_or_init(|| {
+            self.notes.iter().chain(&self.dependence.notices).map(|notice| join_hints(notice, "; ")).collect()
+        })
     }
 
     /// Returns the paths of the file's fields that the verdict does not cover, including those declared as ignored.
@@ -356,7 +357,7 @@ impl fmt::Display for Report {
         f.write_str(&anachron_report::text::fold(&self.text(style), style.width))?;
         self.remarks().try_for_each(|notice| {
             let lead = format!("{}: ", notice.level.name());
-            f.write_str(&anachron_report::text::paragraph(&lead, &sentence(&notice), style))
+            f.write_str(&anachron_report::text::paragraph(&lead, &join_hints(&notice, "; "), style))
         })
     }
 }

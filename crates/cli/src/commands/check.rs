@@ -94,13 +94,6 @@ struct Command<'a> {
     client_files: ClientFiles,
 }
 
-/// A history that has been checked.
-enum Checked {
-    Report(Box<Report>, EvidenceFiles),
-    /// Standard input, which was checked as it arrived.
-    Stream(Box<Summary>),
-}
-
 impl<'a> Command<'a> {
     fn new(args: &'a CheckArgs, checker: Checker, output: &'a mut Output) -> Self {
         let widths = args.files.iter().map(|path| text::width(&quote_path(path, output.style)));
@@ -129,45 +122,44 @@ impl<'a> Command<'a> {
         for path in args.files[..args.histories()].iter().take_while(|_| !interrupted()) {
             // Show each result before starting on the next file. The last one waits for the notices about all files.
             self.output.release()?;
-            match self.check_one(path) {
-                Ok(Some(Checked::Report(report, files))) => self.print_and_save(path, *report, files)?,
-                Ok(Some(Checked::Stream(summary))) => self.print_stream(*summary)?,
-                Ok(None) => break,
-                Err(refusal) => match refusal.report(path, self.output)? {
-                    Exit::Usage => self.tally.unreadable += 1,
-                    // The next file would run out of memory too.
-                    _ => break,
-                },
+            if let Err(refusal) = self.check_one(path) {
+                // After any other error, such as a lack of memory, the next file would fare no better.
+                let Exit::Usage = refusal.report(path, self.output)? else { break };
+                self.tally.unreadable += 1;
             }
         }
         if args.histories() > 1 { self.print_totals(guarantee) } else { Ok(()) }
     }
 
-    /// Checks one history, without holding it in memory if possible. Returns `None` after an interrupt.
-    fn check_one(&mut self, path: &Path) -> Result<Option<Checked>, Refusal> {
+    /// Checks one history, without holding it in memory if possible, and prints the result.
+    fn check_one(&mut self, path: &Path) -> Result<(), Refusal> {
         let (args, style) = (self.args, self.output.style);
         let mut buffered_stdin = None;
         if args.files.len() == 1 && is_stdin(path) && args.can_stream() {
-            let (checker, _progress) = with_progress(&self.checker, path, style);
+            let (checker, progress) = with_progress(&self.checker, path, style);
             match stream::follow(&checker, args.lag, self.output)?.into_buffered() {
                 Ok(bytes) => buffered_stdin = Some(bytes),
                 Err(rest) => {
-                    return Ok(Some(Checked::Stream(Box::new(rest.finish().map_err(stream::refuse)?))));
+                    let summary = rest.finish().map_err(stream::refuse)?;
+                    drop(progress);
+                    return Ok(self.print_stream(summary)?);
                 }
             }
         } else if !args.merge
             && let Some(report) = large_file::check_if_large(&self.checker, path, args, style)
         {
-            return Ok(Some(Checked::Report(Box::new(report), EvidenceFiles::open(args)?)));
+            return Ok(self.print_and_save(path, report, EvidenceFiles::open(args)?)?);
         }
         if interrupted() {
-            return Ok(None);
+            return Ok(());
         }
 
         let input = self.read(path, buffered_stdin)?;
         // An error is no pass, so none of these is a warning that doubts one.
         let notices = input.notices(Verdict::Undecided);
-        self.check_input(path, input).map(Some).map_err(|refusal| Refusal { notices, ..refusal })
+        let (report, files) =
+            self.check_input(path, input).map_err(|refusal| Refusal { notices, ..refusal })?;
+        Ok(self.print_and_save(path, report, files)?)
     }
 
     /// Reads a history into memory. `buffered_stdin` holds it if standard input has already been read.
@@ -182,7 +174,7 @@ impl<'a> Command<'a> {
         }
     }
 
-    fn check_input(&mut self, path: &Path, input: Input) -> Result<Checked, Refusal> {
+    fn check_input(&mut self, path: &Path, input: Input) -> Result<(Report, EvidenceFiles), Refusal> {
         let (args, style) = (self.args, self.output.style);
         self.client_files.add(input.history());
         large_file::ensure_memory(path, input.history(), args, style)?;
@@ -195,7 +187,7 @@ impl<'a> Command<'a> {
         // Open the files first, so that a bad path does not waste a long check.
         let files =
             if input.history().is_vacuous() { EvidenceFiles::default() } else { EvidenceFiles::open(args)? };
-        Ok(Checked::Report(Box::new(run_checker(&self.checker, path, args, style, input)?), files))
+        Ok((run_checker(&self.checker, path, args, style, input)?, files))
     }
 
     /// Adds the account of one history to the command's, and returns the index of its subject. `text` renders the result.
@@ -218,8 +210,7 @@ impl<'a> Command<'a> {
         let subject = self.add(account, || report.text(Style::default()));
         self.print_report(path, &mut report, subject)?;
         if let Err(error) = files.save(path, &report, self.args, self.output) {
-            let Some(notice) = failure_notice(&error, "not-written") else { return Err(error) };
-            self.output.notify(notice);
+            self.output.notify(failure_notice(&error, "not-written").ok_or(error)?);
         }
         if self.args.histories() == 1 {
             // The process is about to exit, and freeing a large history would take a tenth of its run time.

@@ -43,8 +43,8 @@ impl Refusal {
     pub(crate) fn report(self, path: &Path, output: &mut Output) -> Result<Exit, CliError> {
         let Self { error, record, mut notices } = self;
         let Some(failure) = failure_notice(&error, "no-verdict") else { return Err(error) };
-        let (file, texts) = (path.display().to_string(), notices.iter().map(|notice| notice.text.clone()));
-        let texts: Vec<String> = texts.collect();
+        let file = path.display().to_string();
+        let texts: Vec<String> = notices.iter().map(|notice| notice.text.clone()).collect();
 
         // The error is printed below with its excerpt of the file, which a remark would omit.
         notices.insert(0, failure.shown(Shown::InResult));
