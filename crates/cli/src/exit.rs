@@ -52,7 +52,7 @@ pub(crate) enum Context {
     BrokenTest,
 }
 
-/// The exit codes that differ from that of the [`Severity`]. The first row that applies wins. `docs/reference/output.md` has the
+/// The exit codes that differ from that of the [`Severity`]. The first row that applies wins. `docs/output.md` has the
 /// same table.
 const EXCEPTIONS: [(Context, &[Severity], Exit); 5] = {
     use Severity::{Empty, Failure, Pass, Undecided, Violation};

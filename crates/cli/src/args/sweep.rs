@@ -122,7 +122,7 @@ pub(crate) struct SweepArgs {
     pub metrics: Vec<String>,
     /// Define a custom metric, e.g. 'slow = took > 50ms where f = read'
     ///
-    /// May be repeated. See docs/reference/metrics.md for the syntax.
+    /// May be repeated. See docs/metrics.md for the syntax.
     #[arg(long, value_name = "NAME=EXPR", value_parser = CustomMetric::parse, help_heading = "Metrics")]
     pub define: Vec<CustomMetric>,
     /// Baseline for comparing metrics: a variant or PATH=VALUE [default: the first row]

@@ -1,4 +1,4 @@
-//! Every command reports the same findings for a run, apart from the differences that `docs/reference/output.md` lists.
+//! Every command reports the same findings for a run, apart from the differences that `docs/output.md` lists.
 
 use std::collections::{BTreeMap, BTreeSet};
 
