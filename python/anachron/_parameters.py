@@ -1,4 +1,10 @@
-"""Converts the values of scenario fields to command-line text, and varied fields to data frame columns."""
+"""Converts the values of scenario fields to command-line text, and varied fields to data frame columns.
+
+`vary` also accepts NumPy arrays, `Fraction` and `timedelta` values, and a flag takes a range, a NumPy array or a
+pandas Series as a list. In the results, a varied duration keeps its text but sorts by length, and the column
+`PATH_ms` has it in milliseconds. A scenario that is a dict must list any empirical delays itself, instead of naming
+a file.
+"""
 
 from __future__ import annotations
 
