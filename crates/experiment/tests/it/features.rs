@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::Experiment;
-use anachron_experiment::assess::Assessor;
+use anachron_experiment::assess::{Assessor, Recording};
 use anachron_experiment::check::Limits;
 use anachron_experiment::strategy::Configured;
 use anachron_node::{Context, Disk, OperatorCommand, Replica, Request, View};
@@ -45,8 +45,13 @@ fn violated_rules(file: &Json, actual: &Json) -> BTreeSet<&'static str> {
         let mislabelled = experiment.strategy.declared().attach(nodes);
         experiment.strategy = Experiment::with_strategy(mislabelled, &scenario, &variant).unwrap().strategy;
 
-        let run =
-            Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, seed);
+        let interrupted = AtomicBool::new(false);
+        let [run, searched] = [Recording::Account, Recording::States].map(|recording| {
+            Assessor { recording, ..Assessor::new(&experiment, Limits::default(), &interrupted) }
+                .run(&experiment, seed)
+        });
+        // A search follows handoffs and purges in the run itself, instead of always repeating it.
+        assert_eq!(searched.assessment.findings(), run.assessment.findings(), "seed {seed}");
         rules.extend(run.assessment.findings().iter().map(|finding| finding.rule));
     }
     rules
