@@ -19,8 +19,8 @@ const MAX_GROWTH_PERCENT: u64 = 5;
 
 /// The commands that record the histories for [`COMMANDS`].
 const PREPARATIONS: [&str; 2] = [
-    "run --strategy raft --model cas-register --operations 5000 --keys 4 --history linearizable.jsonl",
-    "run --strategy lamport --operations 5000 --keys 4 --history violation.jsonl",
+    "run --strategy raft --model cas-register --operations 20000 --keys 4 --history linearizable.jsonl",
+    "run --strategy lamport --operations 30000 --keys 4 --history violation.jsonl",
 ];
 
 /// Each of these takes long enough that starting the process is a small part of it.
