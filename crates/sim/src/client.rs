@@ -42,7 +42,7 @@ pub(crate) struct Client<'w> {
     source: OperationSource<'w>,
     selector: NodeSelector,
     /// If reads and updates are routed separately, the selector of the kind that the latest operation did not have.
-    spare_selector: Option<NodeSelector>,
+    spare_selector: Option<Box<NodeSelector>>,
     /// Whether `selector` is the one for reads.
     is_reading: bool,
     /// Random stream for node selection and backoff. The workload has a separate stream so that retries do
@@ -147,7 +147,8 @@ impl<'w> Client<'w> {
         let source = OperationSource::new(id, &plan.workload, repeats_mix, keys, streams.workload(id));
         let mut random = streams.client(id);
         let selector = NodeSelector::new(&plan.choice, || network.nodes_by_latency(id), &mut random);
-        let spare_selector = settings.first_read_node.and_then(|node| selector.starting_at(node));
+        let spare_selector =
+            settings.first_read_node.and_then(|node| selector.starting_at(node)).map(Box::new);
         Self {
             id,
             session: id,
@@ -221,7 +222,7 @@ impl<'w> Client<'w> {
     ) -> Action {
         let deadline = self.plan.retry.deadline.map_or(VirtualTime::MAX, |limit| now + limit);
         let first_node = self.source.scripted_node();
-        if let Some(spare) = &mut self.spare_selector
+        if let Some(spare) = self.spare_selector.as_deref_mut()
             && operation.is_read() != self.is_reading
         {
             std::mem::swap(&mut self.selector, spare);
