@@ -84,7 +84,7 @@ def test_formats_agree_on_every_metric(variant: str, scenario: Path, tmp_path: P
         "rate = took > 9ms",
     ]
     files = ["--out", tmp_path / "out.csv", "--plot", tmp_path / "plot.svg"]
-    compact = anachron("sweep", scenario, *options, *files, "--width", 200)
+    compact = anachron("sweep", scenario, *options, *files, "-v", "--width", 200)
     terminal = anachron("sweep", scenario, *options, "--long-tables", "--width", 200)
     lines = anachron("sweep", scenario, *options, "--output", "jsonl").splitlines()
     [record] = [record for record in map(json.loads, lines) if record["kind"] == "sweep"]

@@ -241,3 +241,26 @@ def test_a_directory_continues_under_its_saved_version_of_chaos(tmp_path: Path) 
     whole = an.sweep(strategy="raft", seeds=4, chaos=1)
     assert continued.summary.equals(whole.summary)
     assert '"chaos":1' in continued.file.read_text()
+
+
+def test_a_sweep_shows_what_it_has_not_tested() -> None:
+    sweep = an.sweep(strategy="raft", chaos=True, faults="none", seeds=3)
+    (note,) = [notice for notice in sweep.notices if notice.code == "absent-faults"]
+    assert (note.level, note.subject) == ("note", "raft")
+    assert note.text in str(sweep)
+    assert note.text in sweep._repr_html_()
+
+
+def test_the_summary_has_the_share_of_each_anomaly() -> None:
+    summary = an.sweep(strategy=["lamport", "raft"], faults="partition", seeds=20).summary
+    shares = summary.filter(regex=r"^anomalies\.[a-z-]+$")
+    assert list(shares.sum(axis=1)) == pytest.approx(list(summary["rate"]))
+    assert summary["rate"][0] > 0
+    assert (summary["anomalies.stale-read_high"] > summary["anomalies.stale-read"]).all()
+
+
+def test_a_list_of_seeds_and_a_csv_file_have_clear_errors() -> None:
+    with pytest.raises(an.InputError, match="a count or a range"):
+        an.sweep(strategy="raft", seeds=[1, 5])
+    with pytest.raises(an.InputError, match="read_csv"):
+        _ = an.Sweep("all.csv").summary

@@ -110,6 +110,12 @@ fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option
 /// lines.
 fn has_recorded_values(recorded: &str, reproduced: &str, delimiter: u8) -> bool {
     let [mut old, new] = [recorded, reproduced].map(|text| table_values(text, delimiter));
+    // Releases differ in their notices, which are counted in the last column of a sweep's summaries.
+    if old.first().and_then(|names| names.last()).is_some_and(|name| name == "notices") {
+        for row in &mut old {
+            row.pop();
+        }
+    }
     let (Some(old_names), Some(new_names)) = (old.first(), new.first()) else { return old == new };
     let mut columns: Vec<usize> = Vec::new();
     for name in old_names {
@@ -224,6 +230,7 @@ mod tests {
             (plot, "measure,variant,value,share\nm,\"a,b\",2,\nm.cdf,a,2,1\n", false),
             (plot, "measure,variant\nm,\"a,b\"\n", false),
             (plot, "measure,variant,value\n", false),
+            ("variant,notices\na,1\n", "variant,notices\na,2\n", true),
             (runs, "variant,added,seed\na,0,1\n", true),
             (runs, "variant,seed\na,1\na,2\n", false),
         ] {

@@ -93,10 +93,16 @@ fn has_same_fields(recorded: &Json, reproduced: &Json) -> bool {
         let is_context = name.starts_with('#')
             || ["caveats", "notices", "notes"].contains(&name.as_str())
             || name == "warnings" && recorded.get("random_faults").is_some();
+        // A state file has the length and the checksum of its CSV file, which may gain columns and is compared by itself.
+        let is_csv_prefix = name == "table" && value.get("checksum").is_some();
         if name == "differences" {
             return is_same_value(&without_bounds_of_shares(value), &reproduced[name]);
         }
-        is_scenario_hash || is_context || is_ignored || is_same_value(value, &reproduced[name])
+        is_scenario_hash
+            || is_csv_prefix
+            || is_context
+            || is_ignored
+            || is_same_value(value, &reproduced[name])
     })
 }
 
@@ -414,6 +420,14 @@ mod tests {
     fn explore_output_of_the_first_release_is_recognized() {
         assert_eq!(extract_from_stdout("explore", "✗ stale read after 7 steps: 744 states in 9 ms"), ["7"]);
         assert_eq!(extract_from_stdout("explore", "✓ no violation in all 6,960 states in 2 s"), ["6,960"]);
+    }
+
+    #[test]
+    fn a_state_file_may_cover_a_longer_table() {
+        let state =
+            |bytes, seed| format!(r#"{{"next_seed":{seed},"table":{{"bytes":{bytes},"checksum":"a"}}}}"#);
+        assert_eq!(is_same_json(&state(10, 4), &state(20, 4)), Some(true));
+        assert_eq!(is_same_json(&state(10, 4), &state(10, 5)), Some(false));
     }
 
     #[test]

@@ -16,6 +16,7 @@ use std::fs;
 use std::io::Write as _;
 use std::path::Path;
 
+use anachron_experiment::CoverageWarning;
 use anachron_experiment::metrics::{distribution_name, exact_name};
 use anachron_report::number::count;
 use anachron_report::plot::{Chart, Measured, Panel, PanelSettings, Plot, Rendered, Settings, render};
@@ -23,7 +24,7 @@ use anachron_report::plot::{Chart, Measured, Panel, PanelSettings, Plot, Rendere
 use super::header::{Case, Header};
 use super::metrics::{Statistic, Unit, counts, display_unit};
 use super::records::parameter_number;
-use super::{Criterion, Error, Results, Row};
+use super::{Criterion, Error, Results, Row, text};
 use crate::output::{OutputFile, Outputs};
 pub use image::ImageFile;
 use roles::{Dimension, Roles};
@@ -341,6 +342,7 @@ impl Plotter<'_> {
             ));
         }
         notes.extend(distortion_note(self.results));
+        notes.extend(idle_fault_note(self.results));
         let threshold = self.results.shared_max_wait();
         notes.extend(threshold.map(|wait| format!("A wait of {wait} or more counts as unavailable.")));
         notes
@@ -383,6 +385,14 @@ impl Plotter<'_> {
     fn unit(&self, name: &str) -> Option<Unit> {
         self.rows.iter().find_map(|row| row.statistic(name)).map(|statistic| statistic.unit)
     }
+}
+
+/// Returns a sentence if some rows show no effect of a fault only because it did not act.
+fn idle_fault_note(results: &Results) -> Option<String> {
+    let has_idle_fault =
+        |row: &Row<'_>| row.coverage().warnings().iter().any(CoverageWarning::is_about_idle_fault);
+    let rows: Vec<Row<'_>> = results.rows().filter(has_idle_fault).collect();
+    (!rows.is_empty()).then(|| format!("A fault had no effect in {}.", text::name_rows(results, &rows)))
 }
 
 /// Returns a sentence on how the workload has affected the plotted metrics, if it has.

@@ -20,7 +20,7 @@ pub use metrics::{Table, metrics_table, value};
 pub(crate) use remarks::describe_anomaly;
 pub use remarks::{describe_group, notes};
 pub use tables::dash;
-pub(super) use tables::failed;
+pub(super) use tables::{failed, name_rows};
 
 /// What [`totals`] prints, and how.
 #[derive(Clone, Copy, Default)]

@@ -40,7 +40,7 @@ pub(super) fn group_rows<K: PartialEq, T>(items: impl Iterator<Item = (K, T)>) -
 }
 
 /// Names some rows in a sentence. If fields are varied, a variant or a value stands for all of its rows.
-pub(super) fn name_rows(results: &Results, rows: &[Row<'_>]) -> String {
+pub(in crate::sweeps) fn name_rows(results: &Results, rows: &[Row<'_>]) -> String {
     let is_varied = results.rows().len() > results.variants().len();
     if is_varied && rows.len() == results.rows().len() {
         return "all rows".to_owned();

@@ -122,3 +122,17 @@ fn an_artefact_of_another_release_is_compared_by_its_summaries() {
     dir.write("a/artefact.json", manifest.replace("--seed-count 3", "--seed-count 4"));
     dir.anachron("reproduce ./a").run().assert_code(4).assert_stdout_has("output-1.jsonl differs");
 }
+
+#[test]
+fn a_plot_names_the_rows_whose_fault_had_no_effect() {
+    let dir = TestDir::new();
+    let has_note = |faults: &str| {
+        dir.anachron(&format!(
+            "sweep --strategy lamport,raft --faults {faults} --seed-count 12 --plot p.svg"
+        ))
+        .run();
+        dir.read("p.svg").contains("A fault had no effect")
+    };
+    assert!(has_note("partition/clock-skew"));
+    assert!(!has_note("partition/drops"));
+}
