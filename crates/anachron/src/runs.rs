@@ -63,8 +63,6 @@ pub use anachron_experiment::{Coverage, CoverageWarning};
 #[doc(hidden)]
 pub use anachron_page::strategy_line;
 pub use anachron_trace::Fingerprint;
-#[doc(hidden)]
-pub use coverage::warnings_text;
 pub use html::Html;
 pub use report::{Report, Status};
 #[doc(hidden)]

@@ -22,7 +22,6 @@
 #[cfg(unix)]
 mod allocator;
 mod args;
-mod caveats;
 mod ci;
 mod commands;
 mod diagnostic;

@@ -166,12 +166,6 @@ fn locale_is_unicode() -> bool {
 /// Whether notes are limited to ASCII. This is global because threads without an [`Output`] also print notes.
 static ASCII_NOTES: AtomicBool = AtomicBool::new(false);
 
-/// Prints a message to stderr, and keeps it for the command's report.
-pub(crate) fn note(message: &str) {
-    crate::caveats::record(message);
-    write_stderr(message);
-}
-
 /// Prints the error that ends a command to stderr.
 pub(crate) fn error(message: &str) {
     write_stderr(&format!("error: {message}"));

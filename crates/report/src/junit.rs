@@ -15,6 +15,7 @@
 //! Every duration is zero: cases share threads, so the time of a single case is meaningless, but some viewers require one.
 
 use std::io;
+use std::slice::Iter;
 
 use quick_xml::Writer;
 use quick_xml::events::BytesText;
@@ -70,39 +71,18 @@ impl Outcome {
 
 /// Returns a JUnit XML document with the given suites.
 pub fn document(name: &str, suites: &[Suite]) -> String {
-    document_with_output(name, suites, &|_| None)
+    document_with_outputs(name, suites, &[])
 }
 
-/// Like [`document`], with the standard output of each case of each suite. An empty one is omitted.
-pub(crate) fn document_with_outputs(name: &str, suites: &[Suite], outputs: &[Vec<String>]) -> String {
-    let all: Vec<_> = suites.iter().flat_map(|suite| &suite.cases).zip(outputs.iter().flatten()).collect();
-    let output = |case: &Case| {
-        all.iter()
-            .find(|(other, _)| std::ptr::eq(*other, case))
-            .map(|(_, text)| (*text).clone())
-            .filter(|text| !text.is_empty())
-    };
-    document_with_output(name, suites, &output)
-}
-
-/// The standard output of each case that has any.
-type CaseOutput<'a> = &'a dyn Fn(&Case) -> Option<String>;
-
-/// Like [`document`], but `output` returns the standard output of each case.
-#[doc(hidden)]
-pub fn document_with_output(name: &str, suites: &[Suite], output: CaseOutput<'_>) -> String {
+/// Like [`document`], with the standard output of each case, in the order of the suites. An empty one is omitted.
+pub(crate) fn document_with_outputs(name: &str, suites: &[Suite], outputs: &[String]) -> String {
     let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
-    write(&mut writer, name, suites, output).expect("writing to a Vec cannot fail");
+    write(&mut writer, name, suites, outputs).expect("writing to a Vec cannot fail");
     let body = String::from_utf8(writer.into_inner()).expect("the document is UTF-8");
     format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{body}\n")
 }
 
-fn write(
-    writer: &mut Writer<Vec<u8>>,
-    name: &str,
-    suites: &[Suite],
-    output: CaseOutput<'_>,
-) -> io::Result<()> {
+fn write(writer: &mut Writer<Vec<u8>>, name: &str, suites: &[Suite], outputs: &[String]) -> io::Result<()> {
     let all: Vec<&Case> = suites.iter().flat_map(|suite| &suite.cases).collect();
     let counts = counts(&all);
     writer
@@ -112,12 +92,17 @@ fn write(
         .with_attributes(counts[..3].iter().map(|(attribute, number)| (*attribute, &**number)))
         .with_attribute(ZERO_TIME)
         .write_inner_content(|writer| {
-            suites.iter().try_for_each(|suite| write_suite(writer, suite, output))
+            let mut outputs = outputs.iter();
+            suites.iter().try_for_each(|suite| write_suite(writer, suite, &mut outputs))
         })?;
     Ok(())
 }
 
-fn write_suite(writer: &mut Writer<Vec<u8>>, suite: &Suite, output: CaseOutput<'_>) -> io::Result<()> {
+fn write_suite(
+    writer: &mut Writer<Vec<u8>>,
+    suite: &Suite,
+    outputs: &mut Iter<'_, String>,
+) -> io::Result<()> {
     let counts = counts(&suite.cases.iter().collect::<Vec<_>>());
     let file = suite.cases.first().map(|case| escape_controls(&case.file)).filter(|file| !file.is_empty());
     writer
@@ -127,10 +112,10 @@ fn write_suite(writer: &mut Writer<Vec<u8>>, suite: &Suite, output: CaseOutput<'
         .with_attributes(counts.iter().map(|(attribute, number)| (*attribute, &**number)))
         .with_attribute(ZERO_TIME)
         .write_inner_content(|writer| {
-            suite
-                .cases
-                .iter()
-                .try_for_each(|case| write_case(writer, &suite.name, case, output(case).as_deref()))
+            suite.cases.iter().try_for_each(|case| {
+                let output = outputs.next().map(String::as_str).filter(|output| !output.is_empty());
+                write_case(writer, &suite.name, case, output)
+            })
         })?;
     Ok(())
 }

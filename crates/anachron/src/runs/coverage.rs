@@ -6,7 +6,7 @@ use anachron_experiment::{Coverage, CoverageWarning, Ending, RunResult};
 use anachron_page::notices;
 use anachron_report::Style;
 use anachron_report::notice::{Level, Notice};
-use anachron_report::text::{paragraph, sanitize};
+use anachron_report::text::paragraph;
 use anachron_scenario::Variant;
 
 use super::advice::MAX_STEPS;
@@ -72,14 +72,4 @@ impl Report<'_> {
         let notes = notes.filter(|note| note.name == "crashes" || self.coverage.is_observation(note));
         notes.map(|note| notices::of_coverage(&self.coverage, &note, Level::Note)).collect()
     }
-}
-
-/// Renders warnings with their hints. `subject` names the runs that they are about, and may be empty.
-#[doc(hidden)]
-pub fn warnings_text(subject: &str, warnings: &[CoverageWarning]) -> String {
-    let separator = if subject.is_empty() { "" } else { ": " };
-    let lines = warnings.iter().flat_map(|warning| {
-        [format!("warning: {subject}{separator}{}", warning.text), format!("hint: {}", warning.hint)]
-    });
-    lines.map(|line| sanitize(&line, Style::default()) + "\n").collect()
 }

@@ -32,18 +32,16 @@ impl Account {
     /// A case that passes has them in its standard output, after its summary.
     pub fn junit(&self, name: &str) -> String {
         let mut suites: Vec<Suite> = Vec::new();
-        let mut outputs: Vec<Vec<String>> = Vec::new();
+        let mut outputs = Vec::new();
         for subject in &self.subjects {
             let names = [&subject.group, &self.title];
             let suite = names.into_iter().find(|name| !name.is_empty()).unwrap_or(&subject.name);
-            if suites.last().is_none_or(|last| last.name != *suite) {
-                suites.push(Suite { name: suite.clone(), cases: Vec::new() });
-                outputs.push(Vec::new());
-            }
             let (case, output) = self.test_case(subject);
-            let last = suites.len() - 1;
-            suites[last].cases.push(case);
-            outputs[last].push(output);
+            match suites.last_mut().filter(|last| last.name == *suite) {
+                Some(last) => last.cases.push(case),
+                None => suites.push(Suite { name: suite.clone(), cases: vec![case] }),
+            }
+            outputs.push(output);
         }
         junit::document_with_outputs(name, &suites, &outputs)
     }

@@ -14,7 +14,7 @@ use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::exit_on_signal;
 use crate::output::{Ci, Output, status};
 use crate::output_target::{OutputTarget, display_path};
-use crate::{caveats, source, study};
+use crate::{source, study};
 
 /// The files and checks that `sweep`, `campaign` and `merge` have in common.
 pub(crate) struct Requested<'a> {
@@ -188,12 +188,5 @@ fn write(
     if results.runs() > 0 && (style.is_some() || is_varied || !results.statistic_names().is_empty()) {
         grid.plot = Some(results.plot(&style.unwrap_or_default()));
     }
-    target.write(|file| grid.write(file))
-}
-
-/// Writes the report of a catalogue, with the caveats that the command has printed.
-pub(crate) fn write_with_caveats(target: OutputTarget, mut grid: Grid) -> Result<(), CliError> {
-    // The page shows the first section beside the results.
-    grid.sections.insert(0, Section::from_text("Warnings", &caveats::finish()));
     target.write(|file| grid.write(file))
 }
