@@ -27,42 +27,53 @@ use crate::proof::Relaxation;
 use crate::search::instance::Instance;
 use crate::{Budget, Subhistory, Verdict};
 
-/// The number of configurations that a generic machine is assumed to need for a violation. Minimization runs on that machine,
-/// and its work is proportional to the search's, which here is far too little.
-const MIN_GENERIC_COST: u64 = 250_000;
+/// The least cost, in configurations, that a violation reports to the minimizer, whose budget is proportional to it.
+///
+/// The minimizer runs on the generic machine, which needs far more configurations than the register's search has used. The value
+/// is a compromise: it suffices for a few clients, and does not delay the verdict for long if there are many.
+const MIN_MINIMIZATION_COST: u64 = 250_000;
 
 /// Returns the verdict and the number of configurations explored, or `None` if the object is not such a key.
 pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Option<(Verdict, u64)> {
-    let record = |id: OperationId| subhistory.history.record(id);
-    let is_supported = subhistory.is_register() && subhistory.ids.iter().all(|&id| fits_register(record(id)));
-    if !is_supported || !subhistory.ids.iter().any(|&id| needs_value(record(id))) {
+    let records = || subhistory.ids.iter().map(|&id| subhistory.history.record(id));
+    if !subhistory.is_register() || !records().all(fits_register) || !records().any(needs_value) {
         return None;
     }
 
-    let records: Vec<Record> = subhistory.ids.iter().map(|&id| without_query(record(id))).collect();
-    let Relaxation { history, ids, model } =
+    let (mut result, explored) = search_as_register(subhistory, budget)?;
+    if let RawVerdict::Violation(Evidence::Stuck { cost, .. }) = &mut result {
+        *cost = MIN_MINIMIZATION_COST.max(*cost);
+    }
+
+    // The verifier accepts only evidence that holds for the commands as they were recorded, so minimize it on those.
+    let (mut machine, operations) = compile_object(subhistory);
+    Some((result.into_verdict(&mut machine, &operations, budget), explored))
+}
+
+/// Relaxes the key to a register that keeps the conditions on its presence, and searches that. Also returns the number of
+/// configurations explored.
+fn search_as_register(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Option<(RawVerdict, u64)> {
+    let record = |id: OperationId| subhistory.history.record(id);
+    let records: Vec<Record> = subhistory.ids.iter().map(|&id| query_as_failed_cas(record(id))).collect();
+
+    // The relaxed history numbers its operations afresh. `original_ids` maps each back to the recorded one.
+    let Relaxation { history, ids: original_ids, model } =
         Relaxation::new(subhistory.ids.iter().copied().zip(&records), subhistory.model)?;
     let relaxed = Subhistory { model, ..subhistory.derived(&history) };
-    let conditional = relaxed.ids.iter().copied().filter(|id| needs_value(record(ids[id.index()])));
+    let conditional = relaxed.ids.iter().copied().filter(|id| needs_value(record(original_ids[id.index()])));
     let (machine, mut operations) = compile_register(&relaxed, &conditional.collect::<Vec<_>>());
     for operation in &mut operations {
-        operation.id = ids[operation.id.index()];
+        operation.id = original_ids[operation.id.index()];
     }
 
     let cells = Cells::from_register(&machine);
     let instance = Instance::new(&machine, &operations);
     let mut registers = Registers::new(&cells, &instance);
-    let mut result = registers.search_briefly(budget).unwrap_or_else(|| {
+    let result = registers.search_briefly(budget).unwrap_or_else(|| {
         let mut versions = versions::split_values(&machine, &operations).merge_unread();
         registers.search(None, &mut versions.machine, &versions.operations, budget)
     });
-
-    // The verifier accepts only a counterexample that holds for the commands as they were recorded.
-    if let RawVerdict::Violation(Evidence::Stuck { cost, .. }) = &mut result {
-        *cost = MIN_GENERIC_COST.max(*cost);
-    }
-    let (mut machine, operations) = compile_object(subhistory);
-    Some((result.into_verdict(&mut machine, &operations, budget), registers.explored))
+    Some((result, registers.explored))
 }
 
 /// Returns whether an operation neither appends nor uses an entity tag, of which a register knows nothing.
@@ -81,7 +92,7 @@ fn needs_value(record: &Record) -> bool {
 }
 
 /// Replaces a query that found a value, which the relaxation would omit, with a failed compare-and-set.
-fn without_query(record: &Record) -> Record {
+fn query_as_failed_cas(record: &Record) -> Record {
     let query = Command { returns: Returns::Existed, ..Command::new(Operation::Read) };
     if Command::decode(&record.operation) != Some(query) || !needs_value(record) {
         return record.clone();
