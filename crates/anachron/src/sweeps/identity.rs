@@ -18,6 +18,7 @@ use crate::scenarios::{DESCRIPTION_FIELDS, Error, Source};
 
 /// Each line has comma-separated scenario IDs, and an object that maps JSON pointers to their text in early development builds.
 /// When a description is reworded for the first time, its old text must be added here; the test below checks that.
+/// The same holds for a corrected list of the invariants that a variant violates, which changes no run.
 const RELEASED_DESCRIPTIONS: &str = include_str!("descriptions-0.1.0.txt");
 
 pub(super) struct Hashes {
@@ -136,9 +137,11 @@ mod tests {
         for id in ids.collect::<std::collections::BTreeSet<_>>() {
             let scenario = to_json(&Source::load(id).expect(id));
             for pointer in released_descriptions(id).keys() {
-                assert!(scenario.pointer(pointer).is_some_and(Json::is_string), "{id}: {pointer}");
+                assert!(scenario.pointer(pointer).is_some(), "{id}: {pointer}");
                 let is_description = match pointer.split('/').collect::<Vec<_>>()[1..] {
-                    ["faults", _, "label"] | ["variants", _, "title" | "notice"] => true,
+                    ["faults", _, "label"]
+                    | ["variants", _, "title" | "notice"]
+                    | ["variants", _, "expect", "breaks"] => true,
                     [field, ..] => DESCRIPTION_FIELDS.contains(&field),
                     [] => false,
                 };
