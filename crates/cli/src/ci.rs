@@ -58,7 +58,8 @@ fn command(annotation: &Annotation) -> String {
     let escape_property = |value: &str| escape_data(value).replace(':', "%3A").replace(',', "%2C");
     // GitHub converts an absolute path to one relative to the repository.
     let location = annotation.location.as_ref().and_then(|Location { file, line, column }| {
-        let file = std::path::absolute(file).ok().filter(|file| file.exists())?;
+        // On Windows, a canonical path starts with `\\?\`, which the runner does not convert.
+        let file = if cfg!(windows) { std::path::absolute(file) } else { file.canonicalize() }.ok()?;
         Some(format!("file={},line={line},col={column},", escape_property(&file.to_string_lossy())))
     });
     let (title, message) = (escape_property(&annotation.title), escape_data(&annotation.message));

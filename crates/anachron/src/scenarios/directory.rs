@@ -80,7 +80,7 @@ pub fn scenario_files_with(
         }
         match other_json(&file).map(|value| contains_scenario(&value)) {
             Some(false) => {
-                notify(Notice::note("other-json", format!("skipped `{name}`, which is not a scenario")))
+                notify(Notice::note("other-json", format!("skipped `{name}`, which is not a scenario")));
             }
             Some(true) if !is_strict => {
                 let text = format!("skipped `{name}`, which is not a scenario, but contains one");

@@ -303,7 +303,7 @@ impl Evaluator<'_> {
                 Ok(case) => _ = cases.insert(seed, case),
                 Err(ShrinkError::Interrupted) => break,
                 Err(error) => {
-                    self.notify(&Notice::note("case-not-saved", format!("{run} was not saved: {error}")))
+                    self.notify(&Notice::note("case-not-saved", format!("{run} was not saved: {error}")));
                 }
             }
         }

@@ -260,19 +260,16 @@ impl Render for Exploration<'_> {
             Status::Violation | Status::Failure => mark(false, style),
             _ => "?",
         };
-        let mut verdict = format!("{sign} {}", self.summary());
-        match search.report.outcome {
+        let remark = match search.report.outcome {
             Outcome::Sound if !search.report.answered => {
-                verdict += "\n  No client received a result, so nothing was checked."
+                "\n  No client received a result, so nothing was checked."
             }
             Outcome::Stopped => {
-                verdict = format!(
-                    "{verdict}\n  The search is incomplete: it stopped after {}.",
-                    count(self.states(), "state")
-                )
+                &format!("\n  The search is incomplete: it stopped after {}.", count(self.states(), "state"))
             }
-            _ => {}
-        }
+            _ => "",
+        };
+        let verdict = format!("{sign} {}{remark}", self.summary());
         let mut lines = vec![
             text::sanitize(&format!("{}{separator}{}", variant.name, variant.title), style),
             sizes.join(", "),

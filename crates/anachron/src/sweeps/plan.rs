@@ -73,7 +73,9 @@ impl Sweep {
         {
             notices.push(Notice::note("omitted-service-time", text).with_hint(hint));
         }
-        notices.into_iter().for_each(|notice| sweep.notify(notice));
+        for notice in notices {
+            sweep.notify(notice);
+        }
         sweep.with_storage(options, resumed, None)
     }
 

@@ -118,7 +118,9 @@ fn render(comparison: &Comparison, results: &Results, layout: text::Layout, styl
             && heading != "violations"
             && lines[1..].iter().all(|line| ["0", dash].contains(&&*line[column]))
         {
-            lines.iter_mut().for_each(|line| drop(line.remove(column)));
+            for line in &mut lines {
+                line.remove(column);
+            }
         } else if !meaning.is_empty() {
             legend.insert(0, format!("; {heading}: {meaning}"));
         }

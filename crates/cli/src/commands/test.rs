@@ -166,9 +166,9 @@ fn run_one<'a>(test: &'a Test, seed: Option<u64>, output: &Output) -> Result<Tes
     let run = test.run(seed.unwrap_or(test.default_seed()), &INTERRUPTED)?;
     // A replay command that does not name its generator may refer to the other one.
     if seed.is_some() && test.classic_failure(&run)?.is_some() {
-        let text = format!("seed {} fails with the faults of the classic generator", run.seed());
+        let problem = format!("seed {} fails with the faults of the classic generator", run.seed());
         output.notify(
-            Notice::note("classic-failure", text).with_hint("add `--generator classic` to see that run"),
+            Notice::note("classic-failure", problem).with_hint("add `--generator classic` to see that run"),
         );
     }
     Ok(run)
@@ -327,8 +327,8 @@ fn print_result(
             output.verbatim(&format!("{node}  {}\n", sanitize(&line, style)))?;
         }
     }
-    let text = output.account().qualify(&run.text(wording(style))?, style);
-    output.text(&text)?;
+    let result = output.account().qualify(&run.text(wording(style))?, style);
+    output.text(&result)?;
     output.text(&run.statistics(style))?;
     let work = if runs == 1 { "finished".to_owned() } else { count(runs, "run") };
     output.text(&verdict::footer(&[format!("{work} in {}", format_elapsed(elapsed))], style))?;

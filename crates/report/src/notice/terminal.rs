@@ -75,7 +75,7 @@ impl Account {
 
     /// Returns the remarks for a file, which has room for those that a terminal shows only with `-v`.
     pub fn all_remarks(&self) -> String {
-        self.remarks(&[Shown::Always, Shown::IfVerbose]).iter().map(|remark| format!("{remark}\n")).collect()
+        self.remarks(&[Shown::Always, Shown::IfVerbose]).into_iter().map(|remark| remark + "\n").collect()
     }
 
     /// Returns the text of a result for a file or a library's user: [qualified](Self::qualify), and with all remarks.
@@ -109,8 +109,8 @@ impl Account {
         if subjects.len() == self.subjects.len() && !self.title.is_empty() {
             return String::new();
         }
-        let (named, others) = subjects.split_at(subjects.len().min(MAX_NAMED_SUBJECTS));
-        let names = named.iter().map(|subject| subject.label()).collect::<Vec<_>>().join("; ");
+        let (first, others) = subjects.split_at(subjects.len().min(MAX_NAMED_SUBJECTS));
+        let names = first.iter().map(|subject| subject.label()).collect::<Vec<_>>().join("; ");
         if others.is_empty() { names } else { format!("{names} and {} more", others.len()) }
     }
 }

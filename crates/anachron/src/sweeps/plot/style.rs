@@ -141,12 +141,8 @@ impl PlotStyle {
                 && is_logarithmic(path)
                 && parameter_number(header, path, &case.parameters[path]).is_some_and(|x| x.value == 0.0)
         };
-        let off_axis = header.cases.iter().any(is_zero).then(|| {
-            Notice::note(
-                "zero-off-axis",
-                "a logarithmic axis has no zero, so 0 has a separate tick at its left end",
-            )
-        });
+        let text = "a logarithmic axis has no zero, so 0 has a separate tick at its left end";
+        let off_axis = header.cases.iter().any(is_zero).then(|| Notice::note("zero-off-axis", text));
         let mut totals = statistics.clone();
         for (_, windows) in series::over_time(&statistics) {
             totals.retain(|name| windows.iter().all(|(_, other)| name != other));
@@ -162,12 +158,8 @@ impl PlotStyle {
         });
         let lacks_distribution =
             self.distributions && totals.iter().all(|name| distribution_name(name).is_none());
-        let no_distribution = lacks_distribution.then(|| {
-            Notice::note(
-                "ignored-plot-option",
-                "no distribution is drawn, because no selected metric has many values per run",
-            )
-        });
+        let text = "no distribution is drawn, because no selected metric has many values per run";
+        let no_distribution = lacks_distribution.then(|| Notice::note("ignored-plot-option", text));
         let has_own_axis = self.distributions && !lacks_distribution || totals.is_empty();
         let x_axis = self.x_axis.iter().filter(|_| has_own_axis);
         let x_axis =

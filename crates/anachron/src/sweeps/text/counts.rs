@@ -28,6 +28,7 @@ pub(super) struct Column {
 }
 
 /// Returns the columns to show.
+#[allow(clippy::redundant_closure_for_method_calls)] // A method's path has a fixed lifetime.
 pub(super) fn columns(results: &Results, layout: Layout, style: Style) -> Vec<Column> {
     let (dash, cross) = (dash(style), if style.ascii { "X" } else { "✗" });
     let text = |heading, meaning, cell: &dyn Fn(Row<'_>) -> String| Column {

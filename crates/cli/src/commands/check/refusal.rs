@@ -50,7 +50,9 @@ impl Refusal {
         notices.insert(0, failure.shown(Shown::InResult));
         let index = output.add(history_account(&file, "no verdict", notices));
         let printed = print_note_records(&file, &texts, output).and_then(|()| output.print_notices());
-        record.into_iter().for_each(|record| output.json_result(Some(index), || record));
+        if let Some(record) = record {
+            output.json_result(Some(index), || record);
+        }
         let exit = error.report();
         Ok(printed.map(|()| exit)?)
     }

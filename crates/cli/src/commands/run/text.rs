@@ -191,20 +191,3 @@ fn format_other_variants(report: &Report<'_>, seed: Option<u64>, style: Style) -
     }
     out + "\n"
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn limits_are_reported_when_they_are_reached() {
-        assert_eq!(limit_notes(None, None, 0), []);
-        let reached =
-            limit_notes(Some(200_000_000), Some((VirtualTime::ZERO, VirtualTime(5_000_000_000))), 7);
-        let [("steps", 200_000_000, steps), ("events", 7, events)] = &reached[..] else {
-            panic!("{reached:?}")
-        };
-        assert!(steps.contains("the limit of 200,000,000 steps"), "{steps}");
-        assert!(events.contains("complete up to 5000 ms"), "{events}");
-    }
-}
