@@ -8,7 +8,9 @@
 //! hint: to measure with a workload that avoids this, add `--benchmark`
 //! ```
 
-use anachron_sim::Workload;
+use std::collections::BTreeMap;
+
+use anachron_sim::{NodeChoice, Workload};
 use anachron_vocabulary::{Operation, Outcome, VirtualDuration};
 
 use super::caveats::Context;
@@ -18,6 +20,7 @@ use super::scope::{split_prefix, split_window};
 use super::table::{Compute, LATENCY, proportion};
 use super::{MetricValue, Sums};
 use crate::Experiment;
+use crate::strategy::description::Routing;
 
 /// The figure whose presence says that `--benchmark` would change the workload.
 const HAS_REMEDY: &str = "has-remedy";
@@ -57,7 +60,7 @@ struct Effect {
     brief: &'static str,
 }
 
-const EFFECTS: [Effect; 7] = [
+const EFFECTS: [Effect; 8] = [
     Effect {
         figure: "omitted",
         code: "omitted-operations",
@@ -79,6 +82,17 @@ const EFFECTS: [Effect; 7] = [
             format!("redirects account for {percent}% of the latency of {operations}")
         },
         brief: "latencies include redirects",
+    },
+    Effect {
+        figure: "forwarded",
+        code: "forwarding",
+        affects: is_latency_of_successes,
+        share: forwarding_share,
+        tolerated_percent: 5,
+        describe: |percent, operations| {
+            format!("forwarding between nodes accounts for {percent}% of the latency of {operations}")
+        },
+        brief: "latencies include forwarding",
     },
     Effect {
         figure: "early-wait",
@@ -231,6 +245,38 @@ fn time_in_redirects(set: &OperationSet<'_>, operation: &MeasuredOperation<'_>) 
     };
     let moves = set.run.attempts(operation).windows(2).filter(|pair| pair[0].node != pair[1].node);
     moves.map(|pair| pair[1].sent.0 - pair[0].sent.0).filter(|&wait| wait < client.timeout.0).sum()
+}
+
+/// Returns the share of the latency that clients which visit every node owe to nodes that pass a request on to a leader.
+///
+/// The history does not show that, but even the fastest response of such a node is slower than the fastest of all.
+fn forwarding_share(set: &OperationSet<'_>) -> Option<MetricValue> {
+    let experiment = set.run.experiment;
+    if experiment.entry?.routing() != Routing::Leader {
+        return None;
+    }
+
+    // For each kind of operation and each node, the number of its responses and the time of the fastest.
+    let mut served: BTreeMap<_, BTreeMap<_, (u64, u64)>> = BTreeMap::new();
+    let successes = set.operations.iter().filter(|operation| operation.is_ok());
+    for operation in successes.clone() {
+        let client = experiment.world.clients.get(operation.record.client.index());
+        if client.is_some_and(|client| matches!(client.choice, NodeChoice::RoundRobin(_)))
+            && let Some(attempt) = set.run.attempts(operation).last()
+        {
+            let by_node = served.entry(operation.record.operation.name()).or_default();
+            let (count, fastest) = by_node.entry(attempt.node).or_insert((0, u64::MAX));
+            *count += 1;
+            *fastest = operation.end.saturating_sub(attempt.sent.0).min(*fastest);
+        }
+    }
+
+    let mut excess = 0;
+    for by_node in served.values() {
+        let best = by_node.values().map(|&(_, fastest)| fastest).min()?;
+        excess += by_node.values().map(|(count, fastest)| count * (fastest - best)).sum::<u64>();
+    }
+    proportion(excess, successes.filter_map(|operation| operation.latency()).sum())
 }
 
 /// Returns the operations of each generated client that waits for a response before it continues.
