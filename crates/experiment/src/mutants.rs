@@ -391,7 +391,7 @@ impl<'a> MutantSearch<'a> {
             let detects = |oracle: Oracle| result.as_ref().is_some_and(|result| oracle.detects(mode, result));
             self.finish_run((seed, Oracle::ALL.map(detects)))
         };
-        SeedSearch { seeds, rows: 1, time: None, threads, is_slow: false, interrupted: self.interrupted }
+        SeedSearch { seeds, rows: 1, time: None, threads, interrupted: self.interrupted }
             .run(&run, &mut |results| results.into_iter().try_for_each(&mut *on_result));
     }
 }

@@ -272,14 +272,8 @@ impl Campaign {
         };
         let mut tally = Tally::default();
         let mut failures = Vec::new();
-        let search = SeedSearch {
-            seeds,
-            rows: 1,
-            time: self.time,
-            threads: self.limits.threads,
-            is_slow: false,
-            interrupted,
-        };
+        let search =
+            SeedSearch { seeds, rows: 1, time: self.time, threads: self.limits.threads, interrupted };
         search.run(&run, &mut |entries| {
             let entry = &entries[0];
             tally.add_totals(entry);

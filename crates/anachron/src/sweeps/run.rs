@@ -292,7 +292,6 @@ impl Sweep {
             rows: rows.len(),
             time,
             threads: self.limits.threads,
-            is_slow: self.results.header.host.is_some(),
             interrupted,
         };
         let work = &|offset, seed| work(rows.start + offset, seed);

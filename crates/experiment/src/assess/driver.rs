@@ -87,8 +87,6 @@ pub struct SeedSearch<'a> {
     pub time: Option<Duration>,
     /// The number of runs in parallel.
     pub threads: NonZeroUsize,
-    /// Whether runs take so long that threads should claim them one at a time.
-    pub is_slow: bool,
     /// Stops the search when set.
     pub interrupted: &'a AtomicBool,
 }
@@ -178,6 +176,24 @@ mod tests {
 
         fn retests(&self, _: &Self::Run, _: &Finding, _: &Self::Run) -> bool {
             self.retests
+        }
+    }
+
+    #[test]
+    fn no_seed_runs_after_the_one_that_ends_a_search() {
+        for last in [0, 5, 200] {
+            let runs = std::sync::atomic::AtomicU64::new(0);
+            let interrupted = &AtomicBool::new(false);
+            let search =
+                SeedSearch { seeds: 0..1_000, rows: 2, time: None, threads: NonZeroUsize::MIN, interrupted };
+            let work = |_, seed| {
+                runs.fetch_add(1, Ordering::Relaxed);
+                Some(seed)
+            };
+            search.run(&work, &mut |seeds| {
+                if seeds[0] == last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            });
+            assert_eq!(runs.into_inner(), 2 * (last + 1));
         }
     }
 

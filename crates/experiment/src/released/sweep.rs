@@ -172,6 +172,6 @@ pub fn sweep_together<M: Send>(
         let run = Assessor::new(experiment, per_thread_limits, interrupted).run_to_end(experiment, seed)?;
         Some((Outcome::of_run(&run), measure(experiment, &run.result)))
     };
-    SeedSearch { seeds, rows: experiments.len(), time: None, threads, is_slow: false, interrupted }
+    SeedSearch { seeds, rows: experiments.len(), time: None, threads, interrupted }
         .run(&work, &mut |outcomes| on_seed(&outcomes));
 }
