@@ -34,7 +34,7 @@ const COMMON: Arguments =
 const PLOT_ROLES: &str = "--x-axis --curves --panels --heatmap";
 
 /// The flags that describe an experiment.
-const EXPERIMENT: &str = "--strategy --nodes --clients --operations --keys --model --duration --latency --loss --clock-skew --faults --jitter --clock-drift";
+const EXPERIMENT: &str = "--strategy --nodes --clients --operations --keys --model --duration --latency --loss --clock-skew --faults --jitter --clock-drift --benchmark";
 
 const COMMANDS: [(&str, Arguments); 11] = [
     (

@@ -116,11 +116,8 @@ impl Merge {
     ) -> Result<Option<Notice>, Error> {
         let [first, _, ..] = &self.shards[..] else { return Ok(None) };
         let other_build = self.shards.iter().find(|shard| shard.header.build != first.header.build);
-        let sweep = if first.header.host.is_none() {
-            Sweep::of_saved(&first.header, source, evaluator)
-        } else {
-            None
-        };
+        let sweep =
+            if first.header.host.is_none() { Sweep::of_saved(first, source, evaluator) } else { None };
         let Some(sweep) = sweep else {
             return Ok(other_build.map(|_| {
                 Notice::note(

@@ -21,8 +21,8 @@ use super::metrics::{self, CustomMetric};
 use super::modes::{CAMPAIGN, ModeSettings};
 use super::replay::Replay;
 use super::rows::Cases;
-use super::saved::{Loaded, Programs};
-use super::tally::BROKEN_GUARANTEE;
+use super::saved::{Loaded, Programs, with_earlier_rule};
+use super::tally::{BROKEN_GUARANTEE, Tally};
 use super::{
     Criterion, Error, FileHashes, HOST_SIMULATION, Limits, Mismatch, Options, Results, StopAt, Storage,
     Sweep, identity,
@@ -39,7 +39,8 @@ impl Sweep {
     pub fn new(source: &Source, options: &Options) -> Result<Self, Error> {
         let resumed = read_resumed(options)?;
         let mut header = Header::new(source, options, resumed.as_ref().map(|stored| &stored.header))?;
-        if let Some(version) = finished_chaos_version(options).filter(|_| header.chaos.is_some()) {
+        let repeated = repeated_chaos_sweep(options);
+        if let Some(version) = repeated.as_ref().and_then(|stored| stored.header.chaos) {
             header.chaos = Some(source.chaos_version(Some(version)));
         }
         // The varied values of a resumed file may name any path, so their delays come from its copies.
@@ -49,7 +50,7 @@ impl Sweep {
             source.to_mut().restrict_delays(copies.unwrap_or(&Delays::new()));
         }
         let source = &*source;
-        let rows = prepare_rows(source, &header)?;
+        let rows = prepare_rows(source, &header, resumed.as_ref().or(repeated.as_ref()))?;
 
         let mut notices = Vec::new();
         for FixedRow { source, variant, .. } in &rows {
@@ -127,13 +128,18 @@ impl Sweep {
 
     /// Prepares to run the seeds of a saved sweep again. `source` is its scenario, unless it is a sweep of modes.
     pub(super) fn of_saved(
-        header: &Header,
+        stored: &StoredSweep,
         source: Option<&Source>,
         evaluator: &Evaluator<'_>,
     ) -> Option<Self> {
+        let header = &stored.header;
         let Some(settings) = header.modes() else {
-            return Self::from_rows(header.clone(), prepare_rows(source?, header).ok()?, evaluator.limits)
-                .ok();
+            return Self::from_rows(
+                header.clone(),
+                prepare_rows(source?, header, Some(stored)).ok()?,
+                evaluator.limits,
+            )
+            .ok();
         };
         let names: Vec<&str> = header.cases.iter().map(|case| case.variant.as_str()).collect();
         let modes = evaluator.modes_named(&names).ok().filter(|modes| modes.len() == names.len())?;
@@ -279,30 +285,38 @@ impl Sweep {
     }
 }
 
-/// Applies the settings of each case of a header to `source`.
+/// Applies the settings of each case of a header to `source`. `saved` describes the runs so far, if there are any.
 pub(super) fn sources_of_rows(
     source: &Source,
     header: &Header,
+    saved: Option<(&Header, &[Tally])>,
 ) -> impl Iterator<Item = Result<Arc<Source>, Error>> {
     // A scenario holds all its variants, so a copy for each would take quadratic time and memory.
     let mut sources: SortedMap<String, Arc<Source>> = SortedMap::new();
-    header.cases.iter().map(move |case| {
+    header.cases.iter().enumerate().map(move |(row, case)| {
         let settings = serde_json::json!([case.parameters, case.extra_nodes]).to_string();
         let source = match sources.get(&settings) {
             Some(shared) => Arc::clone(shared),
             None => Arc::new(header.source_of(case, source)?),
         };
         sources.insert(settings, Arc::clone(&source));
-        Ok(source)
+        let earlier =
+            saved.and_then(|(old, tallies)| with_earlier_rule(&source, old, case, tallies.get(row)?));
+        Ok(earlier.map_or(source, Arc::new))
     })
 }
 
 /// Prepares the scenario of each case of a header.
-fn prepare_rows(source: &Source, header: &Header) -> Result<Vec<FixedRow>, Error> {
+fn prepare_rows(
+    source: &Source,
+    header: &Header,
+    stored: Option<&StoredSweep>,
+) -> Result<Vec<FixedRow>, Error> {
     let custom = header.custom_metrics.iter().map(|text| CustomMetric::parse(text).map_err(Error::Syntax));
     let custom = custom.collect::<Result<Vec<_>, _>>()?;
 
-    let rows = header.cases.iter().zip(sources_of_rows(source, header)).map(|(case, source)| {
+    let saved = stored.and_then(|stored| Some((&stored.header, &stored.progress.as_ref()?.tallies[..])));
+    let rows = header.cases.iter().zip(sources_of_rows(source, header, saved)).map(|(case, source)| {
         let source = source?;
         let variant = source.variant(Some(&case.variant))?.clone();
         let mut experiment = source.experiment(&variant)?;
@@ -361,10 +375,10 @@ fn read_resumed(options: &Options) -> Result<Option<StoredSweep>, Error> {
     }
 }
 
-/// Returns the version of `--chaos` in the output file, which a sweep that is repeated adopts.
-fn finished_chaos_version(options: &Options) -> Option<u32> {
+/// Reads the output file of a chaos sweep. A sweep that is repeated draws as that one did.
+fn repeated_chaos_sweep(options: &Options) -> Option<StoredSweep> {
     match &options.storage {
-        Storage::Create(path) if options.chaos => StoredSweep::read_existing_output(path).ok()??.header.chaos,
+        Storage::Create(path) if options.chaos => StoredSweep::read_existing_output(path).ok()?,
         _ => None,
     }
 }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::drawn::DrawnRow;
 use super::file::StoredSweep;
 use super::fixed::FixedRow;
+use super::saved::with_earlier_rule;
 use super::selection::pick;
 use super::{Error, ModeSettings, Results, Row};
 use crate::scenarios::{Delays, FlagList, Flags, Source, quote, split_quoted};
@@ -18,7 +19,7 @@ use crate::studies::Evaluator;
 
 /// The options that a replay may have, besides the [`Flags`] that set one field. A sweep file may be untrusted, so
 /// it must not be able to suggest one that runs a program or writes a file.
-const OPTIONS: [&str; 5] = ["strategy", "faults", "variant", "set", "inject-bug"];
+const OPTIONS: [&str; 6] = ["strategy", "faults", "benchmark", "variant", "set", "inject-bug"];
 
 /// The arguments of `run` for each row of a sweep, without shell quoting.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -173,7 +174,9 @@ impl Row<'_> {
     /// Fails if the row's values do not apply to it.
     #[doc(hidden)]
     pub fn source(self, swept: &Source) -> Result<Source, Error> {
-        let mut source = self.header().source_of(self.case(), swept)?;
+        let source = self.header().source_of(self.case(), swept)?;
+        let mut source =
+            with_earlier_rule(&source, self.header(), self.case(), self.tally()).unwrap_or(source);
         // Any further override is the user's, and may name a file.
         source.delay_files = Arc::default();
         Ok(source)

@@ -25,7 +25,10 @@ impl Results {
     pub fn grid(&self, source: Option<&Source>, executable: &str, style: Style) -> Result<Grid, Error> {
         let mut grid = Grid { title: self.scenario().to_owned(), has_seeds: true, ..Grid::default() };
         let sources: Vec<_> = match source {
-            Some(source) => sources_of_rows(source, &self.header).collect::<Result<_, _>>()?,
+            Some(source) => {
+                sources_of_rows(source, &self.header, Some((&self.header, &self.progress.tallies)))
+                    .collect::<Result<_, _>>()?
+            }
             None => Vec::new(),
         };
         let mut embedded = EmbeddedSources::default();

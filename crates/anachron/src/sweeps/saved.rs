@@ -15,10 +15,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::file::StoredSweep;
+use super::header::{Case, Header};
 use super::provenance::FileHashes;
 use super::tally::Tally;
 use super::{Entry, Error, Limits, Mismatch};
 use crate::output::display_path;
+use crate::scenarios::Source;
 
 /// The number of a row's first seeds of which its totals keep a [`Sample`].
 pub(super) const SAMPLES: usize = 16;
@@ -138,6 +140,26 @@ impl SavedRun {
     fn matches(self, entry: &Entry) -> bool {
         self.sample.agrees_with(Sample::of(entry)) && (!self.has_cause || entry.severity > Severity::Empty)
     }
+}
+
+/// Returns a copy of a row's scenario that draws by the [earlier rule](Source::with_earlier_rule), if its saved runs did.
+pub(super) fn with_earlier_rule(
+    source: &Source,
+    header: &Header,
+    case: &Case,
+    tally: &Tally,
+) -> Option<Source> {
+    header.chaos?;
+    let mut runs = SavedRun::first(0, header.first_seed, tally);
+    runs.extend(SavedRun::failures(0, tally));
+    runs.retain(|run| run.sample.0.is_some());
+
+    let is_recorded = |seed, fingerprint| {
+        runs.iter()
+            .any(|run| run.seed == seed && run.sample.agrees_with(Sample::new(Some(fingerprint), None)))
+    };
+    let variant = source.variant(Some(&case.variant)).ok()?;
+    source.with_earlier_rule(variant, runs.iter().map(|run| run.seed), &is_recorded, header.build.as_deref())
 }
 
 /// Results that were loaded from a file, and are not confirmed until some of their seeds have run again.
