@@ -1,5 +1,9 @@
 //! Experiments that are described by flags.
 
+mod benchmark;
+mod earlier_rule;
+mod fault_rows;
+
 use anachron_experiment::strategy::STRATEGIES;
 use serde_json::Value as Json;
 
@@ -131,7 +135,12 @@ fn no_command_is_suggested_that_fails_too() {
         .run()
         .assert_stderr_has("hint: try `anachron sweep --strategy raft --metric latency --out all.jsonl");
     let output = dir.anachron("sweep lamport-1-5-1 --seeds 7 --metric nonsense").run();
-    assert_eq!(output.stderr.matches("warning").count(), 1, "a trial prints nothing: {}", output.stderr);
+    assert_eq!(
+        output.stderr.matches("runs only seed 7").count(),
+        1,
+        "a trial prints nothing: {}",
+        output.stderr
+    );
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 2, "a trial writes nothing");
 }
 
