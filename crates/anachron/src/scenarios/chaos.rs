@@ -260,7 +260,11 @@ impl Source {
         let is_random =
             scenario.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
         let against = with_stated_checks(None, scenario, &scenario.variants[0]).checked_against();
-        if !is_random || against != anachron_scenario::Against::Expect {
+        // A benchmark holds its workload fixed on purpose, and `--chaos` would refuse it.
+        if !is_random
+            || against != anachron_scenario::Against::Expect
+            || scenario.simulation_settings().benchmark
+        {
             return None;
         }
         let named = self.named_paths(&scenario.variants[0]);

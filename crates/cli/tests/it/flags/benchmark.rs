@@ -179,4 +179,9 @@ fn the_flag_needs_a_random_workload_of_its_own() {
         .run()
         .assert_code(2)
         .assert_stderr_has("its own workload");
+    let passed = anachron("sweep --strategy raft --benchmark --seed-count 2").run().assert_code(0);
+    assert!(
+        !(passed.stdout + &passed.stderr).contains("--chaos"),
+        "no hint suggests a command that is refused"
+    );
 }
