@@ -14,14 +14,19 @@ fn checker(mapping: &str) -> Checker {
     Checker::new().mapping(mapping.parse().unwrap_or_else(|error| panic!("{mapping}\n{error}")))
 }
 
-/// Returns the verdict on a file, and requires the same one from the printed mapping in strict mode.
+/// Returns the verdict on a file, and requires the same one from the printed mapping. Unless that has an ambiguous field, the
+/// check is strict.
 fn verdict(mapping: &str, text: &str) -> Verdict {
     let check = |checker: &Checker, mapping: &str| {
         checker.check_str(text).unwrap_or_else(|error| panic!("{mapping}\n{text}\n{error}")).verdict()
     };
     let verdict = check(&checker(mapping), mapping);
     let printed = checker(mapping).infer_mapping(text.as_bytes()).unwrap();
-    assert_eq!(check(&checker(&printed).strict(true), &printed), verdict, "{printed}\n{text}");
+    assert_eq!(
+        check(&checker(&printed).strict(!printed.contains("# Ambiguous")), &printed),
+        verdict,
+        "{printed}\n{text}"
+    );
     verdict
 }
 

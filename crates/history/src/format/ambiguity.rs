@@ -121,13 +121,17 @@ impl Ambiguities {
         self.settled.iter().chain(self.choose(switched)).flat_map(|chosen| chosen.meanings.clone()).collect()
     }
 
-    /// Iterates over the rules that declare the history as it was read.
-    pub(super) fn rules(&self) -> impl Iterator<Item = &str> {
-        self.settled
-            .iter()
-            .chain(self.choose(&[]))
-            .map(|chosen| &*chosen.rules)
-            .filter(|rules| !rules.is_empty())
+    /// Iterates over the rules that declare what the file establishes.
+    pub(super) fn settled_rules(&self) -> impl Iterator<Item = &str> {
+        self.settled.iter().map(|settled| &*settled.rules)
+    }
+
+    /// Returns both rules for each open field, as comments of a mapping.
+    pub(super) fn choices(&self) -> String {
+        let choices = self.open.iter().flat_map(|field| [&field.assumed, &field.other]);
+        choices.fold(String::new(), |text, choice| {
+            text + "# " + &choice.rules + "  # if " + &choice.premise + "\n"
+        })
     }
 
     pub(super) fn notes(&self) -> impl Iterator<Item = Note> {

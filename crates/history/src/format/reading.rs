@@ -58,14 +58,15 @@ impl Reading {
     }
 
     /// Returns the declared and the inferred rules, one per line. An inferred rule may hold for only some of the records.
+    /// The two rules for an ambiguous field are comments.
     pub fn mapping(&self) -> String {
-        self.declared.to_string() + &self.inferred_rules().concat()
+        self.declared.to_string() + &self.inferred_rules().concat() + &self.ambiguities.choices()
     }
 
     /// Returns each inferred rule as a line of a mapping.
     pub(super) fn inferred_rules(&self) -> Vec<String> {
         let mut rules = self.inferred.rules();
-        for rule in self.ambiguities.rules().flat_map(|rules| statements(rules, false)) {
+        for rule in self.ambiguities.settled_rules().flat_map(|rules| statements(rules, false)) {
             let rule = rule.replacen('=', " = ", 1) + "\n";
             if !rules.contains(&rule) {
                 rules.push(rule);

@@ -35,11 +35,15 @@ fn assert_only_second_is_qualified(agreeing: &str, differing: &str, assumed: Ver
     let report = Checker::new().check_str(differing).unwrap();
     let verdicts = offered_rules(&report).into_iter().map(|rules| {
         let declared =
-            checker(rules).strict(report.ignored_fields().is_empty()).check_str(differing).unwrap();
+            checker(&rules).strict(report.ignored_fields().is_empty()).check_str(differing).unwrap();
         assert!(offered_rules(&declared).is_empty(), "{declared}");
         declared.verdict() == assumed
     });
     assert_eq!(verdicts.collect::<Vec<_>>(), [true, false], "{report}");
+
+    let mapping = Checker::new().infer_mapping(differing.as_bytes()).unwrap();
+    let mapped = checker(&mapping).check_str(differing).unwrap();
+    assert_eq!(offered_rules(&mapped), offered_rules(&report), "{mapping}");
 
     match Checker::new().strict(true).check_str(differing) {
         Ok(report) => assert_eq!(report.verdict(), Verdict::Violation, "{report}"),
@@ -150,10 +154,6 @@ fn times_with_two_readings_are_checked_with_both() {
     ] {
         let [agreeing, differing] = twins(&(rows.replace("; ", "\n") + "\n"));
         assert_only_second_is_qualified(&agreeing, &differing, assumed);
-
-        let mapping = Checker::new().infer_mapping(differing.as_bytes()).unwrap();
-        let declared = checker(&mapping).strict(true).check_str(&differing).unwrap();
-        assert_eq!((declared.verdict(), offered_rules(&declared)), (assumed, vec![]), "{mapping}");
     }
 }
 
@@ -183,7 +183,7 @@ fn merged_files_and_streams_report_their_ambiguity() {
 fn errors_suggest_a_return_time_a_meaning_or_a_custom_model() {
     for (rules, text, advice) in [
         ("", r#"{"op":"write","value":1,"start":0,"response":5}"#.to_owned(), "`--names return=response`"),
-        ("", r#"{"op":"write","value":1,"start":3,"end":0}"#.to_owned(), "`--names zero-is-unset=end`"),
+        ("", r#"{"op":"read","value":1,"start":3,"end":0}"#.to_owned(), "`--names zero-is-unset=end`"),
         (
             "",
             r#"{"op":"write","value":1,"start":30,"response_ms":2}"#.to_owned(),
@@ -191,12 +191,6 @@ fn errors_suggest_a_return_time_a_meaning_or_a_custom_model() {
         ),
         ("", r#"{"op":"write","value":1,"start_ms":1,"end_ns":1100000}"#.to_owned(), "in one unit"),
         ("", r#"{"op":"write","value":1,"start":0.01,"response_time_ms":12.5}"#.to_owned(), "in one unit"),
-        (
-            "",
-            r#"{"Op":"write","Value":1,"Call":"2024-01-01T00:00:03Z","Return":"0001-01-01T00:00:00Z"}"#
-                .to_owned(),
-            "`--names zero-is-unset=Return`",
-        ),
         ("", text("inc :value 4 => :value {4 1}"), "`--model-file`"),
         ("as-number=key", text("put 'arg':1"), "a table"),
     ] {

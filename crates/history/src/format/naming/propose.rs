@@ -1,7 +1,8 @@
 //! Writes down the mapping that the readers inferred for a file.
 //!
 //! Inference may depend on context that a rule cannot express. Each rule is therefore tested: it is printed as a rule only if
-//! the file still yields the same history, and otherwise as a comment, which leaves that field to inference.
+//! the file still yields the same history, and otherwise as a comment, which leaves that field to inference. A rule
+//! also fails that test if it would settle an ambiguous field, because the mapping would then state a guess as a fact.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -16,7 +17,7 @@ use crate::format::json_fields::ReportedOutcome;
 use crate::format::note::quote_list;
 use crate::format::raw::RawModel;
 use crate::format::verb::Verb;
-use crate::format::{Note, ParseError, Parsed, ReadOptions, Successes, parse_with, read};
+use crate::format::{Note, ParseError, Parsed, ReadOptions, Reading, Successes, parse_with, read};
 
 /// The number of rules, and of words, that are remembered.
 const MAX_RULES: usize = 256;
@@ -158,6 +159,14 @@ fn is_equivalent(a: &Parsed, b: &Parsed) -> bool {
         && decisive(a) == decisive(b)
 }
 
+/// Returns the history under the other interpretation of each ambiguous field, or `None` where that is an error.
+fn other_readings(bytes: &[u8], options: &ReadOptions, reading: &Reading) -> Vec<Option<Parsed>> {
+    let ambiguities = &reading.ambiguities;
+    (0..ambiguities.open.len())
+        .map(|index| parse_with(bytes, &ambiguities.options(options, &[index])).ok())
+        .collect()
+}
+
 /// Returns the text of a mapping that reads a file as `options` do, and declares every ignored field.
 ///
 /// `unread` lists the fields that a custom model does not read.
@@ -169,26 +178,41 @@ pub fn propose_mapping(bytes: &[u8], options: &ReadOptions, unread: &[String]) -
     let options = ReadOptions { strict: false, ..options.clone() };
     let reading = read(bytes, &ReadOptions { rejects_unmatched_rules: true, ..options.clone() })?;
     let rules = reading.inferred_rules();
-    let original = reading.parsed;
-    let mut paths: Vec<&String> = undeclared(&original).collect();
-    paths.extend(unread.iter().filter(|path| !undeclared(&original).any(|known| known == *path)));
-    let ignored =
-        paths.iter().fold(String::new(), |text, path| text + "ignore = " + &quote_path(path) + "\n");
+    let others = other_readings(bytes, &options, &reading);
+    let original = &reading.parsed;
     let declared = options.names.to_string();
+    let read_with = |added: &str| {
+        let options = ReadOptions { names: format!("{declared}{added}\n").parse().ok()?, ..options.clone() };
+        let reread = read(bytes, &options).ok()?;
+        let keeps_doubts = reread.ambiguities.open.len() == others.len()
+            && others.iter().zip(other_readings(bytes, &options, &reread)).all(|pair| match pair {
+                (Some(before), Some(after)) => is_equivalent(before, &after),
+                (before, after) => before.is_none() && after.is_none(),
+            });
+        (keeps_doubts && is_equivalent(original, &reread.parsed)).then_some(reread.parsed)
+    };
+
+    let mut paths: Vec<&String> = undeclared(original).collect();
+    paths.extend(unread.iter().filter(|path| !undeclared(original).any(|known| known == *path)));
+    let mut ignored = String::new();
+    let mut comments = String::new();
+    for path in &paths {
+        // The other reading of an ambiguous field may need a field that this one ignores.
+        let rule = format!("ignore = {}\n", quote_path(path));
+        if others.is_empty() || read_with(&format!("{ignored}{rule}")).is_some() {
+            ignored += &rule;
+        } else {
+            comments = comments + "# " + &rule;
+        }
+    }
+
     // Raw operations include their ignored fields, so declaring those would make the histories differ.
     let is_raw = RawModel::of(&original.history).is_some();
     let holds = |inferred: &str| {
-        let text = format!("{declared}{inferred}{}\n", if is_raw { "" } else { &ignored });
-        let reread = text
-            .parse()
-            .ok()
-            .and_then(|names| parse_with(bytes, &ReadOptions { names, ..options.clone() }).ok());
-        reread.is_some_and(|reread| {
-            is_equivalent(&original, &reread)
-                && undeclared(&reread).all(|path| is_raw && paths.contains(&path))
-        })
+        read_with(&format!("{inferred}{}", if is_raw { "" } else { &ignored }))
+            .is_some_and(|reread| undeclared(&reread).all(|path| paths.contains(&path)))
     };
-    let (mut accepted, mut comments) = (rules.concat(), String::new());
+    let mut accepted = rules.concat();
     if !holds(&accepted) {
         accepted.clear();
         for rule in &rules {
@@ -209,6 +233,10 @@ pub fn propose_mapping(bytes: &[u8], options: &ReadOptions, unread: &[String]) -
     let sections = [
         ("Declared", declared),
         ("Inferred", accepted),
+        (
+            "Ambiguous: both readings are checked until you uncomment one rule of each pair",
+            reading.ambiguities.choices(),
+        ),
         ("Left to inference", comments),
         ("Not checked", ignored),
     ];
