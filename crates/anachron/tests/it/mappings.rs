@@ -5,6 +5,7 @@ mod fields;
 mod harnesses;
 mod languages;
 mod layouts;
+mod responses;
 mod rules;
 mod serializers;
 

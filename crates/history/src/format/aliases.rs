@@ -71,7 +71,7 @@ const FIELD_ALIASES: [FieldAliases; Field::COUNT] = [
     FieldAliases {
         field: Field::Expected,
         strong: "expected expect old oldvalue",
-        weak: "from prev previous compare",
+        weak: "expectedvalue from prev previous compare",
     },
     FieldAliases {
         field: Field::New,
@@ -341,6 +341,11 @@ pub(super) fn names_failure(name: &str) -> bool {
     matches!(FlagMeaning::from_name(&normalize_name(name)), FlagMeaning::Error | FlagMeaning::Unknown)
 }
 
+/// Returns whether a field with this name may hold an HTTP status.
+pub(super) fn names_status(name: &str) -> bool {
+    ["status", "http"].iter().any(|prefix| normalize_name(name).starts_with(prefix))
+}
+
 /// Interprets the value of the outcome field `name`. `parse_word` maps a string value, such as `"aborted"`,
 /// to an outcome.
 pub(super) fn parse_outcome_hint(
@@ -377,8 +382,7 @@ pub(super) fn parse_outcome_hint(
         (FlagMeaning::Word, None, _) if text.is_empty() => OutcomeHint::Empty,
 
         (FlagMeaning::Word, None, _) => {
-            let is_status = ["status", "http"].iter().any(|prefix| normalize_name(name).starts_with(prefix));
-            http_outcome(&text).filter(|_| is_status).unwrap_or(OutcomeHint::Unrecognized)
+            http_outcome(&text).filter(|_| names_status(name)).unwrap_or(OutcomeHint::Unrecognized)
         }
         (_, _, Some(flag)) => meaning.hint(flag),
         (FlagMeaning::Success, Some(outcome), _) => OutcomeHint::Outcome(outcome),

@@ -29,7 +29,7 @@ use super::verb::Verb;
 pub(super) use resemblance::is_observer;
 pub(super) use role::{
     Flag, ROLES, Role, Side, is_failure_word, is_typical_of_metadata, is_unfamiliar, names_index,
-    names_origin,
+    names_origin, words,
 };
 pub(super) use screen::apply_status;
 use survey::Unfamiliar;

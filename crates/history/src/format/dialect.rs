@@ -384,6 +384,7 @@ impl Dialect {
         notes.extend((!mapped.is_empty()).then_some(Note::Understood(mapped)));
         notes.extend(self.survey.ledger.note(unused, &self.naming));
         add_ignored(&mut notes, self.second_results.note());
+        notes.extend(self.guesses.errors.note());
         notes.extend((self.has_clients == Some(false)).then_some(Note::NoClients));
         notes.extend((self.annotation_count > 0).then_some(Note::Remarks(self.annotation_count)));
         notes

@@ -26,6 +26,7 @@ use super::aliases::{
 };
 use super::details::{Role, Side};
 use super::error::{ParseResult, RawError, quoted};
+use super::error_texts::{ErrorTexts, Failed};
 use super::json_argument::find_named_pair;
 use super::json_fields::{Field, ReportedOutcome};
 use super::keys::key_name;
@@ -36,12 +37,13 @@ use super::order::order_ambiguity;
 use super::pairing::{Event, EventCollector, EventType, Extras, Process};
 use super::results::is_http_success;
 use super::second_results::SecondResults;
-use super::source::Source;
+use super::source::{Source, Syntax};
 use super::steps::{RawStep, is_transaction};
 use super::table::is_null_word;
 use super::template::Templates;
 use super::timestamp::TimeFormat;
 use super::verb::{ResultShape, Verb};
+use super::zeros::read_zero_as_absent;
 use super::{ReadOptions, Reading};
 use crate::Names;
 use crate::names::is_same;
@@ -181,6 +183,12 @@ pub(super) fn parse(source: Source<'_>, options: &ReadOptions) -> ParseResult<Re
         }
     })?;
     reading.parsed.notes.extend(parser.second_results.note().into_iter().chain(notes));
+    reading.parsed.notes.extend(parser.errors.note());
+    reading.ambiguities.open.extend(parser.errors.ambiguity(None, &options.names));
+    // Jepsen itself has `nil` for no value.
+    if !matches!(source.files[0].1, Syntax::Edn(_)) && options.names.field("value").is_none() {
+        read_zero_as_absent(&mut reading.parsed);
+    }
     reading.inferred = parser.inferred;
     reading.event_times.format = parser.time_format;
     reading.event_times.is_edn = parser.is_edn;
@@ -215,6 +223,7 @@ struct EventParser<'n> {
     is_edn: bool,
     inferred: Inferred,
     second_results: SecondResults,
+    errors: ErrorTexts,
     time_format: TimeFormat,
     names: Names,
     info: Vec<NameInfo>,
@@ -233,6 +242,7 @@ impl<'n> EventParser<'n> {
             is_edn,
             inferred,
             second_results,
+            errors: ErrorTexts::default(),
             time_format,
             names,
             info: Vec::new(),
@@ -619,12 +629,25 @@ impl<'n> EventParser<'n> {
             && type_field.text() != Some("ok")
             && parse_outcome_word(self.naming.outcome(&type_field.word()).trim().trim_start_matches(':'))
                 .is_none();
-        let (kind, found_nothing) =
+        let (mut kind, mut found_nothing) =
             if is_neutral { self.completion_type(row, &fields)? } else { (kind, false) };
         if f.is_empty() && kind == EventType::Invoke && !is_nemesis {
             return Err(row.missing("f", ""));
         }
         let verb = Verb::from_alias(&f);
+        // A completion need not name its operation.
+        let is_lookup = verb.is_none_or(Verb::is_lookup);
+        if (kind == EventType::Info || kind == EventType::Fail && is_lookup) && !is_nemesis && !self.is_edn {
+            let failed = if is_lookup { Failed::Lookup { call: None } } else { Failed::Other };
+            if self.errors.observe(
+                &row.members,
+                &key.map(Node::word).unwrap_or_default(),
+                failed,
+                self.naming,
+            ) {
+                (kind, found_nothing) = (EventType::Ok, true);
+            }
+        }
         // Without invocations, the values are needed to infer them.
         let takes_steps = verb == Some(Verb::Transaction)
             && events.has_invocations()

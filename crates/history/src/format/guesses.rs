@@ -17,16 +17,22 @@ pub(super) mod times;
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::Value;
 
-use super::aliases::{means_not_found, parse_outcome_word, ranks};
+use super::aliases::{OutcomeHint, http_outcome, means_not_found, parse_outcome_word, ranks};
+use super::ambiguity::Interpretation;
 use super::details::{is_zero_value, word};
+use super::error::quoted;
+use super::error_texts::ErrorTexts;
 use super::json_fields::{Field, ReportedOutcome};
-use super::naming::FalseMeans;
+use super::naming::{FalseMeans, quote_path};
 use super::node::Node;
 use super::source::Source;
 use super::verb::{ResultShape, Verb};
 
 /// The number of distinct words for outcomes that are remembered.
 const MAX_WORDS: usize = 64;
+
+/// The number of records that are searched for a successful HTTP status.
+const MAX_SEARCHED_ROWS: usize = 1_000;
 
 /// A departure from the usual meaning of an inferred field. The *flag* is a boolean such as `ok` or `success`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -38,12 +44,32 @@ pub(super) enum Meaning {
     ZeroIsFalse(Verb),
     /// The lookup returns a zero value if it finds none.
     ZeroIsAbsent(Verb),
+    /// A lookup without the field for its value found none.
+    OmittedIsAbsent,
+    /// A response to the operation that has this look is a timeout.
+    Unanswered(Verb, Look),
+    /// Statuses are those of HTTP, so that 0 or -1 means that no response came.
+    HttpStatus,
     /// This word for an outcome is a stored value if a lookup returns it.
     StoredWord(String),
     /// A field such as `response` is not the return time.
     ResponseIsNoTime,
+    /// An operation whose return time is the greatest integer never returned.
+    GreatestTimeIsNever,
     /// Events happened in the order of their times, even where that of their lines is possible too.
     TimeOrder,
+}
+
+/// What the inferred fields of a response say about its outcome. If they differ, the last case counts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Look {
+    /// They are omitted or `null`.
+    Silent,
+    /// The error is `""`.
+    EmptyError,
+    Success,
+    /// They state another outcome, or that the outcome is known.
+    Other,
 }
 
 /// Something that a response to one kind of operation has shown.
@@ -57,8 +83,9 @@ enum Sign {
     ValueBesideFalse,
     NothingBesideTrue,
     ZeroBesideTrue,
-    /// The response is an empty object, from which Go may have omitted a false flag.
-    EmptyResponse,
+    Look(Look),
+    /// A response with this look has a result other than a zero value.
+    ResultWith(Look),
     /// The operation returns a boolean, and has a field for it besides the flag.
     AnswerField,
     /// The flag is true, and another field has the boolean result `false`.
@@ -82,8 +109,6 @@ pub(super) struct Observation<'a> {
     pub(super) found: Option<bool>,
     /// What a field such as `swapped` says.
     pub(super) answer: Option<bool>,
-    /// Whether the response is an object without members.
-    pub(super) is_empty: bool,
 }
 
 /// The words for outcomes that lookups have had in a field such as `result`.
@@ -112,6 +137,11 @@ pub(super) struct Guesses {
     /// Whether any other field has held a return time.
     pub(super) has_return_time: bool,
     pub(super) times: times::InferredTimes,
+    /// Whether a lookup has had 0 or `""` in an inferred field, and no field such as `found`.
+    pub(super) has_zero_lookup: bool,
+    /// A status field that has had 0 or -1 before any success of HTTP.
+    pub(super) zero_status: Option<String>,
+    pub(super) errors: ErrorTexts,
 }
 
 impl Guesses {
@@ -121,6 +151,12 @@ impl Guesses {
 
     pub(super) fn assumes(&self, meaning: &Meaning) -> bool {
         self.meanings.contains(meaning)
+    }
+
+    pub(super) fn assume(&mut self, meaning: Meaning) {
+        if !self.assumes(&meaning) {
+            self.meanings.push(meaning);
+        }
     }
 
     pub(super) fn false_means(&self, verb: Verb) -> Option<FalseMeans> {
@@ -160,9 +196,10 @@ impl Guesses {
             }
         }
 
-        if observation.is_empty {
-            self.add(verb, Sign::EmptyResponse, "");
-        }
+        self.has_zero_lookup |= verb.is_lookup()
+            && result_path.is_some()
+            && found.is_none()
+            && observation.result.as_ref().is_some_and(is_zero);
 
         // A result is in doubt only if no other field explains it, or if the flag competes with it.
         let has_succeeded = stated != Some(ReportedOutcome::NotOk);
@@ -177,6 +214,41 @@ impl Guesses {
         {
             self.add(verb, if is_zero(result) { Sign::Zero } else { Sign::NonZero }, path);
         }
+    }
+
+    /// Records the look of a response, which the field at `path` gives it.
+    pub(super) fn observe_look(&mut self, verb: Verb, look: Look, path: &str, has_result: bool) {
+        self.add(verb, Sign::Look(look), path);
+        if has_result {
+            self.add(verb, Sign::ResultWith(look), path);
+        }
+    }
+
+    /// Returns whether responses with this look can be timeouts, which those that have results cannot.
+    pub(super) fn may_be_timeout(&self, verb: Verb, look: Look) -> bool {
+        self.sign(verb, Sign::ResultWith(look)).is_none()
+    }
+
+    /// Returns whether an earlier response to this kind of operation has looked more like a success.
+    pub(super) fn has_seen_better(&self, verb: Verb, look: Look) -> bool {
+        let has = |look| self.sign(verb, Sign::Look(look)).is_some();
+        look != Look::Success && has(Look::Success) || look == Look::EmptyError && has(Look::Silent)
+    }
+
+    /// Explains a status of 0 at the start of `source`, if later statuses are those of HTTP. This needs no valid history.
+    pub(super) fn explain_zero_status(&self, source: Source<'_>) -> Option<Interpretation> {
+        let path = self.zero_status.as_ref()?;
+        // In a file whose successes have the status 0, the search would otherwise read every record.
+        let mut rows = 0..MAX_SEARCHED_ROWS;
+        let has_success = source.find_map(|row| {
+            let mut members = row.members.iter().flat_map(|member| member.children().iter().chain([member]));
+            let is_success = members
+                .any(|member| path.rsplit('.').next() == Some(&member.name) && is_http_success(member));
+            (is_success || rows.next().is_none()).then_some(is_success)
+        })?;
+        let premise = format!("{} has an HTTP status unless no response came", quoted(path));
+        let rule = format!("unknown if {} is 0 or -1", quote_path(path));
+        has_success.then(|| Interpretation::new(premise, rule).with([Meaning::HttpStatus]))
     }
 
     /// Records a word for an outcome in a field that may also hold the result of a lookup.
@@ -247,6 +319,10 @@ fn flag_signs(observation: &Observation<'_>, is_true: bool) -> impl Iterator<Ite
         (Some(Sign::FlagIsFalse), (is_lookup && has_value).then_some(Sign::ValueBesideFalse))
     };
     sign.into_iter().chain(detail).chain(has_answer_field.then_some(Sign::AnswerField))
+}
+
+pub(super) fn is_http_success(status: &Node<'_>) -> bool {
+    matches!(http_outcome(&status.word()), Some(OutcomeHint::Outcome(ReportedOutcome::Ok)))
 }
 
 /// Returns whether a value is what Go writes for an unset number or string.

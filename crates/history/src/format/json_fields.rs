@@ -2,6 +2,7 @@
 
 use super::dialect::{Dialect, ExtraField};
 use super::error::{ParseResult, RawError};
+use super::guesses::Look;
 use super::node::{Node, Row};
 use super::response::SuccessFlag;
 
@@ -117,6 +118,8 @@ pub(super) struct Fields<'r> {
     pub(super) implied_outcome: Option<ReportedOutcome>,
     /// The inferred boolean that implies the outcome.
     pub(super) flag: Option<SuccessFlag>,
+    /// What the inferred fields for the outcome show, and the index of the name of the one that shows it.
+    pub(super) look: Option<(Look, u32)>,
     /// Whether the declared outcome is not a word, and has been interpreted like an inferred one.
     pub(super) is_outcome_implied: bool,
     /// Whether the key or element existed, if a field such as `found` reports it.

@@ -41,9 +41,10 @@ use std::collections::BinaryHeap;
 use anachron_vocabulary::command::{Command, Guard, Returns};
 use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Value};
 
+use super::ambiguity::Interpretation;
 use super::bank::Span;
 use super::dialect::{Dialect, Timing};
-use super::error::{ParseResult, RawError, count_newlines};
+use super::error::{ParseResult, RawError, count_newlines, quoted};
 use super::guesses::{Guesses, Meaning};
 use super::interpreter::{Interpreter, TIMESTAMPS};
 use super::json_fields::Fields;
@@ -56,6 +57,7 @@ use super::source::Source;
 use super::template::{Captures, Slot, Templates};
 use super::updates::empty_strings_to_null;
 use super::verb::Verb;
+use super::zeros::{explains_zero, read_zero_as_absent};
 use super::{Ambiguities, Note, Parsed, ReadOptions, Reading};
 use crate::record::{ClientOrder, OrderCheck};
 use crate::{History, Malformed, Names, Record, Servers, TimeUnit, Timestamp};
@@ -72,29 +74,22 @@ pub(super) fn parse(
     options: &ReadOptions,
 ) -> ParseResult<Reading> {
     let mut reader = Reader::default();
-    let mut result = reader.read_all(source, texts, options, options.meanings.clone().unwrap_or_default());
     let mut ambiguities = Ambiguities::default();
-    if options.meanings.is_none() {
-        // A stored word such as `ok` contradicts the other fields of its line if it is taken for an outcome.
-        if result.is_err()
-            && let Some(words) = reader.dialect.guesses.explain_error(source)
-        {
-            ambiguities.settled.push(words);
-            result = reader.read_all(source, texts, options, ambiguities.meanings(&[]));
-        }
-        if result.is_ok() {
-            let decisions = reader.dialect.guesses.decide(Some(&reader.out.history), &options.names);
-            let has_new_meanings = !decisions.meanings(&[]).is_empty();
-            ambiguities.append(decisions);
-            if has_new_meanings {
-                result = reader.read_all(source, texts, options, ambiguities.meanings(&[]));
-            }
+    let mut result = reader.read_until_explained(source, texts, options, &mut ambiguities);
+    if result.is_ok() && options.meanings.is_none() {
+        let decisions = reader.dialect.guesses.decide(Some(&reader.out.history), &options.names);
+        let has_new_meanings = !decisions.meanings(&[]).is_empty();
+        ambiguities.append(decisions);
+        if has_new_meanings {
+            result = reader.read_until_explained(source, texts, options, &mut ambiguities);
         }
     }
 
     let notes = result.map_err(|error| {
-        match reader.dialect.omitted_value.and_then(|verb| omitted_value_hint(source, verb, options)) {
-            Some(hint) => error.note(hint),
+        match reader.dialect.omitted_value.and_then(|verb| explain_omitted_value(source, verb, options)) {
+            Some(omitted) => {
+                error.note(format!("if the operation found no value, pass {}", names_option(&omitted.rules)))
+            }
             None => error,
         }
     })?;
@@ -108,13 +103,10 @@ pub(super) fn parse(
     Ok(reading)
 }
 
-/// Suggests a rule for an operation without a result, from the field in which another one of its kind has it.
+/// Explains a lookup without a result as one that found nothing, if another of its kind has a result. `JSON.stringify` omits
+/// `undefined`, and Go may omit a zero value.
 #[cold]
-fn omitted_value_hint(source: Source<'_>, verb: Verb, options: &ReadOptions) -> Option<String> {
-    // A mapping may have renamed the field.
-    if source.mapping.is_some() {
-        return None;
-    }
+fn explain_omitted_value(source: Source<'_>, verb: Verb, options: &ReadOptions) -> Option<Interpretation> {
     let mut dialect = Dialect::new(options);
     dialect.timing = Timing::Undetermined;
     let mut calls = Calls::default();
@@ -125,9 +117,14 @@ fn omitted_value_hint(source: Source<'_>, verb: Verb, options: &ReadOptions) -> 
             return None;
         };
         let has_value = matches!(response.outcome, Outcome::Ok(Reply::Value(value)) if value != Value::Null);
-        (invocation.verb == verb && has_value).then(|| {
+        // A mapping may have renamed the field.
+        let has_path = source.mapping.is_none() || dialect.has_inferred_result();
+        (invocation.verb == verb && has_value && has_path).then(|| {
             let rule = format!("{verb}.ret={} or null", quote_path(dialect.result_path()));
-            format!("if the operation found no value, pass {}", names_option(&rule))
+            let premise = format!("a `{verb}` without {} found no value", quoted(dialect.result_path()));
+            // A standard or declared field is required. A response object that found nothing would be empty.
+            let is_optional = dialect.has_inferred_result() && !dialect.result_path().contains('.');
+            Interpretation::new(premise, rule).with(is_optional.then_some(Meaning::OmittedIsAbsent))
         })
     })
 }
@@ -154,10 +151,68 @@ struct Reader {
 }
 
 impl Reader {
+    /// Reads the file with the meanings that have been chosen, and again whenever that shows that it needs another one.
+    fn read_until_explained(
+        &mut self,
+        source: Source<'_>,
+        texts: &[(usize, &str)],
+        options: &ReadOptions,
+        ambiguities: &mut Ambiguities,
+    ) -> ParseResult<Vec<Note>> {
+        loop {
+            let mut meanings = ambiguities.meanings(&[]);
+            meanings.extend(options.meanings.iter().flatten().cloned());
+            let result = self.read_all(source, texts, options, meanings.clone());
+            if let Some(explanation) = self.explain(source, options, result.is_err(), &meanings) {
+                ambiguities.settled.push(explanation);
+            } else if self.may_omit_zeros() {
+                // Without this meaning, the first omitted value is an error with a hint.
+                meanings.retain(|meaning| *meaning != Meaning::OmittedIsAbsent);
+                return self.read_all(source, texts, options, meanings);
+            } else {
+                return result;
+            }
+        }
+    }
+
+    /// Returns a meaning, other than the `known` ones, without which the file cannot be read as it was intended.
+    fn explain(
+        &self,
+        source: Source<'_>,
+        options: &ReadOptions,
+        has_failed: bool,
+        known: &[Meaning],
+    ) -> Option<Interpretation> {
+        let Dialect { guesses, omitted_value, is_porcupine, .. } = &self.dialect;
+        let history = &self.out.history;
+
+        // A stored word such as `ok` contradicts the other fields of its line if it is taken for an outcome.
+        let words = if has_failed { guesses.explain_error(source) } else { None };
+        let omitted = omitted_value.and_then(|verb| explain_omitted_value(source, verb, options));
+        // A client that goes on after an operation with the greatest return time has given up on it.
+        let may_overlap = has_failed || self.needs_validation && !is_porcupine;
+        let greatest = if may_overlap { guesses.times.infinite_return(history, |_| true) } else { None };
+        let never = greatest
+            .filter(|_| has_failed || history.validate().is_err())
+            .map(|times| times.other.with([Meaning::GreatestTimeIsNever]));
+
+        let mut explanations =
+            [words, guesses.explain_zero_status(source), omitted, never].into_iter().flatten();
+        explanations.find(|explanation| explanation.meanings.iter().any(|meaning| !known.contains(meaning)))
+    }
+
+    /// Returns whether an omitted value has been read as none, although it may be a stored zero, which Go omits too.
+    fn may_omit_zeros(&self) -> bool {
+        let guesses = &self.dialect.guesses;
+        guesses.assumes(&Meaning::OmittedIsAbsent)
+            && !guesses.has_zero_lookup
+            && self.out.history.records.iter().any(|record| explains_zero(&record.operation))
+    }
+
     /// Reads every record from the start, with these meanings of the inferred fields. Returns notes on what was left out.
     fn read_all(
         &mut self,
-        source: Source<'_>,
+        mut source: Source<'_>,
         texts: &[(usize, &str)],
         options: &ReadOptions,
         meanings: Vec<Meaning>,
@@ -167,6 +222,8 @@ impl Reader {
         self.out.history.records.reserve_exact(lines.sum());
         self.dialect.timing = Timing::Undetermined;
         self.dialect.takes_details = true;
+        // A template does not examine its times.
+        source.has_templates &= !meanings.contains(&Meaning::GreatestTimeIsNever);
         self.dialect.guesses = Guesses::new(meanings);
 
         let mut templates = Templates::new(source.rest.map(|rest| rest.lookahead));
@@ -385,10 +442,7 @@ impl Reader {
             .iter()
             .filter(|(id, _)| records[*id].outcome == Outcome::Ok(Reply::Answer(false)))
             .count();
-        let is_declared =
-            self.dialect.naming().field("ret").is_some() || self.dialect.naming().is_partial("ret");
-        if count(false) > omitted_false || count(true) == 0 || !self.dialect.has_answer_field && !is_declared
-        {
+        if count(false) > omitted_false || count(true) == 0 || !self.dialect.has_answer_field {
             return omitted.drain(..).try_for_each(|(_, result)| result);
         }
         for (id, _) in omitted {
@@ -487,6 +541,9 @@ impl Reader {
             *initial_hint = Some(Value::from(""));
         } else if dialect.is_porcupine {
             empty_strings_to_null(history);
+        }
+        if dialect.guesses.has_zero_lookup {
+            read_zero_as_absent(&mut reading.parsed);
         }
         reading.parsed.faults = if is_clockless { Vec::new() } else { self.faults };
         reading.parsed.servers = self.servers;

@@ -11,7 +11,9 @@ use super::conditions::Condition;
 use super::details::{Role, is_zero_value, word};
 use super::dialect::{Dialect, Timing};
 use super::error::{ParseResult, RawError, quoted};
-use super::guesses::times::may_name_duration;
+use super::error_texts::Failed;
+use super::guesses::Meaning;
+use super::guesses::times::{GREATEST_TIMES, may_name_duration};
 use super::json_argument::parse_operation;
 use super::json_fields::{Field, Fields, ReportedOutcome};
 use super::keys::key_name;
@@ -21,7 +23,7 @@ use super::node::{Node, Row};
 use super::operands;
 use super::pairer::{Caller, Pairer};
 use super::response::{Reported, response_time};
-use super::timestamp::TimeFormat;
+use super::timestamp::{TimeFormat, is_never};
 use super::verb::{ArgumentShape, ResultShape, Verb};
 use crate::Timestamp;
 
@@ -270,19 +272,99 @@ impl<'r> Completion<'_, 'r> {
         let Self { row, fields } = self;
         let Invocation { ref key, verb, ref operation, ref mut call, .. } = *invocation;
         let stated = self.stated_outcome(dialect)?;
-        let returned = match fields.at(Field::Return) {
+        let returned = self.return_time(call, scale, stated, dialect)?;
+        let mut reported = Reported::new(fields, stated);
+        if returned.is_some()
+            && (fields.flag.is_some() || fields.is_response_empty || dialect.has_inferred_result())
+        {
+            reported.revise(verb, fields, dialect);
+        }
+        let is_inferred =
+            fields.at(Field::Outcome).is_none() && (!dialect.aliases.is_empty() || dialect.has_naming());
+        if returned.is_some() && is_inferred && dialect.is_unanswered(verb, fields) {
+            reported.stated = Some(ReportedOutcome::Error);
+        }
+
+        let stated = reported.stated;
+        let mut outcome = self.outcome(verb, operation, reported, returned, dialect)?;
+        if outcome == Outcome::Unknown || outcome == Outcome::Failed && verb.is_lookup() {
+            let failed = match verb {
+                _ if verb.is_lookup() && returned.is_some() => Failed::Lookup { call: Some(*call) },
+                _ if verb.result_shape() == ResultShape::Ack && verb != Verb::Delete => Failed::Write,
+                _ => Failed::Other,
+            };
+            if dialect.observe_errors(row, key, failed) {
+                outcome = Outcome::Ok(Reply::Value(Value::Null));
+                // The fields that describe the error would contradict that success.
+                dialect.details.fields.clear();
+                dialect.details.unfamiliar.clear();
+            }
+        }
+        if !matches!(outcome, Outcome::Ok(_))
+            && let Some(word) = fields.at(Field::Outcome)
+        {
+            let result = fields.at(Field::Ret).and_then(|ret| ret.value().ok()).unwrap_or_default();
+            dialect
+                .inferred
+                .discard(&word.word(), (verb.result_shape() != ResultShape::Ack).then_some(&result));
+        }
+        if matches!(stated, Some(ReportedOutcome::NotOk | ReportedOutcome::Mismatch))
+            && verb.takes_conditions()
+        {
+            dialect.details.push("outcome", Role::Rejected, Value::Null, self.row.at);
+        }
+        add_write_results(
+            operation,
+            &outcome,
+            fields.at(Field::Ret).map_or(row.end, |node| node.at),
+            dialect,
+        );
+        dialect.screen(key, verb, operation, &mut outcome)?;
+        let version = if verb == Verb::Read { fields.versions[1].and_then(Node::integer) } else { None };
+        Ok(Response { end: returned, outcome, version, server: fields.server })
+    }
+
+    /// Returns the return time, unless no response came. Converts the `call` time from its `scale` if the format changes.
+    #[inline]
+    fn return_time(
+        &self,
+        call: &mut i64,
+        scale: i64,
+        stated: Option<ReportedOutcome>,
+        dialect: &mut Dialect,
+    ) -> ParseResult<Option<i64>> {
+        let Self { row, fields } = self;
+        Ok(match fields.at(Field::Return) {
             Some(node) if node.is_null() => None,
             Some(node) => {
-                let time = dialect
+                // The native format has `null` for an operation without a response.
+                let is_native = node.name == "return" && dialect.aliases.is_empty();
+                let time = match dialect
                     .time_format
-                    .read(node, "a number, an RFC 3339 date or `null` as the return time")?;
+                    .read(node, "a number, an RFC 3339 date or `null` as the return time")
+                {
+                    Err(_) if !is_native && is_never(node) => return Ok(None),
+                    Ok(time)
+                        if GREATEST_TIMES.contains(&time)
+                            && dialect.guesses.assumes(&Meaning::GreatestTimeIsNever) =>
+                    {
+                        return Ok(None);
+                    }
+                    time => time?,
+                };
                 if dialect.time_format.scale() != scale {
                     rescale(call, dialect.time_format.scale(), row.at)?;
                 }
-                // A program may leave the return time of an operation without a response at 0 or -1. The native format has `null`.
-                let is_unset = time <= 0 && time < *call && node.name != "return";
-                let is_unsuccessful = stated.is_some_and(|outcome| outcome != ReportedOutcome::Ok);
-                if time < *call && !(is_unset && is_unsuccessful) {
+                // A program may leave the return time of an operation without a response at 0 or -1.
+                let is_unset = time <= 0 && time < *call && !is_native;
+                let has_result = || {
+                    fields
+                        .at(Field::Ret)
+                        .is_some_and(|ret| ret.value().is_ok_and(|value| !is_zero_value(&value)))
+                };
+                let is_unsuccessful =
+                    || stated.map_or_else(|| !has_result(), |outcome| outcome != ReportedOutcome::Ok);
+                if time < *call && !(is_unset && is_unsuccessful()) {
                     // Decimals and dates are stored in units that do not appear in the file.
                     let is_verbatim = dialect.time_format == TimeFormat::Integers;
                     let shown = if is_verbatim { format!(" ({call})") } else { String::new() };
@@ -318,37 +400,7 @@ impl<'r> Completion<'_, 'r> {
                     None => "write `\"return\":null` if the outcome is unknown".to_owned(),
                 }));
             }
-        };
-        let mut reported = Reported::new(fields, stated);
-        if returned.is_some()
-            && (fields.flag.is_some() || fields.is_response_empty || dialect.has_inferred_result())
-        {
-            reported.revise(verb, fields, dialect);
-        }
-        let stated = reported.stated;
-        let mut outcome = self.outcome(verb, operation, reported, returned, dialect)?;
-        if !matches!(outcome, Outcome::Ok(_))
-            && let Some(word) = fields.at(Field::Outcome)
-        {
-            let result = fields.at(Field::Ret).and_then(|ret| ret.value().ok()).unwrap_or_default();
-            dialect
-                .inferred
-                .discard(&word.word(), (verb.result_shape() != ResultShape::Ack).then_some(&result));
-        }
-        if matches!(stated, Some(ReportedOutcome::NotOk | ReportedOutcome::Mismatch))
-            && verb.takes_conditions()
-        {
-            dialect.details.push("outcome", Role::Rejected, Value::Null, self.row.at);
-        }
-        add_write_results(
-            operation,
-            &outcome,
-            fields.at(Field::Ret).map_or(row.end, |node| node.at),
-            dialect,
-        );
-        dialect.screen(key, verb, operation, &mut outcome)?;
-        let version = if verb == Verb::Read { fields.versions[1].and_then(Node::integer) } else { None };
-        Ok(Response { end: returned, outcome, version, server: fields.server })
+        })
     }
 
     /// Determines the outcome from the stated outcome, the return time and the result.
@@ -446,7 +498,11 @@ impl<'r> Completion<'_, 'r> {
                          with the fields of the value and of the flag"
                     )));
                 }
-                (None, _, None) if fields.is_response_empty && verb.is_lookup() => {
+                (None, _, None)
+                    if verb.is_lookup()
+                        && (fields.is_response_empty
+                            || dialect.guesses.assumes(&Meaning::OmittedIsAbsent)) =>
+                {
                     Outcome::Ok(Reply::Value(Value::Null))
                 }
                 _ if let Some(results) = self.inline_results(operation, dialect)? => {
@@ -475,9 +531,9 @@ impl<'r> Completion<'_, 'r> {
     /// Returns the boolean result of an operation that has no field for it.
     #[cold]
     fn implied_answer(&self, verb: Verb, dialect: &mut Dialect) -> ParseResult<bool> {
+        let is_declared = dialect.naming().declares_result(verb);
+        dialect.has_answer_field |= is_declared;
         let naming = dialect.naming();
-        let is_declared =
-            naming.field("ret").is_some_and(|path| !path.is_empty()) || naming.is_partial("ret");
         let is_success = self.fields.implied_outcome.is_some() && !is_declared;
         match self.fields.found {
             Some(found) if verb == Verb::Contains || !is_success => {

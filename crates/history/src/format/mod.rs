@@ -44,6 +44,7 @@ mod edn_atom;
 mod edn_history;
 mod encoding;
 mod error;
+mod error_texts;
 #[doc(hidden)]
 pub mod etcd;
 mod event_times;
@@ -95,6 +96,7 @@ mod verb;
 mod versions;
 #[doc(hidden)]
 pub mod watch;
+mod zeros;
 
 use std::borrow::Cow;
 use std::fmt;

@@ -36,6 +36,9 @@ pub(super) use suggest::{suggest_process, unmatched_rule};
 pub use syntax::{names_option, option};
 pub(super) use syntax::{quote_path, quote_value, statements};
 
+/// The name of the table of errors with which a lookup reports that it found no value.
+pub(super) const NOT_FOUND: &str = "not-found";
+
 /// A mapping from a file's fields and values to those of a history.
 ///
 /// ```
@@ -69,6 +72,8 @@ struct Original {
     /// Every path that the mapping reads.
     paths: Vec<String>,
     outcome_path: String,
+    /// For each rule that sets the result, the kind of operation that it is limited to.
+    result_kinds: Vec<Option<String>>,
 }
 
 impl Naming {
@@ -120,6 +125,14 @@ impl Naming {
     /// Returns whether a standard field is declared in those records that have it under its standard name.
     pub(super) fn is_partial(&self, standard: &str) -> bool {
         self.original.as_ref().is_some_and(|original| original.partial.contains(&standard))
+    }
+
+    /// Returns whether a rule says where this kind of operation has its result.
+    pub(super) fn declares_result(&self, verb: Verb) -> bool {
+        let mut kinds = self.original.iter().flat_map(|original| &original.result_kinds);
+        self.field("ret").is_some_and(|path| !path.is_empty())
+            || self.is_partial("ret")
+                && kinds.any(|kind| kind.as_ref().is_none_or(|kind| *kind == verb.to_string()))
     }
 
     /// Returns what a false value in an inferred boolean such as `ok` is declared to mean.
@@ -234,7 +247,13 @@ impl Naming {
 
     /// Returns the standard name for one of the file's outcomes or event types, or `word` itself if it is not mapped.
     pub(super) fn outcome<'a>(&'a self, word: &'a str) -> &'a str {
-        self.look_up(true, word).unwrap_or(word)
+        // The readers take this word for a lookup that found nothing, and for an error of any other operation.
+        if self.is_not_found(word) { "ErrNotFound" } else { self.look_up(true, word).unwrap_or(word) }
+    }
+
+    /// Returns whether an error is declared to mean that a lookup found no value.
+    pub(super) fn is_not_found(&self, error: &str) -> bool {
+        self.words.iter().any(|word| word.meaning == NOT_FOUND && matches_pattern(&word.value, error))
     }
 
     /// Returns the outcome for the values that have no other meaning, as in `unknown = *`.
@@ -302,6 +321,16 @@ impl Naming {
         let targets = ["client", "arg", "ret", "call", "return", "outcome"];
         self.rules.iter().filter(is_set).any(|rule| targets.contains(&rule.target))
     }
+}
+
+/// Returns whether `text` equals a pattern in which `*` stands for any characters.
+fn matches_pattern(pattern: &str, text: &str) -> bool {
+    let Some((start, rest)) = pattern.split_once('*') else { return pattern == text };
+    let (middle, end) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let inner = text.strip_prefix(start).and_then(|text| text.strip_suffix(end));
+    inner
+        .and_then(|inner| middle.split('*').try_fold(inner, |rest, part| Some(rest.split_once(part)?.1)))
+        .is_some()
 }
 
 impl fmt::Display for Naming {

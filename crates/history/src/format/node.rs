@@ -79,6 +79,8 @@ impl<'a> Data<'a> {
             },
             Some(b'{') if depth > 0 => Self::Map(read_children(json, depth - 1)?),
             Some(first @ (b't' | b'f')) => json.skip().map(|()| Self::Bool(first == b't'))?,
+            // Python writes `float("inf")` like this, for example as the return time of a timeout.
+            Some(b'I') if json.token("Infinity") => Self::Text("Infinity".into()),
             _ => json.skip().map(|()| Self::Json(None))?,
         })
     }

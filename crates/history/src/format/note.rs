@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use anachron_vocabulary::{OperationId, Outcome, Reply};
+use anachron_vocabulary::{OperationId, Outcome, Reply, Value};
 
 use super::error::quoted;
 use crate::History;
@@ -138,6 +138,17 @@ pub enum Note {
     Settled(String),
     /// A description of an ambiguous field of a stream, whose other meaning was not checked.
     UntestedReading(String),
+    /// The distinct errors that were read as unknown outcomes.
+    UnknownErrors(Vec<String>),
+    /// Lookups returned this 0 or `""`, which nothing writes, so it was replaced with `null`.
+    ZeroIsAbsent(Value),
+    /// Each put whose result was "maybe" became two operations, so the history has more operations and clients than the file.
+    SplitPuts {
+        /// The number of operations that were added.
+        puts: usize,
+        /// The number of clients that were added.
+        clients: usize,
+    },
 }
 
 impl Note {
@@ -244,6 +255,12 @@ impl fmt::Display for Note {
             Self::PollAnomaly(description) | Self::Unchecked(description) | Self::UnmatchedRule(description) | Self::UntestedReading(description) => f.write_str(description),
             Self::DeclaredIgnored(names) => write!(f, "fields declared as ignored: {}", quote_list(names)),
             Self::Settled(premise) => write!(f, "inferred from the entire file that {premise}"),
+            Self::UnknownErrors(texts) => {
+                let texts: Vec<String> = texts.iter().map(|text| format!("{text:?}")).collect();
+                write!(f, "errors that count as unknown outcomes: {}", format_list(&texts))
+            }
+            Self::ZeroIsAbsent(zero) => write!(f, "{zero} was returned but never written, so it is read as \"no value\""),
+            Self::SplitPuts { puts, .. } => write!(f, "each put with the result \"maybe\" is checked as two operations ({puts} in the file)"),
             Self::UniqueIds => f.write_str("generating an ID is checked as adding it to a set that must not contain it"),
             Self::OtherOutcomes(words) => write!(f, "`*` in the mapping matched {}", quote_list(words)),
             Self::NeverSucceeded(kinds) => write!(f, "no `{}` succeeded", kinds.join("` or `")),

@@ -113,6 +113,15 @@ pub(super) fn is_time(node: &Node<'_>) -> bool {
     node.is_number() || node.text().is_some_and(|text| is_number(text) || parse_date(text).is_some())
 }
 
+/// Returns whether a value that is out of the range of timestamps stands for "never", as infinity and Go's zero time do.
+pub(super) fn is_never(node: &Node<'_>) -> bool {
+    /// Just below JavaScript's greatest integer.
+    const HUGE: f64 = 9e15;
+    let word = node.word();
+    ["0001-01-01", "9999-12-31"].iter().any(|date| word.starts_with(date))
+        || word.parse().is_ok_and(|time: f64| time > HUGE)
+}
+
 fn is_number(text: &str) -> bool {
     let mut json = Json::new(text, 0);
     json.number().is_ok() && json.peek().is_none()

@@ -129,21 +129,24 @@ pub(super) fn rewrite_versions(history: &mut History, puts: &[usize]) -> Vec<Not
             _ => {}
         }
     }
-    push_mismatches(history, mismatches);
+    let split = push_mismatches(history, mismatches);
 
     let left_out =
         (ambiguous_reads > 0).then_some(Note::LeftOut { count: ambiguous_reads, what: AMBIGUOUS_READS });
-    std::iter::once(Note::PutIfVersion).chain(left_out).collect()
+    std::iter::once(Note::PutIfVersion).chain(split).chain(left_out).collect()
 }
 
 /// Adds the compare-and-sets that returned `false`, one for each put whose result was "maybe". Each is
 /// concurrent with the put that it came from, so it needs a separate client.
-fn push_mismatches(history: &mut History, mismatches: Vec<Record>) {
+fn push_mismatches(history: &mut History, mismatches: Vec<Record>) -> Option<Note> {
+    let puts = mismatches.len();
+    let recorded_clients = history.clients.len();
     for mismatch in mismatches {
         let name = format!("{}, answer", history.client_name(mismatch.client));
         let client = ClientId(history.clients.intern(&name));
         history.records.push(Record { client, ..mismatch });
     }
+    (puts > 0).then_some(Note::SplitPuts { puts, clients: history.clients.len() - recorded_clients })
 }
 
 /// Returns the versions at which `key` may have had `value`.

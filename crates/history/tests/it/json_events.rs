@@ -59,8 +59,12 @@ fn json_events_match_edn() {
     let mut reading = anachron_history::read(LINES.as_bytes(), &ReadOptions::default()).expect("a history");
     reading.number_events();
     assert!(reading.history().records.iter().map(|record| record.call.0).eq([0, 1, 5, 7]));
-    assert_eq!(read(&scientific).notes, [failed.clone(), Note::NotRead(vec!["node".to_owned()])]);
-    assert_eq!(read(LINES).notes, [failed]);
+    let errors = Note::UnknownErrors(vec!["timeout".to_owned()]);
+    assert_eq!(
+        read(&scientific).notes,
+        [failed.clone(), Note::NotRead(vec!["node".to_owned()]), errors.clone()]
+    );
+    assert_eq!(read(LINES).notes, [failed, errors]);
 }
 
 #[test]

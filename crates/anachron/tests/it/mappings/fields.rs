@@ -165,7 +165,7 @@ fn a_hint_has_been_tried() {
             "put 'account_id':7,'arg':1; put 'account_id':8,'arg':2; get 'account_id':7,'ret':1",
         ),
         ("unknown if rc is 14", "put 'arg':1,'rc':0; get 'ret':null,'rc':14; get 'ret':1,'rc':0"),
-        ("read.zero-is-unset=value", "put 'value':'a'; delete; get 'value':''"),
+        ("read.zero-is-unset=value", "get 'value':null; put 'value':'a'; delete; get 'value':''"),
     ] {
         let report = Checker::new().check_str(&shared(operations)).expect(operations);
         assert_eq!(report.hints().first().map(|hint| advice(hint)), Some(expected), "{report}");

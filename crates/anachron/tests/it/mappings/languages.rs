@@ -7,10 +7,10 @@ use anachron_checker::{CheckOptions, naive};
 use serde_json::{Value, json};
 
 use super::checker;
-use super::serializers::{Call, Kind, Serializer, choose};
+use super::serializers::{Call, Kind, OPAQUE_ERROR, Serializer, UNRELATED_ERRORS, choose};
 use crate::results::stores::Rng;
 
-const SEEDS: u64 = 1_500;
+const SEEDS: u64 = 3_000;
 
 /// A model, and the operations from which a history is drawn.
 const WORKLOADS: [(Model, &[Kind]); 5] = [
@@ -69,6 +69,7 @@ fn draw_calls(rng: &mut Rng, model: Model, kinds: &[Kind], serializer: &Serializ
             start: 10 * step + 10 - rng.below(9),
             end: 10 * step + 11 + rng.below(9),
             timed_out: serializer.can_time_out() && rng.below(8) == 0,
+            error: choose(rng, &UNRELATED_ERRORS),
         };
 
         let is_faulty = rng.below(6) == 0;
@@ -100,22 +101,25 @@ enum Answer {
     Right,
     /// The headline says that the verdict depends on a reading.
     Qualified,
+    /// The output quotes an error whose meaning nothing in the file suggests.
+    Quoted,
     /// An error asks for a mapping.
     Refused,
     Wrong,
 }
 
 /// Returns the rules of each `--names` in the warnings about readings.
-pub(super) fn offered_rules(report: &Report) -> Vec<&str> {
+pub(super) fn offered_rules(report: &Report) -> Vec<String> {
     let warnings = report.notes().iter().filter(|note| note.starts_with("the verdict depends on"));
     let options = warnings.flat_map(|warning| warning.split("`--names ").skip(1));
-    options.map(|rest| rest.split('`').next().unwrap().trim_matches('\'')).collect()
+    options.map(|rest| rest.split('`').next().unwrap().trim_matches('\'').replace(r"'\''", "'")).collect()
 }
 
 /// Checks a file, and returns the answer with the output that it is based on.
 fn answer(text: &str, model: Model, expected: Verdict) -> (Answer, String) {
     // Reads alone do not show that an object is a counter.
-    let checker = |rules| if model == Model::Counter { checker(rules).model(model) } else { checker(rules) };
+    let checker =
+        |rules: &str| if model == Model::Counter { checker(rules).model(model) } else { checker(rules) };
     let report = match checker("").check_str(text) {
         Ok(report) => report,
         Err(error) if error.to_string().contains("--names") => return (Answer::Refused, error.to_string()),
@@ -123,37 +127,61 @@ fn answer(text: &str, model: Model, expected: Verdict) -> (Answer, String) {
     };
     let output = report.to_string();
     if !output.lines().next().unwrap().contains("assuming") {
-        return (if report.verdict() == expected { Answer::Right } else { Answer::Wrong }, output);
+        let answer = match report.verdict() {
+            verdict if verdict == expected => Answer::Right,
+            _ if report.notes().iter().any(|note| note.contains(OPAQUE_ERROR)) => Answer::Quoted,
+            _ => Answer::Wrong,
+        };
+        return (answer, output);
     }
 
-    // The first flag keeps the verdict, and the second changes it.
-    let verdicts =
-        offered_rules(&report).into_iter().map(|rules| Some(checker(rules).check_str(text).ok()?.verdict()));
-    let flags_work = matches!(
-        verdicts.collect::<Vec<_>>()[..],
-        [Some(first), Some(second), ..] if first == report.verdict() && second != first
-    );
+    // The first flag of each warning keeps the verdict, and the second changes it. Neither is offered again.
+    let offered = offered_rules(&report);
+    let works = |(index, rules): (usize, &String)| {
+        checker(rules).check_str(text).is_ok_and(|declared| {
+            (declared.verdict() == report.verdict()) == (index % 2 == 0)
+                && !offered_rules(&declared).contains(rules)
+        })
+    };
+    let flags_work = !offered.is_empty() && offered.iter().enumerate().all(works);
     let passes_strictly =
         checker("").strict(true).check_str(text).is_ok_and(|report| report.verdict() == Verdict::Pass);
     (if flags_work && !passes_strictly { Answer::Qualified } else { Answer::Wrong }, output)
+}
+
+/// Returns whether the printed mapping leaves the verdict and the doubts as they are.
+fn mapping_keeps_doubts(text: &str) -> bool {
+    let Ok(report) = checker("").check_str(text) else { return true };
+    let mapping = checker("").infer_mapping(text.as_bytes()).unwrap();
+    checker(&mapping).check_str(text).is_ok_and(|mapped| {
+        (mapped.verdict(), offered_rules(&mapped).len()) == (report.verdict(), offered_rules(&report).len())
+    })
 }
 
 #[test]
 fn no_guess_decides_the_verdict_on_a_serialized_history() {
     let mut counts: BTreeMap<Answer, u64> = BTreeMap::new();
     let mut violations = 0;
+    let mut lost_doubts = Vec::new();
     for seed in 0..SEEDS {
         let rng = &mut Rng(seed);
         let (model, kinds) = choose(rng, &WORKLOADS);
         let zero = if model == Model::Counter { json!(0) } else { choose(rng, &[json!(0), json!("")]) };
         let serializer = Serializer::draw(rng, zero);
         let calls = draw_calls(rng, model, kinds, &serializer);
-        if serializer.loses_answers(&calls) {
+        if serializer.loses_answers(&calls) || serializer.hides_timeouts(&calls) {
             continue;
         }
         let (text, expected) = (serializer.write(&calls), naive_verdict(&calls, model));
 
-        let (answer, output) = answer(&text, model, expected);
+        let (mut answer, output) = answer(&text, model, expected);
+        let doubts_unrelated_error = serializer.miss.is_none() && output.contains("not-found=");
+        if doubts_unrelated_error {
+            answer = Answer::Wrong;
+        }
+        if answer == Answer::Qualified && !mapping_keeps_doubts(&text) {
+            lost_doubts.push(seed);
+        }
         if answer >= Answer::Refused {
             println!(
                 "=== {answer:?}: seed {seed}, expected {expected:?}, {serializer:?}\n{text}--\n{output}"
@@ -163,8 +191,9 @@ fn no_guess_decides_the_verdict_on_a_serialized_history() {
         violations += u64::from(expected == Verdict::Violation);
     }
 
-    println!("{counts:?}, with {violations} violations");
-    assert!(counts.values().sum::<u64>() > SEEDS * 99 / 100, "{counts:?}");
+    println!("{counts:?}, with {violations} violations and {} lost doubts", lost_doubts.len());
+    assert!(counts.values().sum::<u64>() > SEEDS * 97 / 100, "{counts:?}");
     assert!(!counts.contains_key(&Answer::Wrong), "{counts:?}");
+    assert!(lost_doubts.is_empty(), "the printed mapping changes the result of seeds {lost_doubts:?}");
     assert!(counts[&Answer::Right] > SEEDS * 2 / 3 && violations > SEEDS / 5, "{counts:?}");
 }

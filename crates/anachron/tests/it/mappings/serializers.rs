@@ -1,8 +1,66 @@
-//! Writes a history as a program in Go, Python or Java would, with zero values and omitted fields.
+//! Writes a history as a program in Go, Python, Java, Rust or JavaScript would, with zero values, omitted fields and the
+//! errors of its client library.
 
 use serde_json::{Map, Value, json};
 
 use crate::results::stores::Rng;
+
+/// What client libraries report for a key that does not exist. The key is `k`.
+pub(super) const MISSING_KEY_ERRORS: [&str; 32] = [
+    "redis: nil",
+    "redigo: nil returned",
+    "leveldb: not found",
+    "pebble: not found",
+    "Key not found",
+    "ErrNoKey",
+    "404 Not Found",
+    "HTTP 404",
+    "sql: no rows in result set",
+    "mongo: no documents in result",
+    "memcache: cache miss",
+    "zk: node does not exist",
+    "nats: key not found",
+    "100: Key not found (/k) [1234567]",
+    "rpc error: code = NotFound desc = key not found",
+    "NoSuchKey: The specified key does not exist.",
+    "open /data/k: no such file or directory",
+    "not exist",
+    "KeyError('k')",
+    "'k'",
+    "NoNodeError()",
+    "Item matching query does not exist.",
+    "NoResultFound",
+    "KeeperErrorCode = NoNode for /k",
+    "java.util.NoSuchElementException: No value present",
+    "EmptyResultDataAccessException",
+    "DocumentNotFoundException",
+    "RowNotFound",
+    "Query returned no rows",
+    "Response was of incompatible type (response was nil)",
+    "LEVEL_NOT_FOUND",
+    "ENOENT",
+];
+
+/// An error for a missing key whose words do not say so.
+pub(super) const OPAQUE_ERROR: &str = "E1042";
+
+/// Errors that say nothing about the key, although some have the words of those that do.
+pub(super) const UNRELATED_ERRORS: [&str; 14] = [
+    "context deadline exceeded",
+    "TimeoutError()",
+    "TimeoutException",
+    "connection refused",
+    "dial tcp 10.0.0.1:2379: connect: no route to host",
+    "dial tcp: lookup db: no such host",
+    "getaddrinfo ENOTFOUND db",
+    "etcdserver: no leader",
+    "leader not found",
+    "session does not exist",
+    "Empty reply from server",
+    "unexpected EOF",
+    "503 Service Unavailable",
+    "internal error",
+];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
@@ -25,6 +83,8 @@ pub(super) struct Call {
     pub(super) start: usize,
     pub(super) end: usize,
     pub(super) timed_out: bool,
+    /// The error, if it timed out.
+    pub(super) error: &'static str,
 }
 
 impl Call {
@@ -38,6 +98,10 @@ impl Call {
 
     fn found(&self) -> bool {
         self.is_lookup() && !self.result.is_null()
+    }
+
+    fn is_miss(&self) -> bool {
+        self.is_lookup() && !self.timed_out && !self.found()
     }
 
     fn swapped(&self) -> bool {
@@ -67,6 +131,8 @@ pub(super) enum Language {
     Go,
     Python,
     Java,
+    Rust,
+    JavaScript,
 }
 
 /// What a program's `ok` or `success` says.
@@ -93,6 +159,16 @@ enum Timeout {
     Status,
     /// A word in the place of the result.
     Result,
+    /// An error without a message, as `str(TimeoutError())` is.
+    EmptyError,
+    /// The status `error`, and a message in another field.
+    Message,
+    /// The HTTP status 0.
+    StatusZero,
+    /// Only this return time, as JSON.
+    End(&'static str),
+    /// Only Go's zero time, among dates.
+    ZeroTime,
 }
 
 /// The choices of one program.
@@ -108,6 +184,10 @@ pub(super) struct Serializer {
     /// Whether unset fields are left out, as with Go's `omitempty` or Jackson's `NON_NULL`.
     omits: bool,
     is_table: bool,
+    /// Whether a Go program has no objects for the request and the response.
+    is_flat: bool,
+    /// The error that a lookup reports if it finds nothing.
+    pub(super) miss: Option<&'static str>,
 }
 
 pub(super) fn choose<T: Clone>(rng: &mut Rng, choices: &[T]) -> T {
@@ -117,28 +197,63 @@ pub(super) fn choose<T: Clone>(rng: &mut Rng, choices: &[T]) -> T {
 impl Serializer {
     pub(super) fn draw(rng: &mut Rng, zero: Value) -> Self {
         use {Flag as F, Timeout as T};
+        const GREATEST: Timeout = T::End("9223372036854775807");
 
-        let language = choose(rng, &[Language::Go, Language::Python, Language::Java]);
+        let language = choose(
+            rng,
+            &[
+                Language::Go,
+                Language::Go,
+                Language::Python,
+                Language::Java,
+                Language::Rust,
+                Language::JavaScript,
+            ],
+        );
         let (flags, timeouts): (&[F], &[T]) = match language {
             Language::Go => (
                 &[F::Missing, F::Answer, F::AnswerOrDone, F::Success],
-                &[T::Unmarked, T::Unmarked, T::Error, T::ErrorWithoutEnd, T::Unknown],
+                &[
+                    T::Unmarked,
+                    T::Unmarked,
+                    T::Error,
+                    T::Error,
+                    T::ErrorWithoutEnd,
+                    T::Unknown,
+                    T::StatusZero,
+                    T::ZeroTime,
+                    T::End("0"),
+                    GREATEST,
+                ],
             ),
-            Language::Python => {
-                (&[F::Missing, F::Missing, F::Success], &[T::Unmarked, T::Error, T::Status, T::Result])
-            }
-            Language::Java => {
-                (&[F::Missing, F::AnswerOrDone, F::Success], &[T::Unmarked, T::Error, T::Status])
-            }
+            Language::Python => (
+                &[F::Missing, F::Missing, F::Success],
+                &[T::Unmarked, T::Error, T::Status, T::Result, T::EmptyError, T::Message, T::End("\"inf\"")],
+            ),
+            Language::Java => (
+                &[F::Missing, F::AnswerOrDone, F::Success],
+                &[T::Unmarked, T::Error, T::Status, T::End("-1"), GREATEST],
+            ),
+            Language::Rust => (&[F::Missing], &[T::Error, T::Error, T::End("18446744073709551615")]),
+            Language::JavaScript => (
+                &[F::Missing, F::Success],
+                &[T::Unmarked, T::Error, T::StatusZero, T::End("9007199254740991"), T::End("null")],
+            ),
         };
+        let timeout = choose(rng, timeouts);
+        let has_errors = matches!(timeout, T::Error | T::ErrorWithoutEnd | T::EmptyError | T::Message);
+        let miss = if rng.below(10) == 0 { OPAQUE_ERROR } else { choose(rng, &MISSING_KEY_ERRORS) };
         Self {
             language,
             zero,
             flag: choose(rng, flags),
-            timeout: choose(rng, timeouts),
+            timeout,
             has_found: rng.below(2) == 0,
             omits: rng.below(4) == 0,
-            is_table: language == Language::Python && rng.below(2) == 0,
+            // A table cannot tell an empty error from none.
+            is_table: language == Language::Python && timeout != T::EmptyError && rng.below(2) == 0,
+            is_flat: rng.below(2) == 0,
+            miss: (has_errors && rng.below(2) == 0).then_some(miss),
         }
     }
 
@@ -151,17 +266,31 @@ impl Serializer {
         match self.language {
             Language::Go => self.has_found || self.is_flag_an_answer(),
             Language::Python => !self.is_table || self.zero == 0,
-            Language::Java => true,
+            Language::Java | Language::Rust | Language::JavaScript => true,
         }
     }
 
-    /// Returns whether `Swapped` is omitted everywhere. The file then has the same bytes as one in which `Ok` is that answer.
+    /// Returns whether `Swapped` is omitted everywhere. The file then has the same bytes as one in which `Ok` or the
+    /// status is that answer.
     pub(super) fn loses_answers(&self, calls: &[Call]) -> bool {
         self.language == Language::Go
             && self.omits
-            && self.flag == Flag::Success
+            && (self.flag == Flag::Success || self.timeout == Timeout::StatusZero)
             && calls.iter().any(|call| call.kind == Kind::Cas)
             && !calls.iter().any(Call::swapped)
+    }
+
+    /// Returns whether timeouts are marked only by what they lack, and no update shows what that is.
+    pub(super) fn hides_timeouts(&self, calls: &[Call]) -> bool {
+        let is_blank = match self.timeout {
+            Timeout::EmptyError | Timeout::StatusZero => true,
+            Timeout::Unmarked => self.omits && matches!(self.language, Language::Go | Language::JavaScript),
+            _ => false,
+        };
+        let is_update = |call: &Call| matches!(call.kind, Kind::Put | Kind::Enqueue | Kind::Increment);
+        is_blank
+            && calls.iter().any(|call| call.timed_out)
+            && !calls.iter().any(|call| is_update(call) && !call.timed_out)
     }
 
     fn is_flag_an_answer(&self) -> bool {
@@ -173,15 +302,38 @@ impl Serializer {
             Flag::Missing => None,
             Flag::AnswerOrDone if !call.is_lookup() && call.kind != Kind::Cas => Some(!call.timed_out),
             Flag::Answer | Flag::AnswerOrDone => Some(call.found() || call.swapped()),
-            Flag::Success => Some(!call.timed_out),
+            Flag::Success => Some(!call.timed_out && self.error_of(call).is_none()),
         }
     }
 
+    fn error_of(&self, call: &Call) -> Option<&'static str> {
+        match self.timeout {
+            _ if call.is_miss() => self.miss,
+            Timeout::EmptyError => call.timed_out.then_some(""),
+            _ => call.timed_out.then_some(call.error),
+        }
+    }
+
+    fn times_of(&self, call: &Call) -> [Value; 2] {
+        let date = |time: usize| json!(format!("2026-03-04T10:00:00.{time:03}Z"));
+        let end = match self.timeout {
+            Timeout::ZeroTime if call.timed_out => json!("0001-01-01T00:00:00Z"),
+            Timeout::ZeroTime => date(call.end),
+            Timeout::ErrorWithoutEnd if call.timed_out => json!(0),
+            Timeout::End(end) if call.timed_out => serde_json::from_str(end).unwrap(),
+            _ => json!(call.end),
+        };
+        [if self.timeout == Timeout::ZeroTime { date(call.start) } else { json!(call.start) }, end]
+    }
+
     pub(super) fn write(&self, calls: &[Call]) -> String {
-        let records = calls.iter().enumerate().map(|(client, call)| match self.language {
+        // A client goes on after a timeout.
+        let records = (0..3).cycle().zip(calls).map(|(client, call)| match self.language {
             Language::Go => self.go_operation(client, call),
             Language::Python => self.python_dictionary(client, call),
             Language::Java => self.java_bean(client, call),
+            Language::Rust => self.rust_struct(client, call),
+            Language::JavaScript => self.javascript_object(client, call),
         });
         if self.is_table {
             return data_frame(&records.collect::<Vec<_>>());
@@ -191,10 +343,7 @@ impl Serializer {
 
     fn without_unset(&self, mut record: Value) -> Value {
         let Some(fields) = record.as_object_mut().filter(|_| self.omits) else { return record };
-        fields.retain(|_, value| !value.is_null());
-        if let Some(Value::Object(output)) = fields.get_mut("Output") {
-            output.retain(|_, value| *value != self.zero && *value != false && *value != "");
-        }
+        fields.retain(|name, value| !value.is_null() || name == "endTime");
         record
     }
 
@@ -210,30 +359,58 @@ impl Serializer {
             }
         }
         match self.timeout {
-            Timeout::Unmarked => {}
             Timeout::Unknown => output["Unknown"] = json!(call.timed_out),
-            _ => output["Err"] = json!(if call.timed_out { "context deadline exceeded" } else { "" }),
+            Timeout::StatusZero => output["StatusCode"] = json!(http_status(call)),
+            Timeout::Error | Timeout::ErrorWithoutEnd => {
+                output["Err"] = json!(self.error_of(call).unwrap_or_default());
+            }
+            _ => {}
+        }
+        let Value::Object(mut output) = output else { unreachable!() };
+        if self.omits {
+            output.retain(|name, value| {
+                name == "StatusCode" || *value != self.zero && *value != false && *value != ""
+            });
         }
 
         let [argument, expected] =
             [&call.argument, &call.expected].map(|value| if value.is_null() { &self.zero } else { value });
-        let end = if call.timed_out && self.timeout == Timeout::ErrorWithoutEnd { 0 } else { call.end };
-        json!({
-            "ClientId": client, "Call": call.start, "Return": end, "Output": output,
-            "Input": { "Op": call.name(), "Key": "k", "Value": argument, "Expected": expected },
-        })
+        let [start, end] = self.times_of(call);
+        if !self.is_flat {
+            return json!({
+                "ClientId": client, "Call": start, "Return": end, "Output": output,
+                "Input": { "Op": call.name(), "Key": "k", "Value": argument, "Expected": expected },
+            });
+        }
+
+        // One field holds the value that was written or read.
+        let mut record =
+            json!({ "Client": client, "Op": call.name(), "Key": "k", "Start": start, "End": end });
+        record.as_object_mut().unwrap().append(&mut output);
+        if !call.argument.is_null() {
+            record["Value"] = argument.clone();
+        }
+        if call.kind == Kind::Cas {
+            record["Expected"] = expected.clone();
+        }
+        record
     }
 
     fn python_dictionary(&self, client: usize, call: &Call) -> Value {
+        let [start, end] = self.times_of(call);
         let mut record = json!({
             "client": client, "op": call.name(), "key": "k", "value": call.argument, "expected": call.expected,
-            "result": call.result, "start": call.start, "end": call.end,
+            "result": call.result, "start": start, "end": end,
         });
         if let Some(flag) = self.flag_of(call) {
             record["ok"] = json!(flag);
         }
         match self.timeout {
-            Timeout::Error => record["error"] = json!(call.timed_out.then_some("TimeoutError()")),
+            Timeout::Error | Timeout::EmptyError => record["error"] = json!(self.error_of(call)),
+            Timeout::Message => {
+                record["status"] = json!(if self.error_of(call).is_some() { "error" } else { "ok" });
+                record["message"] = json!(self.error_of(call));
+            }
             Timeout::Status => record["status"] = json!(if call.timed_out { "timeout" } else { "ok" }),
             Timeout::Result if call.timed_out => record["result"] = json!("timeout"),
             _ => {}
@@ -242,10 +419,11 @@ impl Serializer {
     }
 
     fn java_bean(&self, client: usize, call: &Call) -> Value {
+        let [start, end] = self.times_of(call);
         let mut record = json!({
             "threadId": client, "operation": call.name().to_uppercase(), "key": "k", "value": call.argument,
-            "expected": call.expected, "result": call.value_or(&Value::Null), "startNanos": call.start,
-            "endNanos": call.end,
+            "expectedValue": call.expected, "result": call.value_or(&Value::Null), "startNanos": start,
+            "endNanos": end,
         });
         if let Some(flag) = self.flag_of(call) {
             record["success"] = json!(flag);
@@ -259,11 +437,52 @@ impl Serializer {
             record["found"] = json!(call.found());
         }
         match self.timeout {
-            Timeout::Error => record["exception"] = json!(call.timed_out.then_some("TimeoutException")),
+            Timeout::Error => record["exception"] = json!(self.error_of(call)),
             Timeout::Status => record["status"] = json!(if call.timed_out { "TIMEOUT" } else { "OK" }),
             _ => {}
         }
         record
+    }
+
+    /// Writes the response as serde writes a `Result`.
+    fn rust_struct(&self, client: usize, call: &Call) -> Value {
+        let [start, end] = self.times_of(call);
+        let mut record = json!({
+            "client_id": client, "op": call.name(), "key": "k", "value": call.argument, "expected": call.expected,
+            "result": call.result, "start_ns": start, "end_ns": end,
+        });
+        if self.timeout == Timeout::Error
+            && let Some(error) = self.error_of(call)
+        {
+            record["result"] = json!({ "Err": error });
+        }
+        record
+    }
+
+    /// `JSON.stringify` leaves out whatever is `undefined`.
+    fn javascript_object(&self, client: usize, call: &Call) -> Value {
+        let [start, end] = self.times_of(call);
+        let mut record = json!({
+            "worker": client, "op": call.name(), "key": "k", "value": call.argument, "expected": call.expected,
+            "result": call.result, "startTime": start, "endTime": end,
+        });
+        if let Some(flag) = self.flag_of(call).filter(|&flag| flag || !self.omits) {
+            record["ok"] = json!(flag);
+        }
+        match (self.timeout, self.error_of(call)) {
+            (Timeout::Error, Some(error)) => record["error"] = json!({ "name": "Error", "message": error }),
+            (Timeout::StatusZero, _) => record["status"] = json!(http_status(call)),
+            _ => {}
+        }
+        record
+    }
+}
+
+fn http_status(call: &Call) -> u16 {
+    match call {
+        Call { timed_out: true, .. } => 0,
+        _ if call.is_miss() => 404,
+        _ => 200,
     }
 }
 

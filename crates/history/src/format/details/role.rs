@@ -363,7 +363,7 @@ fn last_name(path: &str) -> String {
 }
 
 /// Splits the last name of a path into lower-case words, whether it is in snake, kebab or camel case.
-fn words(path: &str) -> Vec<String> {
+pub(in crate::format) fn words(path: &str) -> Vec<String> {
     let (mut spaced, mut previous) = (String::new(), ' ');
     for c in path.rsplit('.').next().unwrap_or(path).chars() {
         if c.is_uppercase() && previous.is_lowercase() {

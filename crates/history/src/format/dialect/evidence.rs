@@ -4,12 +4,14 @@ use anachron_vocabulary::Value;
 
 use super::{Dialect, ExtraField};
 use crate::format::aliases::ranks;
-use crate::format::details::Role;
+use crate::format::details::{Role, is_zero_value};
 use crate::format::error::{ParseResult, RawError, quoted};
-use crate::format::guesses::Observation;
+use crate::format::error_texts::Failed;
 use crate::format::guesses::times::{NamedUnit, TimeField, may_name_duration};
+use crate::format::guesses::{Look, Meaning, Observation};
 use crate::format::json_fields::{Field, Fields, ReportedOutcome};
-use crate::format::naming::option;
+use crate::format::naming::{Convention, option};
+use crate::format::node::{Node, Row};
 use crate::format::timestamp::is_time;
 use crate::format::verb::{ResultShape, Verb};
 
@@ -105,7 +107,44 @@ impl Dialect {
             result,
             found: fields.found,
             answer: self.details.answer(verb),
-            is_empty: fields.is_response_empty,
         });
+    }
+
+    /// Records the errors of an operation that did not succeed. Returns whether one is declared to mean that it found nothing.
+    #[inline(never)]
+    pub(in crate::format) fn observe_errors(&mut self, row: &Row<'_>, key: &str, failed: Failed) -> bool {
+        // A record with only standard fields has no place for an error.
+        !self.name_info.is_empty() && self.guesses.errors.observe(&row.members, key, failed, &self.naming)
+    }
+
+    /// Records the look of the current line, which is the response to an operation that has a return time. Returns whether the
+    /// file shows that look to be a timeout's.
+    #[inline(never)]
+    pub(in crate::format) fn is_unanswered(&mut self, verb: Verb, fields: &Fields<'_>) -> bool {
+        let (look, path) =
+            fields.look.map_or((Look::Silent, ""), |(look, name)| (look, self.names.name(name)));
+        if !self.guesses.may_be_timeout(verb, look) {
+            return false;
+        }
+        let has_result = look != Look::Success
+            && (fields
+                .at(Field::Ret)
+                .is_some_and(|node| node.value().is_ok_and(|value| !is_zero_value(&value)))
+                || fields.found.max(self.details.answer(verb)) == Some(true));
+        self.guesses.observe_look(verb, look, path, has_result);
+
+        // A stream is read only once, so a declaration applies to it as far as the earlier lines allow.
+        let is_declared = !self.takes_details && self.naming.declares(Convention::BlankIsUnknown);
+        // A compare-and-set that had completed would have an answer.
+        let lacks_answer = verb == Verb::CompareAndSet
+            && self.has_inferred_result()
+            && fields.at(Field::Ret).is_some_and(Node::is_null)
+            && self.details.fields.is_empty();
+        self.guesses.assumes(&Meaning::Unanswered(verb, look))
+            || lacks_answer && look == Look::EmptyError
+            || (is_declared || lacks_answer)
+                && !has_result
+                && look != Look::Other
+                && self.guesses.has_seen_better(verb, look)
     }
 }

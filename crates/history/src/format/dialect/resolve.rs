@@ -4,12 +4,12 @@ use anachron_vocabulary::Value;
 
 use super::{Dialect, ExtraField, Scope, Version};
 use crate::format::aliases::{
-    OutcomeHint, Rank, declared_outcome_name, names_failure, normalize_name, parse_outcome_hint,
-    parse_outcome_word,
+    OutcomeHint, Rank, declared_outcome_name, names_failure, names_status, normalize_name,
+    parse_outcome_hint, parse_outcome_word,
 };
 use crate::format::details::{Detail, Flag, Role, Side, as_bool, boolean, is_zero_value, word};
 use crate::format::error::{ParseResult, RawError, quoted};
-use crate::format::guesses::Meaning;
+use crate::format::guesses::{Look, Meaning, is_http_success};
 use crate::format::json_fields::{Field, Fields, ReportedOutcome};
 use crate::format::naming::option;
 use crate::format::naming::{Form, IF_VERSION, is_inside};
@@ -17,7 +17,7 @@ use crate::format::node::{Node, Row};
 use crate::format::raw::to_json;
 use crate::format::response::{SuccessFlag, response_time};
 use crate::format::results;
-use crate::format::timestamp::{GO_ZERO_TIME, is_time};
+use crate::format::timestamp::{is_never, is_time};
 use crate::format::verb::{ArgumentShape, ResultShape, Verb};
 
 impl Dialect {
@@ -411,7 +411,7 @@ impl Line<'_, '_> {
             }
             Field::Key => node.is_number() || is_text || node.is_null(),
             Field::Call => is_time(node),
-            Field::Return => is_time(node) || node.is_null(),
+            Field::Return => is_time(node) || node.is_null() || is_never(node),
             Field::F => self.dialect.read_verb(node).is_ok_and(|verb| verb.is_some()),
             Field::Event => is_text,
             Field::Arg | Field::Ret | Field::Outcome | Field::Expected | Field::New => true,
@@ -570,6 +570,40 @@ impl Line<'_, '_> {
         self.fields.is_outcome_implied = true;
     }
 
+    /// Like [`Self::outcome_hint`], but also interprets the status 0 or -1, which an HTTP client reports if no response came.
+    fn status_hint(&mut self, index: usize) -> Option<OutcomeHint> {
+        let ExtraField { name, node, .. } = self.extras[index];
+        let hint = self.outcome_hint(&self.extras[index]);
+        let Dialect { guesses, names, .. } = &mut *self.dialect;
+        if !node.is_number() || !names_status(&node.name) {
+            return hint;
+        }
+
+        if is_http_success(node) {
+            guesses.assume(Meaning::HttpStatus);
+        } else if hint.is_none() && matches!(node.integer(), Some(0 | -1)) {
+            if guesses.assumes(&Meaning::HttpStatus) {
+                return Some(OutcomeHint::Outcome(ReportedOutcome::Unknown));
+            }
+            guesses.zero_status.get_or_insert_with(|| names.name(name).to_owned());
+        }
+        hint
+    }
+
+    fn record_look(&mut self, index: usize, hint: &OutcomeHint) {
+        let ExtraField { name, node, .. } = self.extras[index];
+        let look = match hint {
+            OutcomeHint::Empty if node.text() == Some("") && names_failure(&node.name) => Look::EmptyError,
+            OutcomeHint::Empty => Look::Silent,
+            OutcomeHint::Found(_) if node.flag().is_some() => Look::Silent,
+            // An update that has `"result":"OK"` may have `null` if its condition did not hold.
+            _ if self.dialect.name_info[name as usize].role == Some(Role::Result) => Look::Other,
+            OutcomeHint::Outcome(ReportedOutcome::Ok) => Look::Success,
+            _ => Look::Other,
+        };
+        self.fields.look = self.fields.look.max(Some((look, name)));
+    }
+
     /// Records the rule that an inferred outcome field follows.
     fn record_outcome_rule(&mut self, index: usize, hint: &OutcomeHint) {
         let ExtraField { name, node, .. } = self.extras[index];
@@ -611,7 +645,7 @@ impl Line<'_, '_> {
                 continue;
             }
             let ExtraField { name, node, .. } = *extra;
-            let Some(mut hint) = self.outcome_hint(extra) else { continue };
+            let Some(mut hint) = self.status_hint(index) else { continue };
             if matches!(hint, OutcomeHint::Outcome(ReportedOutcome::Unknown))
                 && let (Some(verb), Some(word)) = (verb, node.text())
                 && self.dialect.is_not_found(word, verb)
@@ -623,6 +657,7 @@ impl Line<'_, '_> {
                 continue;
             }
             self.record_outcome_rule(index, &hint);
+            self.record_look(index, &hint);
             self.extras[index].is_used = true;
             // `"result":null` may still be the previous value of an absent key.
             if !matches!(hint, OutcomeHint::Empty)
@@ -754,16 +789,8 @@ impl Line<'_, '_> {
                 RawError::expected(extra.node.at, format!("a valid outcome in {name}")).note(format!("map its values with `--names ok=WORD,fail=WORD,unknown=WORD`; if {name} is not the outcome, \
                      pass {}", option("ignore", path)))
             } else {
-                let hint = if extra.node.text() == Some(GO_ZERO_TIME) {
-                    format!(
-                        "if Go's zero time means that the operation did not return, pass {}",
-                        option("zero-is-unset", path)
-                    )
-                } else {
-                    format!("if {name} means something else, pass `--names {standard}=` to ignore it")
-                };
                 RawError::expected(extra.node.at, format!("a valid {} in {name}", field.description()))
-                    .note(hint)
+                    .note(format!("if {name} means something else, pass `--names {standard}=` to ignore it"))
             });
         }
         Ok(())

@@ -4,18 +4,20 @@
 //! meaning, does nothing if the file rules out the other, and otherwise leaves an [`Ambiguity`]. No rule depends on
 //! whether the history would pass.
 
-use anachron_sorted::SortedSet;
-use anachron_vocabulary::{Operation, Value};
+mod blank;
 
-use super::{Guesses, Meaning, Sign, is_zero, names_stored_value};
+use anachron_sorted::SortedSet;
+use anachron_vocabulary::Value;
+
+use super::{Guesses, Meaning, Sign, names_stored_value};
 use crate::format::aliases::parse_outcome_word;
 use crate::format::ambiguity::{Ambiguities, Ambiguity, Effect, Interpretation};
 use crate::format::error::quoted;
 use crate::format::json_fields::ReportedOutcome;
-use crate::format::json_lines::is_key_value;
 use crate::format::naming::{FalseMeans, FlagRule, Naming, quote_path, quote_value};
 use crate::format::source::Source;
 use crate::format::verb::{ResultShape, Verb};
+use crate::format::zeros::{explains_zero, is_explicit_miss, stores_zero};
 use crate::{History, Record};
 
 /// How strongly a file supports the unusual meaning of a field.
@@ -48,16 +50,20 @@ impl Guesses {
                 (Sign::FlagIsFalse, ResultShape::Bool) => decider.flag_of_condition(verb, path),
                 (Sign::FlagIsFalse, _) => decider.flag_of_update(verb, path, updates_leave_flag_unset),
                 (Sign::KnownFlagIsFalse, _) if verb.is_lookup() => decider.flag_of_known_lookup(verb, path),
-                (Sign::EmptyResponse, _) => decider.omitted_flag(verb),
+                (Sign::FlagIsTrue, _) if is_update(verb) && !is_plain_update(verb) => {
+                    decider.true_flag_of_update(verb, path, updates_leave_flag_unset);
+                }
                 (Sign::Zero, _) if verb.is_lookup() => decider.zero_of_lookup(verb, path),
                 (Sign::Zero, ResultShape::Bool) => decider.zero_of_condition(verb, path),
                 (Sign::Zero, _) => decider.zero_of_update(verb, path),
                 _ => {}
             }
         }
+        decider.blank_responses();
         decider.stored_words();
         decider.response_time();
         decider.decisions.open.extend(self.times.ambiguities(history));
+        decider.decisions.open.extend(self.errors.ambiguity(history, naming));
         decider.decisions
     }
 
@@ -108,6 +114,11 @@ fn as_result(verb: Verb, path: &str) -> Interpretation {
 /// Returns whether an operation needs neither a value nor a boolean as its result.
 fn is_update(verb: Verb) -> bool {
     !matches!(verb.result_shape(), ResultShape::Value | ResultShape::Values | ResultShape::Bool)
+}
+
+/// Returns whether an update has no boolean to report, unlike a delete.
+fn is_plain_update(verb: Verb) -> bool {
+    is_update(verb) && !FalseMeans::Result.suits(verb)
 }
 
 /// Returns whether a field is a member of a response object, all of which Go writes whether or not they were set.
@@ -161,11 +172,7 @@ impl Decider<'_> {
     }
 
     fn stores_zero(&self) -> bool {
-        self.records().any(|record| match &record.operation {
-            Operation::Read => false,
-            Operation::Write(value) | Operation::CompareAndSet { new: value, .. } => is_zero(value),
-            other => other.arguments().iter().any(is_zero),
-        })
+        self.records().any(|record| stores_zero(&record.operation))
     }
 
     /// Returns whether a lookup has had a true flag without finding a value.
@@ -178,9 +185,7 @@ impl Decider<'_> {
         let Some(first) = self.verbs_with(Sign::FlagIsFalse).find(|&verb| is_update(verb)) else {
             return Support::Possible;
         };
-        let is_outcome = |verb: Verb| {
-            is_update(verb) && !FalseMeans::Result.suits(verb) || self.is_flag_true_for_nothing(verb)
-        };
+        let is_outcome = |verb: Verb| is_plain_update(verb) || self.is_flag_true_for_nothing(verb);
         if self.verbs_with(Sign::FlagIsTrue).any(is_outcome) {
             return Support::Possible;
         }
@@ -224,8 +229,9 @@ impl Decider<'_> {
 
     /// Handles a lookup whose outcome is known, so that its flag matters only in telling a stored zero from no value.
     fn flag_of_known_lookup(&mut self, verb: Verb, path: &str) {
-        if self.has(verb, Sign::FlagIsTrue) && !self.has(verb, Sign::NothingBesideTrue) && self.stores_zero()
-        {
+        let has_only_zeros = self.has(verb, Sign::Zero) && !self.has(verb, Sign::NonZero);
+        let may_say_found = self.has(verb, Sign::FlagIsTrue) || has_only_zeros;
+        if may_say_found && !self.has(verb, Sign::NothingBesideTrue) && self.stores_zero() {
             self.add_flag(verb, path, [FalseMeans::Nothing, FalseMeans::Absent], Support::Possible);
         }
     }
@@ -248,15 +254,11 @@ impl Decider<'_> {
         self.add_flag(verb, path, [FalseMeans::Result, FalseMeans::Unknown], support);
     }
 
-    /// Handles an empty response in a file whose flag is never false, so that it may have been omitted.
-    fn omitted_flag(&mut self, verb: Verb) {
-        let guesses = self.guesses;
-        let is_ever_false = self.verbs_with(Sign::FlagIsFalse).next().is_some();
-        // If only lookups and conditions ever set the flag, it is their result.
-        let Some(update) = self.verbs_with(Sign::FlagIsTrue).find(|&verb| is_update(verb)) else { return };
-        if let (Some(path), false) = (guesses.sign(update, Sign::FlagIsTrue), is_ever_false) {
-            let usual = if verb.is_lookup() { FalseMeans::Absent } else { FalseMeans::Nothing };
-            self.add_flag(verb, path, [usual, FalseMeans::Unknown], Support::Possible);
+    /// Handles a flag that is true in every delete, for example. It is no mere acknowledgement if writes never set it.
+    fn true_flag_of_update(&mut self, verb: Verb, path: &str, updates_leave_flag_unset: Support) {
+        let is_unset = |other: Verb| is_plain_update(other) && !self.has(other, Sign::FlagIsTrue);
+        if !self.has(verb, Sign::FlagIsFalse) && self.verbs_with(Sign::FlagIsFalse).any(is_unset) {
+            self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Result], updates_leave_flag_unset);
         }
     }
 
@@ -296,16 +298,11 @@ impl Decider<'_> {
         self.add(path, [as_result(verb, path), unusual], Effect::Weaker, support);
     }
 
-    /// Handles a lookup that has returned a zero value which nothing stores.
+    /// Handles a zero value which nothing stores, in a file that also has another way to say that a lookup found nothing.
     fn zero_of_lookup(&mut self, verb: Verb, path: &str) {
-        // In Porcupine's key-value data, `""` is the initial value.
-        if !is_nested(path) || self.history.is_none_or(is_key_value) {
-            return;
-        }
-        let is_counter = self
-            .records()
-            .any(|record| matches!(record.operation, Operation::Increment(_) | Operation::Add(_)));
-        if !is_counter && verb != Verb::Size && !self.stores_zero() {
+        if self.records().any(is_explicit_miss)
+            && !self.records().any(|record| explains_zero(&record.operation))
+        {
             let premise = format!("a zero value in {} means that `{verb}` found none", quoted(path));
             let rules = format!("{verb}.zero-is-unset={}", quote_path(path));
             let unusual = Interpretation::new(premise, rules).with([Meaning::ZeroIsAbsent(verb)]);

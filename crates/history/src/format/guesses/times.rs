@@ -13,7 +13,10 @@ use crate::format::ambiguity::{Ambiguity, Effect, Interpretation};
 use crate::format::details::is_zero_value;
 use crate::format::error::quoted;
 use crate::format::naming::quote_path;
-use crate::{History, Record, Timestamp};
+use crate::{History, Record};
+
+/// The greatest 64-bit integer, and the greatest that JavaScript represents exactly.
+pub(in crate::format) const GREATEST_TIMES: [i64; 2] = [i64::MAX, (1 << 53) - 1];
 
 /// A field that has been taken as a time, although it is neither standard nor declared.
 #[derive(Debug)]
@@ -37,7 +40,7 @@ impl InferredTimes {
         let mut found = Vec::from_iter(self.rival_fields());
         let Some(history) = history else { return found };
 
-        found.extend(self.infinite_return(history));
+        found.extend(self.infinite_return(history, has_zero_result));
         // A mapping can declare the return time only once.
         if found.is_empty() {
             found.extend(self.duration(history));
@@ -65,20 +68,20 @@ impl InferredTimes {
         })
     }
 
-    /// Porcupine has no unknown outcome, so its users give an unanswered operation the greatest return time.
-    fn infinite_return(&self, history: &History) -> Option<Ambiguity> {
-        const NEVER: i64 = i64::MAX;
+    /// Porcupine has no unknown outcome, so its users give an unanswered operation the greatest return time. Returns the two
+    /// readings of that time, if one of the operations that have it `is_relevant`.
+    pub(in crate::format) fn infinite_return(
+        &self,
+        history: &History,
+        is_relevant: fn(&Record) -> bool,
+    ) -> Option<Ambiguity> {
         let TimeField { path, rival } = self.end.as_ref()?;
-        if !history
-            .records
-            .iter()
-            .any(|record| record.end == Some(Timestamp(NEVER)) && has_zero_result(record))
-        {
-            return None;
-        }
+        let never = history.records.iter().find_map(|record| {
+            record.end.map(|end| end.0).filter(|end| GREATEST_TIMES.contains(end) && is_relevant(record))
+        })?;
 
-        let subject = format!("an operation whose {} is {NEVER}", quoted(path));
-        let timeouts = format!("unknown if {} is {NEVER}", quote_path(path));
+        let subject = format!("an operation whose {} is {never}", quoted(path));
+        let timeouts = format!("unknown if {} is {never}", quote_path(path));
         // The choice between two fields already declares the return time.
         let (declaration, with_timeouts) = match rival {
             Some(_) => (String::new(), timeouts),

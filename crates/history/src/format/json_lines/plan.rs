@@ -6,6 +6,7 @@ use crate::Timestamp;
 use crate::format::aliases::{means_not_found, parse_outcome_word, ranks};
 use crate::format::details::is_zero_value;
 use crate::format::dialect::{Dialect, Timing};
+use crate::format::error_texts::describes_error;
 use crate::format::json_fields::{Field, Fields, ReportedOutcome};
 use crate::format::json_operation::{Invocation, Line, Response};
 use crate::format::node::{Data, Node, Row};
@@ -92,11 +93,19 @@ impl Plan {
         for (node, slot) in optional {
             node.map_or(Some(()), |node| draft.scalar(node, slot))?;
         }
-        let mut members = row.members.iter().flat_map(|member| {
+        let members = row.members.iter().flat_map(|member| {
             let is_opened = !member.children().is_empty() && !fields.holds(member);
             if is_opened { member.children() } else { std::slice::from_ref(member) }
         });
-        members.try_for_each(|member| draft_other(draft, row, member, verb, fields, dialect))?;
+        // The general reader must see each distinct error, even in a field that is otherwise metadata.
+        let has_failed = fields.implied_outcome > Some(ReportedOutcome::Ok)
+            || fields.at(Field::Outcome).is_some_and(|node| node.text() != Some("ok"));
+        let is_error = |member: &Node<'_>| {
+            has_failed && dialect.is_metadata(&member.name) && describes_error(&member.name)
+        };
+        members
+            .filter(|member| !is_error(member))
+            .try_for_each(|member| draft_other(draft, row, member, verb, fields, dialect))?;
 
         let is_unset = |field| fields.at(field).is_none_or(is_constant);
         let has_client = fields.at(Field::Client).is_some();
@@ -172,6 +181,10 @@ impl Return {
         fields: &Fields<'_>,
         dialect: &Dialect,
     ) -> Option<Self> {
+        // The time stood for "never", which another time in the same hole would not.
+        if response.end.is_none() && present(fields, Field::Return).is_some() {
+            return None;
+        }
         let result = match (present(fields, Field::Ret), &response.outcome) {
             (Some(node), _) if is_constant(node) || is_fixed_word(verb, node, dialect) => None,
             (Some(node), Outcome::Ok(Reply::Value(value)))

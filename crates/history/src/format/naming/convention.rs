@@ -1,4 +1,4 @@
-//! The rules of a mapping that say how the entire file records time, such as `order = time`.
+//! The rules of a mapping that say how the entire file records time or outcomes, such as `order = time`.
 
 use std::fmt;
 
@@ -12,17 +12,28 @@ pub(in crate::format) enum Convention {
     DecimalPoint,
     /// In a table, `1,500` is one and a half.
     DecimalComma,
+    /// An operation whose response lacks what the file's successes have, such as `"ok":true`, has completed too.
+    BlankIsOk,
+    /// Such an operation has an unknown outcome.
+    BlankIsUnknown,
 }
 
 impl Convention {
-    pub(super) const ALL: [Self; 4] =
-        [Self::FileOrder, Self::TimeOrder, Self::DecimalPoint, Self::DecimalComma];
+    pub(super) const ALL: [Self; 6] = [
+        Self::FileOrder,
+        Self::TimeOrder,
+        Self::DecimalPoint,
+        Self::DecimalComma,
+        Self::BlankIsOk,
+        Self::BlankIsUnknown,
+    ];
 
     /// Returns the left side of the rule. Conventions with the same name exclude each other.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::FileOrder | Self::TimeOrder => "order",
             Self::DecimalPoint | Self::DecimalComma => "decimal-mark",
+            Self::BlankIsOk | Self::BlankIsUnknown => "blank-outcome",
         }
     }
 
@@ -32,6 +43,8 @@ impl Convention {
             Self::TimeOrder => "time",
             Self::DecimalPoint => "point",
             Self::DecimalComma => "comma",
+            Self::BlankIsOk => "ok",
+            Self::BlankIsUnknown => "unknown",
         }
     }
 

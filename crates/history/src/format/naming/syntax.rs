@@ -3,6 +3,7 @@
 //! ```text
 //! [KIND.]FIELD = SOURCE [or SOURCE]… [if TESTS]     SOURCE is a path or a JSON constant
 //! WORD = VALUE [or VALUE]…                          WORD is an operation or an outcome
+//! not-found = ERROR [or ERROR]…                     `*` in an ERROR matches any text
 //! [KIND.]false-means = MEANING
 //! CONVENTION = VALUE                                such as `order = time`
 //! [KIND.]WORD if TESTS                              or `skip`
@@ -11,12 +12,12 @@
 //!
 //! Paths and values may contain spaces. Backticks quote a path, and double quotes a value.
 
-use super::Convention;
 use super::rule::{
     FALSE_MEANS, FIELDS, FalseMeans, FlagRule, IGNORE, OTHER_TARGETS, Part, Rule, SKIP, Source, Statement,
     Step, Test, UNSET, Word, position,
 };
 use super::suggest::nearest;
+use super::{Convention, NOT_FOUND};
 use crate::format::canonical::quote;
 use crate::format::details::ROLES;
 use crate::format::json::Json;
@@ -103,7 +104,9 @@ pub(super) fn parse(text: &str, line: Option<usize>) -> Result<Statement, String
         tests,
     };
     match (split_once(head, "="), condition) {
-        (Some((left, right)), _) if OUTCOMES.contains(&left) || is_operation(left) => {
+        (Some((left, right)), _)
+            if OUTCOMES.contains(&left) || is_operation(left) || left == NOT_FOUND && condition.is_none() =>
+        {
             return if condition.is_some() {
                 Err(format!(
                     "a table cannot have a condition: `{text}`\nhint: write `{left} if FIELD is {right}`"
@@ -178,9 +181,9 @@ fn parse_table(meaning: &str, values: &str) -> Result<Statement, String> {
             "missing name after `{meaning}=`\nhint: add the file's word or number for `{meaning}`"
         ));
     }
-    let is_outcome = OUTCOMES.contains(&meaning);
+    let is_outcome = OUTCOMES.contains(&meaning) || meaning == NOT_FOUND;
     let word = |text: &str| {
-        if text == "*" && (!is_outcome || meaning == "invoke") {
+        if text == "*" && (!is_outcome || matches!(meaning, "invoke" | NOT_FOUND)) {
             return Err(format!(
                 "`*` can stand only for an outcome\nhint: list the values, as in `{meaning} = a or b`"
             ));

@@ -114,6 +114,7 @@ impl Translator {
             if !matches!(rule.target, IGNORE | UNSET) {
                 original.paths.extend(rule.source_paths().map(str::to_owned));
             }
+            original.result_kinds.extend((rule.target == "ret").then(|| rule.kind.clone()));
             if rule.target == "outcome" && original.outcome_path.is_empty() {
                 original.outcome_path.extend(rule.source_paths().next());
             }

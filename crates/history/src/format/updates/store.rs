@@ -183,7 +183,7 @@ pub(super) fn combine_writes_and_increments(history: &mut History) {
 }
 
 /// Applies `change` to each stored value that a record writes, expects or returns.
-fn map_values(record: &mut Record, change: impl Fn(&mut Value)) {
+pub(in crate::format) fn map_values(record: &mut Record, change: impl Fn(&mut Value)) {
     let mut returns_tag = false;
     if let Some(mut command) = Command::decode(&record.operation) {
         if let Operation::Write(value) = &mut command.base {

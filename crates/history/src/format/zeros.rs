@@ -1,0 +1,80 @@
+//! Reads a zero that nothing writes as "no value".
+//!
+//! ```text
+//! get → ""    put a    get → a    delete    get → ""
+//! ```
+//!
+//! A Go program gets `""` or 0 for a missing key. Taken as a stored value, that would be a garbage read, which would also hide
+//! any real violation. The operations are changed in place, so that a large file need not be read again.
+
+use anachron_vocabulary::command::{Command, Returns};
+use anachron_vocabulary::{Operation, Outcome, Reply, Value};
+
+use super::disambiguate::returns_element;
+use super::guesses::is_zero;
+use super::updates::map_values;
+use super::{Note, Parsed};
+use crate::Record;
+
+/// Returns the value that a read or a removal returned.
+fn lookup_result(record: &Record) -> Option<&Value> {
+    let Outcome::Ok(Reply::Value(value)) = &record.outcome else { return None };
+    (matches!(record.operation, Operation::Read) || returns_element(&record.operation)).then_some(value)
+}
+
+/// Returns whether an operation found nothing, and said so with `null` or with a field such as `found`.
+pub(super) fn is_explicit_miss(record: &Record) -> bool {
+    matches!(lookup_result(record), Some(Value::Null))
+}
+
+pub(super) fn stores_zero(operation: &Operation) -> bool {
+    match operation {
+        Operation::Read => false,
+        Operation::Write(value) | Operation::CompareAndSet { new: value, .. } => is_zero(value),
+        _ if let Some(command) = Command::decode(operation) => stores_zero(&command.base),
+        _ => operation.arguments().iter().any(is_zero),
+    }
+}
+
+/// Returns whether an operation makes 0 or `""` a possible result, as a stored value or as a count.
+pub(super) fn explains_zero(operation: &Operation) -> bool {
+    match Command::decode(operation) {
+        Some(command) => {
+            matches!(command.returns, Returns::Size | Returns::FirstIndex | Returns::LastIndex)
+                || explains_zero(&command.base)
+        }
+        None => matches!(operation, Operation::Increment(_) | Operation::Add(_)) || stores_zero(operation),
+    }
+}
+
+/// Reads the zero that lookups returned as "no value", unless the file gives it another meaning or has another way to say that.
+pub(super) fn read_zero_as_absent(parsed: &mut Parsed) {
+    let Parsed { history, initial_hint: initial_hint @ None, notes, .. } = parsed else { return };
+    let mut zero = None;
+    let mut keeps_values = true;
+    for record in &history.records {
+        if is_explicit_miss(record) || explains_zero(&record.operation) {
+            return;
+        }
+        zero = zero.or_else(|| lookup_result(record).filter(|value| is_zero(value)));
+        keeps_values &= matches!(
+            record.operation,
+            Operation::Read | Operation::Write(_) | Operation::Append(_) | Operation::CompareAndSet { .. }
+        );
+    }
+    let Some(zero) = zero.cloned() else { return };
+
+    // If a key has no value only at the start, the results can stay as they were recorded.
+    if keeps_values {
+        *initial_hint = Some(zero);
+        return;
+    }
+    for record in &mut history.records {
+        map_values(record, |value| {
+            if *value == zero {
+                *value = Value::Null;
+            }
+        });
+    }
+    notes.push(Note::ZeroIsAbsent(zero));
+}
