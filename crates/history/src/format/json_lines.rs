@@ -1,4 +1,4 @@
-//! Reads the native format: JSON Lines with one operation per line. See `docs/reference/history-formats.md`.
+//! Reads the native format: JSON Lines with one operation per line. See `docs/history-formats.md`.
 //!
 //! ```json
 //! {"client":0,"key":"x","f":"write","arg":1,"ret":null,"call":120,"return":180}

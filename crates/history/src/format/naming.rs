@@ -1,4 +1,4 @@
-//! Mappings, which declare how a file records its operations. See `docs/reference/mappings.md`.
+//! Mappings, which declare how a file records its operations. See `docs/history-formats.md`.
 //!
 //! ```text
 //! f = input.op                      a field, at a path
