@@ -90,6 +90,7 @@ pub(crate) fn reader_notices(notes: &[Note], verdict: Verdict) -> Vec<Notice> {
         let (level, code) = match note {
             Note::UnmatchedRule(_) => (Level::Warning, "unmatched-rule"),
             Note::UntestedReading(_) => (against_pass, "ambiguous-field"),
+            Note::UnknownErrors(_) => (Level::Note, "unknown-errors"),
             _ if note.is_truncation() => (against_pass, "truncated"),
             _ => (Level::Note, "reading"),
         };

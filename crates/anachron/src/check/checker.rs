@@ -17,6 +17,7 @@ use super::ambiguity::Readings;
 use super::dependence::Dependence;
 use super::equal_timestamps::has_only_gaps;
 use super::inference::{infer_model, widen_model};
+use super::initial::as_read;
 use super::{
     ConsistencyLevel, Error, Expected, FailedCas, Format, Guarantee, History, Input, IsolationLevel, Limits,
     Model, Naming, ReadOptions, Report, Setting, Style, Syntax, Value, Verdict, caveats, pipeline,
@@ -550,7 +551,7 @@ impl Checker {
         let initial = self.initial.as_ref().filter(|initial| !(is_bank && matches!(initial, Initial::Any)));
         Ok(match (initial, implied) {
             (Some(Initial::Any), _) => options.any_initial(),
-            (Some(Initial::Value(initial)), _) => options.initial(initial.clone()),
+            (Some(Initial::Value(initial)), _) => options.initial(as_read(initial, &parsed.notes)),
             (None, Some(initial)) => options.initial(initial),
             (None, None) => options,
         })

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use anachron_checker::CheckOptions;
 use anachron_history::format::members;
-use anachron_history::{History, Parsed, Record, Timestamp};
+use anachron_history::{History, Note, Parsed, Record, Timestamp};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
@@ -17,6 +17,11 @@ use super::checker::Initial;
 use super::{Checker, Error, Input, Model, Setting};
 
 const OTHER_KEYS: &str = "*";
+
+/// Returns an initial value as the reader would have read it: a zero that it has replaced with "no value" becomes that too.
+pub(super) fn as_read(initial: &Value, notes: &[Note]) -> Value {
+    if notes.contains(&Note::ZeroIsAbsent(initial.clone())) { Value::Null } else { initial.clone() }
+}
 
 /// Returns the keys that a multi-key operation accesses.
 fn registers(operation: &Operation) -> Vec<Arc<str>> {
@@ -70,9 +75,10 @@ impl Checker {
             return self.prepare_as(model, parsed);
         };
         let mut checker = self.clone().model(model);
-        for (_, value) in &entries {
+        for (_, value) in &mut entries {
             checker = checker.initial(value.clone());
             checker.validate_initial(model)?;
+            *value = as_read(value, &parsed.notes);
         }
         let others =
             entries.iter().position(|(name, _)| name == OTHER_KEYS).map(|index| entries.remove(index).1);

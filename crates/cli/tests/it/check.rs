@@ -570,3 +570,17 @@ fn levels_that_follow_the_verdict_are_the_same() {
     assert!(staged.contains("k = 2"), "{staged}");
     assert_eq!(staged, exhaustive);
 }
+
+#[test]
+fn an_initial_zero_matches_the_zeros_that_are_read_as_no_value() {
+    let history = r#"{"client":0,"op":"get","key":"x","value":0,"start":0,"end":5}
+{"client":0,"op":"put","key":"x","value":1,"start":10,"end":15}
+{"client":0,"op":"delete","key":"x","start":20,"end":25}
+{"client":0,"op":"get","key":"x","value":0,"start":30,"end":35}
+"#;
+    let dir = TestDir::new();
+    dir.write("h", history);
+    for (initial, code) in [("0", 0), (r#"{"x":0}"#, 0), (r#"{"*":0}"#, 0), ("7", 1), (r#"{"x":7}"#, 1)] {
+        dir.anachron("check h --initial").arg(initial).run().assert_code(code);
+    }
+}

@@ -49,7 +49,7 @@ fn codes(output: &TestOutput, level: &str) -> Vec<String> {
 fn each_doubt_reaches_each_output() {
     // The premise is in the headlines, and the flag that leads to the other reading is wherever there is room for it.
     for (history, code, level, premise, flag) in [
-        (AMBIGUOUS, "ambiguous-field", "warning", "is the outcome of", "false-means"),
+        (AMBIGUOUS, "ambiguous-field", "warning", "is the outcome of", "absent"),
         (FAILED_CAS, "failed-cas", "note", "was not executed", "--failed-cas observed"),
         (TIE, "equal-timestamps", "note", "may be concurrent", "--levels"),
     ] {
@@ -186,4 +186,17 @@ fn a_history_without_a_verdict_has_its_error_as_a_notice() {
         assert_eq!(codes(&output, "failure"), ["no-verdict"]);
         assert!(dir.read("j.xml").contains(r#"tests="2" failures="0" errors="1""#));
     }
+}
+
+#[test]
+fn the_errors_that_count_as_unknown_outcomes_are_quoted() {
+    let history = r#"{"client":0,"op":"put","key":"x","value":1,"error":null,"start":0,"end":10}
+{"client":1,"op":"put","key":"x","value":2,"error":"connection refused","start":20,"end":30}
+{"client":0,"op":"get","key":"x","value":1,"error":null,"start":40,"end":50}
+"#;
+    let dir = TestDir::new();
+    dir.write("h", history);
+    let output = dir.anachron("check h --strict --junit j.xml --output jsonl").run().assert_code(0);
+    assert!(codes(&output, "note").contains(&"unknown-errors".to_owned()));
+    assert!(output.stderr.contains("connection refused") && dir.read("j.xml").contains("connection refused"));
 }
