@@ -52,7 +52,7 @@ impl Checker {
 
         let (notes, note_texts) = (input.0.parsed.notes.clone(), input.notes());
         let doubts = self.with_settings_of(certificate, &input).find_dependence(claim, &mut input);
-        let result = verify(certificate, input);
+        let result = verify_either_reading(certificate, input);
         // Only a verified claim is a verdict.
         let (verdict, mut dependence) =
             if result.is_ok() { (claim.into(), doubts) } else { (Verdict::Undecided, Dependence::default()) };
@@ -180,6 +180,19 @@ pub fn verify(certificate: &Certificate, input: Input) -> Result<Verified, Verif
                 verified.assumes_failed_cas_observed = true;
             }
             result
+        }
+        result => result,
+    }
+}
+
+/// Like [`verify`], but also accepts a pass of the [literal](super::ReadOptions::literal) reading, which earlier releases
+/// certified. That reading only adds constraints, so its pass is sound, whereas its violation may be a false alarm.
+fn verify_either_reading(certificate: &Certificate, input: Input) -> Result<Verified, VerifyError> {
+    let source = input.1.clone();
+    match verify(certificate, input) {
+        Err(error @ VerifyError::Rejected(_)) if certificate.verdict() == VerdictKind::Linearizable => {
+            let literal = source.and_then(|source| source.read(&source.options.literal()).ok());
+            literal.and_then(|input| verify(certificate, input).ok()).ok_or(error)
         }
         result => result,
     }

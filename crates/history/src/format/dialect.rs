@@ -202,6 +202,8 @@ pub(super) struct Dialect {
     pub(super) inferred: Inferred,
     /// The standard names that the file uses for something else.
     replaced: Vec<&'static str>,
+    /// Whether a status of zero is taken as it stands.
+    keeps_zeros: bool,
     /// Whether the mapping took fields out of a nested request object.
     had_nested_input: bool,
     /// Whether an operation has had `{}` as its argument, so that it may be a stored value.
@@ -231,7 +233,7 @@ impl Dialect {
             path.split_once('.').is_some_and(|(name, _)| Scope::for_object(name) == Some(Scope::Input))
         };
         let had_nested_input = naming.moved_paths().iter().any(is_in_request);
-        Self { naming, had_nested_input, ..Self::default() }
+        Self { naming, had_nested_input, keeps_zeros: options.keeps_zeros, ..Self::default() }
     }
 
     pub(super) fn naming(&self) -> &Naming {

@@ -186,7 +186,10 @@ pub(super) fn parse(source: Source<'_>, options: &ReadOptions) -> ParseResult<Re
     reading.parsed.notes.extend(parser.errors.note());
     reading.ambiguities.open.extend(parser.errors.ambiguity(None, &options.names));
     // Jepsen itself has `nil` for no value.
-    if !matches!(source.files[0].1, Syntax::Edn(_)) && options.names.field("value").is_none() {
+    if !matches!(source.files[0].1, Syntax::Edn(_))
+        && options.names.field("value").is_none()
+        && !options.keeps_zeros
+    {
         read_zero_as_absent(&mut reading.parsed);
     }
     reading.inferred = parser.inferred;

@@ -243,6 +243,8 @@ pub struct ReadOptions {
     rejects_unmatched_rules: bool,
     /// The meanings of the inferred fields, if an earlier reading of the file has chosen them.
     meanings: Option<Vec<guesses::Meaning>>,
+    /// Whether a result or a status of zero is taken as it stands.
+    keeps_zeros: bool,
     /// Whether the model requires the numbers that acquires return to be fencing tokens.
     #[doc(hidden)]
     pub has_tokens: bool,
@@ -255,6 +257,16 @@ pub struct ReadOptions {
     /// Whether the text has been decompressed from a truncated file.
     #[doc(hidden)]
     pub is_truncated: bool,
+}
+
+impl ReadOptions {
+    /// Returns options that infer no miss from a zero, and no timeout from a zero or a blank outcome. Certificates of
+    /// earlier releases are about that reading.
+    #[must_use]
+    pub fn literal(&self) -> Self {
+        let rule = naming::Convention::BlankIsOk.to_string().parse().unwrap_or_default();
+        Self { names: self.names.clone().merge(&rule), keeps_zeros: true, ..self.clone() }
+    }
 }
 
 /// Parses a history. If `format` is `None`, it is detected from the content.

@@ -1,6 +1,6 @@
 //! A missing key and a timeout, as programs write them.
 
-use anachron::check::{Checker, Error, Verdict};
+use anachron::check::{Certificate, Checker, Error, Input, ReadOptions, Verdict};
 use anachron_history::{LineReader, Note};
 
 use super::languages::offered_rules;
@@ -212,4 +212,21 @@ fn a_mapping_that_an_earlier_release_printed_still_declares_its_guess() {
     let text = flat("put 'value':'a','ok':true; get 'value':'','ok':false; get 'value':'a','ok':true");
     assert_doubtful_pass(&text);
     assert!(passes_strictly(include_str!("released.mapping"), &text));
+}
+
+#[test]
+fn a_pass_that_an_earlier_release_certified_is_still_verified() {
+    let text = r#"{"client":0,"op":"get","key":"a","value":0,"start":0,"end":1}
+{"client":0,"op":"put","key":"a","value":1,"start":2,"end":3}
+{"client":0,"op":"delete","key":"a","start":4,"end":5}"#;
+    let certificate = br#"{"v":1,"kind":"certificate","model":"key-value","initial":0,"operations":3,
+"history":"493a0a690cb3e55e1ddd49baabe65f30","verdict":"linearizable","objects":[
+{"key":"a","verdict":"linearizable","order":[0,1,2]}]}"#;
+    let is_verified = |text: &str| {
+        let input = Input::parse(text.as_bytes(), &ReadOptions::default()).unwrap();
+        let certificate = Certificate::read(certificate).unwrap();
+        Checker::new().check_certificate(&certificate, input, "history").unwrap().result.is_ok()
+    };
+    assert!(is_verified(text));
+    assert!(!is_verified(&text.replace(":1,", ":2,")));
 }

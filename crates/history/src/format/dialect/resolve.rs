@@ -574,8 +574,8 @@ impl Line<'_, '_> {
     fn status_hint(&mut self, index: usize) -> Option<OutcomeHint> {
         let ExtraField { name, node, .. } = self.extras[index];
         let hint = self.outcome_hint(&self.extras[index]);
-        let Dialect { guesses, names, .. } = &mut *self.dialect;
-        if !node.is_number() || !names_status(&node.name) {
+        let Dialect { guesses, names, keeps_zeros, .. } = &mut *self.dialect;
+        if *keeps_zeros || !node.is_number() || !names_status(&node.name) {
             return hint;
         }
 
