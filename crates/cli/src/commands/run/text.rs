@@ -3,7 +3,7 @@
 use anachron::check::VerdictKind;
 use anachron::runs::{Advice, MAX_OTHER_VARIANTS, Report, Status, strategy_line};
 use anachron::scenarios::{quote, quote_path};
-use anachron::{Scenario, Value, Variant};
+use anachron::{ClientPlan, Scenario, Value, Variant};
 use anachron_report::number::count;
 use anachron_report::text::{self, paragraph};
 use anachron_report::{Style, jsonl};
@@ -30,7 +30,7 @@ pub(super) fn header(
     let mut parts = vec![
         if name == strategy { name.clone() } else { format!("{name} ({strategy})") },
         count(scenario.cluster.nodes.len() as u64, "node"),
-        count(scenario.clients.len() as u64, "client"),
+        count(ClientPlan::group_by_process(&scenario.clients).len() as u64, "client"),
         format!("seed {seed}"),
     ];
     parts.extend(args.overrides.bugs.iter().map(|bug| format!("injected bug {bug}")));

@@ -19,9 +19,10 @@ fn a_sweep_and_its_merged_shards_give_each_warning_once() {
         flawed(&format!("--strict --shard {shard}/2 --out {shard}.jsonl")).assert_code(0);
     }
     let merged = dir.anachron("merge 1.jsonl 2.jsonl --out all.jsonl --strict").run().assert_code(5);
+    let records = flawed("--strict --output jsonl").assert_code(5).json_objects();
     let texts = [
         flawed("").assert_code(0).stderr,
-        flawed("--strict --output jsonl").assert_code(5).stdout,
+        records.iter().find(|record| record["kind"] == "sweep").unwrap()["notices"].to_string(),
         merged.stderr,
     ];
     for text in texts {

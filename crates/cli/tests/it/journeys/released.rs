@@ -38,44 +38,9 @@ struct Correction {
 
 const CORRECTIONS: &[Correction] = &[
     Correction {
-        command: &["run all.jsonl"],
-        paths: &["run.replay"],
-        wrong_result: "The replay of a sweep file named the scenario's path, whose contents could have changed.",
-    },
-    Correction {
-        command: &["completed"],
-        paths: &["seed.measures.completed.m", "sweep.measures.completed.m", "sweep.differences.completed.m"],
-        wrong_result: "A side of a partition was credited with operations that the other side had answered.",
-    },
-    Correction {
-        command: &["campaign", "merge all.jsonl --strict"],
-        paths: &["exit 5 to 0"],
-        wrong_result: "A campaign failed only because it was too short to reach a situation.",
-    },
-    Correction {
-        command: &["--variant", "--chaos"],
-        paths: &["exit 0 to 5", "sweep.coverage.warnings"],
-        wrong_result: "A search passed without a warning, although its options ruled out a change of leader.",
-    },
-    Correction {
-        command: &["back-in-time-two-followers --variant any-follower", "--chaos"],
-        paths: &["exit 0 to 1", "seed.", "sweep.", "run.", "moment"],
-        wrong_result: "A search under manual failover never promoted a node.",
-    },
-    Correction {
-        command: &["run "],
-        paths: &["explanation.story"],
-        wrong_result: "The story of a wrong read omitted the last change of the copy that served it.",
-    },
-    Correction {
-        command: &["run ", "weakenings/"],
-        paths: &["failure.events"],
-        wrong_result: "The events of a disagreement omitted the first step at which the nodes differed.",
-    },
-    Correction {
-        command: &["run ", "metastable-retries"],
-        paths: &["limit.most"],
-        wrong_result: "The trace, whose events are counted here, omitted a node's vote.",
+        command: &["catalogue "],
+        paths: &["exit 0 to 6", "exit 1 to 6", "exit 5 to 6", "expectation.", "catalogue."],
+        wrong_result: "A variant with an injected bug or an expected anomaly passed although it violated an unlisted invariant.",
     },
 ];
 
