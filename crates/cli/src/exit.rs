@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use anachron::studies::Severity;
 use anachron::sweeps::{Criterion, Results};
-use anachron_report::notice::Failure;
+use anachron_report::notice::{Failure, Notice};
 use anachron_report::{Style, text};
 
 use crate::output;
@@ -187,6 +187,20 @@ impl CliError {
             Self::BrokenPipe => Exit::BrokenPipe,
         }
     }
+}
+
+/// Converts an error to a notice. Returns `None` for an interrupt or a closed pipe, which are not results.
+pub(crate) fn failure_notice(error: &CliError, code: &str) -> Option<Notice> {
+    let (failure, message) = match error {
+        CliError::Message(Exit::Interrupted, _) | CliError::BrokenPipe => return None,
+        CliError::Message(Exit::Usage, message) => (Failure::Invalid, message),
+        CliError::Message(_, message) => (Failure::Internal, message),
+    };
+    let (problem, hints) = message.split_once("\nhint: ").unwrap_or((message, ""));
+    let (text, details) = problem.split_once('\n').unwrap_or((problem, ""));
+    Some(
+        Notice::failure(failure, code, text).with_hint(hints.replace("\nhint: ", "\n")).with_details(details),
+    )
 }
 
 /// Describes an error from accessing `path`, omitting the OS error code for the common kinds.

@@ -41,7 +41,8 @@ impl Report<'_> {
         let aftermath =
             self.unrequired_failures().into_iter().map(|text| Notice::note("after-healing", text));
         let notes = promise.into_iter().chain(aftermath).chain(self.notes(Style::default()));
-        let notes = notes.chain(self.coverage_notes()).chain(self.limit_notes());
+        let notes =
+            notes.chain(self.listed_violations()).chain(self.coverage_notes()).chain(self.limit_notes());
         subject.notices.extend(notes.map(|note| note.shown(Shown::InResult)));
         Account::new(&*self.source().scenario.id, verdict, vec![subject])
     }
@@ -49,30 +50,41 @@ impl Report<'_> {
     /// Returns the findings, of which the worst has the weight of the run's status.
     fn failure_notices(&self, expectation: Option<Expectation>) -> Vec<Notice> {
         let result = self.status_under(Policy::RUN.expecting(expectation)).severity();
+
         // An expectation alone decides about the verdict.
         let findings = self.assessment.findings().iter();
         let findings = findings.filter(|finding| finding.rule != LINEARIZABILITY || expectation.is_none());
         let mut found = notices::of_findings(findings, &self.assessment.excused(), result);
+        found.splice(..0, expectation.and_then(|expected| self.unmet_expectation(expected, result)));
 
-        let Some(failure) = notices::failure(result) else { return found };
-        let (verdict, anomaly) = (self.run.verdict(), self.anomaly());
-        let actual = describe(verdict, anomaly);
-        match expectation.filter(|expected| expected.severity(verdict, anomaly) == result) {
-            Some(expected) if result == Severity::Violation => {
-                let text = format!(
-                    "expected `{}`, but found `{actual}`",
-                    describe(expected.verdict, expected.anomaly)
-                );
-                found.insert(0, Notice::failure(Failure::Violation, "unmet-expectation", text));
-            }
-            // A mode that permits the verdict has no finding about it.
-            _ if found.iter().all(|notice| notice.level != Level::Failure(failure)) => {
-                let text = format!("the verdict is `{actual}`");
-                found.insert(0, Notice::failure(failure, "verdict", text).shown(Shown::InResult));
-            }
-            _ => {}
+        // The verdict can fail a run without being a finding, for example if it is undecided under a mode that permits anomalies.
+        if let Some(failure) = notices::failure(result)
+            && found.iter().all(|notice| notice.level != Level::Failure(failure))
+        {
+            let text = format!("the verdict is `{}`", describe(self.run.verdict(), self.anomaly()));
+            found.insert(0, Notice::failure(failure, "verdict", text).shown(Shown::InResult));
         }
         found
+    }
+
+    /// Returns a failure if the verdict is not the expected one, and that is what makes the run's `result` a violation.
+    fn unmet_expectation(&self, expected: Expectation, result: Severity) -> Option<Notice> {
+        let (verdict, anomaly) = (self.run.verdict(), self.anomaly());
+        if result != Severity::Violation || expected.severity(verdict, anomaly) != Severity::Violation {
+            return None;
+        }
+        let text = format!(
+            "expected `{}`, but found `{}`",
+            describe(expected.verdict, expected.anomaly),
+            describe(verdict, anomaly)
+        );
+        Some(Notice::failure(Failure::Violation, "unmet-expectation", text))
+    }
+
+    /// Returns a note for each violated invariant that the variant lists, and that therefore does not fail the run.
+    fn listed_violations(&self) -> impl Iterator<Item = Notice> {
+        let violations = self.run.trial.expected_breaches.iter();
+        violations.map(|violation| Notice::note("expected-violation", &*violation.text))
     }
 
     /// Says that the run or its trace was cut short.

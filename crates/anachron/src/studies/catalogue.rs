@@ -4,6 +4,7 @@ mod account;
 mod baseline;
 mod claims;
 mod idle_faults;
+mod remarks;
 mod render;
 mod report;
 
@@ -15,10 +16,10 @@ use anachron_scenario::{Variant, documented_name};
 
 use super::{Error, Evaluator, Event, Status};
 use crate::scenarios::{self, Source, built_in_sources_with, is_path, scenario_files_with};
-use account::Remark;
 pub use baseline::Baseline;
 use baseline::{Comparison, Difference};
 use claims::ClaimResult;
+use remarks::Remark;
 use render::{HardCodedResult, Header, ScenarioResult};
 
 /// The field of a statement in a script that does not hold, where other unmet expectations have one of `expect`.

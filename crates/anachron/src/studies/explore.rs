@@ -198,11 +198,12 @@ impl Exploration<'_> {
         };
         let clocks = (self.clocks == ClockModel::Shared)
             .then_some("Clocks do not drift; use `--clocks independent` to allow drift.");
-        let invariants = self
-            .settings
-            .only_clients
-            .then_some("Invariants were not checked; omit `--only-clients` to check them.");
-        [Some(network), clocks, invariants].into_iter().flatten()
+        let invariants = if self.settings.only_clients {
+            "Invariants were not checked; omit `--only-clients` to check them."
+        } else {
+            "Of the invariants, only Election Safety and State Machine Safety were checked; `run` also checks the others, such as those about durability."
+        };
+        [Some(network), clocks, Some(invariants)].into_iter().flatten()
     }
 
     /// States the result in one line, with the bounds of the search.

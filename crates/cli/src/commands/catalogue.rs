@@ -48,15 +48,15 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
         output.finish(Some(Ci { command: "catalogue", junit: None }))?;
         return Ok(Exit::Interrupted);
     }
-    let exit = output.finish(Some(Ci { command: "catalogue", junit }))?;
     if let Some(target) = html {
         let grid = results.grid(&output.account());
-        target.write(|file| grid.write(file))?;
+        output.continue_after(target.write(|file| grid.write(file)))?;
     }
     if let (Some(path), Some(baseline), Status::Pass) = (updated_path, &baseline, results.status()) {
-        study::save(update, || baseline.updated(&results))?;
-        status(&format!("Wrote {}", display_path(path)));
+        let written = study::save(update, || baseline.updated(&results));
+        output.continue_after(written.inspect(|()| status(&format!("Wrote {}", display_path(path)))))?;
     }
+    let exit = output.finish(Some(Ci { command: "catalogue", junit }))?;
 
     // An input that cannot be run has the exit code that it has in any other command.
     Ok(rejected.iter().map(|&(_, exit)| exit).min_by_key(|&exit| exit != Exit::Usage).unwrap_or(exit))

@@ -31,7 +31,7 @@ use crate::source::{quote, quote_path};
 use clients::ClientFiles;
 use evidence::EvidenceFiles;
 pub(super) use input::read_history;
-use refusal::{Refusal, failure_notice, print_note_records};
+use refusal::{Refusal, print_note_records};
 use tally::Tally;
 
 /// Formats the checker's settings as command-line flags, for use in messages.
@@ -210,7 +210,7 @@ impl<'a> Command<'a> {
         let subject = self.add(account, || report.text(Style::default()));
         self.print_report(path, &mut report, subject)?;
         if let Err(error) = files.save(path, &report, self.args, self.output) {
-            self.output.notify(failure_notice(&error, "not-written").ok_or(error)?);
+            self.output.continue_after(Err(error))?;
         }
         if self.args.histories() == 1 {
             // The process is about to exit, and freeing a large history would take a tenth of its run time.

@@ -156,7 +156,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
 
     let mut notices = run.notices();
     notices.extend(confirm_replay(&run, args));
-    output.add_run(seed, notices, args.strict);
+    super::add_run(seed, notices, args.strict, output);
     let text = output.account().qualify(&run.text(style), style);
     output.text(&text)?;
     output.text(&verdict::footer(&[format!("finished in {}", format_elapsed(elapsed))], style))?;

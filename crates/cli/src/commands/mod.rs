@@ -29,6 +29,7 @@ pub(crate) mod verify;
 use std::time::Duration;
 
 use anachron_report::jsonl;
+use anachron_report::notice::{Account, Failure, Level, Notice, Subject};
 use anachron_report::number::{count, format_elapsed, thousands};
 use clap::CommandFactory;
 use serde_json::json;
@@ -61,6 +62,18 @@ Run `anachron --help` to see all commands.
         jsonl::line("welcome", json!({ "version": env!("CARGO_PKG_VERSION"), "commands": commands }))
     })?;
     Ok(Exit::Success)
+}
+
+/// Adds the notices of the one run that `test` or `cluster` reports. If a search has found the run, its totals already have the
+/// warnings of all runs, and decide about `--strict`.
+fn add_run(seed: u64, mut notices: Vec<Notice>, is_strict: bool, output: &mut Output) {
+    let is_searched = !output.account().subjects.is_empty();
+    notices.retain(|notice| !is_searched || notice.level != Level::Warning);
+    let strict = if is_searched { output.account().strict } else { is_strict.then_some(Failure::Empty) };
+
+    let name = format!("seed {seed}");
+    let subject = Subject { notices, ..Subject::new(&*name, "") };
+    output.add(Account { strict, ..Account::new(name, "", vec![subject]) });
 }
 
 /// Formats the number of runs, their duration and their rate.

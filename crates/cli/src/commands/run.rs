@@ -68,7 +68,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
         output.text(&text::next_steps(&report, args, output.style))?;
     }
     output.flush()?;
-    written?;
+    output.continue_after(written)?;
 
     let exit = output.finish(None)?;
     Ok(if interrupted() && exit != Exit::Diverged { Exit::Interrupted } else { exit })

@@ -107,7 +107,7 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     notices.extend(
         args.replay.mismatch(|| run.identity()).map(|notice| args.program.explain_divergence(notice)),
     );
-    output.add_run(run.seed(), notices, args.strict);
+    super::add_run(run.seed(), notices, args.strict, output);
     let printed = print_result(&test, &run, runs, start.elapsed(), args, output)
         .and_then(|()| print_exercised(&run, totals.as_ref(), output));
     let replay = replay_run(&test, &run, args, Style::default());

@@ -1,12 +1,17 @@
 //! Collects the one account of a command, and derives its remarks, its CI outputs and its exit code from it.
 //!
-//! ```text
-//! output.notify(notice);             // known before or during the work, and printed at once
-//! output.add(results.account());     // the result
-//! output.json_result(None, || line); // held back until all notices are known
-//! output.finish(ci)                  // remarks, JSON, JUnit, annotations, step summary, exit code
-//! ```
+//! A command calls these methods in this order:
 //!
+//! | Method | When | Effect |
+//! |-|-|-|
+//! | `notify` | Before or during the work | Adds one notice, and prints it at once. |
+//! | `add` | Once the result is known | Adds its subjects and notices. They are not printed yet, because the result's text comes first. |
+//! | `json_result` | With the result's text | Holds back a JSON object, because writing a file may still add a notice. |
+//! | `print_notices` | After that text | Prints what `add` has left. |
+//! | `release` | After each of several results | Does the same, and writes the held objects with their `notices`. |
+//! | `finish` | At the end | Releases, writes the outputs for CI, and returns the exit code. |
+//!
+//! `finish_in` and `finish_search` are forms of `finish` for the results whose exit code depends on a [`Context`].
 //! Only this module prints a notice, so a terminal cannot show one that the other outputs lack.
 
 use std::io;
@@ -15,12 +20,12 @@ use std::sync::{MutexGuard, PoisonError};
 use anachron::studies::Render;
 use anachron::sweeps::Results;
 use anachron_report::jsonl;
-use anachron_report::notice::{Account, Failure, Level, Notice, Shown, Subject};
+use anachron_report::notice::{Account, Level, Notice, Shown};
 use anachron_report::number::count;
 
 use super::{Output, write_stderr};
 use crate::args::Format;
-use crate::exit::{CliError, Context, Exit};
+use crate::exit::{CliError, Context, Exit, failure_notice};
 use crate::output_target::OutputTarget;
 use crate::{ci, program, study};
 
@@ -83,16 +88,12 @@ impl Output {
         first
     }
 
-    /// Adds the notices of the one run that `test` or `cluster` reports. If a search has found the run, its totals already have
-    /// the warnings of all runs, and decide about `--strict`.
-    pub(crate) fn add_run(&mut self, seed: u64, mut notices: Vec<Notice>, is_strict: bool) {
-        let is_searched = !self.account().subjects.is_empty();
-        notices.retain(|notice| !is_searched || notice.level != Level::Warning);
-        let strict = if is_searched { self.account().strict } else { is_strict.then_some(Failure::Empty) };
-
-        let name = format!("seed {seed}");
-        let subject = Subject { notices, ..Subject::new(&*name, "") };
-        self.add(Account { strict, ..Account::new(name, "", vec![subject]) });
+    /// Turns an error from writing a file into a failure, so that the remaining outputs are still written and tell of it.
+    pub(crate) fn continue_after(&self, written: Result<(), CliError>) -> Result<(), CliError> {
+        let Err(error) = written else { return Ok(()) };
+        let notice = failure_notice(&error, "not-written").ok_or(error)?;
+        self.notify(notice);
+        Ok(())
     }
 
     /// Flushes stdout, and then prints the notices that [`add`](Self::add) has left.

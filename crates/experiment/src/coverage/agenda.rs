@@ -176,7 +176,7 @@ impl Coverage {
         let idle = names_with(checks, Status::Idle);
         let unpromised = names_with(checks, Status::Off);
         let notes = [
-            list_note("checks-idle", "not checked, because no run gave it anything to look at", &idle),
+            list_note("checks-idle", "not checked, because no run had the events that it applies to", &idle),
             list_note(SITUATIONS_OFF, "not tested, because the options turn it off", &turned_off),
             list_note(CHECKS_OFF, "not required, because the options do not promise it", &unpromised),
         ];

@@ -54,7 +54,11 @@ impl Report {
             _ if self.has_constant_total() => "constant total".to_owned(),
             _ => self.linearizability().to_string(),
         };
-        let anomaly = self.anomaly().map_or_else(String::new, |anomaly| format!(": {}", anomaly.name()));
+        // An explanation may have a more specific title than its kind, as that of a sibling read does.
+        let explanation = self.findings.explanation.as_ref().filter(|_| self.guarantee().is_none());
+        let title =
+            self.anomaly().map(|kind| explanation.map_or(kind.title(), |explanation| explanation.title()));
+        let anomaly = title.map_or_else(String::new, |title| format!(": {}", title.to_lowercase()));
         verdict + &anomaly + &self.dependence.qualification()
     }
 

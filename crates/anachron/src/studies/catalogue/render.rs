@@ -7,9 +7,9 @@ use anachron_report::text::{self, paragraph};
 use anachron_report::{Style, jsonl, verdict};
 use serde_json::json;
 
-use super::account::Remark;
 use super::baseline::Comparison;
 use super::claims::{ClaimResult, Finding};
+use super::remarks::Remark;
 use super::{CatalogueResults, STEPS_FIELD, VariantResult, total_runs};
 use crate::scenarios::{ScenarioError, Source};
 use crate::studies::{Render, Status, mark};

@@ -8,8 +8,8 @@ use anachron_report::notice::{self, Account, Level};
 use anachron_report::number::count;
 use anachron_scenario::{ExpectedVerdict, documented_name};
 
-use super::account::Remark;
 use super::claims::ClaimResult;
+use super::remarks::Remark;
 use super::render::in_one_line;
 use super::{CatalogueResults, VariantResult, status_of, total_runs};
 use crate::check::AnomalyKind;

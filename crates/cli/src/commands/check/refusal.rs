@@ -12,10 +12,10 @@ use std::path::Path;
 
 use anachron::check::history_account;
 use anachron_report::jsonl;
-use anachron_report::notice::{Failure, Notice, Shown};
+use anachron_report::notice::{Notice, Shown};
 use serde_json::json;
 
-use crate::exit::{CliError, Exit};
+use crate::exit::{CliError, Exit, failure_notice};
 use crate::output::Output;
 
 /// The reason why a history has no verdict.
@@ -56,20 +56,6 @@ impl Refusal {
         let exit = error.report();
         Ok(printed.map(|()| exit)?)
     }
-}
-
-/// Converts an error to a notice. Returns `None` for an interrupt or a closed pipe, which are not results.
-pub(crate) fn failure_notice(error: &CliError, code: &str) -> Option<Notice> {
-    let (failure, message) = match error {
-        CliError::Message(Exit::Interrupted, _) | CliError::BrokenPipe => return None,
-        CliError::Message(Exit::Usage, message) => (Failure::Invalid, message),
-        CliError::Message(_, message) => (Failure::Internal, message),
-    };
-    let (problem, hints) = message.split_once("\nhint: ").unwrap_or((message, ""));
-    let (text, details) = problem.split_once('\n').unwrap_or((problem, ""));
-    Some(
-        Notice::failure(failure, code, text).with_hint(hints.replace("\nhint: ", "\n")).with_details(details),
-    )
 }
 
 /// Writes a JSON record of kind `note` for each text.

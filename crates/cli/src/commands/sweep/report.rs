@@ -130,13 +130,13 @@ impl<'a> Reports<'a> {
         let is_for_ci = self.is_for_ci();
         let style = self.requested.style.to_style();
         if let Some(files) = self.plot {
-            files.write(results, &style)?;
+            output.continue_after(files.write(results, &style).map_err(CliError::from))?;
             output.notify_all(style.drawing_notices(results));
         }
-        study::save(self.markdown, || output.account().markdown())?;
+        output.continue_after(study::save(self.markdown, || output.account().markdown()))?;
         if let Some((target, grid)) = self.html.zip(self.grid) {
             let account = output.account().clone();
-            write(target, grid, results, &account, plot.map(|_| style))?;
+            output.continue_after(write(target, grid, results, &account, plot.map(|_| style)))?;
         }
         output.finish_in(contexts, is_for_ci.then_some(Ci { command, junit: self.junit }))
     }

@@ -8,8 +8,9 @@
 //! | `quorums/sloppy.steps` | Is gone | Missing |
 //! | `quorums/typo.steps` | Does not load | Not compared |
 //! | `failover/split.steps` | Is elsewhere, or is gone from there | Not selected, and kept by an update |
+//! | `old/sloppy.steps` | Is gone with `old/`, whose other files have moved to `quorums/` | Missing |
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::{Baseline, Difference, Entry, Origin, describe, paths};
 use crate::scenarios::Source;
@@ -42,41 +43,81 @@ impl<'r> Matching<'r> {
             recorded: Vec::new(),
             renamings: Vec::new(),
         });
-        let mut current: Vec<Current<'r>> = scenarios.collect();
+        let mut matching =
+            Self { current: scenarios.collect(), missing: Vec::new(), unselected: Vec::new(), unloaded: 0 };
 
         let scope = results.scope;
-        let is_under = |entry: &Entry, roots: &[PathBuf]| {
-            let Origin::File(relative) = &entry.origin else { return false };
-            let file = paths::resolve(relative, &baseline.path);
-            roots.iter().any(|root| file.starts_with(paths::normalize(root)))
-        };
-        let is_selected = |entry: &&Entry| match entry.origin {
+        let is_selected = |entry: &Entry| match entry.origin {
             Origin::BuiltIn(_) => scope.has_all_built_in,
-            Origin::File(_) => is_under(entry, &scope.paths),
+            Origin::File(_) => baseline.is_under(entry, &scope.paths),
         };
-        let has_run = |entry: &Entry| current.iter().any(|current| current.entry.origin == entry.origin);
-        let (unloaded, loaded): (Vec<&Entry>, Vec<&Entry>) =
-            baseline.entries.iter().partition(|entry| !has_run(entry) && is_under(entry, &scope.unloaded));
-        // A file that is gone from another directory may have moved to a selected one.
-        let (mut candidates, mut unselected): (Vec<&Entry>, Vec<&Entry>) = loaded
-            .into_iter()
-            .partition(|entry| has_run(entry) || is_selected(entry) || baseline.is_gone(entry));
+        // A file that is gone from another directory may have moved to a selected one. Such entries come last, so that a
+        // scenario takes one only if no selected entry fits.
+        let mut candidates = Vec::new();
+        let mut gone_elsewhere = Vec::new();
+        for entry in &baseline.entries {
+            let has_run = matching.current.iter().any(|scenario| scenario.has_origin_of(entry));
+            if !has_run && baseline.is_under(entry, &scope.unloaded) {
+                matching.unloaded += 1;
+            } else if has_run || is_selected(entry) {
+                candidates.push(entry);
+            } else if baseline.is_gone(entry) {
+                gone_elsewhere.push(entry);
+            } else {
+                matching.unselected.push(entry);
+            }
+        }
+        candidates.extend(gone_elsewhere);
 
+        let paired = matching.pair(&mut candidates);
+
+        // A directory that has been renamed is still selected, so a file that was lost on the way is missing.
+        let renamed: Vec<PathBuf> =
+            paired.iter().filter_map(|entry| baseline.vanished_directory(entry)).collect();
+        for entry in candidates {
+            if is_selected(entry) || baseline.is_under(entry, &renamed) {
+                matching.missing.push(entry);
+            } else {
+                matching.unselected.push(entry);
+            }
+        }
+        matching
+    }
+
+    /// Moves the entries of each scenario from `candidates` to that scenario, and returns them.
+    fn pair(&mut self, candidates: &mut Vec<&'r Entry>) -> Vec<&'r Entry> {
+        let mut paired = Vec::new();
         // A file that has only been renamed or moved tests the same thing, so content identifies it before its path does.
         for is_match in [Current::is_identical_to, Current::has_content_of, Current::has_origin_of] {
-            for current in current.iter_mut().filter(|current| current.recorded.is_empty()) {
-                let Some(found) = candidates.iter().copied().find(|entry| is_match(current, entry)) else {
+            for scenario in self.current.iter_mut().filter(|scenario| scenario.recorded.is_empty()) {
+                let Some(found) = candidates.iter().copied().find(|entry| is_match(scenario, entry)) else {
                     continue;
                 };
                 for entry in candidates.extract_if(.., |entry| entry.origin == found.origin) {
-                    current.add_record(entry);
+                    scenario.add_record(entry);
+                    paired.push(entry);
                 }
             }
         }
+        paired
+    }
+}
 
-        let (missing, gone): (Vec<&Entry>, Vec<&Entry>) = candidates.into_iter().partition(is_selected);
-        unselected.extend(gone);
-        Self { current, missing, unselected, unloaded: unloaded.len() }
+impl Baseline {
+    fn file_of(&self, entry: &Entry) -> Option<PathBuf> {
+        let Origin::File(relative) = &entry.origin else { return None };
+        Some(paths::resolve(relative, &self.path))
+    }
+
+    fn is_under(&self, entry: &Entry, roots: &[PathBuf]) -> bool {
+        self.file_of(entry)
+            .is_some_and(|file| roots.iter().any(|root| file.starts_with(paths::normalize(root))))
+    }
+
+    /// Returns the outermost directory around an entry's file that no longer exists.
+    fn vanished_directory(&self, entry: &Entry) -> Option<PathBuf> {
+        let file = self.file_of(entry)?;
+        file.ancestors().skip(1).take_while(|directory| !directory.exists()).last().map(Path::to_owned)
     }
 }
 

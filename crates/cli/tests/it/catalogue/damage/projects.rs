@@ -199,3 +199,27 @@ fn merge_of_two_branches_is_clean_or_is_repaired_without_loss() {
     });
     assert!(conflicts.get() >= 5, "only {} merges had a conflict", conflicts.get());
 }
+
+#[test]
+fn file_that_is_lost_with_the_renaming_of_its_directory_is_missing() {
+    let dir = TestDir::new();
+    check_out(&dir, &[("a/x.steps".to_owned(), 1), ("a/b/y.steps".to_owned(), 2)].into());
+    catalogue(&dir, "a --update-baseline").assert_code(0);
+    fs::rename(dir.path().join("a"), dir.path().join("renamed")).unwrap();
+    catalogue(&dir, "renamed").assert_code(0);
+    fs::remove_file(dir.path().join("renamed/b/y.steps")).unwrap();
+    catalogue(&dir, "renamed").assert_code(1).assert_stdout_has("a/b/y.steps");
+}
+
+#[test]
+fn renamed_file_does_not_take_the_entry_of_its_twin_in_another_directory() {
+    let dir = TestDir::new();
+    let paths = ["a/fixed.steps", "a/twin.steps", "c/twin.steps"];
+    check_out(&dir, &paths.map(str::to_owned).into_iter().zip([1, 2, 2]).collect());
+    catalogue(&dir, "a c --update-baseline").assert_code(0);
+    fs::remove_file(dir.path().join("a/twin.steps")).unwrap();
+    fs::rename(dir.path().join("c/twin.steps"), dir.path().join("c/renamed.steps")).unwrap();
+    catalogue(&dir, "c").assert_code(0);
+    catalogue(&dir, "c --update-baseline").assert_code(0);
+    catalogue(&dir, "a c").assert_code(1).assert_stdout_has("a/twin.steps");
+}

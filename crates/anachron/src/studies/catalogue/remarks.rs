@@ -1,0 +1,171 @@
+//! Turns what the runs of one variant have shown into notices, each with its place in the file and a way to see it happen.
+//!
+//! ```text
+//! `expect.verdict` is not met with seed 7  ─▶  failure at failover.json:12, with the replay command of seed 7
+//! a crash had no effect in any run         ─▶  warning at the variant's `expect`
+//! ```
+
+use anachron_experiment::assess::Evidence;
+use anachron_experiment::catalogue::{Mismatch, Warning};
+use anachron_experiment::watch::invariant_title;
+use anachron_page::notices::of_coverage;
+use anachron_report::notice::{Failure, Level, Notice, Shown};
+use anachron_scenario::ScenarioError;
+use anachron_sim::PANIC_INVARIANT;
+
+use super::account::{at_field, located};
+use super::{STEPS_FIELD, VariantResult, describe_mismatch};
+use crate::runs::{self, CoverageWarning, Fingerprint};
+use crate::scenarios::strategy_warning;
+
+const SEEDS_HINT: &str = r#"to test more, set `expect.seeds` in the variant: `"expect": {"verdict": "linearizable", "seeds": {"from": 0, "to": 100}}`"#;
+
+/// A notice about a variant, with what a reader needs to see it happen.
+pub(super) struct Remark {
+    pub notice: Notice,
+    /// The field of `expect` that is not met, if there is one.
+    pub field: Option<&'static str>,
+    /// The seed and fingerprint of the run that shows it, unless it concerns all runs.
+    pub run: Option<(u64, Fingerprint)>,
+    pub replay: String,
+}
+
+impl VariantResult<'_> {
+    /// Returns the failures of the variant, followed by its warnings and notes.
+    pub(super) fn collect_remarks(
+        &self,
+        doubts: &[CoverageWarning],
+        rare_faults: Vec<String>,
+    ) -> Vec<Remark> {
+        let verification = &self.verification;
+        let mut remarks = self.step_remarks();
+        remarks.extend(verification.missed.iter().map(|mismatch| self.unmet_expectation(mismatch)));
+        remarks.extend(verification.warnings.iter().map(|warning| self.run_failure(warning)));
+        let has_failed = remarks.iter().any(|remark| remark.field.is_some());
+
+        // The warnings about steps are already there, with their lines.
+        let is_about_step = |doubt: &CoverageWarning| {
+            verification.coverage.step_warnings().any(|step| step.text == doubt.text)
+        };
+        let doubts = doubts.iter().filter(|doubt| !is_about_step(doubt));
+        let warnings = doubts.map(|doubt| of_coverage(&verification.coverage, doubt, Level::Warning));
+        remarks.extend(warnings.map(|warning| self.general_remark(warning)));
+
+        let mut notes: Vec<Notice> =
+            rare_faults.into_iter().map(|text| Notice::note("rare-fault", text)).collect();
+        notes.extend(strategy_warning(self.variant).map(|text| Notice::note("doubtful-options", text)));
+        if self.is_one_sample {
+            let text = format!("only seed {} of this random scenario ran", self.variant.seed);
+            notes.push(Notice::note("one-seed", text).with_hint(SEEDS_HINT));
+        }
+        if !has_failed && !verification.unlisted_invariants.is_empty() {
+            let titles: Vec<&str> = verification.unlisted_invariants.iter().copied().collect();
+            let text = format!("the expected failure comes with a violation of {}", titles.join(", "));
+            notes.push(Notice::note("unlisted-invariant", text).with_hint(self.listing_hint()));
+        }
+        remarks.extend(notes.into_iter().map(|note| self.general_remark(note)));
+        remarks
+    }
+
+    /// Like [`remark`](Self::remark), for a notice about all runs of the variant that no expectation is the cause of.
+    fn general_remark(&self, notice: Notice) -> Remark {
+        self.remark(notice, None, None)
+    }
+
+    /// Completes a notice with its place in the file and, if it fails the variant, with its replay command.
+    fn remark(
+        &self,
+        mut notice: Notice,
+        field: Option<&'static str>,
+        run: Option<(u64, Fingerprint)>,
+    ) -> Remark {
+        let Self { source, variant, .. } = self;
+        let replay = match run {
+            Some((seed, fingerprint)) => source.replay_command(variant, seed, fingerprint),
+            None => source.run_command(variant, variant.seed),
+        };
+        if notice.location.is_none() {
+            notice = at_field(notice, source, variant, &["expect", field.unwrap_or("verdict")]);
+        }
+        if field.is_some() || self.is_strict && notice.level == Level::Warning {
+            notice = notice.with_details(format!("Replay: {replay}")).shown(Shown::InResult);
+        }
+        Remark { notice, field, run, replay }
+    }
+
+    /// Returns a failure for each line of a script whose statement does not hold, and a warning for each doubtful one.
+    fn step_remarks(&self) -> Vec<Remark> {
+        let file = &self.source.file;
+        let remarks = self.verification.coverage.step_warnings().map(|step| {
+            let ScenarioError { line, column, .. } =
+                ScenarioError::in_steps(&self.source.text, step.line, String::new());
+            let mut notice = match step.difference {
+                Some(_) => Notice::failure(Failure::Violation, "unmet-statement", &step.text),
+                None => of_coverage(&self.verification.coverage, &step.describe(), Level::Warning),
+            };
+            notice.text = format!("{file}:{line}: {}", notice.text);
+            self.remark(
+                located(notice, file, line, column),
+                step.difference.as_ref().map(|_| STEPS_FIELD),
+                None,
+            )
+        });
+        remarks.collect()
+    }
+
+    fn unmet_expectation(&self, mismatch: &Mismatch) -> Remark {
+        let failure = runs::Status::new(mismatch.severity()).failure().unwrap_or(Failure::Violation);
+        let own = self.variant.seed;
+        let hint = match self.verification.found_at {
+            // A seed of a `within` range has the expected result, but the variant's own seed does not.
+            Some(found) if mismatch.seed == own && found != own => {
+                format!("the variant's own seed ({own}) must have the result too, so try `\"seed\": {found}`")
+            }
+            _ if failure == Failure::Run => self.listing_hint(),
+            _ => String::new(),
+        };
+        let notice =
+            Notice::failure(failure, "unmet-expectation", describe_mismatch(mismatch)).with_hint(hint);
+        self.remark(notice, Some(mismatch.field), Some((mismatch.seed, mismatch.fingerprint)))
+    }
+
+    /// Returns the advice to list the unlisted invariants, if the user has a file.
+    fn listing_hint(&self) -> String {
+        let unlisted = &self.verification.unlisted_invariants;
+        if self.source.path.is_none()
+            || unlisted.is_empty()
+            || unlisted.contains(&invariant_title(PANIC_INVARIANT))
+        {
+            return String::new();
+        }
+        let place = if self.source.scenario.has_steps() {
+            " in a JSON scenario that has the script as its `steps`"
+        } else {
+            ""
+        };
+        format!(
+            "if this is intended, add {} to `expect.violates`{place}",
+            serde_json::json!(Vec::from_iter(unlisted))
+        )
+    }
+
+    fn run_failure(&self, warning: &Warning) -> Remark {
+        let (field, remedy) = match warning.finding().evidence {
+            Some(Evidence::Silent { .. }) => ("falls_silent", Some("set `expect.stalls` to true")),
+            Some(Evidence::Unanswered(_)) => ("available", Some("declare it in `expect.available`")),
+            Some(Evidence::Diverged) => ("converges", Some("set `expect.converges` to false")),
+            Some(Evidence::LostValues(_)) => ("keeps", Some("remove what is lost from `expect.retains`")),
+            Some(Evidence::Stuck | Evidence::LockedOut(_)) => {
+                ("progresses", Some("set `expect.progresses` to false"))
+            }
+            _ => ("progresses", None),
+        };
+        let hint = remedy.map(|remedy| format!("if this is intended, {remedy}")).unwrap_or_default();
+
+        // As in `run`, a run in which nothing succeeded is empty rather than stalled, unless it is a campaign's case.
+        let is_empty = self.verification.is_vacuous() && self.campaign_mode.is_none();
+        let failure = if is_empty { Failure::Empty } else { Failure::Run };
+        let notice = Notice::failure(failure, "run-failure", warning.trouble.to_string()).with_hint(hint);
+        self.remark(notice, Some(field), Some((warning.seed, warning.fingerprint)))
+    }
+}
