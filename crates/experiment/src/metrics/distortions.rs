@@ -5,8 +5,11 @@
 //!
 //! ```text
 //! note: abd loss=30%: the latency omits the 34% of `write` operations that did not succeed
-//! hint: to measure with a workload that avoids this, add `--benchmark`
+//! hint: for a workload that is meant for measuring, add `--benchmark`
 //! ```
+//!
+//! A *figure* is a ratio that each run collects beside the selected metrics, such as the share of its operations without a
+//! result. The figures are the [`Context`] of those metrics: a sweep adds them up and saves them, but does not print them.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +25,7 @@ use super::{MetricValue, Sums};
 use crate::Experiment;
 use crate::strategy::description::Routing;
 
-/// The figure whose presence says that `--benchmark` would change the workload.
+/// The figure whose presence says that `--benchmark` would change the workload. It is a figure because a merge has only the sums.
 const HAS_REMEDY: &str = "has-remedy";
 
 /// The figure of the mean time between a response and the client's next request.
@@ -60,7 +63,7 @@ struct Effect {
     brief: &'static str,
 }
 
-const EFFECTS: [Effect; 8] = [
+const EFFECTS: [Effect; 9] = [
     Effect {
         figure: "omitted",
         code: "omitted-operations",
@@ -140,6 +143,20 @@ const EFFECTS: [Effect; 8] = [
         brief: "clients finish early",
     },
     Effect {
+        figure: "late",
+        code: "late-responses",
+        affects: |name| split_window(name).is_none() && is_one_of(name, &["throughput"]),
+        share: late_successes,
+        tolerated_percent: 5,
+        describe: |percent, _| {
+            format!(
+                "the throughput omits the {percent}% of responses that came after the measured time; a longer duration \
+                 reduces that share"
+            )
+        },
+        brief: "throughput omits late responses",
+    },
+    Effect {
         figure: "idle-in-run",
         code: "idle-clients",
         affects: |name| split_window(name).is_some(),
@@ -211,6 +228,11 @@ fn has_no_result(operation: &MeasuredOperation<'_>) -> bool {
 
 fn unsuccessful(set: &OperationSet<'_>) -> Option<MetricValue> {
     proportion(set.count(has_no_result), set.operations.len() as u64)
+}
+
+fn late_successes(set: &OperationSet<'_>) -> Option<MetricValue> {
+    let late = set.count(|operation| operation.is_ok() && operation.end > set.period.end);
+    proportion(late, set.operations.iter().filter(|operation| operation.is_ok()).count() as u64)
 }
 
 fn early_failures(set: &OperationSet<'_>) -> Option<MetricValue> {
@@ -350,9 +372,11 @@ impl Sums {
             .map(|(_, part, whole)| (part, whole))
     }
 
-    /// Returns the mean think time, rounded to a tenth of a millisecond.
+    /// Returns the mean think time, rounded down to a tenth of a millisecond.
     fn think_time(&self) -> Option<VirtualDuration> {
+        const NANOSECONDS_PER_TENTH: u64 = 100_000;
         let (total, pauses) = self.figure(THINK_TIME)?;
-        Some(VirtualDuration(u64::try_from(total / pauses / 100_000 * 100_000).ok()?))
+        let mean = u64::try_from(total / pauses).ok()?;
+        Some(VirtualDuration(mean - mean % NANOSECONDS_PER_TENTH))
     }
 }

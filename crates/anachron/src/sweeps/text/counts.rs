@@ -27,69 +27,81 @@ pub(super) struct Column {
     pub is_unusual: bool,
 }
 
+impl Column {
+    fn of_text(results: &Results, heading: &'static str, cell: impl Fn(Row<'_>) -> String) -> Self {
+        Self { heading, cells: results.rows().map(cell).collect(), meaning: "", is_unusual: false }
+    }
+
+    /// Creates a column that counts the runs with some problem.
+    fn of_runs<'a>(results: &'a Results, heading: &'static str, runs: fn(Row<'a>) -> u64) -> Self {
+        let cells = results.rows().map(|row| thousands(runs(row))).collect();
+        Self { heading, cells, meaning: "", is_unusual: results.rows().any(|row| runs(row) > 0) }
+    }
+
+    fn meaning(self, meaning: &'static str) -> Self {
+        Self { meaning, ..self }
+    }
+}
+
 /// Returns the columns to show.
-#[allow(clippy::redundant_closure_for_method_calls)] // A method's path has a fixed lifetime.
 pub(super) fn columns(results: &Results, layout: Layout, style: Style) -> Vec<Column> {
-    let (dash, cross) = (dash(style), if style.ascii { "X" } else { "✗" });
-    let text = |heading, meaning, cell: &dyn Fn(Row<'_>) -> String| Column {
-        heading,
-        cells: results.rows().map(cell).collect(),
-        meaning,
-        is_unusual: false,
-    };
-    let runs = |heading, meaning, count: fn(Row<'_>) -> u64| Column {
-        is_unusual: results.rows().any(|row| count(row) > 0),
-        ..text(heading, meaning, &|row| thousands(count(row)))
-    };
-    let [violations, undecided] = if layout.is_full {
-        [(cross, "runs that are not linearizable"), ("?", "undecided runs")]
-    } else {
-        [("violations", ""), ("undecided", "")]
-    };
-    let seeds = text("seeds", "", &|row| thousands(row.summary().seeds));
-    let violations = runs(violations.0, violations.1, |row| row.not_linearizable());
-    let undecided = runs(undecided.0, undecided.1, |row| row.undecided());
+    let mut violations = Column::of_runs(results, "violations", Row::not_linearizable);
+    let mut undecided = Column::of_runs(results, "undecided", Row::undecided);
+    if layout.is_full {
+        let cross = if style.ascii { "X" } else { "✗" };
+        violations = Column { heading: cross, ..violations }.meaning("runs that are not linearizable");
+        undecided = Column { heading: "?", ..undecided }.meaning("undecided runs");
+    }
     let is_shown = |column: &Column| layout.is_full || column.is_unusual;
+    let mut columns = vec![Column::of_text(results, "seeds", |row| thousands(row.summary().seeds))];
 
     // A campaign or a chaos sweep separates the anomalies that a strategy allows from its bugs.
     if results.shows_modes || results.header.chaos.is_some() {
-        let broken = runs("broken", "violates its own guarantee", |row| row.broken());
-        let problems = [violations, undecided, broken].into_iter().filter(is_shown);
-        return [seeds].into_iter().chain(problems).chain([text("result", "", &guarantee_result)]).collect();
+        let broken = Column::of_runs(results, "broken", Row::broken).meaning("violates its own guarantee");
+        columns.extend([violations, undecided, broken].into_iter().filter(is_shown));
+        columns.push(Column::of_text(results, "result", guarantee_result));
+        return columns;
     }
 
     let has_violations = violations.is_unusual;
-    let mut columns = vec![seeds, violations, text("per 1,000 (95%)", "", &|row| rate(row, dash))];
+    columns.extend([violations, Column::of_text(results, "per 1,000 (95%)", |row| rate(row, dash(style)))]);
     columns.extend(Some(undecided).filter(is_shown));
-    let first = |row: Row<'_>| row.summary().first_violation.map_or(dash.to_owned(), |seed| seed.to_string());
-    if layout.is_full {
-        let size =
-            |row: Row<'_>| row.summary().smallest_core.map_or(dash.to_owned(), |size| size.to_string());
-        columns.push(text("first", "first seed with a violation", &first));
-        columns.push(text("size", "operations in the smallest counterexample", &size));
-    } else if has_violations {
-        columns.push(text("first seed", "", &first));
+    if layout.is_full || has_violations {
+        columns.extend(example_columns(results, layout, dash(style)));
     }
+    columns.extend(failure_columns(results, dash(style)).into_iter().filter(is_shown));
+    columns
+}
 
-    let mut diverged =
-        runs("diverged", "runs whose replicas did not converge after all faults ended", |row| {
-            row.summary().diverged
-        });
+/// Returns the columns that lead to an example of a violation.
+fn example_columns(results: &Results, layout: Layout, dash: &str) -> Vec<Column> {
+    let first = |row: Row<'_>| row.summary().first_violation.map_or(dash.to_owned(), |seed| seed.to_string());
+    if !layout.is_full {
+        return vec![Column::of_text(results, "first seed", first)];
+    }
+    let size = |row: Row<'_>| row.summary().smallest_core.map_or(dash.to_owned(), |size| size.to_string());
+    vec![
+        Column::of_text(results, "first", first).meaning("first seed with a violation"),
+        Column::of_text(results, "size", size).meaning("operations in the smallest counterexample"),
+    ]
+}
+
+/// Returns the columns of the failures that a history does not show.
+fn failure_columns(results: &Results, dash: &str) -> [Column; 3] {
+    let mut diverged = Column::of_runs(results, "diverged", |row| row.summary().diverged);
     for (row, cell) in results.rows().zip(&mut diverged.cells) {
         if row.summary().diverged == 0 && row.coverage().is_convergence_unknown {
             dash.clone_into(cell);
         }
     }
-    let stuck = runs("stuck", "runs in which no operation completed after all faults ended", |row| {
-        row.summary().stuck
-    });
-    let others = runs(
-        "other failures",
-        "runs with an invariant, liveness or convergence failure, or without successful operations",
-        failed,
-    );
-    columns.extend([diverged, stuck, others].into_iter().filter(is_shown));
-    columns
+    [
+        diverged.meaning("runs whose replicas did not converge after all faults ended"),
+        Column::of_runs(results, "stuck", |row| row.summary().stuck)
+            .meaning("runs in which no operation completed after all faults ended"),
+        Column::of_runs(results, "other failures", failed).meaning(
+            "runs with an invariant, liveness or convergence failure, or without successful operations",
+        ),
+    ]
 }
 
 /// Returns the violations per 1,000 decided runs. Identical runs are not a random sample, so they have no rate.

@@ -13,7 +13,7 @@ use crate::sweeps::{Criterion, Results, Row, metrics};
 /// Returns the anomalies and the failures of each row.
 pub(super) fn all_remarks(results: &Results, layout: Layout, style: Style) -> String {
     let mut text = String::new();
-    let mut has_anomalies = false;
+    let mut has_anomalies = results.rows().any(|row| metrics::anomalies::statistics(row).next().is_some());
     for row in results.rows() {
         // A campaign of modes lists its anomalies beside their guarantees.
         if let Some(anomalies) = anomalies(row, style).filter(|_| !layout.is_brief && !results.shows_modes) {

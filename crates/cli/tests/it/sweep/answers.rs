@@ -136,3 +136,17 @@ fn a_plot_names_the_rows_whose_fault_had_no_effect() {
     assert!(has_note("partition/clock-skew"));
     assert!(!has_note("partition/drops"));
 }
+
+#[test]
+fn a_throughput_says_when_it_omits_late_responses() {
+    let has_note = |latency: &str| {
+        let flags = format!("--strategy abd --benchmark --faults none --latency {latency} --seed-count 2");
+        TestDir::new()
+            .anachron(&format!("sweep {flags} --metric throughput"))
+            .run()
+            .stderr
+            .contains("throughput omits")
+    };
+    assert!(has_note("1s"));
+    assert!(!has_note("1ms"));
+}
