@@ -65,7 +65,7 @@ const FIELD_ALIASES: [FieldAliases; Field::COUNT] = [
         strong: "outcome status",
         weak: "ok success succeeded successful failed failure error err exception timeout timedout unknown \
                 indeterminate uncertain ambiguous found exists exist present missing notfound absent empty isempty type \
-                result state statuscode httpstatus httpcode",
+                result state statuscode responsecode httpstatus httpcode",
     },
     FieldAliases { field: Field::Event, strong: "event", weak: "" },
     FieldAliases {
@@ -343,7 +343,7 @@ pub(super) fn names_failure(name: &str) -> bool {
 
 /// Returns whether a field with this name may hold an HTTP status.
 pub(super) fn names_status(name: &str) -> bool {
-    ["status", "http"].iter().any(|prefix| normalize_name(name).starts_with(prefix))
+    ["status", "http", "responsecode"].iter().any(|prefix| normalize_name(name).starts_with(prefix))
 }
 
 /// Interprets the value of the outcome field `name`. `parse_word` maps a string value, such as `"aborted"`,

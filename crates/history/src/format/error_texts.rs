@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! get → "redis: nil"              its words suggest a missing key
-//! get → "E1042"                   so does its pattern, if only reads have it, beginning before the key's first write
+//! get → "E1042"                   so does its pattern, if only reads have it, and one of them had nothing to find
 //! get → "connection refused"      an unknown outcome
 //! ```
 //!
@@ -14,8 +14,8 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::Note;
 use super::ambiguity::{Ambiguity, Effect, Interpretation};
-use super::details::words;
 use super::disambiguate::returns_element;
+use super::error_words::{suggests_absence, suggests_trouble};
 use super::naming::{NOT_FOUND, Naming, quote_value};
 use super::node::Node;
 use crate::{History, Record};
@@ -26,23 +26,18 @@ const MAX_ERRORS: usize = 128;
 /// The number of characters of an error that are examined.
 const MAX_LENGTH: usize = 200;
 
-/// Phrases for something that is not there.
-const ABSENCE: &str = "not found,notfound,not exist,t exist,nonexistent,not present,not set,no such,no key,unknown key,key error,\
-    no node,no row,no rows,no document,no documents,no result,no results,no record,no entry,no item,no value,no data,\
-    miss,missing,absent,empty,nil,null,none,undefined,enoent,404";
+/// The number of keys for which the first lookup with an error is remembered. Each costs a pass over the history.
+const MAX_KEYS: usize = 64;
 
-/// Words for trouble with the connection or the cluster. Beside one, the thing that is not there need not be the key.
-const TROUBLE: &str = "timeout,timed,deadline,canceled,cancelled,connection,connect,refused,reset,closed,dial,host,route,socket,\
-    network,pipe,eof,econnrefused,econnreset,etimedout,enotfound,reply,unavailable,unreachable,overloaded,busy,internal,\
-    leader,primary,quorum,region,session,500,502,503,504";
-
-/// What the operation that ended with an error did.
+/// The kind of an operation that ended with an error.
 #[derive(Clone, Copy)]
-pub(super) enum Failed {
+pub(super) enum OperationKind {
     /// A lookup that returned, with its call time if the reader knows it.
     Lookup {
         call: Option<i64>,
     },
+    /// A delete that returned. Some stores report an error if its key does not exist.
+    Delete,
     /// An update that does not need its key to exist.
     Write,
     Other,
@@ -58,8 +53,9 @@ struct Evidence {
     /// Whether it was the longest of an operation's texts. The others may only name a class of errors.
     is_message: bool,
     is_on_write: bool,
-    /// The key and the call time of the first lookup that had it.
-    first_lookup: Option<(String, Option<i64>)>,
+    is_on_delete: bool,
+    /// For each key, the call time of the first lookup that had it.
+    first_lookups: SortedMap<String, Option<i64>>,
 }
 
 /// The distinct errors of a file, by their patterns.
@@ -73,15 +69,17 @@ impl ErrorTexts {
         &mut self,
         members: &[Node<'_>],
         key: &str,
-        failed: Failed,
+        kind: OperationKind,
         naming: &Naming,
     ) -> bool {
         let mut errors = Vec::new();
         find_errors(members, "", &mut errors);
-        if matches!(failed, Failed::Lookup { .. })
-            && errors.iter().any(|(_, node)| naming.is_not_found(&node.word()))
-        {
-            return true;
+        if errors.iter().any(|(_, node)| naming.is_not_found(&node.word())) {
+            match kind {
+                OperationKind::Lookup { .. } => return true,
+                OperationKind::Delete => return false,
+                OperationKind::Write | OperationKind::Other => {}
+            }
         }
 
         errors.retain(|(path, _)| !naming.ignores(path));
@@ -89,29 +87,23 @@ impl ErrorTexts {
         for (field, node) in errors {
             let text = node.word();
             let pattern = to_pattern(&text, key);
-            let is_admitted = self.0.len() < MAX_ERRORS
-                || self.0.contains_key(&pattern)
-                || self.0.len() < 2 * MAX_ERRORS && suggests_absence(&pattern);
-            if !is_admitted || naming.outcome(&pattern) != pattern {
+            let is_declared = naming.outcome(&pattern) != pattern;
+            if is_declared || !self.has_room_for(&pattern) {
                 continue;
             }
 
-            let evidence = self.0.entry(pattern.clone()).or_insert_with(|| Evidence {
-                field,
-                text: text.chars().take(MAX_LENGTH).collect(),
-                has_words_of_absence: suggests_absence(&pattern),
-                ..Evidence::default()
-            });
+            let evidence =
+                self.0.entry(pattern.clone()).or_insert_with(|| Evidence::new(field, &text, &pattern));
             evidence.is_message |= Some(text.len()) == longest && describes_error(&evidence.field);
-            match failed {
-                Failed::Lookup { call } => {
-                    _ = evidence.first_lookup.get_or_insert_with(|| (key.to_owned(), call))
-                }
-                Failed::Write => evidence.is_on_write = true,
-                Failed::Other => {}
-            }
+            evidence.add_operation(key, kind);
         }
         false
+    }
+
+    fn has_room_for(&self, pattern: &str) -> bool {
+        self.0.len() < MAX_ERRORS
+            || self.0.contains_key(pattern)
+            || self.0.len() < 2 * MAX_ERRORS && suggests_absence(pattern)
     }
 
     /// Returns the note that quotes the errors.
@@ -124,9 +116,8 @@ impl ErrorTexts {
     /// Returns the two readings of the errors that may mean a missing key. A stream has no `history`.
     pub(super) fn ambiguity(&self, history: Option<&History>, naming: &Naming) -> Option<Ambiguity> {
         let is_suspect = |(pattern, evidence): &(&String, &Evidence)| {
-            evidence.has_words_of_absence && evidence.first_lookup.is_some()
-                || !has_phrase(pattern, TROUBLE)
-                    && history.is_some_and(|history| evidence.occurs_like_a_miss(history))
+            let occurs_like_a_miss = || history.is_some_and(|history| evidence.occurs_like_a_miss(history));
+            evidence.reads_like_a_miss() || !suggests_trouble(pattern) && occurs_like_a_miss()
         };
         let suspects: Vec<(&String, &Evidence)> = self.0.iter().filter(is_suspect).collect();
         // With `unknown = *`, the user has declared every error.
@@ -147,23 +138,53 @@ impl ErrorTexts {
 }
 
 impl Evidence {
-    /// Returns whether only lookups have the error, the first of them had nothing to find, and the file has no other way of
+    fn new(field: String, text: &str, pattern: &str) -> Self {
+        Self {
+            field,
+            text: text.chars().take(MAX_LENGTH).collect(),
+            has_words_of_absence: suggests_absence(pattern),
+            ..Self::default()
+        }
+    }
+
+    /// Records that an operation on `key` had the error.
+    fn add_operation(&mut self, key: &str, kind: OperationKind) {
+        match kind {
+            OperationKind::Lookup { call } if self.first_lookups.len() < MAX_KEYS => {
+                self.first_lookups.entry(key.to_owned()).or_insert(call);
+            }
+            OperationKind::Delete => self.is_on_delete = true,
+            OperationKind::Write => self.is_on_write = true,
+            OperationKind::Lookup { .. } | OperationKind::Other => {}
+        }
+    }
+
+    /// Returns whether the words of the error suggest a missing key, and an operation that needs its key had it.
+    fn reads_like_a_miss(&self) -> bool {
+        let needed_key = self.is_on_delete || !self.first_lookups.is_empty();
+        self.has_words_of_absence && needed_key
+    }
+
+    /// Returns whether no write has the error, a lookup with it had nothing to find, and the file has no other way of
     /// saying so.
     fn occurs_like_a_miss(&self, history: &History) -> bool {
-        let Some((key, Some(call))) = &self.first_lookup else { return false };
         let found_nothing = |record: &Record| record.outcome == Outcome::Ok(Reply::Value(Value::Null));
         if !self.is_message || self.is_on_write || history.records.iter().any(found_nothing) {
             return false;
         }
-
-        let key = history.keys.find(key);
-        let earlier = history
-            .records
-            .iter()
-            .filter(|record| Some(record.key.0) == key && record.returned().is_some_and(|end| end.0 < *call));
-        let previous = earlier.max_by_key(|record| record.end).map(|record| &record.operation);
-        previous.is_none_or(|operation| *operation == Operation::Delete || returns_element(operation))
+        self.first_lookups.iter().any(|(key, call)| call.is_some_and(|call| may_be_empty(history, key, call)))
     }
+}
+
+/// Returns whether no operation on `key` returned before `time`, or the last one to do so removed a value.
+fn may_be_empty(history: &History, key: &str, time: i64) -> bool {
+    let key = history.keys.find(key);
+    let earlier = history
+        .records
+        .iter()
+        .filter(|record| Some(record.key.0) == key && record.returned().is_some_and(|end| end.0 < time));
+    let previous = earlier.max_by_key(|record| record.end).map(|record| &record.operation);
+    previous.is_none_or(|operation| *operation == Operation::Delete || returns_element(operation))
 }
 
 /// Returns whether a field is named like an error or its message, or lies in one that is.
@@ -207,16 +228,4 @@ fn to_pattern(text: &str, key: &str) -> String {
         pattern.split(' ').map(|word| if is_id(word) { "*" } else { word }).collect::<Vec<_>>().join(" ");
     // A lone `*` would match every error.
     if pattern == "*" { text.to_owned() } else { pattern }
-}
-
-fn suggests_absence(pattern: &str) -> bool {
-    // In Python, `str(KeyError("a"))` is `'a'`.
-    pattern == "'*'"
-        || has_phrase(pattern, ABSENCE) && (has_phrase(pattern, "key") || !has_phrase(pattern, TROUBLE))
-}
-
-/// Returns whether the words of a text include one of the comma-separated `phrases`.
-fn has_phrase(text: &str, phrases: &str) -> bool {
-    let text = format!(" {} ", words(&text.replace('.', " ")).join(" "));
-    phrases.split(',').any(|phrase| text.contains(&format!(" {phrase} ")))
 }

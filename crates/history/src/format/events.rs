@@ -26,7 +26,7 @@ use super::aliases::{
 };
 use super::details::{Role, Side};
 use super::error::{ParseResult, RawError, quoted};
-use super::error_texts::{ErrorTexts, Failed};
+use super::error_texts::{ErrorTexts, OperationKind};
 use super::json_argument::find_named_pair;
 use super::json_fields::{Field, ReportedOutcome};
 use super::keys::key_name;
@@ -641,11 +641,12 @@ impl<'n> EventParser<'n> {
         // A completion need not name its operation.
         let is_lookup = verb.is_none_or(Verb::is_lookup);
         if (kind == EventType::Info || kind == EventType::Fail && is_lookup) && !is_nemesis && !self.is_edn {
-            let failed = if is_lookup { Failed::Lookup { call: None } } else { Failed::Other };
+            let operation_kind =
+                if is_lookup { OperationKind::Lookup { call: None } } else { OperationKind::Other };
             if self.errors.observe(
                 &row.members,
                 &key.map(Node::word).unwrap_or_default(),
-                failed,
+                operation_kind,
                 self.naming,
             ) {
                 (kind, found_nothing) = (EventType::Ok, true);

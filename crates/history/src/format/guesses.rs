@@ -139,6 +139,8 @@ pub(super) struct Guesses {
     pub(super) times: times::InferredTimes,
     /// Whether a lookup has had 0 or `""` in an inferred field, and no field such as `found`.
     pub(super) has_zero_lookup: bool,
+    /// Whether a lookup has had 0 or `""` beside a field which says that it found a value.
+    pub(super) has_found_zero: bool,
     /// A status field that has had 0 or -1 before any success of HTTP.
     pub(super) zero_status: Option<String>,
     pub(super) errors: ErrorTexts,
@@ -196,10 +198,9 @@ impl Guesses {
             }
         }
 
-        self.has_zero_lookup |= verb.is_lookup()
-            && result_path.is_some()
-            && found.is_none()
-            && observation.result.as_ref().is_some_and(is_zero);
+        let is_zero_lookup = verb.is_lookup() && observation.result.as_ref().is_some_and(is_zero);
+        self.has_zero_lookup |= is_zero_lookup && result_path.is_some() && found.is_none();
+        self.has_found_zero |= is_zero_lookup && found == Some(true);
 
         // A result is in doubt only if no other field explains it, or if the flag competes with it.
         let has_succeeded = stated != Some(ReportedOutcome::NotOk);

@@ -542,7 +542,7 @@ impl Reader {
         } else if dialect.is_porcupine {
             empty_strings_to_null(history);
         }
-        if dialect.guesses.has_zero_lookup && !options.keeps_zeros {
+        if dialect.guesses.has_zero_lookup && !dialect.guesses.has_found_zero && !options.keeps_zeros {
             read_zero_as_absent(&mut reading.parsed);
         }
         reading.parsed.faults = if is_clockless { Vec::new() } else { self.faults };

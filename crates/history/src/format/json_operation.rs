@@ -11,7 +11,7 @@ use super::conditions::Condition;
 use super::details::{Role, is_zero_value, word};
 use super::dialect::{Dialect, Timing};
 use super::error::{ParseResult, RawError, quoted};
-use super::error_texts::Failed;
+use super::error_texts::OperationKind;
 use super::guesses::Meaning;
 use super::guesses::times::{GREATEST_TIMES, may_name_duration};
 use super::json_argument::parse_operation;
@@ -288,12 +288,13 @@ impl<'r> Completion<'_, 'r> {
         let stated = reported.stated;
         let mut outcome = self.outcome(verb, operation, reported, returned, dialect)?;
         if outcome == Outcome::Unknown || outcome == Outcome::Failed && verb.is_lookup() {
-            let failed = match verb {
-                _ if verb.is_lookup() && returned.is_some() => Failed::Lookup { call: Some(*call) },
-                _ if verb.result_shape() == ResultShape::Ack && verb != Verb::Delete => Failed::Write,
-                _ => Failed::Other,
+            let kind = match verb {
+                _ if verb.is_lookup() && returned.is_some() => OperationKind::Lookup { call: Some(*call) },
+                Verb::Delete if returned.is_some() => OperationKind::Delete,
+                _ if verb.result_shape() == ResultShape::Ack && verb != Verb::Delete => OperationKind::Write,
+                _ => OperationKind::Other,
             };
-            if dialect.observe_errors(row, key, failed) {
+            if dialect.observe_errors(row, key, kind) {
                 outcome = Outcome::Ok(Reply::Value(Value::Null));
                 // The fields that describe the error would contradict that success.
                 dialect.details.fields.clear();
@@ -339,11 +340,19 @@ impl<'r> Completion<'_, 'r> {
             Some(node) => {
                 // The native format has `null` for an operation without a response.
                 let is_native = node.name == "return" && dialect.aliases.is_empty();
+                let has_result = || {
+                    fields
+                        .at(Field::Ret)
+                        .is_some_and(|ret| ret.value().is_ok_and(|value| !is_zero_value(&value)))
+                };
+                // A result shows that a response came, and would be lost if the operation counted as a timeout.
+                let is_answered =
+                    || stated.is_none_or(|outcome| outcome == ReportedOutcome::Ok) && has_result();
                 let time = match dialect
                     .time_format
                     .read(node, "a number, an RFC 3339 date or `null` as the return time")
                 {
-                    Err(_) if !is_native && is_never(node) => return Ok(None),
+                    Err(_) if !is_native && is_never(node) && !is_answered() => return Ok(None),
                     Ok(time)
                         if GREATEST_TIMES.contains(&time)
                             && dialect.guesses.assumes(&Meaning::GreatestTimeIsNever) =>
@@ -357,11 +366,6 @@ impl<'r> Completion<'_, 'r> {
                 }
                 // A program may leave the return time of an operation without a response at 0 or -1.
                 let is_unset = time <= 0 && time < *call && !is_native;
-                let has_result = || {
-                    fields
-                        .at(Field::Ret)
-                        .is_some_and(|ret| ret.value().is_ok_and(|value| !is_zero_value(&value)))
-                };
                 let is_unsuccessful =
                     || stated.map_or_else(|| !has_result(), |outcome| outcome != ReportedOutcome::Ok);
                 if time < *call && !(is_unset && is_unsuccessful()) {

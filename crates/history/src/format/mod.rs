@@ -45,6 +45,7 @@ mod edn_history;
 mod encoding;
 mod error;
 mod error_texts;
+mod error_words;
 #[doc(hidden)]
 pub mod etcd;
 mod event_times;

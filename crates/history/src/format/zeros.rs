@@ -28,12 +28,21 @@ pub(super) fn is_explicit_miss(record: &Record) -> bool {
 }
 
 pub(super) fn stores_zero(operation: &Operation) -> bool {
+    stores(operation, is_zero)
+}
+
+/// Returns whether an operation stores a value that `matches`.
+fn stores(operation: &Operation, matches: fn(&Value) -> bool) -> bool {
     match operation {
         Operation::Read => false,
-        Operation::Write(value) | Operation::CompareAndSet { new: value, .. } => is_zero(value),
-        _ if let Some(command) = Command::decode(operation) => stores_zero(&command.base),
-        _ => operation.arguments().iter().any(is_zero),
+        Operation::Write(value) | Operation::CompareAndSet { new: value, .. } => matches(value),
+        _ if let Some(command) = Command::decode(operation) => stores(&command.base, matches),
+        _ => operation.arguments().iter().any(matches),
     }
+}
+
+fn is_empty_text(value: &Value) -> bool {
+    matches!(value, Value::Text(text) if text.is_empty())
 }
 
 /// Returns whether an operation makes 0 or `""` a possible result, as a stored value or as a count.
@@ -50,19 +59,30 @@ pub(super) fn explains_zero(operation: &Operation) -> bool {
 /// Reads the zero that lookups returned as "no value", unless the file gives it another meaning or has another way to say that.
 pub(super) fn read_zero_as_absent(parsed: &mut Parsed) {
     let Parsed { history, initial_hint: initial_hint @ None, notes, .. } = parsed else { return };
-    let mut zero = None;
-    let mut keeps_values = true;
-    for record in &history.records {
-        if is_explicit_miss(record) || explains_zero(&record.operation) {
-            return;
-        }
-        zero = zero.or_else(|| lookup_result(record).filter(|value| is_zero(value)));
-        keeps_values &= matches!(
-            record.operation,
-            Operation::Read | Operation::Write(_) | Operation::Append(_) | Operation::CompareAndSet { .. }
-        );
+    let records = &history.records;
+    if records.iter().any(is_explicit_miss) {
+        return;
     }
-    let Some(zero) = zero.cloned() else { return };
+
+    // Neither a stored 0 nor a count can be read as `""`.
+    let is_any_explained = records.iter().any(|record| explains_zero(&record.operation));
+    let is_text_explained = records.iter().any(|record| stores(&record.operation, is_empty_text));
+    let is_unexplained = |value: &&Value| {
+        if is_empty_text(value) { !is_text_explained } else { is_zero(value) && !is_any_explained }
+    };
+    let Some(zero) = records.iter().filter_map(lookup_result).find(is_unexplained).cloned() else { return };
+
+    // An initial `""` would not suit the keys that hold numbers.
+    let keeps_values = !is_any_explained
+        && records.iter().all(|record| {
+            matches!(
+                record.operation,
+                Operation::Read
+                    | Operation::Write(_)
+                    | Operation::Append(_)
+                    | Operation::CompareAndSet { .. }
+            )
+        });
 
     // If a key has no value only at the start, the results can stay as they were recorded.
     if keeps_values {

@@ -15,6 +15,7 @@ mod golden;
 mod jepsen;
 mod json_events;
 mod json_reference;
+mod misses;
 mod pathological;
 mod rewrites;
 mod roles;

@@ -6,7 +6,7 @@ use super::{Dialect, ExtraField};
 use crate::format::aliases::ranks;
 use crate::format::details::{Role, is_zero_value};
 use crate::format::error::{ParseResult, RawError, quoted};
-use crate::format::error_texts::Failed;
+use crate::format::error_texts::OperationKind;
 use crate::format::guesses::times::{NamedUnit, TimeField, may_name_duration};
 use crate::format::guesses::{Look, Meaning, Observation};
 use crate::format::json_fields::{Field, Fields, ReportedOutcome};
@@ -112,9 +112,14 @@ impl Dialect {
 
     /// Records the errors of an operation that did not succeed. Returns whether one is declared to mean that it found nothing.
     #[inline(never)]
-    pub(in crate::format) fn observe_errors(&mut self, row: &Row<'_>, key: &str, failed: Failed) -> bool {
+    pub(in crate::format) fn observe_errors(
+        &mut self,
+        row: &Row<'_>,
+        key: &str,
+        kind: OperationKind,
+    ) -> bool {
         // A record with only standard fields has no place for an error.
-        !self.name_info.is_empty() && self.guesses.errors.observe(&row.members, key, failed, &self.naming)
+        !self.name_info.is_empty() && self.guesses.errors.observe(&row.members, key, kind, &self.naming)
     }
 
     /// Records the look of the current line, which is the response to an operation that has a return time. Returns whether the

@@ -574,20 +574,39 @@ impl Line<'_, '_> {
     fn status_hint(&mut self, index: usize) -> Option<OutcomeHint> {
         let ExtraField { name, node, .. } = self.extras[index];
         let hint = self.outcome_hint(&self.extras[index]);
-        let Dialect { guesses, names, keeps_zeros, .. } = &mut *self.dialect;
-        if *keeps_zeros || !node.is_number() || !names_status(&node.name) {
+        if self.dialect.keeps_zeros || !node.is_number() || !names_status(&node.name) {
             return hint;
         }
 
+        let may_be_timeout = hint.is_none() && matches!(node.integer(), Some(0 | -1)) && !self.has_result();
+        let Dialect { guesses, names, .. } = &mut *self.dialect;
         if is_http_success(node) {
             guesses.assume(Meaning::HttpStatus);
-        } else if hint.is_none() && matches!(node.integer(), Some(0 | -1)) {
+        } else if may_be_timeout {
             if guesses.assumes(&Meaning::HttpStatus) {
                 return Some(OutcomeHint::Outcome(ReportedOutcome::Unknown));
             }
             guesses.zero_status.get_or_insert_with(|| names.name(name).to_owned());
         }
         hint
+    }
+
+    /// Returns whether a field that may hold the result has more than a zero value, which shows that a response came.
+    fn has_result(&self) -> bool {
+        // In an update, a field such as `value` is the argument.
+        let is_lookup = self.verb.is_some_and(Verb::is_lookup);
+        let candidates = self.extras.iter().filter(|extra| {
+            self.rank(extra, Field::Ret).is_some()
+                && (is_lookup || self.rank(extra, Field::Arg).is_none())
+                && !extra.node.is_map()
+                && !names_status(&extra.node.name)
+        });
+        let mut results =
+            candidates.map(|extra| extra.node).chain(self.fields.at(Field::Ret).filter(|_| is_lookup));
+        results.any(|node| {
+            let reports_timeout = self.dialect.outcome(&node.word()) == Some(ReportedOutcome::Unknown);
+            !reports_timeout && node.value().is_ok_and(|value| !is_zero_value(&value))
+        })
     }
 
     fn record_look(&mut self, index: usize, hint: &OutcomeHint) {
@@ -649,6 +668,13 @@ impl Line<'_, '_> {
             if matches!(hint, OutcomeHint::Outcome(ReportedOutcome::Unknown))
                 && let (Some(verb), Some(word)) = (verb, node.text())
                 && self.dialect.is_not_found(word, verb)
+            {
+                hint = OutcomeHint::Found(false);
+            }
+            // For a delete, an error that is declared to mean "not found" says that the key did not exist.
+            if verb == Some(Verb::Delete)
+                && matches!(hint, OutcomeHint::Outcome(ReportedOutcome::Error))
+                && self.dialect.naming.is_not_found(&node.word())
             {
                 hint = OutcomeHint::Found(false);
             }

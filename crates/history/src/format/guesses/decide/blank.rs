@@ -6,6 +6,13 @@
 //! ```
 //!
 //! On its own, each record on the right is a success. Beside the one on the left, it has probably timed out.
+//!
+//! The [`Look`] of a response is what its fields say about the outcome: `Success` for `"ok":true`, `EmptyError` for
+//! `"error":""`, and `Silent` if they are omitted or `null`. A response with one of the last two looks is *blank*.
+//!
+//! [`Support`] is the strength of the evidence that blank responses are timeouts. If it is `Possible`, they are read as
+//! successes, and if it is `Likely`, as timeouts. In both cases the other reading remains as an ambiguity. Only a mapping
+//! makes it `Certain`.
 
 use super::{Decider, Support, is_plain_update};
 use crate::format::ambiguity::{Effect, Interpretation};
@@ -54,7 +61,8 @@ impl<'a> Decider<'a> {
     fn compare_with_successes(&self, verb: Verb, look: Look) -> Option<(Support, &'a str)> {
         let guesses = self.guesses;
         if look == Look::EmptyError && self.verbs_with(Sign::Look(Look::Silent)).next().is_some() {
-            // Another kind of operation may simply have other fields.
+            // A put with `"error":""` is likely a timeout beside a put with `"error":null`. Beside such a get, it is
+            // only possibly one, because another kind of operation may simply have other fields.
             let support =
                 if self.has(verb, Sign::Look(Look::Silent)) { Support::Likely } else { Support::Possible };
             return Some((support, guesses.sign(verb, Sign::Look(look))?));
@@ -66,8 +74,11 @@ impl<'a> Decider<'a> {
             && !self.has(verb, Sign::FlagIsFalse)
             && !self.is_flag_true_for_nothing(verb);
         if !may_be_answer && let Some(path) = guesses.sign(verb, Sign::Look(Look::Success)) {
+            // A put without `ok`, beside a put with `"ok":true`.
             return Some((Support::Likely, path));
         }
+
+        // A get without `ok`, beside a put with `"ok":true`. If no update states its success, nothing is lacking.
         let update = self.verbs_with(Sign::Look(Look::Success)).find(|&other| is_plain_update(other))?;
         Some((Support::Possible, guesses.sign(update, Sign::Look(Look::Success))?))
     }
