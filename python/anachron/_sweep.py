@@ -76,7 +76,9 @@ def sweep(
     checking. A shard that is killed runs again. The results are byte-identical to those of a single process.
     """
     if not hasattr(seeds, "__index__") and not isinstance(seeds, range):
-        raise InputError(f"seeds: expected a count or a range, such as 100 or range(100, 200), found {seeds!r}")
+        raise InputError(
+            f"seeds: expected a count or a range, such as 100 or range(100, 200), found {seeds!r}"
+        )
     seed_range = seeds if isinstance(seeds, range) else range(seeds)
     if seed_range.step != 1 or seed_range.start < 0 or not seed_range:
         raise InputError(
@@ -265,8 +267,14 @@ class Sweep(Renderable):
             estimates = record.get("measures", {})
             values = {column: estimates.get(name, {}).get(field) for column, (name, field) in metrics.items()}
             record["warnings"] = len(_warnings(record))
-            rows.append({**record, "seeds": record["judged"], **record.get("point", {}), **values, **anomalies})
-        shares = [name for name in _frames.column_names(rows) if name.startswith("anomalies.") and name not in metrics]
+            rows.append(
+                {**record, "seeds": record["judged"], **record.get("point", {}), **values, **anomalies}
+            )
+        shares = [
+            name
+            for name in _frames.column_names(rows)
+            if name.startswith("anomalies.") and name not in metrics
+        ]
         failures = [name for name in FAILURE_COLUMNS if name not in (*fixed, *metrics)]
         if "chaos" in self._header:
             failures.append("broken_guarantees")
