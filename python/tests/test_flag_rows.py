@@ -21,7 +21,7 @@ def test_benchmark_measures_without_redirects() -> None:
 
 def test_benchmark_can_be_off() -> None:
     plain, off, on = (
-        anachron.run(strategy="raft", operations=5, benchmark=flag).facts["fingerprint"]
+        anachron.run(strategy="raft", operations=5, benchmark=flag).facts["fingerprint"]  # type: ignore[arg-type]
         for flag in (None, False, True)
     )
     assert plain == off != on

@@ -96,6 +96,9 @@ def test_old_definitions_are_marked_and_never_mixed(root):
     [fresh] = rows("sweep old.json --seeds 0..3 --metric messages")
     # The old file does not record the criterion that `result` depends on.
     assert fresh.pop("result") == "pass"
+    # The two commands have different notes about themselves, such as that on the build of the resumed file.
+    assert "other-build" in [notice["code"] for notice in resumed.pop("notices")]
+    del fresh["notices"]
     assert resumed == fresh
 
 

@@ -31,7 +31,7 @@ def test_summary_has_rates_and_metrics() -> None:
     assert summary["seeds"].tolist() == [20, 20]
     assert summary["rate_high"].dtype == summary["stale-reads"].dtype == "float64"
     assert "<svg" in sweep.plot().svg
-    assert "raft latency=2ms" in str(sweep)
+    assert "2ms      0 %" in str(sweep)
 
 
 @pytest.mark.parametrize(
@@ -261,6 +261,6 @@ def test_the_summary_has_the_share_of_each_anomaly() -> None:
 
 def test_a_list_of_seeds_and_a_csv_file_have_clear_errors() -> None:
     with pytest.raises(an.InputError, match="a count or a range"):
-        an.sweep(strategy="raft", seeds=[1, 5])
+        an.sweep(strategy="raft", seeds=[1, 5])  # type: ignore[arg-type]
     with pytest.raises(an.InputError, match="read_csv"):
         _ = an.Sweep("all.csv").summary

@@ -13,16 +13,18 @@ use anachron_report::notice::{Account, Failure, Level, Notice, Shown, Subject};
 use anachron_report::number::count;
 use anachron_vocabulary::VirtualTime;
 
-use super::Report;
+use super::{Layout, Report};
 use crate::check::{AnomalyKind, VerdictKind};
 
 impl Report<'_> {
-    /// Returns the account of the run. Its warnings have remedies, which take further runs.
+    /// Returns the account of the run.
     ///
-    /// If `has_nearby` is set, a hint may refer to the line `Nearby:` of the run's text.
+    /// `shown` is the layout of the run's text, if a person reads that. The warnings then get remedies, which take further runs.
     #[doc(hidden)]
-    pub fn account(&self, expectation: Option<Expectation>, has_nearby: bool, style: Style) -> Account {
-        self.account_with(expectation, &self.warnings_after_text(has_nearby, style))
+    pub fn account(&self, expectation: Option<Expectation>, shown: Option<Layout>, style: Style) -> Account {
+        let warnings =
+            shown.map_or_else(|| self.warnings(), |layout| self.warnings_after_text(layout.nearby, style));
+        self.account_with(expectation, &warnings)
     }
 
     /// Like [`account`](Self::account), without an expectation or remedies.

@@ -78,9 +78,13 @@ fn has_figures(args: &RunArgs) -> bool {
     args.report.is_some() || args.slides.is_some()
 }
 
-/// Returns whether the text names the smallest edit that makes a pass fail. A caller with `--expect` wants the exit code.
-fn has_nearby(args: &RunArgs, output: &Output) -> bool {
-    args.expect.is_none() && matches!(output.format, Format::Human)
+fn layout(args: &RunArgs, format: Format) -> Layout {
+    let mut layout = Layout::default();
+    (layout.verbose, layout.full_timeline, layout.walkthrough) = (args.verbose, args.full, args.steps);
+    layout.brief = !(args.verbose || args.full || args.steps);
+    // A caller with `--expect` wants the exit code.
+    layout.nearby = args.expect.is_none() && matches!(format, Format::Human);
+    layout
 }
 
 fn configure<'a>(runner: Runner<'a>, seed: Option<u64>, args: &RunArgs) -> Runner<'a> {
@@ -135,7 +139,8 @@ fn judge(
 ) -> Result<Account, CliError> {
     let expectation =
         args.expect.map(|expected| Expectation { verdict: expected.verdict, anomaly: expected.kind });
-    let mut account = report.account(expectation, has_nearby(args, output), output.style);
+    let shown = matches!(output.format, Format::Human).then(|| layout(args, output.format));
+    let mut account = report.account(expectation, shown, output.style);
     account.strict = args.strict.then_some(Failure::Empty);
 
     let notices = &mut account.subjects[0].notices;
@@ -165,11 +170,7 @@ fn print_result(report: &Report<'_>, elapsed: &str, args: &RunArgs, output: &mut
         report.json_details().try_for_each(|record| output.json_line(|| record))?;
     }
     if matches!(output.format, Format::Human) || output.transcript.is_some() {
-        let mut layout = Layout::default();
-        (layout.verbose, layout.full_timeline, layout.walkthrough) = (args.verbose, args.full, args.steps);
-        layout.brief = !(args.verbose || args.full || args.steps);
-        layout.nearby = has_nearby(args, output);
-        let text = output.account().qualify(&report.text(layout, wording(style)), style);
+        let text = output.account().qualify(&report.text(layout(args, output.format), wording(style)), style);
         output.text(&text)?;
         if (args.verbose || args.between.is_some())
             && let Some(messages) = report.messages_text(args.between.as_ref(), style)

@@ -20,7 +20,7 @@ fn commands_emit_expected_kinds() {
     dir.write("broken.jsonl", "{\"client\":0,\n");
     for (args, code, expected) in [
         ("", 0, vec!["welcome"]),
-        ("list", 0, vec!["story", "script"]),
+        ("list", 0, vec!["story", "script", "story"]),
         ("list --strategies", 0, vec!["mode", "strategy"]),
         ("list --anomalies", 0, vec!["anomaly"]),
         ("explain", 0, vec!["anomaly"]),

@@ -171,7 +171,7 @@ fn catalogue_warns_about_one_seed_of_a_random_scenario() {
         .anachron("catalogue random.json --strict")
         .run()
         .assert_code(0)
-        .assert_stdout_has("with 2 warnings");
+        .assert_stderr_has("only seed 1 of this random scenario ran");
     let field = output.stderr.split('`').find_map(|code| code.strip_prefix("\"expect\": ")).unwrap();
     let mut file: Json = serde_json::from_str(&dir.read("random.json")).unwrap();
     file["variants"][0]["expect"] = serde_json::from_str(field).unwrap();

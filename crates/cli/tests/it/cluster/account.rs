@@ -81,7 +81,8 @@ fn an_unknown_exception_of_a_driver_gets_one_traceback_and_a_hint_that_works() {
     let Some(output) = run(&dir, "") else { return };
     let output = output.assert_code(2);
     let text = output.stdout + &output.stderr;
-    assert_eq!(text.matches("DriverError: lost").count(), 1, "{text}");
+    // A note quotes the error too, as that of an operation whose outcome is unknown.
+    assert_eq!(text.matches("DriverError: lost\n").count(), 1, "{text}");
     assert!(text.contains("`unknown = (DriverError,)`") && !text.contains("assertion failed"), "{text}");
     dir.write("client.py", format!("{source}  unknown = (DriverError,)\n"));
     run(&dir, "").unwrap().assert_code(0);

@@ -27,7 +27,8 @@ fn some_client_must_be_able_to_write_again() {
     let dir = in_memory("Register", "");
     assert_results(&dir, &[("read-only", 6, "no write succeeded within 60 s")]);
     let Some(output) = run(&dir, "--env BUG=replica --history history.jsonl --log log") else { return };
-    assert_eq!(output.assert_code(0).stderr.matches("note:").count(), 0);
+    let output = output.assert_code(0).assert_stderr_has("note: errors that count as unknown outcomes");
+    assert_eq!(output.stderr.matches("note:").count(), 1);
     assert!(dir.read("history.jsonl").contains(r#""error": "ConnectionError: read-only""#));
     let log = dir.read("log");
     let leaders = log.lines().filter_map(|line| Some(line.split_once("  anachron: leader ")?.1));

@@ -185,7 +185,9 @@ fn compare(shell: &Shell, command: &str, is_repeatable: bool, cells: &mut Cells)
     let has_warning = text.output.stderr.lines().any(|line| line.starts_with("warning: "));
     let is_qualified =
         has_other_mark || text.output.code == 0 && (!has_warning || stdout.contains("warning"));
-    cells.add(has_own_exit_code || is_qualified, || "standard output shows a bare pass".to_owned());
+    cells.add(has_own_exit_code || stdout.is_empty() || is_qualified, || {
+        "standard output shows a bare pass".to_owned()
+    });
     Ok(text.output)
 }
 

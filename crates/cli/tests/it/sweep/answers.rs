@@ -144,7 +144,7 @@ fn a_throughput_says_when_it_omits_late_responses() {
         TestDir::new()
             .anachron(&format!("sweep {flags} --metric throughput"))
             .run()
-            .stderr
+            .stdout
             .contains("throughput omits")
     };
     assert!(has_note("1s"));
