@@ -29,6 +29,7 @@ pub use ci::Annotation;
 
 /// The kinds of result that are not a pass. Each has its own exit code, and later variants take precedence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[doc(hidden)]
 pub enum Failure {
     /// There was nothing to check.
     Empty,
@@ -55,6 +56,7 @@ impl Failure {
 
 /// The weight of a notice. Later variants take precedence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[doc(hidden)]
 pub enum Level {
     /// A remark that never changes the exit code.
     Note,
@@ -77,6 +79,7 @@ impl Level {
 
 /// Where a terminal shows a notice. Files and JSON always have it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(hidden)]
 pub enum Shown {
     /// On standard error.
     Always,
@@ -88,6 +91,7 @@ pub enum Shown {
 
 /// A position in an input file. Lines and columns start at 1.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(hidden)]
 pub struct Location {
     /// The path, relative to the working directory.
     pub file: PathBuf,
@@ -99,6 +103,7 @@ pub struct Location {
 
 /// A failure, a warning or a note.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(hidden)]
 pub struct Notice {
     /// A stable name for programs, in kebab case. No renderer depends on its value.
     pub code: String,
@@ -177,6 +182,7 @@ impl Notice {
 
 /// One of the things that a command has judged, such as a history, a variant or a row of a sweep. It is a test case in JUnit.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[doc(hidden)]
 pub struct Subject {
     /// The group of subjects, such as a scenario, which is a test suite in JUnit. If it is empty, the suite has the account's title, or else the subject's name.
     pub group: String,
@@ -210,6 +216,7 @@ impl Subject {
 
 /// The result of a command.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[doc(hidden)]
 pub struct Account {
     /// What the command ran, such as a scenario. If it is empty, each remark names its subject.
     pub title: String,

@@ -45,6 +45,7 @@ pub(super) enum OperationKind {
 
 /// What a file has shown about one error.
 #[derive(Default, Debug)]
+#[allow(clippy::struct_excessive_bools)] // each is a separate observation
 struct Evidence {
     /// The name of the field and the text, where the error first appeared.
     field: String,

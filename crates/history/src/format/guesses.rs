@@ -125,6 +125,7 @@ struct Words {
 
 /// The meanings with which a file is being read, and the evidence so far.
 #[derive(Default, Debug)]
+#[allow(clippy::struct_excessive_bools)] // each is a separate observation
 pub(super) struct Guesses {
     meanings: Vec<Meaning>,
     /// Each sign, with the path of the field that first showed it.

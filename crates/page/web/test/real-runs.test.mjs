@@ -212,7 +212,9 @@ test("the page has every hint, note and level of the terminal", async () => {
     if (command.startsWith("run ")) await page.getByText("Full result").click();
     const shown = squeeze(await page.innerText("main"));
     const [result] = stdout.slice(stdout.search(/^[✓✗]/mu)).split(/^Try /m);
-    const lines = (result + stderr).replaceAll(/^history: |· checking took.*/gm, "").split("\n");
+    // The page is about one history, so its remarks do not name the file.
+    const remarks = stderr.replaceAll(/^(\w+: )history: /gm, "$1");
+    const lines = (result + remarks).replaceAll(/^history: |· checking took.*/gm, "").split("\n");
     assert.ok(lines.length > 10);
     for (const line of lines) assert.ok(shown.includes(squeeze(line)), line);
     await close();

@@ -7,6 +7,7 @@ use crate::junit::{self, Case, Outcome, Suite};
 
 /// A notice as a CI system shows it beside the source code.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(hidden)]
 pub struct Annotation {
     /// The level, which is a failure for a warning that `--strict` rejects.
     pub level: Level,

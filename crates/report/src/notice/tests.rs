@@ -39,8 +39,8 @@ fn every_renderer_shows_a_notice_of_each_level_with_an_unknown_code() {
 #[test]
 fn the_headline_the_exit_code_and_ci_agree_on_each_level() {
     let expected = [
-        (None, "✓ 18 runs", "<system-out>"),
-        (None, "✓ 18 runs, with 1 warning", "<system-out>"),
+        (None, "✓ 18 runs", "note: text</system-out>"),
+        (None, "✓ 18 runs, with 1 warning", "warning: text</system-out>"),
         (Some(Failure::Undecided), "? 18 runs", "<error"),
         (Some(Failure::Violation), "✗ 18 runs", "<failure"),
     ];

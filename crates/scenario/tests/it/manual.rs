@@ -46,7 +46,10 @@ fn complete(snippet: &str) -> String {
         ("\"duration\":", "\"10s\"".to_owned()),
         ("\"clients\":", format!("[{}]", clients.join(", "))),
     ];
-    let missing = defaults.iter().filter(|(key, _)| !fields.lines().any(|line| line.starts_with(key)));
+    let has = |key: &str| fields.lines().any(|line| line.starts_with(key));
+    // Variants have their own strategies.
+    let is_given = |key: &str| has(key) || key == "\"strategy\":" && snippet.starts_with("\"variants\":");
+    let missing = defaults.iter().filter(|(key, _)| !is_given(key));
     let missing: String = missing.flat_map(|(key, value)| [*key, value.as_str(), ",\n"]).collect();
     format!("{{{missing}{fields}\n}}")
 }

@@ -173,6 +173,7 @@ enum Timeout {
 
 /// The choices of one program.
 #[derive(Debug)]
+#[allow(clippy::struct_excessive_bools)] // each is drawn by itself
 pub(super) struct Serializer {
     pub(super) language: Language,
     /// The zero value of the stored type.

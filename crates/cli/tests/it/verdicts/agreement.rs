@@ -236,11 +236,7 @@ impl<'a> Commands<'a> {
         warnings.remove("broken-invariant");
         assert_eq!(warnings, failures(&others), "{label}");
 
-        // A scenario with an injected bug is meant to show its effects, unless it is a campaign's.
-        let permits_invariants = !variant.strategy.weakenings.is_empty() && self.case.campaign.is_none();
-        let only_invariants = troubles.iter().all(|failure| is_invariant(&failure));
-        let passes = self.code == 0 || self.code == 6 && permits_invariants && only_invariants;
-        assert!(expects_anomaly || (output.code == 0) == passes, "{label}: {missed:?}");
+        assert!(expects_anomaly || (output.code == 0) == (self.code == 0), "{label}: {missed:?}");
     }
 
     fn compare_shrink(&self) {

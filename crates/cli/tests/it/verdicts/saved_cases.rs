@@ -173,6 +173,6 @@ fn every_campaign_prints_the_same_columns() {
         let output = dir.anachron(&format!("campaign {subject} --seed-count 2")).run().assert_code(0);
         let heading = output.stdout.lines().find(|line| line.contains("  seeds  ")).unwrap();
         let columns: Vec<&str> = heading.split_whitespace().skip(1).collect();
-        assert_eq!(columns, ["seeds", "✗", "?", "broken", "result"]);
+        assert_eq!(columns, ["seeds", "result"]);
     }
 }
