@@ -142,7 +142,7 @@ fn a_throughput_says_when_it_omits_late_responses() {
     let has_note = |latency: &str| {
         let flags = format!("--strategy abd --benchmark --faults none --latency {latency} --seed-count 2");
         TestDir::new()
-            .anachron(&format!("sweep {flags} --metric throughput"))
+            .anachron(&format!("sweep {flags} --metric throughput,completed"))
             .run()
             .stdout
             .contains("throughput omits")
