@@ -36,11 +36,18 @@ struct Correction {
     wrong_result: &'static str,
 }
 
-const CORRECTIONS: &[Correction] = &[Correction {
-    command: &["catalogue "],
-    paths: &["exit 0 to 6", "exit 1 to 6", "exit 5 to 6", "expectation.", "catalogue."],
-    wrong_result: "A variant with an injected bug or an expected anomaly passed although it violated an unlisted invariant.",
-}];
+const CORRECTIONS: &[Correction] = &[
+    Correction {
+        command: &["catalogue "],
+        paths: &["exit 0 to 6", "exit 1 to 6", "exit 5 to 6", "expectation.", "catalogue."],
+        wrong_result: "A variant with an injected bug or an expected anomaly passed although it violated an unlisted invariant.",
+    },
+    Correction {
+        command: &["--chaos"],
+        paths: &["exit 5 to 0", "sweep.coverage.warnings"],
+        wrong_result: "A search got a warning for a situation that the user's own choice of faults ruled out.",
+    },
+];
 
 struct Difference {
     /// `exit 0 to 1`, or the kind of a record followed by its fields, as in `run.verdict`.
