@@ -93,7 +93,7 @@ impl Row<'_> {
 
     /// Returns the ways in which the workload has affected the selected metrics.
     pub(super) fn distortions(self) -> Vec<Distortion> {
-        // A flag adjusts the workload to its value. Whoever varies a field has chosen how the rows differ.
+        // A flag adjusts the workload to its value. With `--vary`, the user has chosen how the rows differ.
         let has_flag_lists = !self.header().flag_lists.is_empty();
         let first = self.results.rows().find(|row| has_flag_lists && row.variant() == self.variant());
         self.tally().metrics.distortions(&self.header().metrics, first.map(|row| &row.tally().metrics))

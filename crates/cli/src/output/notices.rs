@@ -88,7 +88,7 @@ impl Output {
         first
     }
 
-    /// Turns an error from writing a file into a failure, so that the remaining outputs are still written and tell of it.
+    /// Turns an error from writing a file into a failure, so that the remaining outputs are still written and report it.
     pub(crate) fn continue_after(&self, written: Result<(), CliError>) -> Result<(), CliError> {
         let Err(error) = written else { return Ok(()) };
         let notice = failure_notice(&error, "not-written").ok_or(error)?;

@@ -1,4 +1,4 @@
-//! Judges from its words whether an error may mean "the key has no value".
+//! Decides from its words whether an error may mean "the key has no value".
 //!
 //! ```text
 //! rpc error: code = Internal desc = not found     yes: an explicit phrase counts even beside trouble
