@@ -55,6 +55,7 @@ mod results;
 mod rows;
 mod run;
 mod saved;
+mod saved_notes;
 mod selection;
 mod tally;
 #[doc(hidden)]

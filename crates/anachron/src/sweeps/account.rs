@@ -1,6 +1,6 @@
 //! Builds the account of a sweep, with a subject for each row.
 //!
-//! The notices depend only on the saved totals, so a sweep, its file and a merge of its shards all have the same ones:
+//! The notices depend only on the saved totals and [notes](super::saved_notes), so a sweep, its file and a merge of its shards all have the same ones:
 //!
 //! ```text
 //! totals of a row ─┬▶ a failure, if the row does not pass
@@ -37,6 +37,7 @@ impl Results {
         }
 
         let mut account = Account::new(self.scenario(), text::summary(self), subjects);
+        account.notices = self.saved_notes();
         if self.is_interrupted() {
             account.notices.push(failure(Failure::Undecided, "interrupted", "the sweep was interrupted"));
         } else if self.runs() == 0 {
@@ -97,9 +98,11 @@ impl Row<'_> {
         Subject { notices, ..Subject::new(self.label(), self.totals()) }
     }
 
-    /// Returns the field `notices` of the row's summary.
+    /// Returns the field `notices` of the row's summary, which also has the notes on the whole sweep.
     pub(crate) fn notices_json(self) -> serde_json::Value {
-        Account::new("", "", vec![self.subject()]).to_json(None)
+        let mut account = Account::new("", "", vec![self.subject()]);
+        account.notices = self.results.saved_notes();
+        account.to_json(None)
     }
 
     fn failure(self) -> Option<Notice> {

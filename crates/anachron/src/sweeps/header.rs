@@ -14,6 +14,7 @@ use super::modes::StoredModes;
 use super::options::change;
 use super::provenance::FileHashes;
 use super::replay::Replay;
+use super::saved_notes::SavedNote;
 use super::{Criterion, Error, Mismatch, Options, Parameter, Shard, StopAt, identity};
 use crate::scenarios::{Change, FlagList, Source};
 
@@ -129,6 +130,9 @@ pub(crate) struct Header {
     /// Whether the baseline was chosen after the runs, so that they are not paired with its runs.
     #[serde(rename = "unpaired", default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unpaired: bool,
+    /// The notes on the scenario and the command. They do not affect a run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<SavedNote>,
     /// Whether the results were merged from files that lack some of their seeds. A file tells that by its last checkpoint.
     #[serde(skip)]
     pub is_partial: bool,
@@ -287,6 +291,7 @@ impl Header {
             criterion: None,
             build: None,
             is_unpaired: false,
+            notes: Vec::new(),
             is_partial: false,
             first_seed: seeds.start,
             end_seed: seeds.end,

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use anachron_report::notice::Notice;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
@@ -51,6 +52,8 @@ pub struct Options {
     pub storage: Storage,
     /// The number of threads, and the time and memory for checking.
     pub limits: Limits,
+    /// Notes on how the sweep was set up. Its file keeps them, so that they qualify its results wherever those are read.
+    pub notes: Vec<Notice>,
     /// What is required of each run. Only a chaos sweep can test guarantees.
     #[doc(hidden)]
     pub criterion: Criterion,

@@ -22,6 +22,7 @@ use super::modes::{CAMPAIGN, ModeSettings};
 use super::replay::Replay;
 use super::rows::Cases;
 use super::saved::{Loaded, Programs, with_earlier_rule};
+use super::saved_notes::When;
 use super::tally::{BROKEN_GUARANTEE, Tally};
 use super::{
     Criterion, Error, FileHashes, HOST_SIMULATION, Limits, Mismatch, Options, Results, StopAt, Storage,
@@ -64,6 +65,7 @@ impl Sweep {
         header.delay_hash = identity::delay_hash(source, &header.cases)?;
         header.replay = Replay::new(source, &rows);
         header.criterion = Some(options.criterion);
+        header.note_settings(&rows[0].source, &options.variants);
         header.build =
             Some(build_id(options.commit, rows.iter().any(|row| is_linked_in(&row.variant.strategy.name))));
 
@@ -75,6 +77,7 @@ impl Sweep {
             notices.push(Notice::note("omitted-service-time", text).with_hint(hint));
         }
         for notice in notices {
+            sweep.results.header.add_note(notice.clone(), When::Always);
             sweep.notify(notice);
         }
         sweep.with_storage(options, resumed, None)
@@ -215,6 +218,9 @@ impl Sweep {
         programs: Option<&Programs>,
     ) -> Result<Self, Error> {
         self.time = options.time;
+        for note in &options.notes {
+            self.results.header.add_note(note.clone(), When::Always);
+        }
         self.stored = match &options.storage {
             Storage::Create(path) => read_finished(path, &self.results.header).map_err(Error::occupied)?,
             _ => resumed.map(|stored| self.validate_resumed(stored)).transpose()?,
@@ -243,6 +249,8 @@ impl Sweep {
         header.build = header.build.take().filter(|build| saved.build.as_ref() == Some(build));
         header.criterion = saved.criterion;
         header.is_unpaired = saved.is_unpaired;
+        // The command that resumes a sweep need not repeat the arguments that the notes are about.
+        header.notes.clone_from(&saved.notes);
         if let Some((replay, saved)) = header.replay.as_mut().zip(saved.replay.as_ref()) {
             replay.keep_origin(saved);
         }

@@ -209,7 +209,7 @@ pub(super) fn summary_csv(row: Row<'_>) -> String {
         statistic_values(&row.header().statistics, &row.statistics()).into_iter().flatten().map(cell);
     let anomalies: Vec<String> =
         summary.kinds.iter().map(|(kind, (runs, _))| format!("{}={runs}", kind.name())).collect();
-    let notices = row.subject().notices.len().to_string();
+    let notices = (row.results.saved_notes().len() + row.subject().notices.len()).to_string();
     let broken = row.broken_guarantees().map(|runs| runs.to_string());
     csv_line(
         case_cells(row.header(), row.case())

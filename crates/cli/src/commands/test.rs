@@ -83,7 +83,8 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     let start = Instant::now();
     let show_progress = |task: &str| Progress::start(task, style);
     let early = SavedFailures::default();
-    let (totals, run) = if let Some(options) = args.search.options_if_requested(args.seeds)? {
+    let (totals, run) = if let Some(mut options) = args.search.options_if_requested(args.seeds)? {
+        options.notes.clone_from(&output.account().notices);
         match search(&test, &options, &inputs, &early, args, output)? {
             (totals, Some(run)) => (Some(totals), run),
             (totals, None) => return output.finish_search(&totals),

@@ -68,8 +68,10 @@ impl Output {
 
     /// Adds the account of a result, and returns the index of its first subject. Its title, summary and strictness replace
     /// the earlier ones. Its notices wait for [`print_notices`](Self::print_notices).
-    pub(crate) fn add(&mut self, result: Account) -> usize {
+    pub(crate) fn add(&mut self, mut result: Account) -> usize {
         self.notify_all(program::observations());
+        // A sweep saves the notes that were printed before its runs.
+        result.notices.retain(|notice| !self.account().notices.contains(notice));
         let remarks = result.remarks(self.shown());
         self.unprinted.extend(remarks);
         let is_left_out =
