@@ -2,9 +2,9 @@
 //!
 //! Only the `compat` module of `anachron-trace` uses this encoding.
 
-use anachron_vocabulary::{ClientId, Value, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{ClientId, NodeId, Value, VirtualDuration, VirtualTime};
 
-use crate::{Change, Datum, Property, StepFact};
+use crate::{Change, Datum, Property, RequestId, StepFact};
 
 impl StepFact {
     /// Returns the fact as it appears in a trace: a property that is set and at once removed, so that it is no part of the state.
@@ -26,6 +26,15 @@ impl StepFact {
             Self::Validated { reads, writes } => ("validated", pair(i64::from(reads).into(), writes.into())),
             Self::TermName(name) => ("term name", Datum::Text(name)),
             Self::VoteRefused(reason) => ("vote refused", Datum::Text(reason)),
+            Self::Waits { request, nodes, needed, reason } => {
+                let numbers = [request.client.0.into(), request.serial.cast_signed(), needed.into()];
+                let numbers = numbers.into_iter().chain(nodes.iter().map(|node| node.0.into()));
+                let fields = std::iter::once(Value::from(&*reason)).chain(numbers.map(Value::Integer));
+                ("waits", Datum::Value(fields.collect()))
+            }
+            Self::OutdatedTerm => ("outdated term", Datum::Flag(true)),
+            Self::LogMismatch => ("log mismatch", Datum::Flag(true)),
+            Self::OlderVersion => ("older version", Datum::Flag(true)),
             Self::CommandIgnored(reason) => ("command ignored", Datum::Text(reason)),
             Self::ScriptSteps(starts) => (
                 "script steps",
@@ -51,6 +60,10 @@ impl StepFact {
             ("lease read", Datum::Time(left)) => Self::LeaseRead(VirtualDuration(left.0)),
             ("term name", Datum::Text(name)) => Self::TermName(name.clone()),
             ("vote refused", Datum::Text(reason)) => Self::VoteRefused(reason.clone()),
+            ("waits", Datum::Value(Value::List(fields))) => Self::wait_from(fields)?,
+            ("outdated term", Datum::Flag(true)) => Self::OutdatedTerm,
+            ("log mismatch", Datum::Flag(true)) => Self::LogMismatch,
+            ("older version", Datum::Flag(true)) => Self::OlderVersion,
             ("command ignored", Datum::Text(reason)) => Self::CommandIgnored(reason.clone()),
             ("script steps", Datum::Value(Value::List(starts))) => {
                 let time = |start: &Value| match start {
@@ -80,12 +93,24 @@ impl StepFact {
             _ => return None,
         })
     }
+
+    fn wait_from(fields: &[Value]) -> Option<Self> {
+        fn number<T: TryFrom<i64>>(field: &Value) -> Option<T> {
+            if let Value::Integer(number) = field { (*number).try_into().ok() } else { None }
+        }
+
+        let [Value::Text(reason), client, serial, needed, nodes @ ..] = fields else { return None };
+        Some(Self::Waits {
+            request: RequestId { client: ClientId(number(client)?), serial: number(serial)? },
+            nodes: nodes.iter().map(|node| number(node).map(NodeId)).collect::<Option<_>>()?,
+            needed: number(needed)?,
+            reason: reason.to_string(),
+        })
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use anachron_vocabulary::NodeId;
-
     use super::*;
     use crate::State;
 
@@ -99,6 +124,15 @@ mod tests {
             StepFact::Validated { reads: false, writes: true },
             StepFact::TermName("view".to_owned()),
             StepFact::Ballots(5),
+            StepFact::Waits {
+                request: RequestId { client: ClientId(4), serial: 7 },
+                nodes: vec![NodeId(2), NodeId(0)],
+                needed: 1,
+                reason: "a majority must log the operation first".to_owned(),
+            },
+            StepFact::OutdatedTerm,
+            StepFact::LogMismatch,
+            StepFact::OlderVersion,
             StepFact::ScriptSteps(vec![VirtualTime(1), VirtualTime(5)]),
             StepFact::ScriptClients(vec!["A".to_owned(), "client-A".to_owned()]),
             StepFact::CommandIgnored("the node is not a voter".to_owned()),

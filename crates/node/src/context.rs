@@ -102,6 +102,7 @@ pub struct Context<'a, R: Replica> {
     coverage: Option<&'a mut Vec<(&'static str, bool)>>,
     /// The facts of this step, if an observer wants them.
     facts: Option<&'a mut Vec<StepFact>>,
+    wants_reasons: bool,
     /// What this step has done with versions, if that is checked or measured.
     version_facts: Option<&'a mut Vec<VersionFact>>,
     ignored_command: Option<IgnoredCommand>,
@@ -145,6 +146,7 @@ impl<'a, R: Replica> Context<'a, R> {
             effects,
             coverage: None,
             facts: None,
+            wants_reasons: false,
             version_facts: None,
             ignored_command: None,
             calls: None,
@@ -162,6 +164,17 @@ impl<'a, R: Replica> Context<'a, R> {
     #[must_use]
     pub fn with_facts(self, buffer: Option<&'a mut Vec<StepFact>>) -> Self {
         Self { facts: buffer, ..self }
+    }
+
+    /// Sets whether the calls to [`reasons`](Self::reasons) are collected with the facts. Only drivers need to call this.
+    #[must_use]
+    pub fn with_reasons(self, wants_reasons: bool) -> Self {
+        Self { wants_reasons, ..self }
+    }
+
+    /// Returns the argument of [`with_reasons`](Self::with_reasons), for the context of a wrapped replica.
+    pub fn wants_reasons(&self) -> bool {
+        self.wants_reasons
     }
 
     /// Collects the calls to [`version_fact`](Self::version_fact) in `buffer`, if there is one.
@@ -359,6 +372,21 @@ impl<'a, R: Replica> Context<'a, R> {
     pub fn fact(&mut self, fact: impl FnOnce() -> StepFact) {
         if let Some(facts) = &mut self.facts {
             facts.push(fact());
+        }
+    }
+
+    /// States why the node waits or rejects a message, for the account of a script's step. Without such facts, the account gives no
+    /// reason. `facts` is called only in a script, because a timed run may have thousands of open requests in each step.
+    ///
+    /// ```ignore
+    /// cx.reasons(|_| [StepFact::OutdatedTerm]);
+    /// ```
+    #[inline]
+    pub fn reasons<I: IntoIterator<Item = StepFact>>(&mut self, facts: impl FnOnce(&Self) -> I) {
+        if self.wants_reasons {
+            for fact in facts(self) {
+                self.fact(|| fact);
+            }
         }
     }
 

@@ -2,6 +2,8 @@
 
 use anachron_vocabulary::{ClientId, NodeId, Value, VirtualDuration, VirtualTime};
 
+use crate::RequestId;
+
 /// A fact that a replica states with [`Context::fact`](crate::Context::fact), for the explanation of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -27,6 +29,23 @@ pub enum StepFact {
     Ballots(u64),
     /// The node refuses to vote for the sender of this step's message. The text says why, as in `its log is newer`.
     VoteRefused(String),
+    /// The node cannot answer a request yet. State this at the end of each step for as long as it holds.
+    Waits {
+        /// The request.
+        request: RequestId,
+        /// The nodes that have yet to do their part. Empty if the node waits for none in particular.
+        nodes: Vec<NodeId>,
+        /// How many of those nodes are enough.
+        needed: u16,
+        /// A clause that says why, such as `a majority must log the operation first`.
+        reason: String,
+    },
+    /// The node rejects this step's message, because the message has an older term, view or ballot than the node.
+    OutdatedTerm,
+    /// The node cannot use the log entries in this step's message, because they do not continue its log.
+    LogMismatch,
+    /// The node ignores the version in this step's message, because it stores a newer one.
+    OlderVersion,
     /// The run follows a script, whose steps start at these times. The simulator states this when the first node boots.
     #[doc(hidden)]
     ScriptSteps(Vec<VirtualTime>),

@@ -440,6 +440,7 @@ impl<R: Replica> TypedReplicas<'_, R> {
         let cx = &mut Context::new(parts)
             .with_coverage(&mut self.coverage)
             .with_facts(facts)
+            .with_reasons(simulation.settings.script.is_some())
             .with_version_facts(simulation.version_facts.as_mut())
             .in_step((simulation.step, simulation.calls.as_ref()))
             .with_clock_reads(clock_reads.as_ref());

@@ -4,7 +4,7 @@ use anachron_node::{Context, Position, Request, RequestId, StepFact};
 use anachron_vocabulary::{NodeId, Operation, Reply};
 
 use super::{Abd, InjectedBug, Message, Timer};
-use crate::common::{Content, LamportTimestamp, PendingRequest, Quorum, Timestamped};
+use crate::common::{Content, LamportTimestamp, PendingRequest, Quorum, Timestamped, waits};
 
 /// The state of a request in progress.
 #[derive(Debug)]
@@ -191,7 +191,18 @@ impl Abd {
     /// Finishes a step: syncs the journal, and keeps the resend timer set while any request is pending.
     pub(super) fn end_step(&mut self, cx: &mut Context<'_, Self>) {
         self.requests.end_step(|_| true, (Timer::Resend, self.config.resend_interval), cx);
+        cx.reasons(|cx| self.requests.iter().filter_map(|pending| wait_of(pending, cx)).collect::<Vec<_>>());
     }
+}
+
+/// Says which replicas can still complete the current phase of a request.
+fn wait_of(pending: &PendingRequest<Work>, cx: &Context<'_, Abd>) -> Option<StepFact> {
+    let reason = match pending.work.phase {
+        Phase::Query { .. } => "it must first ask a majority for the newest version",
+        Phase::Store { .. } => "a majority must store the version first",
+    };
+    let quorum = &pending.quorum;
+    waits::for_quorum(pending.id, quorum.needed() - 1, cx.peers(), |peer| quorum.contains(peer), reason)
 }
 
 /// Sends the current phase's message to every node that has not responded to it.

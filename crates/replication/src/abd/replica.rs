@@ -1,7 +1,7 @@
 //! The replica role, which responds to queries, stores newer versions and replays the journal after a restart.
 //! A response is sent only once the version that it refers to is durable.
 
-use anachron_node::{Context, RequestId};
+use anachron_node::{Context, RequestId, StepFact};
 use anachron_vocabulary::{Key, NodeId};
 
 use super::{Abd, InjectedBug, Message, Record};
@@ -40,6 +40,8 @@ impl Abd {
         if self.registers.store(key, version, self.config.store_policy()) {
             cx.note(|| format!("stores {version:?}"));
             cx.append(Record { key, stamped: version.clone() });
+        } else if self.registers.get(key).stamp > version.stamp {
+            cx.reasons(|_| [StepFact::OlderVersion]);
         }
     }
 

@@ -12,11 +12,11 @@
 
 use std::sync::Arc;
 
-use anachron_node::{Answer, Context, Refusal, Request, RequestId};
+use anachron_node::{Answer, Context, Refusal, Request, RequestId, StepFact};
 use anachron_vocabulary::NodeId;
 
 use super::{Chain, Configuration, Epoch, InjectedBug, Message, Record, Timer};
-use crate::common::RequestStatus;
+use crate::common::{RequestStatus, waits};
 
 /// The maximum number of updates in one message.
 const UPDATES_PER_MESSAGE: usize = 64;
@@ -324,6 +324,24 @@ impl Chain {
                 cx.reply(id, response);
             }
         }
+    }
+
+    /// Says which neighbour each open update waits for.
+    pub(super) fn waits_of_updates(&self) -> impl Iterator<Item = StepFact> {
+        let head = self.configuration.head();
+        let is_on_its_way =
+            move |id: &RequestId| head != self.me && self.history.pending_ids().all(|pending| pending != *id);
+        let submitted = self.client_updates.values().map(|request| request.id).filter(is_on_its_way);
+        let forwarded = self.history.pending_ids().filter_map(|id| {
+            Some(waits::for_node(
+                id,
+                self.configuration.successor(self.me)?,
+                "an update must reach the tail first",
+            ))
+        });
+        submitted
+            .map(move |id| waits::for_node(id, head, "an update enters the chain at the head"))
+            .chain(forwarded)
     }
 
     // --- retransmission ---

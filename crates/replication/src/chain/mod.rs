@@ -152,6 +152,7 @@ impl Chain {
             self.sync_requested = cx.appended();
             cx.sync();
         }
+        cx.reasons(|_| self.waits_of_updates().chain(self.waits_of_reads()));
     }
 }
 

@@ -12,11 +12,11 @@
 //!
 //! A lease would save the round trip but require bounded clock drift. Leases are not implemented.
 
-use anachron_node::{Answer, Context, Refusal, Request};
+use anachron_node::{Answer, Context, Refusal, Request, StepFact};
 use anachron_vocabulary::{Key, NodeId};
 
 use super::{Chain, Epoch, InjectedBug, Message, Reads};
-use crate::common::Nonce;
+use crate::common::{Nonce, waits};
 
 /// The origin of a read.
 #[derive(Clone, Debug)]
@@ -55,6 +55,7 @@ impl Chain {
         }
         if self.config.reads == Reads::Tail && tail != self.me {
             let epoch = self.configuration.epoch;
+            cx.reasons(|_| [waits::for_node(request.id, tail, "only the tail serves reads")]);
             return Self::send_when_durable(tail, Message::Read { epoch, request }, cx);
         }
         if !self.is_connected_to(self.master, cx) && !self.has_bug(InjectedBug::NoEpochCheck) {
@@ -132,6 +133,21 @@ impl Chain {
                 }
             }
         }
+    }
+
+    /// Says what keeps each client's read from being ready.
+    pub(super) fn waits_of_reads(&self) -> impl Iterator<Item = StepFact> {
+        self.reads.iter().filter(|_| self.is_active()).filter_map(|pending| {
+            let ReadRequester::Client(request) = &pending.requester else { return None };
+            let (node, reason) = match (pending.confirmed, pending.read_index) {
+                (false, _) => (self.master, "the master must confirm that the chain has not changed"),
+                (true, None) => (self.configuration.tail(), "only the tail knows which version is committed"),
+                (true, Some(_)) => {
+                    (self.configuration.successor(self.me)?, "an earlier update must be acknowledged first")
+                }
+            };
+            Some(waits::for_node(request.id, node, reason))
+        })
     }
 
     fn read_local(&self, request: &Request) -> Answer {

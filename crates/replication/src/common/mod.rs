@@ -27,6 +27,7 @@ mod vectors;
 mod version_vector;
 mod versions;
 pub(crate) mod votes;
+pub(crate) mod waits;
 mod wall_clock;
 
 pub use crate::renamed::common::*;

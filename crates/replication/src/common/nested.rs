@@ -19,6 +19,7 @@ pub fn nested<I: Replica, O: Replica, T>(
     let mut effects = Vec::new();
     let mut appended = cx.appended();
     let (node, observed) = (cx.me(), cx.observed());
+    let wants_reasons = cx.wants_reasons();
     let clocks = cx.step_clocks();
     let traced_step = cx.traced_step();
     let (random, facts, version_facts) = cx.shared_parts();
@@ -33,6 +34,7 @@ pub fn nested<I: Replica, O: Replica, T>(
         effects: &mut effects,
     })
     .with_facts(facts)
+    .with_reasons(wants_reasons)
     .with_version_facts(version_facts)
     .in_step(traced_step)
     .with_clock_reads(clocks.reads);

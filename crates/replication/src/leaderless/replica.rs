@@ -1,6 +1,6 @@
 //! The replica role: storing the newest versions, and updating the logical clock with those received.
 
-use anachron_node::{Context, RequestId};
+use anachron_node::{Context, RequestId, StepFact};
 use anachron_vocabulary::{Key, NodeId};
 
 use super::{ExtraBug, InjectedBug, Leaderless, Message, Record, VersionsOf};
@@ -68,6 +68,7 @@ impl<V: Versioning> Leaderless<V> {
             self.track_tombstone(key, cx);
         } else if self.registers.get(key).mark() != versions.mark() {
             let stored = self.registers.get(key);
+            cx.reasons(|_| [StepFact::OlderVersion]);
             cx.note(|| format!("discards {versions:?} in favour of {stored:?}"));
         }
     }

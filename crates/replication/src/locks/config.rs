@@ -79,7 +79,7 @@ impl Settings {
             return Err((
                 "lock_nodes",
                 "the cluster is too small: it needs at least one lock server in addition to the resource and the workers\n\
-                 hint: set `cluster.nodes` to 6, for three lock servers, the resource and two workers",
+                 hint: use `nodes 6` in a script, or `\"cluster\": {\"nodes\": 6}` in JSON, for three lock servers, the resource and two workers",
             ));
         }
         if nodes < usize::from(self.lock_nodes) + 2 {

@@ -112,6 +112,11 @@ impl Lease {
         self.held.map(|record| record.token)
     }
 
+    /// Returns whether the last record had another owner, and this attempt waits to read it again.
+    pub(super) fn waits_for_holder(&self) -> bool {
+        self.pending.is_none() && self.observed.is_some_and(|(record, _)| record.owner.is_some())
+    }
+
     /// Sends a request to read the lock record.
     pub(super) fn read_record<L: Replica>(
         &mut self,

@@ -48,7 +48,7 @@ mod worker;
 
 use anachron_node::{
     Applied, AuditedLog, Claim, Context, Disk, Effect, IgnoredCommand, OperatorCommand, Position, Property,
-    Refusal, Replica, Request, RequestId, State, Summary, View,
+    Refusal, Replica, Request, RequestId, State, StepFact, Summary, View,
 };
 use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
 
@@ -91,6 +91,10 @@ impl<L: Replica> LockSystem<L> {
     /// Returns the worker if this node is a worker.
     pub fn worker(&self) -> Option<&Worker> {
         if let Role::Worker(worker) = &self.role { Some(worker) } else { None }
+    }
+
+    fn waits(&self) -> Vec<StepFact> {
+        if let Role::Worker(worker) = &self.role { worker.waits() } else { Vec::new() }
     }
 
     /// Runs one step of the lock service's replica. Does nothing unless this is a lock node.
@@ -185,6 +189,7 @@ impl<L: Replica> Replica for LockSystem<L> {
                 cx.refuse(request.id, Refusal::NotLeader { leader: Some(self.layout.first_worker()) });
             }
         }
+        cx.reasons(|_| self.waits());
     }
 
     fn on_message(&mut self, from: NodeId, message: Self::Message, cx: &mut Context<'_, Self>) {
@@ -210,6 +215,7 @@ impl<L: Replica> Replica for LockSystem<L> {
             (Role::Worker(worker), Message::Outdated { visit }) => worker.on_outdated(visit, cx),
             (_, message) => unreachable!("{message:?} was sent to a node with the wrong role"),
         }
+        cx.reasons(|_| self.waits());
     }
 
     fn on_timer(&mut self, timer: Self::Timer, cx: &mut Context<'_, Self>) {

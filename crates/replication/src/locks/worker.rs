@@ -19,14 +19,16 @@
 //! Renewals stop while the client's keep-alives are missing. If the initial value is an integer, an acquire
 //! returns its fencing token, as in [`Store`].
 
-use anachron_node::{Answer, Context, Holder, Property, Random, Refusal, Replica, Request, RequestId, State};
+use anachron_node::{
+    Answer, Context, Holder, Property, Random, Refusal, Replica, Request, RequestId, State, StepFact,
+};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, Reply, Value, VirtualDuration, VirtualTime};
 
 use super::lease::LockRecord;
 use super::lock::{Lock, LockContext, LockEvent, Session};
 use super::{JobTimer, Layout, LockSystem, Message, ResourceRequest, Settings};
-use crate::common::{Nonces, RequestStatus, Sessions, Store};
+use crate::common::{Nonces, RequestStatus, Sessions, Store, waits};
 
 /// The progress of a client's request.
 #[derive(Debug)]
@@ -146,6 +148,27 @@ impl Worker {
             let token = self.jobs.get(&client).and_then(|job| job.lock.token());
             state.set(Property::Holder(key), Holder { client, token, until: Some(until) });
         }
+    }
+
+    /// Says what each open request waits for.
+    pub(super) fn waits(&self) -> Vec<StepFact> {
+        let for_resource =
+            |request| waits::for_node(request, self.layout.resource(), "the resource stores the object");
+        let jobs = self.jobs.values().filter_map(|job| {
+            let reason = match (&job.stage, &job.lock) {
+                (Stage::Reading(_) | Stage::Writing { .. }, _) => return Some(for_resource(job.request.id)),
+                (Stage::Working(_), _) => "its work under the lock takes time",
+                (Stage::Locking, Lock::Lease(lease)) if lease.waits_for_holder() => "the lease is taken",
+                _ => return None,
+            };
+            Some(StepFact::Waits {
+                request: job.request.id,
+                nodes: Vec::new(),
+                needed: 0,
+                reason: reason.to_owned(),
+            })
+        });
+        jobs.chain(self.reads.values().map(|read| for_resource(read.access.request))).collect()
     }
 
     /// Handles a client's request.

@@ -11,7 +11,7 @@
 //! then reported in promises and sent instead of a vote when that slot is proposed again. Discarding the
 //! accepted value without reporting the chosen one is the bug `paxos-state-pruned`.
 
-use anachron_node::{Context, Position};
+use anachron_node::{Context, Position, StepFact};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::NodeId;
 
@@ -111,6 +111,7 @@ impl MultiPaxos {
     ) {
         let promised = self.acceptor.promised();
         if ballot < promised {
+            cx.reasons(|_| [StepFact::OutdatedTerm]);
             return cx.send(candidate, Message::Preempted { ballot: promised });
         }
         if ballot > promised {
@@ -148,6 +149,7 @@ impl MultiPaxos {
     ) {
         let promised = self.acceptor.promised();
         if ballot < promised {
+            cx.reasons(|_| [StepFact::OutdatedTerm]);
             return cx.send(leader, Message::Preempted { ballot: promised });
         }
         self.follow_leader(leader, ballot, cx);

@@ -6,11 +6,11 @@
 //! in flight. The leader syncs its disk in parallel with the followers, and counts its own acceptance only
 //! once it is durable. Unacknowledged proposals are resent with every heartbeat.
 
-use anachron_node::{Context, Position, RequestId};
+use anachron_node::{Context, Position, RequestId, StepFact};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, VirtualTime};
 
-use crate::common::{Quorum, majority};
+use crate::common::{Quorum, majority, waits};
 
 use super::injected_bugs::InjectedBug;
 use super::messages::{Chosen, Message};
@@ -79,6 +79,29 @@ impl LeaderState {
 }
 
 impl MultiPaxos {
+    /// Says which acceptors each open request waits for.
+    #[cold]
+    pub(super) fn waits(&self, cx: &Context<'_, Self>) -> Vec<StepFact> {
+        let Role::Leader(leader_state) = &self.role else { return Vec::new() };
+        let facts = leader_state.waiters.iter().filter_map(|(&slot, &request)| {
+            // Slots are executed in order, so a chosen one waits for those before it.
+            let (&open, Commander { accepted, .. }) = leader_state.commanders.range(..=slot).last()?;
+            let reason = if open == slot {
+                "a majority must accept the operation first"
+            } else {
+                "a majority has yet to accept an earlier slot"
+            };
+            waits::for_quorum(
+                request,
+                accepted.needed() - 1,
+                cx.peers(),
+                |peer| accepted.contains(peer),
+                reason,
+            )
+        });
+        facts.collect()
+    }
+
     /// Proposes a value for a slot. The leader accepts it locally and then sends it to its peers.
     pub(super) fn propose(&mut self, slot: Slot, command: Command, cx: &mut Context<'_, Self>) {
         let Role::Leader(leader_state) = &self.role else { return };

@@ -18,6 +18,7 @@
 use anachron_node::Context;
 use anachron_vocabulary::{NodeId, VirtualTime};
 
+use crate::common::votes::VoteRefusal;
 use crate::common::{Quorum, majority};
 
 use super::messages::Message;
@@ -50,6 +51,11 @@ impl MultiPaxos {
     /// Grants a pre-vote unless this node has a live leader.
     pub(super) fn on_request_pre_vote(&self, from: NodeId, ballot: Ballot, cx: &mut Context<'_, Self>) {
         let granted = !self.has_live_leader(cx.now());
+        if !granted {
+            cx.reasons(|_| {
+                [VoteRefusal::for_leader(self.leader_ballot().is_some(), self.leader.is_some()).fact()]
+            });
+        }
         cx.send(from, Message::PreVote { ballot, granted });
     }
 

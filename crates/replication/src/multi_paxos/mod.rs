@@ -151,6 +151,7 @@ impl MultiPaxos {
     fn end_step(&mut self, cx: &mut Context<'_, Self>) {
         self.execute_chosen(cx);
         self.sync_journal(cx);
+        cx.reasons(|cx| self.waits(cx));
     }
 }
 

@@ -25,7 +25,7 @@ use super::reads::ReadRequester;
 #[derive(Debug)]
 pub(super) struct FollowerRead {
     ticket: Nonce,
-    request: Request,
+    pub(super) request: Request,
     /// The read index, once the leader has responded.
     index: Option<Index>,
 }

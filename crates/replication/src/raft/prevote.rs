@@ -46,7 +46,7 @@ impl Raft {
             cx.fact(|| match (next_term > self.term, self.is_up_to_date(candidate)) {
                 (false, _) => VoteRefusal::Outdated.fact(),
                 (_, false) => VoteRefusal::NewerLog.fact(),
-                _ => VoteRefusal::LiveLeader.fact(),
+                _ => VoteRefusal::for_leader(self.is_leader(), self.leader.is_some()).fact(),
             });
         }
         // A pre-vote is not binding, so only the term in the response has to be durable.

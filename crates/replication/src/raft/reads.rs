@@ -41,9 +41,9 @@ pub(super) enum ReadRequester {
 pub(super) struct PendingRead {
     pub(super) requester: ReadRequester,
     /// The read index, which the serving node must apply first.
-    index: Index,
+    pub(super) index: Index,
     /// The round that a majority must acknowledge first.
-    round: Round,
+    pub(super) round: Round,
 }
 
 impl LeaderState {

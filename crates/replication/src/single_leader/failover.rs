@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use anachron_node::{Context, IgnoredCommand, Position};
+use anachron_node::{Context, IgnoredCommand, Position, StepFact};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
@@ -62,6 +62,14 @@ impl SingleLeader {
     ) {
         let is_behind = last < self.log.last() && !self.has_bug(InjectedBug::PromoteAny);
         let granted = number > self.latest_epoch && !is_behind && !self.has_live_leader(cx);
+        if !granted {
+            let refusal = match (number > self.latest_epoch, is_behind) {
+                (false, _) => VoteRefusal::Outdated,
+                (true, true) => VoteRefusal::NewerLog,
+                (true, false) => VoteRefusal::for_leader(self.is_leader(), self.leader.is_some()),
+            };
+            cx.reasons(|_| [refusal.fact()]);
+        }
         let number = if granted { number } else { self.latest_epoch };
         cx.send_after_sync(cx.appended(), from, Message::PreVote { number, granted });
     }
@@ -261,6 +269,7 @@ impl SingleLeader {
         let outdated =
             epoch < self.epoch || (self.config.fencing_enabled() && epoch.number < self.latest_epoch);
         if outdated {
+            cx.reasons(|_| [StepFact::OutdatedTerm]);
             cx.note(|| format!("rejects a message from the stale epoch {epoch}"));
             let fenced = Message::Fenced { number: self.latest_epoch, follows: self.epoch };
             cx.send_after_sync(cx.appended(), from, fenced);

@@ -181,6 +181,7 @@ impl SingleLeader {
             self.step_start_position = cx.appended();
             cx.sync();
         }
+        cx.reasons(|cx| self.waits(cx));
     }
 }
 

@@ -6,10 +6,11 @@
 
 use std::sync::Arc;
 
-use anachron_node::Context;
+use anachron_node::{Context, StepFact};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::{Durability, Entry, EntryId, Epoch, Index, InjectedBug, Message, Role, SingleLeader, Timer};
+use crate::common::waits;
 
 /// The number of rejections that a leader answers with several messages, until the follower has caught up. If the network
 /// reorders them, each causes further rejections, so without a limit their number would grow exponentially.
@@ -268,6 +269,26 @@ impl SingleLeader {
         }
     }
 
+    /// Says which followers [`advance_commit`](Self::advance_commit) waits for, for each open request.
+    #[cold]
+    pub(super) fn waits(&self, cx: &Context<'_, Self>) -> Vec<StepFact> {
+        let Role::Leader(leader) = &self.role else { return Vec::new() };
+        let write_reason = if self.required_acks == leader.followers.len() {
+            "every follower must log the operation first".to_owned()
+        } else {
+            format!("{} of its followers must log the operation first", self.required_acks)
+        };
+        let read_reason = "a new leader must replicate its log before it serves a read";
+
+        let writes = leader.pending_writes.iter().map(|write| (write.id, write.index, &*write_reason));
+        let reads = leader.pending_reads.iter().map(|read| (read.id, leader.epoch_start, read_reason));
+        let facts = writes.chain(reads).filter_map(|(request, index, reason)| {
+            let has_logged = |peer| leader.followers[&peer].match_index >= index;
+            waits::for_quorum(request, self.required_acks, cx.peers(), has_logged, reason)
+        });
+        facts.collect()
+    }
+
     /// Starts the fallback timer when a write becomes the only pending write. Used only with
     /// `SemiSyncTimeoutFallback`.
     pub(super) fn start_fallback_timer(&mut self, cx: &mut Context<'_, Self>) {
@@ -308,6 +329,7 @@ impl SingleLeader {
             return;
         }
         if !self.log.contains(previous) {
+            cx.reasons(|_| [StepFact::LogMismatch]);
             let hint = self.log.conflict_hint(previous.index);
             return cx.send(from, Message::Lacking { epoch, perhaps: hint });
         }

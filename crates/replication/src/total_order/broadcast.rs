@@ -159,6 +159,7 @@ pub struct Output<'a, B: Broadcast> {
     appended: Position,
     random: &'a mut Random,
     facts: Option<&'a mut Vec<StepFact>>,
+    wants_reasons: bool,
     effects: Vec<Effect<B>>,
 }
 
@@ -167,9 +168,10 @@ impl<'a, B: Broadcast> Output<'a, B> {
     pub fn new<R: Replica>(cx: &'a mut Context<'_, R>) -> Self {
         let nodes = u16::try_from(cx.nodes()).expect("nodes are numbered with 16 bits");
         let (me, observed, appended) = (cx.me(), cx.observed(), cx.appended());
+        let wants_reasons = cx.wants_reasons();
         let clocks = cx.step_clocks();
         let (random, facts, _) = cx.shared_parts();
-        Self { me, nodes, clocks, observed, appended, random, facts, effects: Vec::new() }
+        Self { me, nodes, clocks, observed, appended, random, facts, wants_reasons, effects: Vec::new() }
     }
 
     /// Runs a step of an inner replica that shares this node's clocks, random stream and journal. Returns the
@@ -193,6 +195,7 @@ impl<'a, B: Broadcast> Output<'a, B> {
                 effects: &mut effects,
             })
             .with_facts(self.facts.as_deref_mut())
+            .with_reasons(self.wants_reasons)
             .with_clock_reads(self.clocks.reads),
         );
         (result, effects)
@@ -202,6 +205,15 @@ impl<'a, B: Broadcast> Output<'a, B> {
     pub(super) fn fact(&mut self, fact: impl FnOnce() -> StepFact) {
         if let Some(facts) = &mut self.facts {
             facts.push(fact());
+        }
+    }
+
+    /// Like [`Context::reasons`].
+    pub(super) fn reasons<I: IntoIterator<Item = StepFact>>(&mut self, reasons: impl FnOnce() -> I) {
+        if self.wants_reasons
+            && let Some(facts) = &mut self.facts
+        {
+            facts.extend(reasons());
         }
     }
 

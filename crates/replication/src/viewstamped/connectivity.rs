@@ -20,6 +20,7 @@ use anachron_node::Context;
 use anachron_vocabulary::NodeId;
 
 use crate::common::Quorum;
+use crate::common::votes::VoteRefusal;
 
 use super::messages::Message;
 use super::{Status, ViewNumber, Viewstamped};
@@ -57,6 +58,9 @@ impl Viewstamped {
         let timeout = self.config.view_change_timeout_min;
         let has_live_primary = self.last_primary_contact.is_some_and(|contact| cx.now() < contact + timeout);
         let granted = !has_live_primary && !self.is_primary();
+        if !granted {
+            cx.reasons(|_| [VoteRefusal::for_leader(self.is_primary(), self.is_normal()).fact()]);
+        }
         self.send(from, Message::PreVote { view, granted }, cx);
     }
 

@@ -273,6 +273,7 @@ impl Replica for Viewstamped {
 
     fn on_client(&mut self, request: Request, cx: &mut Context<'_, Self>) {
         self.on_request(request, cx);
+        cx.reasons(|cx| self.waits(cx));
     }
 
     fn on_message(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
@@ -300,6 +301,7 @@ impl Replica for Viewstamped {
             Message::GetState { view, op } => self.on_get_state(from, view, op, cx),
             Message::NewState { view, after, state } => self.on_new_state(view, after, &state, cx),
         }
+        cx.reasons(|cx| self.waits(cx));
     }
 
     fn on_timer(&mut self, timer: Timer, cx: &mut Context<'_, Self>) {

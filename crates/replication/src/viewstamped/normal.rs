@@ -6,10 +6,10 @@
 //! the primary's heartbeat. With each heartbeat, uncommitted requests are resent to the backups that have not
 //! acknowledged them.
 
-use anachron_node::{Context, Refusal, Request};
+use anachron_node::{Context, Refusal, Request, StepFact};
 use anachron_vocabulary::NodeId;
 
-use crate::common::{RequestStatus, execute};
+use crate::common::{RequestStatus, execute, waits};
 
 use super::config::Reads;
 use super::injected_bugs::InjectedBug;
@@ -73,6 +73,7 @@ impl Viewstamped {
         }
         self.record_primary_contact(cx);
         if op > self.log.len() + 1 {
+            cx.reasons(|_| [StepFact::LogMismatch]);
             return self.request_state(from, self.log.len(), cx);
         }
         if op == self.log.len() + 1 {
@@ -104,6 +105,16 @@ impl Viewstamped {
         anachron_sorted::by(&mut acked_ops, |a, b| b.cmp(a));
         let quorum_op = acked_ops[self.majority() - 1];
         self.commit_up_to(quorum_op, cx);
+    }
+
+    /// Says which backups each open request waits for.
+    #[cold]
+    pub(super) fn waits(&self, cx: &Context<'_, Self>) -> Vec<StepFact> {
+        let facts = self.waiters.iter().filter_map(|(&op, &request)| {
+            let has_logged = |peer: NodeId| self.acked_ops[peer.index()] >= op;
+            waits::for_quorum(request, self.majority() - 1, cx.peers(), has_logged, waits::MAJORITY_LOGS)
+        });
+        facts.collect()
     }
 
     /// Handles the primary's heartbeat and commit number.

@@ -8,7 +8,7 @@
 //! could learn of view 1, truncate its log and record view 1 as its last normal view. If the primary of view
 //! 1 then failed, view 2 would prefer that truncated log to one that contains committed operations.
 
-use anachron_node::Context;
+use anachron_node::{Context, StepFact};
 use anachron_vocabulary::NodeId;
 
 use super::messages::{Message, Requests, State};
@@ -23,6 +23,9 @@ impl Viewstamped {
         view: ViewNumber,
         cx: &mut Context<'_, Self>,
     ) {
+        if view < self.view {
+            cx.reasons(|_| [StepFact::OutdatedTerm]);
+        }
         self.notify_stale_sender(primary, view, cx);
         if view > self.view || view == self.view && !self.is_normal() {
             let message = Message::GetState { view, op: self.commit_number };

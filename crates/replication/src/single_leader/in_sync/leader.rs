@@ -9,13 +9,14 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use anachron_node::{Context, Request};
+use anachron_node::{Context, Request, StepFact};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::NodeId;
 
 use super::super::{EntryId, Epoch, Index, PendingWrite};
 use super::member::Member;
 use super::{InSync, InjectedBug, Message, Timer};
+use crate::common::waits;
 
 /// The state that only a leader has.
 #[derive(Debug)]
@@ -152,6 +153,36 @@ impl Member {
             }
             Some(proposed) => confirmed.into_iter().chain(proposed.iter().copied()).collect(),
         }
+    }
+
+    /// Says what each open request waits for.
+    #[cold]
+    pub(super) fn waits(&self, cx: &Context<'_, InSync>) -> Vec<StepFact> {
+        let Some(leader) = &self.leader_state else { return Vec::new() };
+        let required = self.required_replicas(leader);
+        let for_replicas = |request, index, reason| {
+            let has_logged = |node| node == cx.me() || leader.followers[&node].match_index >= index;
+            waits::for_quorum(request, required.len(), required.iter().copied(), has_logged, reason)
+        };
+
+        let writes = leader.pending_writes.iter().filter_map(|write| {
+            for_replicas(write.id, write.index, "every in-sync replica must log the operation first")
+        });
+        let reads = leader.pending_reads.iter().filter_map(|(ticket, read)| {
+            if *ticket > leader.confirmed_ticket {
+                return Some(waits::for_node(
+                    read.id,
+                    self.controller,
+                    "the controller must confirm that it still leads",
+                ));
+            }
+            for_replicas(
+                read.id,
+                leader.epoch_start,
+                "a new leader must replicate its log before it serves a read",
+            )
+        });
+        writes.chain(reads).collect()
     }
 
     /// Advances the high watermark if possible, and responds to the waiting clients and followers.

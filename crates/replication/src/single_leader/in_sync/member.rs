@@ -116,6 +116,7 @@ impl Member {
             self.sync_requested = self.sync_target;
             cx.sync();
         }
+        cx.reasons(|cx| self.waits(cx));
     }
 
     /// Appends a record to the journal. It is synced at the end of the step.

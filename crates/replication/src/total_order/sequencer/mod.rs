@@ -43,7 +43,7 @@ use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, VirtualDuration};
 
 use super::{Broadcast, Config, InjectedBug, InjectedBugs, MessageId, Output, Timer};
-use crate::common::{digest, majority};
+use crate::common::{digest, majority, waits};
 use epoch::PromisedLog;
 use log::Log;
 pub use messages::{Body, Entry, Epoch, Message, Record};
@@ -235,6 +235,9 @@ impl Sequencer {
 
     /// Handles log entries from the sequencer.
     fn on_ordered(&mut self, first: u64, entries: Vec<Entry<Request>>, out: &mut Output<'_, Self>) {
+        if first > self.log.len() + 1 {
+            out.reasons(|| [StepFact::LogMismatch]);
+        }
         for (index, entry) in (first..).zip(entries) {
             if index > self.log.len() {
                 self.out_of_order.insert(index, entry);
@@ -288,10 +291,46 @@ impl Sequencer {
             || self.suspicions.any()
     }
 
+    /// Says what each undelivered request waits for.
+    #[cold]
+    fn waits(&self) -> Vec<StepFact> {
+        let nodes = || (0..self.nodes).map(NodeId);
+        let quorum = majority(self.nodes.into());
+        let own = self.undelivered.iter().map(|request| request.id);
+        match &self.role {
+            Role::Follower => own
+                .map(|request| {
+                    waits::for_node(request, self.sequencer(), "the sequencer orders every operation")
+                })
+                .collect(),
+            Role::Candidate { promises } => {
+                let has_promised = |node| node == self.me || promises.contains_key(&node);
+                let reason = "a new sequencer needs the promises of a majority";
+                own.filter_map(|request| waits::for_quorum(request, quorum, nodes(), has_promised, reason))
+                    .collect()
+            }
+            Role::Leader { acknowledged } => {
+                let facts = (self.stable + 1..=self.log.len()).filter_map(|index| {
+                    let has_logged =
+                        |node: NodeId| node == self.me || acknowledged[node.index()] >= Some(index);
+                    waits::for_quorum(
+                        self.log.get(index).payload.id,
+                        quorum,
+                        nodes(),
+                        has_logged,
+                        waits::MAJORITY_LOGS,
+                    )
+                });
+                facts.collect()
+            }
+        }
+    }
+
     /// Finishes a step: advances the stable index, delivers messages and updates the timers.
     fn end_step(&mut self, out: &mut Output<'_, Self>) {
         self.advance_stable(out);
         self.deliver(out);
+        out.reasons(|| self.waits());
         let waiting = self.is_waiting();
         if waiting && !self.resend_timer_set {
             out.set_timer(Timer::Resend, self.resend_interval);
@@ -418,6 +457,7 @@ impl Broadcast for Sequencer {
     fn receive(&mut self, from: NodeId, message: Message<Request>, out: &mut Output<'_, Self>) {
         let Message { epoch, body } = message;
         if epoch < self.epoch {
+            out.reasons(|| [StepFact::OutdatedTerm]);
             return self.send(from, Body::NewEpoch, out);
         }
         if epoch > self.epoch {
