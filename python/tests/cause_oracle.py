@@ -188,7 +188,7 @@ def clock(text):
 def _(run, node, operation, role, term):
     call = run.operation(operation)
     run.responds(node, call, role, term)
-    assert not any(any(run.has(other, call["arg"], since=0)) for other in run.nodes - {node})
+    assert not any(all(run.has(other, call["arg"])) for other in run.nodes - {node})
 
 
 @rule(r"<OP> was not in <N>'s log")
@@ -208,14 +208,21 @@ def _(run, node, value):
     assert not value.isdigit() or any(int(value) in stored for stored in run.stored(node, run.now))
 
 
-@rule(r"<N> acknowledged <OP><ROLE>(?: before it had reached another node| after it had reached <NS>)")
-def _(run, node, operation, role, term, reached):
+@rule(r"<N> acknowledged <OP><ROLE>(?: after <NS> had (?:logged|stored) it)?")
+def _(run, node, operation, role, term, holders):
+    call = run.operation(operation)
+    run.responds(node, call, role, term)
+    assert all(any(run.has(holder, call["arg"], since=0)) for holder in names(holders))
+
+
+@rule(r"<N> acknowledged <OP><ROLE> before it had reached another node")
+def _(run, node, operation, role, term):
     call = run.operation(operation)
     run.responds(node, call, role, term)
     for other in run.nodes - {node}:
         arrival = min((message["arrival"] for message in run.carriers(call["arg"], other)), default=math.inf)
         is_known = any(run.has(other, call["arg"], since=0))
-        assert arrival == run.now or (arrival < run.now or is_known) == (other in names(reached))
+        assert arrival == run.now or not (arrival < run.now or is_known)
 
 
 @rule(
@@ -362,17 +369,13 @@ def _(run, node, operation, index, source):
     assert any(message["arrival"] == run.now for message in run.link(source, node))
 
 
-@rule(
-    r"<N> received <OP> but (?:had not applied it by <T>|rejected it as a message of term <I>, having moved on to term <I>)"
-)
-def _(run, node, operation, *details):
-    time, term, current = details
+@rule(r"<N> received <OP> but had not applied it by <T>")
+def _(run, node, operation, time):
     value = run.operation(operation)["arg"]
-    changes = run.find("facts", nanoseconds(time) - ROUNDING if time else 0, node=node)
+    changes = run.find("facts", nanoseconds(time) - ROUNDING, node=node)
     assert not any(value in values(fact) for event in changes for fact in event["state"])
     assert run.receives(node, value)
     assert not all(run.has(node, value))
-    assert not term or run.role(node)["term"] == int(current) > int(term)
 
 
 @rule(
@@ -573,13 +576,6 @@ def _(run, operation, node, age):
     call = run.operation(operation)
     assert near(age, run.now - call["at_ns"])
     assert all(message["arrival"] >= run.now for message in run.carriers(call["arg"], node))
-
-
-@rule(r"<N> was still waiting for <N> to acknowledge earlier entries")
-def _(run, leader, node):
-    heard = max((m["arrival"] for m in run.link(node, leader) if m["arrival"] < run.now), default=0)
-    sent = [message for message in run.link(leader, node) if heard <= message["at_ns"] < run.now]
-    assert any(fact["property"] == "entry" for message in sent for fact in message["carries"])
 
 
 @rule(r"the last was sent by <N> at <T>")

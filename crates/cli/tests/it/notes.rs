@@ -49,7 +49,7 @@ fn leader_that_steps_down_is_explained() {
         ],
         "faults": [{"at": "100ms", "partition": [["n1", "B"], ["n2", "n3", "A"]]}],
     });
-    assert_advice_works(&scenario, "n1 rejected a request because it was no longer the leader", "read 1");
+    assert_advice_works(&scenario, "n1 rejected a request after it had stepped down", "read 1");
     assert!(run(&scenario, "").contains("raft does not promise it: see `anachron run deposed-leader-reads`"));
     assert!(!run(&scenario, "--set strategy.options.reads=read-index").contains("does not promise"));
 }

@@ -6,6 +6,7 @@ mod mutations;
 mod notation;
 mod outcomes;
 mod random;
+mod reasons;
 mod teaching;
 
 use std::fs;
@@ -50,6 +51,24 @@ fn catalogue_verifies_the_shipped_scripts() {
         .anachron("catalogue wrong.steps")
         .run()
         .assert_code(1);
+}
+
+#[test]
+fn new_creates_a_script_that_takes_further_steps() {
+    let dir = TestDir::new();
+    dir.anachron("new mine.steps").run().assert_code(0);
+    assert_has(
+        &run(dir.read("mine.steps") + "C reads X: returns 1\n", "--strict").assert_code(0),
+        "C reads X",
+    );
+    dir.anachron("new other.steps --strategy abd").run().assert_code(2).assert_stderr_has("`.json`");
+}
+
+#[test]
+fn explain_shows_the_steps_of_a_script() {
+    let output = anachron("explain lecture-7-failover").run().assert_code(0);
+    assert_has(&output, "2 A writes X=10 reaching n1");
+    assert!(!output.stdout.contains(" ms"), "{}", output.stdout);
 }
 
 #[test]
@@ -102,13 +121,12 @@ fn passing_scripts_with_logs_fit_in_twenty_rows() {
 }
 
 #[test]
-fn another_strategy_names_the_step_and_the_rule() {
+fn another_strategy_names_the_step_and_the_reason() {
     let output = run(FAILOVER, "--strategy raft --width 80").assert_code(0);
     assert_has(
         &output,
-        "Step 2 stays open, because n1 lacks a majority (1 of 3 nodes); under single-leader, it is acknowledged.",
+        "Step 2 stays open, because n1 waits for n2 or n3, as a majority must log the operation first; under single-leader, it is acknowledged.",
     );
-    assert_has(&output, "once a majority has stored it");
     assert!(
         !output.stdout.contains("does not promise") && output.stdout.lines().count() <= 20,
         "{}",

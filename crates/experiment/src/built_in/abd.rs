@@ -7,8 +7,8 @@ use super::RESEND;
 use super::strategy::description::Need::{Feature, NoBug};
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    DataType, Description, Need, OptionRow, Promises, Remedy, Routing, Rule, Rules, Situation, Subject,
-    ValueType, option_docs,
+    DataType, Description, Need, OptionRow, Promises, Remedy, Routing, Rule, Situation, Subject, ValueType,
+    option_docs,
 };
 use super::strategy::mode::{Convergence, Mode, PaperCost, RequiredLinks, Retries};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
@@ -47,7 +47,6 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .data_type(|_| DataType::Registers)
     .omitted_models(&[Model::Register, Model::KeyValue])
     .situations(&[Situation::UNSYNCED_RESTART])
-    .rules(rules)
     .routing(Routing::Coordinator);
 
 fn promises(subject: Subject<'_>) -> Promises {
@@ -56,14 +55,6 @@ fn promises(subject: Subject<'_>) -> Promises {
     promises.deduplicates = false;
     promises.spare_nodes = (subject.nodes() - 1) / 2;
     promises
-}
-
-fn rules(_: Subject<'_>) -> Rules {
-    Rules::without_leader(
-        "any node coordinates a write, which first queries a majority and is acknowledged once a majority has stored it",
-        "a write first queries a majority, and takes a timestamp above all that it finds",
-        "a read asks a majority, and returns the newest version only once a majority has it",
-    )
 }
 
 const PREREQUISITES: &[Rule] = &[

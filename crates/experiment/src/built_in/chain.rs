@@ -4,7 +4,7 @@ use anachron_replication::chain::{Chain, Config, InjectedBug, Reads};
 
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    Description, OptionRow, Promises, Purpose, Roles, Rule, Rules, Situation, Subject, ValueType, option_docs,
+    Description, OptionRow, Promises, Purpose, Roles, Rule, Situation, Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{Formula, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks};
 use super::strategy::{BugDoc, BuiltIn, OptionError, Options, Strategy, StrategyEntry};
@@ -44,10 +44,10 @@ pub(super) const CRAQ: StrategyEntry = StrategyEntry {
 };
 
 static DESCRIPTION: Description =
-    describe(CHAIN).tagline("Writes enter at the head, and the tail serves reads").rules(rules);
+    describe(CHAIN).tagline("Writes enter at the head, and the tail serves reads");
 
 static CRAQ_DESCRIPTION: Description =
-    describe(CRAQ).tagline("Chain replication in which any member serves reads").rules(craq_rules);
+    describe(CRAQ).tagline("Chain replication in which any member serves reads");
 
 const fn describe(entry: StrategyEntry) -> Description {
     Description::new(entry, OPTIONS, promises)
@@ -58,21 +58,6 @@ const fn describe(entry: StrategyEntry) -> Description {
 
 fn promises(_: Subject<'_>) -> Promises {
     Promises::state_machine(true)
-}
-
-fn rules(_: Subject<'_>) -> Rules {
-    let update = "a write enters at the head, and is acknowledged only once it has reached the tail";
-
-    let mut rules = Rules::new(update, "only the tail serves a read");
-    rules.order = Some("the head orders the writes");
-    rules.election = Some("the master reconfigures the chain");
-    rules
-}
-
-fn craq_rules(subject: Subject<'_>) -> Rules {
-    let mut rules = rules(subject);
-    rules.read = "any member serves a read, and asks the tail if it has an unacknowledged write";
-    rules
 }
 
 const SITUATIONS: &[Situation] = &[Situation::new("chain reconfigured")];

@@ -8,7 +8,7 @@ use super::strategy::description::Need::Is;
 use super::strategy::description::Range::{Millis, Node, NodeCount, OneOf};
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    Description, OptionRow, Promises, Purpose, Roles, Rule, Rules, Subject, Survives, ValueType, option_docs,
+    Description, OptionRow, Promises, Purpose, Roles, Rule, Subject, Survives, ValueType, option_docs,
 };
 use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
@@ -120,8 +120,7 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("The leader waits for all in-sync replicas, as in Kafka")
     .prerequisites(&[PREREQUISITES])
     .roles(|subject| Roles::managed_by(subject, "controller"))
-    .situations(&[LEADER_CHANGE])
-    .rules(rules);
+    .situations(&[LEADER_CHANGE]);
 
 fn promises(subject: Subject<'_>) -> Promises {
     let syncs = subject.is("durability", "sync-then-acknowledge");
@@ -146,19 +145,6 @@ fn shrinks_in_time(subject: Subject<'_>) -> bool {
     let heartbeat = subject.duration("heartbeat_interval").unwrap_or(defaults.heartbeat_interval);
     // The leader repeats its proposal after each lag, and the controller first waits for three heartbeats.
     lag.saturating_mul(2) + heartbeat.saturating_mul(3) < Promises::MAX_RESPONSE_TIME
-}
-
-fn rules(subject: Subject<'_>) -> Rules {
-    let update = "the leader acknowledges a write once the in-sync replicas have stored it";
-    let read = match subject.choice("reads") {
-        Some("any") => Rules::LOCAL_READ,
-        Some("confirmed") => "the leader serves a read once the controller has confirmed that it still leads",
-        _ => Rules::LEADER_READ,
-    };
-
-    let mut rules = Rules::with_leader(update, read, "the controller appoints the leader");
-    rules.can_read_anywhere = true;
-    rules
 }
 
 const PREREQUISITES: &[Rule] = &[

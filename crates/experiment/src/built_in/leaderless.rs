@@ -19,12 +19,12 @@ use super::strategy::description::Range::{Millis, NodeCount, OneOf, Optional, Un
 use super::strategy::description::needs::{LOST_MEMORY, PARTITION, READ, RESTART, SLOW_NODE};
 use super::strategy::description::{
     CausalContext, Description, Drill, Duties, FeatureDraw, Need, OptionRow, Precision, Promises, Purpose,
-    Remedy, Repair, Routing, Rule, Rules, Situation, Subject, Supersession, Survives, ValueType,
-    VersionRules, option_docs,
+    Remedy, Repair, Routing, Rule, Situation, Subject, Supersession, Survives, ValueType, VersionRules,
+    option_docs,
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{RESEND, data_type_of_siblings, version_order};
+use super::{RESEND, data_type_of_siblings};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "leaderless",
@@ -99,7 +99,6 @@ const fn describe(entry: StrategyEntry) -> Description {
         .data_type(data_type_of_siblings)
         .omitted_models(&[Model::Register])
         .replica_of(first_replica)
-        .rules(rules)
         .routing(Routing::Coordinator)
 }
 
@@ -309,17 +308,6 @@ fn favours_majorities(subject: Subject<'_>) -> bool {
     count(majority) > count(1)
 }
 
-fn rules(subject: Subject<'_>) -> Rules {
-    let update = "any node coordinates a write, and acknowledges it once a write quorum has stored it";
-    let order = version_order(subject.choice("versions").unwrap_or("lamport"));
-    let read = if subject.is("read_repair", "blocking") {
-        "a read asks a read quorum, and writes the newest version back before it returns"
-    } else {
-        "a read asks a read quorum, and returns without waiting for any write-back"
-    };
-    Rules::without_leader(update, order, read)
-}
-
 /// The prerequisites that do not depend on the versioning scheme.
 const PREREQUISITES: &[Rule] = &[
     (&["handoff_interval"], &[HINTS]),
@@ -452,7 +440,7 @@ const R: OptionRow = OptionRow::new(
     "r",
     ValueType::Quorum,
     "read quorum: the number of responses that a read waits for, including the coordinator's; the \
-         request goes to all replicas of the key",
+         request goes to all replicas of the key, but to none if the coordinator's copy is enough, unless read_repair is all-replicas",
 )
 .default("1");
 
@@ -571,7 +559,8 @@ const MODES: &[Mode] = &[
         options: r#"{"versions": "dotted", "siblings": "one", "r": $majority, "w": $majority, "read_repair": "blocking", "gossip_interval": "100ms"}"#,
         promise: Consistency::weaker(Level::Eventual, 0, AnomalyKind::StaleRead),
         difference: Some(
-            "blocking read repair also writes the result to replicas that were not part of the read quorum",
+            "blocking read repair waits for `w` copies of the result, also on replicas that were not read; Cassandra repairs only \
+             the replicas of the read, and only if they disagree",
         ),
         ..QUORUM_MAJORITY
     },
@@ -583,10 +572,14 @@ const QUORUM_ONE: Mode = Mode {
     retries: Retries::GiveUp,
     write: PaperCost { messages: Formula::ROUND, delays: Formula::ZERO },
     read: PaperCost::LOCAL,
+    difference: Some(
+        "a read uses only the coordinator's copy, whereas Dynamo asks all replicas and waits for the first",
+    ),
     ..Mode::BASE
 };
 
-const QUORUM_MAJORITY: Mode = Mode { write: PaperCost::ROUND, read: PaperCost::ROUND, ..QUORUM_ONE };
+const QUORUM_MAJORITY: Mode =
+    Mode { write: PaperCost::ROUND, read: PaperCost::ROUND, difference: None, ..QUORUM_ONE };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     let schemes = [

@@ -21,8 +21,8 @@ use super::strategy::description::Need::{Is, NoBug};
 use super::strategy::description::Range::Millis;
 use super::strategy::description::needs::RESTART;
 use super::strategy::description::{
-    DataType, Description, Drill, OptionRow, Promises, Purpose, Roles, Rule, Rules, Situation, Subject,
-    Survives, ValueType, option_docs,
+    DataType, Description, Drill, OptionRow, Promises, Purpose, Roles, Rule, Situation, Subject, Survives,
+    ValueType, option_docs,
 };
 use super::strategy::mode::{Cluster, Consistency, Crashes, Formula, Level, Mode, Object, PaperCost};
 use super::strategy::{BugDoc, BuiltIn, OptionError, Options, Strategy, StrategyEntry};
@@ -176,7 +176,6 @@ const fn describe(
         // A lock that expires is not a linearizable mutex.
         .omitted_models(&[Model::Mutex])
         .drills(drills)
-        .rules(rules)
 }
 
 fn promises(subject: Subject<'_>) -> Promises {
@@ -232,15 +231,6 @@ fn base_mode(subject: Subject<'_>) -> &'static str {
         _ if subject.is("resource", "trusts-lock") => "lease-lock-trusts-lock",
         _ => "lease-lock-raft",
     }
-}
-
-fn rules(subject: Subject<'_>) -> Rules {
-    let update = if subject.is("resource", "checks-token") {
-        "the resource rejects a fencing token below the highest that it has seen"
-    } else {
-        "the resource accepts every write"
-    };
-    Rules::new(update, "a worker reads the resource under the lock")
 }
 
 const PREREQUISITES: &[Rule] = &[

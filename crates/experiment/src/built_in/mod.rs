@@ -93,20 +93,3 @@ fn data_type_of_siblings(strategy: &anachron_scenario::Strategy) -> DataType {
     let is_union = strategy.options.get("siblings").is_some_and(|policy| policy == "union");
     if is_union { DataType::Sets } else { DataType::Registers }
 }
-
-/// Returns the order of a versioning scheme, which several strategies offer under these names.
-fn version_order(scheme: &str) -> &'static str {
-    match scheme {
-        "lamport" => {
-            "a write takes its timestamp from its node's own logical clock, and the highest timestamp wins"
-        }
-        "wall-clock" => {
-            "a write takes its timestamp from its node's wall clock, and the highest timestamp wins"
-        }
-        "hybrid" => {
-            "a write takes its timestamp from its node's hybrid clock, and the highest timestamp wins"
-        }
-        "last-applied" => "the write that a node applies last wins there",
-        _ => "version vectors order the writes, and concurrent writes are kept as siblings",
-    }
-}

@@ -13,11 +13,11 @@ use super::strategy::description::Range::{Node, OneOf};
 use super::strategy::description::needs::{LOST_MEMORY, RESTART};
 use super::strategy::description::{
     CausalContext, DeliveryOrder, Description, Duties, FeatureDraw, OptionRow, Precision, Promises, Purpose,
-    Routing, Rule, Rules, Situation, Subject, Supersession, Survives, ValueType, VersionRules, option_docs,
+    Routing, Rule, Situation, Subject, Supersession, Survives, ValueType, VersionRules, option_docs,
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{RESEND, data_type_of_siblings, version_order};
+use super::{RESEND, data_type_of_siblings};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "multi-leader",
@@ -94,7 +94,6 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .alternative("for nodes that apply updates in different orders, use `total-order` with its option `delivery` set to \"fifo\"")
     .situations(&[Situation::UNSYNCED_RESTART])
     .duties(duties)
-    .rules(rules)
     .routing(Routing::Local);
 
 fn promises(subject: Subject<'_>) -> Promises {
@@ -137,15 +136,6 @@ fn base_mode(subject: Subject<'_>) -> &'static str {
         ["dotted", "one", _] => "multi-leader-siblings",
         _ => "multi-leader-lamport",
     }
-}
-
-fn rules(subject: Subject<'_>) -> Rules {
-    let order = version_order(subject.choice("conflicts").unwrap_or_default());
-    Rules::without_leader(
-        "any node acknowledges a write at once, and replicates it afterwards",
-        order,
-        Rules::LOCAL_READ,
-    )
 }
 
 const PREREQUISITES: &[Rule] = &[

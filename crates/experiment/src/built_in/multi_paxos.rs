@@ -7,7 +7,7 @@ use anachron_vocabulary::NodeId;
 use super::strategy::description::Need::{Is, NoBug};
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    Description, Drill, OptionRow, Promises, Purpose, Rule, Rules, Subject, ValueType, option_docs,
+    Description, Drill, OptionRow, Promises, Purpose, Rule, Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
@@ -52,8 +52,7 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("A stable leader runs Paxos for each slot of a log")
     .prerequisites(&[PREREQUISITES])
     .situations(&[LEADER_CHANGE])
-    .drills(drills)
-    .rules(rules);
+    .drills(drills);
 
 fn promises(subject: Subject<'_>) -> Promises {
     Promises::state_machine(subject.is("reads", "log"))
@@ -63,14 +62,6 @@ fn promises(subject: Subject<'_>) -> Promises {
 fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
     let period = subject.total_duration(&["election_timeout"]).saturating_mul(3);
     vec![Drill::new(period).promote(nodes[0]).expect_leader(nodes[0]).expect_write(nodes[0], 1)]
-}
-
-fn rules(subject: Subject<'_>) -> Rules {
-    let read = if subject.is("reads", "local") { Rules::LOCAL_READ } else { Rules::LOG_READ };
-    Rules::consensus(
-        read,
-        "a node needs the promises of a majority, and adopts the values that they have accepted",
-    )
 }
 
 const PREREQUISITES: &[Rule] = &[

@@ -11,8 +11,8 @@ use super::strategy::description::Need::{Any, Bug, Feature, Is, NoBug, Set};
 use super::strategy::description::Range::{Number, OneOf, Optional};
 use super::strategy::description::needs::{CLOCK_STEP, DUPLICATES, LOST_MEMORY, PARTITION, READ, RESTART};
 use super::strategy::description::{
-    Description, Drill, Duties, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Rule, Rules,
-    Situation, Subject, ValueType, option_docs,
+    Description, Drill, Duties, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Rule, Situation,
+    Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{
     Clocks, Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
@@ -147,8 +147,7 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
         Situation::SNAPSHOT.only_if(&[Set("snapshot_after", "3"), PEER]).needs(&[LONG_LOG]),
     ])
     .duties(duties)
-    .drills(drills)
-    .rules(rules);
+    .drills(drills);
 
 fn promises(subject: Subject<'_>) -> Promises {
     let has_stale_reads = subject.is("reads", "leader-memory") || subject.is("reads", "local");
@@ -236,20 +235,6 @@ fn shrink_and_grow(start: Drill, nodes: &[NodeId]) -> Drill {
     let waiting = alone.isolate(nodes[1]).command(AddVoter { node: nodes[1] }).expect_voters(&[leader]);
     let grown = waiting.heal().expect_voters(&nodes[..2]).command(AddVoter { node: nodes[2] });
     grown.expect_voters(&nodes[..3])
-}
-
-fn rules(subject: Subject<'_>) -> Rules {
-    let read = match subject.choice("reads") {
-        Some("log") => Rules::LOG_READ,
-        Some("lease") => "the leader serves a read while its lease lasts",
-        Some("follower-read-index") => {
-            "any node serves a read once it has applied all that the confirmed leader has committed"
-        }
-        Some("leader-memory") => Rules::LEADER_READ,
-        Some("local") => Rules::LOCAL_READ,
-        _ => "the leader serves a read once a majority has confirmed that it still leads",
-    };
-    Rules::consensus(read, Rules::VOTE)
 }
 
 const PREREQUISITES: &[Rule] = &[

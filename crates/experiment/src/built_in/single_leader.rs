@@ -156,19 +156,8 @@ fn base_mode(subject: Subject<'_>) -> &'static str {
 }
 
 fn rules(subject: Subject<'_>) -> Rules {
-    let update = match subject.choice("replication") {
-        Some("synchronous") => "the leader acknowledges a write once every follower has stored it",
-        Some("semi-synchronous") => "the leader acknowledges a write once some followers have stored it",
-        _ => "the leader acknowledges a write before any follower has it",
-    };
-    let read = if subject.is("reads", "any") { Rules::LOCAL_READ } else { Rules::LEADER_READ };
-    let has_manual_failover = !AUTOMATIC.is_met(subject);
-    let election =
-        if has_manual_failover { "an operator promotes a node, whatever its log lacks" } else { Rules::VOTE };
-
-    let mut rules = Rules::with_leader(update, read, election);
-    rules.can_read_anywhere = true;
-    rules.has_manual_failover = has_manual_failover;
+    let mut rules = Rules::new("", "");
+    rules.has_manual_failover = !AUTOMATIC.is_met(subject);
     rules
 }
 

@@ -11,8 +11,7 @@ use anachron_replication::total_order::{
 use super::strategy::description::Need::{Is, NoBug};
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    Description, OptionRow, Promises, Purpose, Rule, Rules, Situation, Subject, Survives, ValueType,
-    option_docs,
+    Description, OptionRow, Promises, Purpose, Rule, Situation, Subject, Survives, ValueType, option_docs,
 };
 use super::strategy::mode::{
     Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
@@ -101,8 +100,7 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
         Is("delivery", &["total"]),
         Is("protocol", &["sequencer", "raft", "multi-paxos"]),
         Is("failover", &["automatic"]),
-    ])])
-    .rules(rules);
+    ])]);
 
 fn promises(subject: Subject<'_>) -> Promises {
     if !subject.is("delivery", "total") {
@@ -133,29 +131,6 @@ fn base_mode(subject: Subject<'_>) -> &'static str {
         (_, false) => "total-order-sequencer",
         (_, true) => "total-order-local-reads",
     }
-}
-
-fn rules(subject: Subject<'_>) -> Rules {
-    if !subject.is("delivery", "total") {
-        let order = if subject.is("delivery", "causal") {
-            "nodes apply the writes in causal order"
-        } else {
-            "nodes apply each sender's writes in the order sent"
-        };
-        let update = "a node acknowledges a write without waiting for a common order";
-        return Rules::without_leader(update, order, Rules::LOCAL_READ);
-    }
-
-    let update = "a write is acknowledged only once its place in the common order is settled";
-    let is_local = subject.is("reads", "local");
-    let read =
-        if is_local { Rules::LOCAL_READ } else { "a read takes a place in the common order, like a write" };
-    let replaces_sequencer = subject.is("protocol", "sequencer") && subject.is("failover", "automatic");
-
-    let mut rules = Rules::new(update, read);
-    rules.order = Some("all nodes apply the writes in one order");
-    rules.election = replaces_sequencer.then_some("the next node replaces a sequencer that is suspected");
-    rules
 }
 
 const PREREQUISITES: &[Rule] = &[

@@ -7,8 +7,7 @@ use anachron_scenario::Model;
 
 use super::strategy::description::Need::{Any, Feature, Is};
 use super::strategy::description::{
-    DataType, Description, Need, OptionRow, Promises, Purpose, Remedy, Rule, Rules, Subject, ValueType,
-    option_docs,
+    DataType, Description, Need, OptionRow, Promises, Purpose, Remedy, Rule, Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{
     Consistency, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
@@ -83,8 +82,7 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
         if is_weak { "transactions-local-snapshots" } else { "transactions" }
     })
     .omitted_models(&[Model::Register])
-    .situations(&[LEADER_CHANGE])
-    .rules(rules);
+    .situations(&[LEADER_CHANGE]);
 
 fn promises(subject: Subject<'_>) -> Promises {
     let ordered_updates = subject.is("validate", "reads") || !TRANSACTION.is_met(subject);
@@ -93,19 +91,6 @@ fn promises(subject: Subject<'_>) -> Promises {
     let mut promises = log.with_elections(subject.nodes(), true);
     promises.ordered_updates = ordered_updates;
     promises
-}
-
-fn rules(subject: Subject<'_>) -> Rules {
-    let update = match subject.choice("validate") {
-        Some("nothing") => "a transaction commits without a check for conflicts",
-        Some("writes") => "a transaction commits unless a key that it writes has changed",
-        _ => "a transaction commits unless a key that it reads or writes has changed",
-    };
-    let read = if subject.is("snapshots", "local") { Rules::LOCAL_READ } else { Rules::LOG_READ };
-
-    let mut rules = Rules::consensus(read, Rules::VOTE);
-    rules.update = update;
-    rules
 }
 
 const PREREQUISITES: &[Rule] = &[(&["validate"], &[Any(&[TRANSACTION, Is("snapshots", &["local"])])])];

@@ -5,7 +5,7 @@ use anachron_replication::viewstamped::{Config, InjectedBug, Reads, Viewstamped}
 
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    Description, OptionRow, Promises, Purpose, Rule, Rules, Subject, Survives, ValueType, option_docs,
+    Description, OptionRow, Promises, Purpose, Rule, Subject, Survives, ValueType, option_docs,
 };
 use super::strategy::mode::{
     Consistency, Crashes, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
@@ -73,8 +73,7 @@ const OPTIONS: &[OptionRow] = &[
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("Viewstamped Replication: nodes take turns as the primary")
     .prerequisites(&[PREREQUISITES])
-    .situations(&[LEADER_CHANGE])
-    .rules(rules);
+    .situations(&[LEADER_CHANGE]);
 
 fn promises(subject: Subject<'_>) -> Promises {
     let consensus = Promises::state_machine(subject.is("reads", "log"))
@@ -83,11 +82,6 @@ fn promises(subject: Subject<'_>) -> Promises {
     let mut promises = consensus;
     promises.writes_survive = Survives::MinorityCrashes;
     promises
-}
-
-fn rules(subject: Subject<'_>) -> Rules {
-    let read = if subject.is("reads", "local") { Rules::LOCAL_READ } else { Rules::LOG_READ };
-    Rules::consensus(read, "the nodes lead in turn, and the new primary adopts the newest log of a majority")
 }
 
 const PREREQUISITES: &[Rule] = &[(&["reads=local"], &[READ]), (&["smr-no-dedup"], &[RETRY])];

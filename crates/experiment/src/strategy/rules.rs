@@ -1,6 +1,9 @@
-//! The clauses with which explanations say how a configuration works.
+//! What a description says about how a configuration works.
 
-/// The rules by which a configuration completes operations, for explanations. Equal rules have equal texts.
+/// The rules by which a configuration completes operations.
+///
+/// Only `has_manual_failover` has an effect. No explanation cites the other fields, because a rule need not be what decided a step.
+/// A replica gives its reasons with [`Context::reasons`](anachron_node::Context::reasons).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Rules {

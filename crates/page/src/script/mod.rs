@@ -22,11 +22,9 @@ impl ScenarioRun<'_> {
     /// Describes each step of the script that this run of `experiment` has followed.
     #[doc(hidden)]
     pub fn step_accounts(&self, experiment: &Experiment, script: &Script, style: Style) -> Vec<StepAccount> {
-        let traits = self.rules(experiment).map(|rules| StrategyTraits {
-            needs_majority: rules.needs_majority,
-            has_manual_failover: rules.has_manual_failover,
-            can_read_anywhere: rules.can_read_anywhere,
-        });
+        let traits = self
+            .rules(experiment)
+            .map(|rules| StrategyTraits { has_manual_failover: rules.has_manual_failover });
         let nodes = node_names(&self.scenario.cluster);
         self.report_input(&nodes).step_accounts(script, traits.unwrap_or_default(), style)
     }

@@ -31,6 +31,6 @@ export const EXPERIMENTS = {
   "snapshot-isolation": `${CROSSED}; until Not linearizable`,
   serializable: `${CROSSED}; until Bob .*reads y ?= ?1`,
   lease: ERASED,
-  "fencing-tokens": `${STALLED}; until rejects the write from w1, because its token`,
+  "fencing-tokens": `${STALLED}; until rejects the write from w1, whose token`,
   redlock: ERASED,
 };

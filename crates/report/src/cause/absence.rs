@@ -92,22 +92,27 @@ impl<'a> Chain<'a> {
         })
     }
 
-    /// Says that a leader had sent a follower entries before step `first`, and had not heard from it since, by step `last`.
-    fn backlog(&self, leader: NodeId, node: NodeId, first: usize, last: usize) -> Option<Clause<'a>> {
+    /// Describes the losses between a leader and a follower, from the first entries that were unanswered at step `first` to step `last`.
+    fn losses_since_unanswered(
+        &self,
+        leader: NodeId,
+        node: NodeId,
+        first: usize,
+        last: usize,
+    ) -> Option<Clause<'a>> {
         let trace = self.trace;
         let mut steps = trace.steps_of(leader, ..=last);
         let (heard, _) = steps.rfind(|(_, step)| {
             !step.after.is_leader
                 || trace.delivered_in(step).is_some_and(|message| message.sender() == Some(node))
         })?;
-        let (unanswered, step) = trace.steps_of(leader, heard..first.max(heard)).find(|(_, step)| {
+        let (unanswered, _) = trace.steps_of(leader, heard..first.max(heard)).find(|(_, step)| {
             step.sent().filter_map(|id| trace.messages.get(id)).any(|message| {
                 message.receiving_peer() == Some(node)
                     && message.summary.carries.iter().any(|(_, datum)| matches!(datum, Datum::Entry(_)))
             })
         })?;
-        let backlog = Transit::Backlog(step, node);
-        Some(Clause::from(backlog).and(self.silence(leader, node, unanswered, last)))
+        self.silence(leader, node, unanswered, last)
     }
 
     /// Says that a leader's replication delay held an update back until the step at index `last`, or until it left office.
@@ -178,9 +183,10 @@ impl<'a> Chain<'a> {
 
         let mut sources = preferred.chain(holders.iter().copied()).filter(|&source| source != node);
         sources.find_map(|source| {
-            // Not every protocol waits for one acknowledgement before it sends more.
-            let backlog = trace.trusts_summaries.then(|| self.backlog(source, node, first, last));
-            backlog.flatten().or_else(|| self.silence(source, node, first, last))
+            // A leader may wait for one acknowledgement before it sends more, so a replay must also test the earlier faults.
+            let losses =
+                trace.trusts_summaries.then(|| self.losses_since_unanswered(source, node, first, last));
+            losses.flatten().or_else(|| self.silence(source, node, first, last))
         })
     }
 

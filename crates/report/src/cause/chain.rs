@@ -133,18 +133,6 @@ impl<'a> Chain<'a> {
         }
     }
 
-    /// Returns whether a line has every statement of a clause.
-    pub(super) fn has_line_with(&self, clause: &Clause<'_>) -> bool {
-        self.lines.iter().any(|line| {
-            clause.parts.iter().all(|(statement, faults)| {
-                let mut parts = line.clause.parts.iter();
-                parts.any(|(other, other_faults)| {
-                    other_faults == faults && other.say(self) == statement.say(self)
-                })
-            })
-        })
-    }
-
     /// Adds a line about the step at an index.
     pub(super) fn add(&mut self, priority: Priority, step: usize, clause: impl Into<Clause<'a>>) {
         self.insert(Line { priority, at: self.trace.steps[step].at, step, clause: clause.into() });

@@ -1,8 +1,8 @@
-//! Finds the steps that decide how a run turns out, and gives the rule behind each.
+//! Finds the steps that decide how a run turns out, with the rule behind each if the node has stated it.
 //!
 //! ```text
 //! n3 refuses to vote for n2, because its log is newer.
-//! n3 discards the acknowledged “write 10”, because its log must match that of n2. No running node has it now.
+//! n3 discards the acknowledged “write 10” on a message from n2. No running node has it now.
 //! ```
 
 use anachron_node::{Property, StepFact};

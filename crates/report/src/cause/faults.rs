@@ -325,34 +325,4 @@ impl<'a> Chain<'a> {
             None => Hindrance::Fault(span).into(),
         }
     }
-
-    /// Lists the faults on some nodes since a time, for a trace that does not show the data.
-    pub(super) fn add_nearby_faults(&mut self, nodes: &[NodeId], since: VirtualTime) {
-        let first = self.trace.steps.partition_point(|step| step.at < since);
-        for &node in nodes {
-            let stop = self
-                .trace
-                .steps_of(node, first..self.trace.early_steps().len())
-                .find(|(_, step)| step.after.down);
-            if let Some((step, crash)) =
-                stop.and_then(|(step, _)| Some((step, self.outage(node, step, step)?)))
-                && !self.has_line_with(&crash)
-            {
-                self.add(Priority::Fault, step, crash);
-            }
-        }
-        let cited = self.faults_on_path();
-        for (index, fault) in self.trace.faults.iter().enumerate() {
-            let affects = fault.nodes.is_empty()
-                || !fault.isolated.is_empty()
-                || fault.nodes.iter().any(|node| nodes.contains(node));
-            if affects
-                && fault.number.is_some()
-                && fault.until.is_none_or(|end| end >= since)
-                && !cited.contains(&index)
-            {
-                self.add_at(Priority::Background, fault.at, Hindrance::Fault(fault));
-            }
-        }
-    }
 }

@@ -2,19 +2,17 @@
 //! discarded log entries. Lost responses, late writes and leader changes are listed too.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 
 use anachron_node::{Datum, Holder, Property};
 use anachron_sorted::SortedSet;
-use anachron_trace::Loss;
-use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, VirtualTime};
+use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply};
 
 use super::chain::{Chain, USUAL_LINES};
 use super::statement::leaders::Leadership;
-use super::statement::rejections::{Incident, Silence};
+use super::statement::rejections::Incident;
 use super::{CauseLine, Detail, Priority};
 use crate::timeline::TimelineInput;
-use crate::trace_index::{Delivery, Message, RoleChange, ServedBy, TraceIndex, virtual_time};
+use crate::trace_index::{Message, RoleChange, ServedBy, TraceIndex, virtual_time};
 
 /// The maximum number of lines with [`Detail::Brief`].
 const BRIEF_LINES: usize = 4;
@@ -82,8 +80,7 @@ impl<'a> Chain<'a> {
                 .iter()
                 .any(|(from, reply)| *from == node && (received_at..=ended).contains(&reply.sent));
             if !has_responded && silent.insert(node) {
-                let reason = self.reason_for_silence(node, received_at..=ended);
-                self.add_at(Priority::Rejection, received_at, Incident::Unanswered(node, id, reason));
+                self.add_at(Priority::Rejection, received_at, Incident::Unanswered(node, id));
             }
         }
         let Some(ServedBy { node, responded_at: Some(responded_at), .. }) = served else { return };
@@ -98,28 +95,7 @@ impl<'a> Chain<'a> {
         }
     }
 
-    fn reason_for_silence(&self, node: NodeId, period: RangeInclusive<VirtualTime>) -> Silence {
-        let is_to_peer = |message: &&Message<'_>| {
-            message.sender() == Some(node)
-                && message.receiving_peer().is_some()
-                && period.contains(&message.sent)
-        };
-        let sent: Vec<_> = self.trace.messages.all.iter().filter(is_to_peer).collect();
-        let is_cut =
-            |message: &&Message<'_>| matches!(message.delivery, Delivery::Lost { reason: Loss::Cut, .. });
-        let mut faults = self.trace.faults.iter();
-        if !sent.is_empty() && sent.iter().all(is_cut) {
-            let has_tried =
-                |peer| peer == node || sent.iter().any(|message| message.receiving_peer() == Some(peer));
-            if self.trace.nodes().all(has_tried) { Silence::Isolated } else { Silence::Unheard }
-        } else if faults.any(|fault| period.contains(&fault.at) && fault.crashed.contains(&node)) {
-            Silence::Crashed
-        } else {
-            Silence::Unknown
-        }
-    }
-
-    /// Returns the holder of the lock, if it is why a leader rejected an acquire or release.
+    /// Returns the holder of the lock when a leader rejected an acquire or release.
     fn blocking_holder(&self, id: OperationId, reply: &Message<'_>) -> Option<&'a Holder> {
         let (trace, record, step) =
             (self.trace, self.trace.history.record(id), self.trace.step_index(reply.position));

@@ -214,7 +214,11 @@ impl Replays<'_, '_> {
         if !is_rigid && self.with_only(&Faults::new()) == Some(Finding::Remains) {
             return Faults::new();
         }
-        let others = started.difference(&path).filter(|_| is_rigid);
+        // A trace without state does not show what a crash has lost, so only a replay can tell.
+        let trace = self.chain.trace;
+        let may_matter =
+            |&&fault: &&usize| is_rigid || !trace.has_state && !trace.faults[fault].crashed.is_empty();
+        let others = started.difference(&path).filter(may_matter);
         let candidates: Vec<usize> = path.iter().chain(others).copied().collect();
         let (mut cited, mut spare): (Faults, Faults) =
             candidates.iter().partition(|&&fault| match self.without(&Faults::from([fault])) {

@@ -81,10 +81,41 @@ enum Claim<'a> {
 
 /// What is known about an update at the other nodes.
 enum Spread {
-    Reached(Vec<NodeId>),
+    /// These nodes had logged or stored it, and had not discarded it.
+    Holders(Vec<NodeId>),
     Nowhere,
     InNoLog,
     Unknown,
+}
+
+impl Spread {
+    fn of(trace: &TraceIndex<'_>, &Observation { id, node, step, .. }: &Observation) -> Self {
+        let Some(mut receivers) = trace.reached(id, step) else { return Self::Unknown };
+        receivers.retain(|&other| other != node);
+
+        // The arrival of a message proves nothing, because its receiver may have rejected the update or discarded it since.
+        let update = trace.update(id);
+        let mut holders = Vec::new();
+        let mut is_uncertain = false;
+        for &other in &receivers {
+            match update.fate(other, step) {
+                Fate::Unapplied { .. } | Fate::Held | Fate::Overwritten { .. } => holders.push(other),
+                Fate::Unknown => is_uncertain = true,
+                _ => is_uncertain |= trace.logs_deliveries(other),
+            }
+        }
+
+        if !holders.is_empty() {
+            Self::Holders(holders)
+        } else if receivers.is_empty() && trace.possibly_informed(id, step).iter().all(|&other| other == node)
+        {
+            Self::Nowhere
+        } else if trace.is_ever_logged(id) && !is_uncertain {
+            Self::InNoLog
+        } else {
+            Self::Unknown
+        }
+    }
 }
 
 /// What is known about how far a node is from applying an entry of its log.
@@ -181,22 +212,8 @@ impl<'a> Statement<'a> {
     /// States the response to an update, and how far the update had spread.
     pub(super) fn acknowledgement(trace: &TraceIndex<'a>, response: &Observation) -> Self {
         let &Observation { id, node, step, .. } = response;
-        let spread = match trace.reached(id, step) {
-            None => Spread::Unknown,
-            Some(mut others) => {
-                others.retain(|&other| other != node);
-                if !others.is_empty() {
-                    Spread::Reached(others)
-                } else if trace.possibly_informed(id, step).iter().all(|&other| other == node) {
-                    Spread::Nowhere
-                } else if trace.is_ever_logged(id) {
-                    Spread::InNoLog
-                } else {
-                    Spread::Unknown
-                }
-            }
-        };
-        Self { node, operation: id, step, claim: Claim::Acknowledged(spread) }
+        let claim = Claim::Acknowledged(Spread::of(trace, response));
+        Self { node, operation: id, step, claim }
     }
 
     /// States a response without its source.

@@ -246,24 +246,25 @@ impl<'a> Chain<'a> {
     fn add_unstored(&mut self, id: OperationId, node: NodeId, step: usize, last: usize) {
         let (trace, current) = (self.trace, &self.trace.steps[step]);
         let message = trace.delivered_in(current);
-        let old_term =
-            message.into_iter().flat_map(|message| &message.summary.carries).find_map(|fact| match *fact {
-                (Property::Term, Datum::Number(term)) if term < current.before.term => Some(term),
-                _ => None,
-            });
+        let mut carried = message.into_iter().flat_map(|message| &message.summary.carries);
+        let has_old_term = carried
+            .any(|fact| matches!(*fact, (Property::Term, Datum::Number(term)) if term < current.before.term));
         let is_held_back = current.change("updates held back".into()).is_some();
-        let outcome = match old_term {
+        let outcome = if !trace.has_payloads {
             // The message may not have carried the update, and the node may have replaced it within one step.
-            _ if !trace.has_payloads => Receipt::Mentioned,
-            Some(term) => Receipt::OldTerm(term),
-            None if current.change("hints pending".into()).is_some() => Receipt::Hinted,
-            None if is_held_back => Receipt::HeldBack,
-            None if trace.trusts_summaries => Receipt::Unapplied,
+            Receipt::Mentioned
+        } else if current.change("hints pending".into()).is_some() {
+            Receipt::Hinted
+        } else if is_held_back {
+            Receipt::HeldBack
+        } else if trace.trusts_summaries {
+            Receipt::Unapplied
+        } else {
             // The node may have applied and replaced it within one step.
-            None => Receipt::Unshown,
+            Receipt::Unshown
         };
         let statement = Handling::Unstored { id, step: current, outcome, until: trace.steps[last].at };
-        let (first, last) = if old_term.is_some() { (self.called(id), step) } else { (step, last) };
+        let (first, last) = if has_old_term { (self.called(id), step) } else { (step, last) };
         let is_earlier = |other: &Message<'_>| {
             is_held_back && other.receiving_peer() == Some(node) && other.carries_data()
         };

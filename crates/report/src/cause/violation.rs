@@ -31,7 +31,7 @@ pub(super) struct Miss {
 
 impl<'a> Chain<'a> {
     pub(super) fn add_violation(&mut self) {
-        let (trace, numbered) = (self.trace, self.input.marks.numbered);
+        let numbered = self.input.marks.numbered;
         let observations = self.observations();
         let Some(last) = observations.first() else { return };
         if !self.add_lock_conflict(last) && !self.add_transaction_conflict(&observations) {
@@ -39,12 +39,6 @@ impl<'a> Chain<'a> {
         }
         for &id in numbered.iter().rev().take(MAX_CANDIDATES) {
             self.reserve_detours(id);
-        }
-        if !trace.has_state {
-            let served: Vec<_> =
-                numbered.iter().filter_map(|&id| trace.messages.served_by(trace.history, id)).collect();
-            let since = served.iter().map(|served| served.received_at).min().unwrap_or(trace.until);
-            self.add_nearby_faults(&served.iter().map(|served| served.node).collect::<Vec<_>>(), since);
         }
     }
 

@@ -103,13 +103,11 @@ impl Circumstance<'_> {
                 )
             }
             Self::NoMajority { requests, lost } => {
-                let voters = requests.len() + 1;
                 let unreachable: Vec<_> =
                     lost.iter().filter_map(|request| request.receiving_peer()).collect();
                 format!(
-                    "{} cannot take over: automatic failover needs a majority, {} of the {voters} nodes, but it cannot reach {}",
+                    "{} asks for votes, but its requests to {} are lost",
                     phrases.endpoint(requests[0].from),
-                    voters / 2 + 1,
                     phrases.nodes(&unreachable)
                 )
             }
@@ -191,7 +189,11 @@ fn describe_waiting(phrases: &Phrases<'_>, holder: &str, attempts: &[&Record]) -
     let clients: SortedSet<_> = attempts.iter().map(|record| record.client).collect();
     let names = clients.into_iter().map(|client| phrases.endpoint(Endpoint::Client(client)));
     let names: Vec<String> = names.filter(|name| name != holder).collect();
-    if names.is_empty() { String::new() } else { format!(", so {} cannot acquire it", list(&names)) }
+    if names.is_empty() {
+        String::new()
+    } else {
+        format!(", and no attempt by {} to acquire it succeeds", list(&names))
+    }
 }
 
 /// Compares a node's state after the step that breaks a promise with the state that upheld it.

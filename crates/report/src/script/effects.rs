@@ -55,8 +55,7 @@ impl<'a> Interval<'a> {
         });
 
         if !missing.is_empty() {
-            let clause = self.say(&Statement::Missing(missing));
-            account.clauses.extend((account.obstacle.as_ref() != Some(&clause)).then_some(clause));
+            account.clauses.push(self.say(&Statement::Missing(missing)));
         }
         account.clauses.extend((!unreached.is_empty()).then(|| self.say(&Statement::CutOff(unreached))));
     }

@@ -5,7 +5,8 @@
 //! 2  crash n1                  n1 is down
 //! ```
 //!
-//! Everything is read from the trace. The events of a step are those in its interval of virtual time.
+//! Everything is read from the trace. The events of a step are those in its interval of virtual time. A node's reason for waiting or for
+//! a refusal is given only if the node has stated it as a [`StepFact`](anachron_node::StepFact).
 
 #[doc(hidden)]
 pub mod diagram;
@@ -41,7 +42,7 @@ const MAX_STEP_SHARE: usize = 2;
 pub struct StepAccount {
     /// The result in words that do not depend on the strategy, such as `returns 5`. Empty for a step without a result.
     pub result: String,
-    /// Why the step did not have its usual result, if it did not.
+    /// Why the step did not have its usual result, if that is known.
     pub obstacle: Option<String>,
     /// Whether the step's operation only reads, if it has one.
     pub is_read: Option<bool>,
@@ -58,12 +59,8 @@ pub struct StepAccount {
 #[derive(Clone, Copy, Debug, Default)]
 #[doc(hidden)]
 pub struct StrategyTraits {
-    /// Whether every operation needs a majority.
-    pub needs_majority: bool,
     /// Whether only an operator replaces the leader, although an option would let the nodes elect one.
     pub has_manual_failover: bool,
-    /// Whether the option `reads=any` exists.
-    pub can_read_anywhere: bool,
 }
 
 /// One step with its part of the trace.

@@ -1,12 +1,12 @@
 //! Says what became of the clients' operations in a step, and why one stays open.
 
 use anachron_history::Record;
-use anachron_node::{Datum, Property};
+use anachron_node::{Datum, Property, StepFact};
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{NodeId, OperationId, Outcome, Reply};
 use anachron_world::script::StepAction;
 
-use super::statement::{Attempt, Obstacle, Spread, Statement};
+use super::statement::{Attempt, Obstacle, Spread, Statement, Wait};
 use super::{Interval, StepAccount};
 use crate::ReportInput;
 use crate::trace_index::{Delivery, Message, virtual_time};
@@ -96,24 +96,33 @@ impl<'a> Interval<'a> {
         }
     }
 
-    /// Returns the open update that a node must commit before the operation `id`.
-    fn earlier_update(&self, node: NodeId, id: OperationId) -> Option<&'a Record> {
-        let (trace, at) = (self.trace, self.after());
-        let status = trace.status(node, at);
-        let own_index = trace.log_index(node, id, at);
-        // A leader's log may show no entry that follows a gap.
-        let takes_next_index = status.is_leader && !trace.history.record(id).operation.is_read();
-        let is_ahead = |other: OperationId| match trace.log_index(node, other, at) {
-            Some(index) => {
-                index > status.commit_index && own_index.map_or(takes_next_index, |own| index < own)
+    /// Returns what a node has said at the end of the step about its wait for an operation.
+    fn stated_wait(&self, node: NodeId, id: OperationId) -> Option<Wait<'a>> {
+        let input = self.latest_input(node)?;
+        let waits = input.facts().filter_map(|fact| match fact {
+            StepFact::Waits { request, nodes, needed, reason }
+                if self.trace.requests.get(&request) == Some(&id) =>
+            {
+                Some(Wait { input, nodes, needed: needed.into(), reason })
             }
-            // A total order broadcast shows no message until it delivers it.
-            None => trace.logs_deliveries(node) && trace.has_on_disk(node, other, self.last_input()),
-        };
+            _ => None,
+        });
+        // A retry may have a second place in a log.
+        waits.last()
+    }
 
-        let mut earlier = trace.history.iter().take(id.index());
-        let (_, record) = earlier.find(|&(other, record)| !record.operation.is_read() && is_ahead(other))?;
-        Some(record)
+    /// Follows an operation from the node that has received it to the last node that holds it up.
+    fn last_wait(&self, receiver: NodeId, id: OperationId) -> Option<Wait<'a>> {
+        let mut wait = self.stated_wait(receiver, id)?;
+        let mut visited = vec![receiver];
+        while let [next] = wait.nodes[..]
+            && !visited.contains(&next)
+            && let Some(further) = self.stated_wait(next, id)
+        {
+            visited.push(next);
+            wait = further;
+        }
+        Some(wait)
     }
 
     /// Returns why a request has no result.
@@ -133,30 +142,7 @@ impl<'a> Interval<'a> {
         if let Some(response) = response {
             return Obstacle::Response(response);
         }
-
-        let latest = self.trace.nodes().filter_map(|node| self.latest_input(node));
-        let reached: Vec<_> = latest.filter(|input| self.contains(input.at)).collect();
-        let total = self.trace.nodes().len();
-        let has_majority = 2 * reached.len() > total;
-        let stuck = self.sent_where(|message| {
-            message.receiving_peer().is_some() && !message.arrived().is_some_and(|at| self.contains(at))
-        });
-
-        let mut replies = stuck.clone();
-        replies.retain(|message| message.receiving_peer() == Some(receiver));
-        let lacks_majority = self.traits.needs_majority && !has_majority;
-
-        if has_majority && let Some(record) = self.earlier_update(receiver, id) {
-            Obstacle::EarlierUpdate(record)
-        } else if !replies.is_empty() && !lacks_majority {
-            Obstacle::Missing(replies)
-        } else if stuck.is_empty() || reached.len() == total || self.traits.needs_majority && has_majority {
-            Obstacle::Unknown
-        } else if self.trace.has_log && !self.traits.needs_majority {
-            Obstacle::Undelivered(stuck)
-        } else {
-            Obstacle::FewNodes(reached)
-        }
+        self.last_wait(receiver, id).map_or(Obstacle::Unknown, Obstacle::Stated)
     }
 }
 

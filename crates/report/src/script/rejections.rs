@@ -1,8 +1,6 @@
-//! Finds the messages that a node has received and not accepted, and the reason for each.
+//! Finds the messages that a node has said that it rejects.
 //!
-//! The reasons follow from what a message carries and what its receiver has published, so they also apply to custom strategies.
-
-use std::cmp::Ordering;
+//! The node states which rule applies. The terms, indices and versions that illustrate it come from the message and the node's state.
 
 use anachron_node::{Datum, Property, StepFact};
 use anachron_vocabulary::NodeId;
@@ -10,7 +8,7 @@ use anachron_world::script::StepAction;
 
 use super::Interval;
 use super::statement::{Rejection, RejectionReason};
-use crate::trace_index::{Message, Step, compare, versions};
+use crate::trace_index::{Message, Step};
 
 /// The arrival of a message from another node.
 #[derive(Clone, Copy)]
@@ -25,14 +23,6 @@ struct Arrival<'a> {
 /// Returns the term, view or ballot of a message.
 pub(super) fn term_of<'a>(message: &Message<'a>) -> Option<&'a Datum> {
     message.summary.carries.iter().find(|(property, _)| *property == Property::Term).map(|(_, term)| term)
-}
-
-fn is_older(term: &Datum, other: &Datum) -> bool {
-    match (term, other) {
-        (Datum::Number(term), Datum::Number(other)) => term < other,
-        (Datum::Clock(ballot), Datum::Clock(other)) => ballot < other,
-        _ => false,
-    }
 }
 
 impl<'a> Interval<'a> {
@@ -52,7 +42,12 @@ impl<'a> Interval<'a> {
             Some(Arrival { message, receiver, input, index: self.trace.step_index(input.start) })
         });
         let rejections = arrivals.filter_map(|arrival| {
-            self.outdated(arrival).or_else(|| self.mismatched(arrival)).or_else(|| self.superseded(arrival))
+            arrival.input.facts().find_map(|fact| match fact {
+                StepFact::OutdatedTerm => self.outdated(arrival),
+                StepFact::LogMismatch => self.mismatched(arrival),
+                StepFact::OlderVersion => self.superseded(arrival),
+                _ => None,
+            })
         });
         rejections.collect()
     }
@@ -104,7 +99,7 @@ impl<'a> Interval<'a> {
         })
     }
 
-    /// Explains a request from an earlier term than its receiver's.
+    /// Describes a message from an earlier term than its receiver's.
     fn outdated(&self, arrival: Arrival<'a>) -> Option<Rejection<'a>> {
         let Arrival { message, receiver, input, index } = arrival;
         let term = term_of(message)?;
@@ -112,48 +107,16 @@ impl<'a> Interval<'a> {
             Datum::Number(_) => Datum::Number(input.before.term),
             _ => self.trace.fact(receiver, Property::Promised, index)?.clone(),
         };
-        let is_vote = input.facts().any(|fact| matches!(fact, StepFact::VoteRefused(_)));
-        if !is_older(term, &own) || input.has_effect() || is_vote {
-            return None;
-        }
-
-        // A late response is dropped too, but it carries no request.
-        let sender = self.trace.step_of(message.position).after;
-        let is_response = self
-            .trace
-            .trigger(message)
-            .is_some_and(|cause| self.trace.messages.all[cause].from == message.to);
-        let is_request =
-            sender.is_leader || sender.role == "candidate" || message.carries_data() && !is_response;
-        let is_refused = match self.response(arrival) {
-            Some(response) => {
-                response.summary.carries.len() == 1
-                    && term_of(response).is_some_and(|newer| is_older(term, newer))
-            }
-            None => message.carries_data(),
-        };
-        if !is_request || !is_refused {
-            return None;
-        }
-
         Some(Rejection { message, receiver, reason: RejectionReason::Outdated { term, own } })
     }
 
-    /// Explains log entries that do not continue the receiver's log.
+    /// Describes log entries that do not continue the receiver's log.
     fn mismatched(&self, arrival: Arrival<'a>) -> Option<Rejection<'a>> {
-        let Arrival { message, receiver, input, index } = arrival;
+        let Arrival { message, receiver, index, .. } = arrival;
         let previous = message.summary.carries.iter().find_map(|(property, _)| match property {
             Property::Entry(first) => first.checked_sub(1),
             _ => None,
         })?;
-        // A protocol with ballots decides each index by itself, and a committed entry may have been compacted.
-        let is_current = matches!(term_of(message), Some(&Datum::Number(term)) if term == input.after.term);
-        let has_stored =
-            input.changes(|property| matches!(property, Property::Entry(_) | Property::Value(_)));
-        if !is_current || has_stored || previous <= input.after.commit_index {
-            return None;
-        }
-
         let sender = message.sender()?;
         let theirs =
             self.trace.fact(sender, Property::Entry(previous), self.trace.step_index(message.position));
@@ -168,7 +131,7 @@ impl<'a> Interval<'a> {
         Some(Rejection { message, receiver, reason })
     }
 
-    /// Explains a version that is older than the one that the receiver stores.
+    /// Describes a version that is older than the one that the receiver stores.
     fn superseded(&self, Arrival { message, receiver, input, index }: Arrival<'a>) -> Option<Rejection<'a>> {
         // Anti-entropy sends old versions all the time.
         if matches!(self.step.action, StepAction::Wait(_)) {
@@ -179,15 +142,6 @@ impl<'a> Interval<'a> {
         let (Some((property, offered)), None) = (values.next(), values.next()) else { return None };
         let stored =
             self.trace.fact(receiver, *property, index).filter(|_| input.change(*property).is_none())?;
-
-        let is_superseded = versions(Some(offered)).iter().all(|old| {
-            versions(Some(stored))
-                .iter()
-                .any(|new| compare(&new.clock, &old.clock) == Some(Ordering::Greater))
-        });
-        if !is_superseded || versions(Some(offered)).is_empty() {
-            return None;
-        }
         let reason = RejectionReason::Superseded { property: *property, offered, stored };
         Some(Rejection { message, receiver, reason })
     }

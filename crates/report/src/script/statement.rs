@@ -37,8 +37,6 @@ pub(super) enum Statement<'a> {
         answers: Vec<Answer<'a>>,
         /// The input in which the candidate stood for election, and so answered itself.
         candidacy: Option<&'a Step<'a>>,
-        /// Whether no voter's log was newer than the candidate's.
-        is_up_to_date: bool,
         reports: Vec<Act<'a>>,
     },
 }
@@ -90,18 +88,20 @@ pub(super) enum Obstacle<'a> {
     Outage(&'a Step<'a>),
     /// The request was lost on a cut link.
     Partition,
-    /// This response is still in flight, or has arrived without a result.
+    /// This response is still in flight, was lost, or has arrived without a result.
     Response(&'a Message<'a>),
-    /// The receiver has not committed this earlier update.
-    EarlierUpdate(&'a Record),
-    /// Too few nodes have taken part. Each has one input here.
-    FewNodes(Vec<&'a Step<'a>>),
-    /// These messages have not arrived.
-    Undelivered(Vec<&'a Message<'a>>),
-    /// These messages to the request's receiver have not arrived.
-    Missing(Vec<&'a Message<'a>>),
-    /// The trace shows no reason.
+    /// A node has stated what the request waits for.
+    Stated(Wait<'a>),
+    /// No node has stated a reason.
     Unknown,
+}
+
+/// The fields of a [`StepFact::Waits`](anachron_node::StepFact::Waits), with the input in which the node has stated it.
+pub(super) struct Wait<'a> {
+    pub(super) input: &'a Step<'a>,
+    pub(super) nodes: Vec<NodeId>,
+    pub(super) needed: usize,
+    pub(super) reason: String,
 }
 
 /// Where an operation's update is after a step.
@@ -137,8 +137,6 @@ pub(super) enum ElectionFailure<'a> {
     Outage(&'a Step<'a>),
     /// The node led before the step, and still does after this input.
     AlreadyLeads(&'a Step<'a>),
-    /// No node leads anywhere in the trace.
-    Leaderless,
     ManualFailover,
     /// The node has stated this reason for ignoring the command.
     Ignored(String),
@@ -179,7 +177,7 @@ pub(super) struct Answer<'a> {
 pub(super) enum Decision<'a> {
     /// The term or ballot that the answer is for.
     Granted(Option<&'a Datum>),
-    /// The reason, if the node has stated one or its state shows one.
+    /// The reason, if the node has stated one.
     Refused(Option<String>),
 }
 
@@ -190,7 +188,7 @@ pub(super) struct Rejection<'a> {
     pub(super) reason: RejectionReason<'a>,
 }
 
-/// The part of its receiver's state that rules a message out.
+/// The reason that a receiver has stated, with the part of its state that the reason is about.
 pub(super) enum RejectionReason<'a> {
     /// The message's term or ballot is older than the receiver's own.
     Outdated {

@@ -1,4 +1,4 @@
-//! Says how an election went, phase by phase, and why each node answered as it did.
+//! Says how an election went, phase by phase, with the reasons that the nodes have stated for their refusals.
 
 use anachron_node::{Datum, Property, StepFact};
 use anachron_trace::{Endpoint, EventKind};
@@ -6,11 +6,8 @@ use anachron_vocabulary::NodeId;
 
 use super::rejections::term_of;
 use super::statement::{Act, Action, Answer, Decision, ElectionFailure, Phase, Statement};
-use super::{Interval, group, states};
+use super::{Interval, group};
 use crate::trace_index::{Message, Step, grants_vote};
-
-/// The reason that a replica states if it leads, follows a leader, or has only just stopped doing so.
-const HAS_LEADER: &str = "it still has a leader";
 
 impl Phase {
     /// Returns the phase of a request for a vote or a pre-vote, or of the answer to one.
@@ -57,11 +54,6 @@ impl<'a> Interval<'a> {
             ElectionFailure::Outage(input)
         } else if before.is_leader && after.is_leader {
             self.latest_input(node).map_or(ElectionFailure::Unknown, ElectionFailure::AlreadyLeads)
-        } else if self.trace.leaders.is_empty()
-            && self.script.start.is_none()
-            && (ignored.is_some() || !has_started)
-        {
-            ElectionFailure::Leaderless
         } else if self.traits.has_manual_failover && !has_started {
             ElectionFailure::ManualFailover
         } else if ignored.is_some() || !has_started {
@@ -109,9 +101,6 @@ impl<'a> Interval<'a> {
             if let Some(message) = self.trace.delivered_in(input).filter(|_| reason.is_some())
                 && let Some(candidate) = message.sender()
             {
-                let reason = reason.map(|reason| {
-                    if reason == HAS_LEADER { self.leader_reason(voter, input).to_owned() } else { reason }
-                });
                 let decision = Decision::Refused(reason);
                 answers.push(Answer { candidate, voter, phase: Phase::of(message), decision, message });
             }
@@ -120,9 +109,7 @@ impl<'a> Interval<'a> {
                 let Some(candidate) = message.receiving_peer() else { continue };
                 let (phase, decision) = match grants_vote(message) {
                     Some(true) => (Phase::of(message), Decision::Granted(term_of(message))),
-                    Some(false) => {
-                        (Phase::of(message), Decision::Refused(self.evident_reason(input, message)))
-                    }
+                    Some(false) => (Phase::of(message), Decision::Refused(None)),
                     None if message.summary.kind == "Promise" => {
                         (Phase::Promise, Decision::Granted(term_of(message)))
                     }
@@ -139,38 +126,6 @@ impl<'a> Interval<'a> {
             }
         }
         answers
-    }
-
-    /// Says in which way a node that refuses a candidate has a leader.
-    fn leader_reason(&self, voter: NodeId, input: &Step<'_>) -> &'static str {
-        if input.before.is_leader {
-            "it is the leader"
-        } else if self.trace.fact(voter, Property::Follows, self.trace.step_index(input.start)).is_some() {
-            HAS_LEADER
-        } else {
-            "a leader may have contacted it recently"
-        }
-    }
-
-    /// Returns the reason for which a node's state rules out a pre-vote that it denies in `input` without stating why.
-    fn evident_reason(&self, input: &Step<'_>, denial: &Message<'_>) -> Option<String> {
-        let request = &self.trace.messages.all[self.trace.trigger(denial)?];
-        let voter = input.node().filter(|_| Phase::of(denial) == Phase::PreVote)?;
-        let compares_logs =
-            request.summary.carries.iter().any(|(property, _)| *property == Property::Own("last entry"));
-        let candidate_end = states::log_end(&self.phrases, request.sender()?, request.sent);
-
-        let reason = if input.before.is_leader {
-            self.leader_reason(voter, input)
-        } else if matches!(term_of(request), Some(&Datum::Number(term)) if term <= input.before.term) {
-            "the request is outdated"
-        } else if compares_logs && states::log_end(&self.phrases, voter, input.at) > candidate_end {
-            "its log is newer"
-        } else {
-            self.trace.fact(voter, Property::Follows, self.trace.step_index(input.start))?;
-            HAS_LEADER
-        };
-        Some(reason.to_owned())
     }
 
     /// Returns a statement for each group of nodes that answered alike.
@@ -198,17 +153,11 @@ impl<'a> Interval<'a> {
         let is_support = answers[0].is_granted() && phase != Phase::PreVote;
         let candidacy = if is_support { self.candidacy(candidate) } else { None };
 
-        // An injected bug may grant a vote to a node that is behind. Logs may also have changed since an earlier request.
-        let end = |node| states::log_end(&self.phrases, node, self.before());
-        let is_up_to_date = self.trace.has_log
-            && candidacy.is_some()
-            && answers.iter().all(|answer| end(answer.voter) <= end(candidate));
-
         let reports = match (phase, decision) {
             (Phase::Promise, Decision::Granted(ballot)) => self.reports(candidate, *ballot),
             _ => Vec::new(),
         };
-        Statement::Votes { answers, candidacy, is_up_to_date, reports }
+        Statement::Votes { answers, candidacy, reports }
     }
 
     /// Returns the input in which a node has become a candidate, if it has in this step.

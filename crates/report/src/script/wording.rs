@@ -55,14 +55,14 @@ impl<'a> Interval<'a> {
             Statement::FaultEnds(input) => {
                 let step = &self.script.steps[self.number_at(input.at) - 1];
                 if self.script.heal_lines.contains(&step.line) {
-                    "all links work; `wait` lets nodes resend".to_owned()
+                    "all links work".to_owned()
                 } else {
                     "the client runs again".to_owned()
                 }
             }
             Statement::Members(members) => format!("the members are now {}", self.phrases.datum(members)),
-            Statement::Votes { answers, candidacy, is_up_to_date, reports } => {
-                let mut clauses = vec![self.say_votes(answers, *candidacy, *is_up_to_date)];
+            Statement::Votes { answers, candidacy, reports } => {
+                let mut clauses = vec![self.say_votes(answers, *candidacy)];
                 clauses.extend(self.say_acts(reports));
                 clauses.join("; ")
             }

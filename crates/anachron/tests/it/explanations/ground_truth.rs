@@ -158,8 +158,12 @@ impl Truth<'_> {
 
     fn about_acknowledgement(&self, clause: &str) -> Option<bool> {
         let [name, rest] = parts(clause, "* acknowledged *")?[..] else { return None };
-        Some(match rest.split_once(" after it had reached ") {
-            Some((_, reached)) => reached.split(" and ").all(|other| self.has(other, Deed::Received, rest)),
+        Some(match rest.split_once(" after ") {
+            Some((_, holders)) => {
+                let (names, verb) = holders.split_once(" had ")?;
+                let deed = || if verb == "logged it" { Deed::Logged } else { Deed::Received };
+                names.split(" and ").all(|other| self.has(other, deed(), rest))
+            }
             None if rest.ends_with(" before it had reached another node") => {
                 Self::others(name).all(|other| !self.has(other, Deed::Received, rest))
             }

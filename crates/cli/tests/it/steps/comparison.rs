@@ -1,28 +1,28 @@
 //! What a script's output says about other strategies, and the names that it uses.
 
-use super::{FAILOVER, assert_has, run};
+use super::{assert_has, run};
 use crate::harness::TestDir;
 
 const LOST_UPDATE: &str = "strategy lamport r=2 w=2\nA writes X=1 at n3 reaching n2\nB writes X=2 at n1 reaching n2\nC reads X at n2\n";
 
 #[test]
-fn comparison_cites_the_rule_that_differs_where_the_runs_part() {
+fn comparison_gives_only_the_reason_of_the_node() {
     let follower_read = "strategy single-leader reads=any\nA writes X=1\nB reads X at n2";
-    let behind = "A writes X=1 reaching n2\ncrash n1\npromote n3";
-    for (script, strategy, phrases) in [
+    for (script, strategy, sentence) in [
         (
-            LOST_UPDATE,
-            "abd",
-            ["in step 2: here, a write first queries a majority", "its node's own logical clock"],
+            follower_read,
+            "raft",
+            "Step 2 is refused, because n2 says that it is not the leader; under single-leader, it returns 1.",
         ),
-        (FAILOVER, "raft", ["in step 2: here, the leader acknowledges", "before any follower has it"]),
-        (follower_read, "raft", ["in step 2: here, the leader serves a read", "any node serves a read"]),
-        (behind, "raft", ["in step 3: here, a node needs the votes", "an operator promotes a node"]),
+        (
+            "strategy raft\nA writes X=1 reaching n1",
+            "single-leader",
+            "Step 1 is acknowledged; under raft, it stays open, because n1 waits for n2 or n3, as a majority must log the operation first.",
+        ),
     ] {
         let output = run(script, &format!("--strategy {strategy}"));
-        for phrase in phrases {
-            assert_has(&output, phrase);
-        }
+        assert_has(&output, sentence);
+        assert!(!output.stdout.contains("rules"), "{}", output.stdout);
     }
 }
 

@@ -72,7 +72,7 @@ fn custom_strategy_follows_the_steps() {
 }
 
 #[test]
-fn custom_strategy_is_compared_by_its_messages_and_gets_a_fix() {
+fn custom_strategy_is_compared_by_its_results_and_gets_a_fix() {
     let mut source = Source::parse("strategy broadcast\nA writes X=1 reaching n2\nB reads X at n3")
         .expect("a valid script");
     source.strategies = anachron::studies::strategy_table(&STRATEGIES).expect("a new name").leak();
@@ -84,8 +84,5 @@ fn custom_strategy_is_compared_by_its_messages_and_gets_a_fix() {
 
     let abd = anachron::Variant::new("abd", anachron::Strategy::named("abd"));
     let text = run(&abd).to_string().split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(
-        text.contains("In step 2, the nodes send Query, Found, Store, Stored; under broadcast"),
-        "{text}"
-    );
+    assert!(text.contains("Step 2 returns 1; under broadcast, it returns nothing."), "{text}");
 }

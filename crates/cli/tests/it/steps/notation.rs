@@ -293,7 +293,7 @@ fn rejected_request_can_be_retried_elsewhere() {
 fn faults_last_until_a_step_ends_them() {
     let script = "strategy raft\npartition n1 | n2 n3\nA writes X=1\npause n2\nB reads X at n2\nheal\nresume n2\nwait 100ms";
     let output = run(script, "").assert_code(0);
-    assert_has(&output, "n1 lacks a majority (1 of 3 nodes)");
+    assert_has(&output, "n1 waits for n2 or n3");
     assert_has(&output, "stays open: n2 is paused");
     assert_has(&output, "wait 100ms step 2 is acknowledged");
 }

@@ -260,21 +260,15 @@ impl<'a> StepChecker<'a> {
             };
             return Some(is_denied && requests.any(|request| is_reason_to_deny(request, reason)));
         }
-        if let Some([candidate, rest]) = parts(predicate, "votes for * in *") {
-            let (term, reason) = rest.split_once(", ").unwrap_or((rest, ""));
+        if let Some([candidate, term]) = parts(predicate, "votes for * in *") {
             if is_node(candidate, endpoint(node)) {
                 return Some(self.ever(node, |state| {
                     state.role == "candidate" && is_term(&Datum::Number(state.term), term)
                 }));
             }
-            let has_voted = self.sent_by(node, "Vote").any(|vote| {
+            return Some(self.sent_by(node, "Vote").any(|vote| {
                 is_node(candidate, vote.to) && vote.grants() == Some(true) && vote.has_term(term)
-            });
-            return Some(
-                has_voted
-                    && (reason.is_empty()
-                        || before.log_end() <= self.states(index_of(candidate)?)[0].log_end()),
-            );
+            }));
         }
         if let Some([term]) = parts(predicate, "promises *") {
             return Some(
@@ -426,37 +420,27 @@ impl<'a> StepChecker<'a> {
 
     /// Checks the reason for which an operation stays open.
     fn is_obstacle(&self, reason: &str) -> Option<bool> {
-        let nodes = self.replay.states.len();
         let is_reached = |node| self.received_by(node).next().is_some();
-        if let Some([_, reached, total]) = parts(reason, "* lacks a majority (* of * nodes)")
-            .or_else(|| parts(reason, "* reaches only * of * nodes"))
-        {
-            let count = (0..nodes).filter(|&node| is_reached(node)).count();
-            let is_short = !reason.contains("majority") || 2 * count <= nodes;
-            return Some(reached == count.to_string() && total == nodes.to_string() && is_short);
-        }
-        if let Some([list]) = parts(reason, "it has not reached *") {
-            let is_stuck = |node| {
-                self.sent().any(|message| {
-                    message.to == endpoint(node) && (!self.has_ended(message) || message.loss.is_some())
-                })
-            };
-            return Some(self.nodes(list)?.into_iter().all(is_stuck));
-        }
-        if let Some([_, number]) = parts(reason, "* has yet to commit the update of step *") {
-            let number: usize = number.parse().ok()?;
-            let (earlier, _) = self.operation(number - 1)?;
-            return Some(number <= self.index && !earlier.is_read());
-        }
         let (name, predicate) = reason.split_once(' ')?;
         let node = index_of(name)?;
         Some(match predicate {
             "is down" => self.states(node)[1].is_down,
             "cannot tell the outcome" => self.sent().any(|message| message.summary.kind == "unknown"),
-            "has not responded, and only a `wait` lets time pass" => {
-                is_reached(node) && self.sent_by(node, "ok").next().is_none()
+            "has not responded" => is_reached(node) && self.sent_by(node, "ok").next().is_none(),
+            // Replays test the rest of a node's own reason, in `steps/reasons.rs` of the command line's tests.
+            _ if predicate.starts_with("waits") => {
+                let is_down = |(other, _)| {
+                    self.states(other)[1].is_down == predicate.contains(&format!("n{} (down)", other + 1))
+                };
+                let mut named = self
+                    .replay
+                    .states
+                    .iter()
+                    .enumerate()
+                    .filter(|(other, _)| predicate.contains(&format!(" n{}", other + 1)));
+                is_reached(node) && named.all(is_down)
             }
-            _ => return self.lacks_messages(node, predicate),
+            _ => return None,
         })
     }
 
@@ -523,7 +507,6 @@ impl<'a> StepChecker<'a> {
             "the sides cannot talk" | "messages in that direction are lost" => begins,
             "all links work" => self.events().any(|event| matches!(event, EventKind::FaultEnds { .. })),
             // Advice, which states nothing about the run.
-            "`wait` lets nodes resend" | "timers detect failures during a `wait`" => true,
             _ if statement.starts_with("use `promote ") => true,
             _ => {
                 let counts = [(delivered.len(), "delivered"), (lost.len(), "lost")]

@@ -1,7 +1,7 @@
 //! Statements about the messages that should have brought an update to a node.
 
 use anachron_trace::Loss;
-use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
+use anachron_vocabulary::{OperationId, VirtualTime};
 
 use super::Wording;
 use super::faults::list_losses;
@@ -20,8 +20,6 @@ pub(in crate::cause) enum Transit<'a> {
     Relayed(&'a Message<'a>),
     LastAttempt(&'a Message<'a>),
     NotResent(VirtualTime),
-    /// A leader sent entries to a follower in this step, and had not heard from it since.
-    Backlog(&'a Step<'a>, NodeId),
     /// A leader logged an update in this step, and its replication delay held the update back.
     Delayed(OperationId, &'a Step<'a>),
     SteppedDown(&'a Step<'a>),
@@ -56,10 +54,6 @@ impl Wording for Transit<'_> {
                 format!("the last was sent by {} at {}", chain.sender(message), phrases.time(message.sent))
             }
             Self::NotResent(until) => format!("it had not been sent again by {}", phrases.time(until)),
-            Self::Backlog(step, follower) => {
-                let (leader, follower) = (chain.actor(step), chain.name(follower));
-                format!("{leader} was still waiting for {follower} to acknowledge earlier entries")
-            }
             Self::Delayed(id, step) => {
                 let (leader, label) = (chain.actor(step), chain.mention(id));
                 format!("{leader} had not yet sent {label} to any follower, because of its replication delay")

@@ -1,4 +1,4 @@
-//! Statements about the rule behind a decisive step. Each is a whole sentence in the present tense.
+//! Statements about a decisive step. Each is a whole sentence in the present tense.
 
 use anachron_history::Record;
 use anachron_node::Version;
@@ -76,10 +76,7 @@ impl Wording for Decision<'_> {
             ),
             Self::KeepsSiblings(step, siblings) => {
                 let values = list(&siblings.iter().map(|version| chain.version(version)).collect::<Vec<_>>());
-                format!(
-                    "{} keeps {values} as siblings, because it treats their versions as concurrent.",
-                    chain.actor(step)
-                )
+                format!("{} keeps {values} as siblings.", chain.actor(step))
             }
             Self::AcceptsLateWrite(message) => {
                 let (name, worker) = (chain.receiver(message), chain.sender(message));
@@ -88,7 +85,7 @@ impl Wording for Decision<'_> {
             Self::RejectsLateWrite { message, token, highest } => {
                 let (name, worker) = (chain.receiver(message), chain.sender(message));
                 format!(
-                    "{name} rejects the write from {worker}, because its token {token} is lower than {highest}."
+                    "{name} rejects the write from {worker}, whose token {token} is lower than {highest}."
                 )
             }
         }
@@ -99,8 +96,7 @@ impl Discard<'_> {
     fn say(self, chain: &Chain<'_>) -> String {
         match self {
             Self::Truncated(sender) => {
-                let source = sender.map_or_else(|| "its leader".to_owned(), |sender| chain.name(sender));
-                format!(", because its log must match that of {source}")
+                sender.map(|sender| format!(" on a message from {}", chain.name(sender))).unwrap_or_default()
             }
             Self::Restarted => " as it restarts".to_owned(),
             Self::NotOnDisk => " as it restarts, because it was not on its disk".to_owned(),

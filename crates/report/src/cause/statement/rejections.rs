@@ -23,7 +23,7 @@ pub(in crate::cause) enum Incident<'a> {
         seen: &'a Datum,
     },
     ResponseLost(NodeId, OperationId),
-    Unanswered(NodeId, OperationId, Silence),
+    Unanswered(NodeId, OperationId),
     Responded(NodeId, OperationId, Status),
     /// A reply redirected a read, which `server` then served.
     Declined {
@@ -50,31 +50,20 @@ pub(in crate::cause) enum Incident<'a> {
     },
 }
 
-/// The reason why a node did not respond.
-#[derive(Clone, Copy)]
-pub(in crate::cause) enum Silence {
-    /// Its links to all other nodes were cut.
-    Isolated,
-    /// It sent messages to some nodes, and each was lost on a cut link.
-    Unheard,
-    Crashed,
-    Unknown,
-}
-
 impl Wording for Incident<'_> {
     fn say(&self, chain: &Chain<'_>) -> String {
         match *self {
             Self::Rejected { id, reply, holder } => {
                 let holder = holder.map(|holder| chain.phrases.session(holder.client));
-                let reason = holder.map(|name| format!(", because {name} held the lock")).unwrap_or_default();
-                format!("{} rejected {}{reason}", chain.sender(reply), chain.operation(id))
+                let state = holder.map(|name| format!(" while {name} held the lock")).unwrap_or_default();
+                format!("{} rejected {}{state}", chain.sender(reply), chain.operation(id))
             }
             Self::StaleToken { id, reply, token, resource, seen } => {
                 let resource = chain.name(resource);
-                let reason =
-                    format!("it carried token {token}, but {resource} had already seen token {seen}");
+                let tokens =
+                    format!("it carried token {token}, and {resource} had already seen token {seen}");
                 format!(
-                    "{} reported that {} was rejected: {reason}",
+                    "{} reported that {} was rejected; {tokens}",
                     chain.sender(reply),
                     chain.operation(id)
                 )
@@ -82,14 +71,8 @@ impl Wording for Incident<'_> {
             Self::ResponseLost(node, id) => {
                 format!("{}'s response to {} was lost", chain.name(node), chain.operation(id))
             }
-            Self::Unanswered(node, id, silence) => {
-                let reason = match silence {
-                    Silence::Isolated => ": it was isolated",
-                    Silence::Unheard => ": its messages to other nodes were lost",
-                    Silence::Crashed => ": it crashed",
-                    Silence::Unknown => "",
-                };
-                format!("{} received {} but did not respond{reason}", chain.name(node), chain.operation(id))
+            Self::Unanswered(node, id) => {
+                format!("{} received {} but did not respond", chain.name(node), chain.operation(id))
             }
             Self::Responded(node, id, status) => {
                 format!("{} responded to {}{}", chain.name(node), chain.mention(id), chain.role(status))

@@ -60,7 +60,6 @@ pub(in crate::cause) enum Handling<'a> {
 pub(in crate::cause) enum Receipt {
     /// The message names the update, and may not have carried it.
     Mentioned,
-    OldTerm(u64),
     Hinted,
     HeldBack,
     Unapplied,
@@ -139,10 +138,6 @@ impl Chain<'_> {
                 return format!(
                     "{name} received a message about {label}, but had not shown its value by {until}"
                 );
-            }
-            Receipt::OldTerm(term) => {
-                let (old, current) = (self.phrases.term(term), self.phrases.term(step.before.term));
-                format!("rejected it as a message of {old}, having moved on to {current}")
             }
             Receipt::Hinted => "kept it only as a hint for another node".to_owned(),
             Receipt::HeldBack => "held it back until the updates before it had arrived".to_owned(),

@@ -98,7 +98,10 @@ impl Chain<'_> {
 
     fn spread(&self, spread: &Spread) -> String {
         match spread {
-            Spread::Reached(nodes) => format!(" after it had reached {}", self.phrases.nodes(nodes)),
+            Spread::Holders(nodes) => {
+                let verb = if self.trace.has_log { "logged" } else { "stored" };
+                format!(" after {} had {verb} it", self.phrases.nodes(nodes))
+            }
             Spread::Nowhere => " before it had reached another node".to_owned(),
             Spread::InNoLog => " when it was in no other node's log".to_owned(),
             Spread::Unknown => String::new(),

@@ -45,7 +45,6 @@ impl<'a> Interval<'a> {
         Some(match failure {
             ElectionFailure::AlreadyLeads(_) | ElectionFailure::Unknown => return None,
             ElectionFailure::Outage(input) => self.say_outage(input),
-            ElectionFailure::Leaderless => "this strategy has no leader".to_owned(),
             ElectionFailure::ManualFailover => "failover is manual".to_owned(),
             ElectionFailure::Ignored(reason) => reason.clone(),
             ElectionFailure::NoTimer => format!("{name} has no election timer running"),
@@ -64,12 +63,7 @@ impl<'a> Interval<'a> {
         })
     }
 
-    pub(super) fn say_votes(
-        &self,
-        answers: &[Answer<'_>],
-        candidacy: Option<&Step<'_>>,
-        is_up_to_date: bool,
-    ) -> String {
+    pub(super) fn say_votes(&self, answers: &[Answer<'_>], candidacy: Option<&Step<'_>>) -> String {
         let Answer { candidate, phase, decision, .. } = &answers[0];
         let name = self.phrases.node(*candidate);
         let mut voters = Vec::from_iter(candidacy.and_then(Step::node));
@@ -81,8 +75,7 @@ impl<'a> Interval<'a> {
             }
             (Decision::Granted(term), Phase::Vote) => {
                 let term = term.map(|term| format!(" in {}", self.term(term))).unwrap_or_default();
-                let reason = if is_up_to_date { ", as none has a newer log" } else { "" };
-                Predicate::regular("vote", &format!("for {name}{term}{reason}"))
+                Predicate::regular("vote", &format!("for {name}{term}"))
             }
             (Decision::Granted(Some(ballot)), Phase::Promise) => {
                 Predicate::regular("promise", &self.term(ballot))
@@ -158,9 +151,6 @@ fn advice(name: &str, failure: &ElectionFailure<'_>) -> String {
     match failure {
         ElectionFailure::ManualFailover => {
             format!("; use `promote {name}`, or the option `failover=automatic`")
-        }
-        ElectionFailure::Ignored(_) | ElectionFailure::NoTimer => {
-            "; timers detect failures during a `wait`".to_owned()
         }
         _ => String::new(),
     }

@@ -1,11 +1,12 @@
 //! Puts the statements about the clients' operations into words.
 
 use anachron_history::Record;
-use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, Outcome, Reply};
 
-use crate::script::statement::{Attempt, Holders, Obstacle, Spread, Stage};
+use crate::phrases::list;
+use crate::script::statement::{Attempt, Holders, Obstacle, Spread, Stage, Wait};
 use crate::script::{Interval, StepAccount, states};
+use crate::text::sanitize;
 use crate::trace_index::{Message, virtual_time};
 
 impl Interval<'_> {
@@ -33,44 +34,56 @@ impl Interval<'_> {
                 let server = self.phrases.endpoint(response.from);
                 "is refused".clone_into(&mut account.result);
                 account.obstacle = Some(format!("{server} says that {reason}"));
-
-                let is_optional = self.traits.can_read_anywhere && record.operation.is_read();
-                let advice = if is_optional { " (see the option `reads=any`)" } else { "" };
-                format!("{server} refuses: {reason}{advice}")
+                format!("{server} refuses: {reason}")
             }
             Attempt::Open { request, obstacle } => {
                 account.result = self.later_result(record).unwrap_or_else(|| "stays open".to_owned());
-                format!("stays open: {}", account.obstacle.insert(self.say_obstacle(request, obstacle)))
+                account.obstacle = self.say_obstacle(request, obstacle);
+                match &account.obstacle {
+                    Some(obstacle) => format!("stays open: {obstacle}"),
+                    None => format!("stays open: {} has not responded", self.phrases.endpoint(request.to)),
+                }
             }
         }
     }
 
-    fn say_obstacle(&self, request: &Message<'_>, obstacle: &Obstacle<'_>) -> String {
-        let name = self.phrases.endpoint(request.to);
-        let total = self.trace.nodes().len();
-        match obstacle {
+    fn say_obstacle(&self, request: &Message<'_>, obstacle: &Obstacle<'_>) -> Option<String> {
+        Some(match obstacle {
             Obstacle::Outage(input) => self.say_outage(input),
-            Obstacle::Partition => format!("the partition separates the client from {name}"),
+            Obstacle::Partition => {
+                format!("the partition separates the client from {}", self.phrases.endpoint(request.to))
+            }
             Obstacle::Response(response) => {
-                let predicate =
-                    if self.contains(response.ended()) { "cannot tell the outcome" } else { "has replied" };
+                let predicate = if !self.contains(response.ended()) {
+                    "has replied"
+                } else if response.arrived().is_some() {
+                    "cannot tell the outcome"
+                } else {
+                    "has replied, but the reply is lost"
+                };
                 format!("{} {predicate}", self.phrases.endpoint(response.from))
             }
-            Obstacle::EarlierUpdate(record) => {
-                format!("{name} has yet to commit the update of step {}", self.calling_step(record))
-            }
-            Obstacle::FewNodes(inputs) if self.traits.needs_majority => {
-                format!("{name} lacks a majority ({} of {total} nodes)", inputs.len())
-            }
-            Obstacle::FewNodes(inputs) => format!("{name} reaches only {} of {total} nodes", inputs.len()),
-            Obstacle::Undelivered(messages) => {
-                let nodes: SortedSet<_> =
-                    messages.iter().filter_map(|message| message.receiving_peer()).collect();
-                format!("it has not reached {}", self.nodes(&Vec::from_iter(nodes)))
-            }
-            Obstacle::Missing(messages) => self.say_missing(messages),
-            Obstacle::Unknown => format!("{name} has not responded, and only a `wait` lets time pass"),
+            Obstacle::Stated(wait) => self.say_wait(wait),
+            Obstacle::Unknown => return None,
+        })
+    }
+
+    /// Describes a wait, as `n1 waits for n2 or n3 (down), as a majority must log the operation first`.
+    fn say_wait(&self, Wait { input, nodes, needed, reason }: &Wait<'_>) -> String {
+        let mut names = Vec::new();
+        for &node in nodes.iter().filter(|node| node.index() < self.trace.nodes().len()) {
+            let outage =
+                self.outage(node).map(|input| if input.after.down { " (down)" } else { " (paused)" });
+            names.push(format!("{}{}", self.phrases.node(node), outage.unwrap_or_default()));
         }
+
+        let awaited = match *needed {
+            _ if names.is_empty() => String::new(),
+            needed if needed >= names.len() => format!(" for {}", list(&names)),
+            1 if names.len() == 2 => format!(" for {}", names.join(" or ")),
+            needed => format!(" for {needed} of {}", list(&names)),
+        };
+        format!("{} waits{awaited}, as {}", self.phrases.actor(input), sanitize(reason, self.phrases.style))
     }
 
     /// Returns a clause for each stage at which some node has an update. The first also has the update's version.

@@ -170,16 +170,19 @@ fn a_wait_in_which_followers_apply_a_write_says_so() {
 fn a_lost_reply_is_named_as_the_obstacle() {
     for header in ["abd\ncrash n3", "lamport r=2 w=2\ncrash n3", "single-leader replication=synchronous"] {
         let parts = descriptions(&format!("strategy {header}\ncut n2 to n1\nA writes X=2")).pop().unwrap().1;
-        assert_eq!(parts[0], "stays open: n1 lacks a message from n2", "{header}");
-        assert!(parts[1..].iter().all(|part| !part.contains("from n")), "{parts:?}");
+        assert!(parts[0].starts_with("stays open: n1 waits for n2"), "{header}: {parts:?}");
+        assert!(parts.iter().any(|part| part == "n1 lacks a message from n2"), "{header}: {parts:?}");
     }
 }
 
 #[test]
 fn an_open_write_is_not_blamed_on_a_minority() {
-    for strategy in ["multi-paxos", "total-order"] {
+    for (strategy, explanation) in [
+        ("multi-paxos", "a majority has yet to accept an earlier slot"),
+        ("total-order", "its log has no entry 1"),
+    ] {
         let steps = "A writes X=1 reaching nobody: stays open\ndrop all\ncrash n3\nB writes X=2";
-        let parts = descriptions(&format!("strategy {strategy}\n{steps}")).remove(3).1;
-        assert_eq!(parts[0], "stays open: n1 has yet to commit the update of step 1", "{strategy}");
+        let output = crate::steps::run(format!("strategy {strategy}\n{steps}"), "");
+        crate::steps::assert_has(&output, explanation);
     }
 }

@@ -1,0 +1,311 @@
+//! Tests the reason that the account of a step gives for an open or refused operation, by replaying the script.
+//!
+//! For `n1 waits for n2 or n3`, both replays stop after that step and end every fault. The *control* then cuts n1 off from n2 and n3, and the
+//! operation must not succeed. The *treatment* differs only in one of those links, and the operation must complete.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::sync::atomic::AtomicBool;
+
+use anachron::runs::Runner;
+use anachron::scenarios::Source;
+use anachron_experiment::strategy::built_in_strategies;
+use anachron_report::Style;
+use anachron_report::script::StepAccount;
+
+use super::random::{self, Random};
+use super::{FAILOVER, SCRIPTS, assert_has, run};
+use crate::harness::runs_all_cases;
+
+/// Options under which a strategy of the menu waits for something else than by default.
+const VARIANTS: [&str; 9] = [
+    "single-leader replication=synchronous",
+    "single-leader replication=semi-synchronous failover=automatic",
+    "in-sync-replicas reads=confirmed",
+    "lamport r=2 w=2",
+    "leaderless r=2 w=3 read_repair=blocking",
+    "raft pipelining=true",
+    "raft reads=follower-read-index",
+    "raft reads=log",
+    "total-order protocol=raft",
+];
+
+/// Long enough for a node to resend a lost message, and too short for the nodes to replace one.
+const RESEND: &str = "wait 120ms";
+
+/// A script without its comments and stated outcomes.
+#[derive(Clone)]
+struct Case {
+    header: Vec<String>,
+    steps: Vec<String>,
+}
+
+impl Case {
+    fn new(text: &str, strategy: &str) -> Self {
+        let mut case = Self { header: vec![format!("strategy {strategy}")], steps: Vec::new() };
+        let mut nodes = "nodes 3";
+        for line in text.lines().filter_map(|line| line.split([':', '#']).next()).map(str::trim) {
+            match line.split(' ').next() {
+                Some("" | "strategy" | "expect") => {}
+                Some("nodes") => nodes = line,
+                Some("initially" | "links" | "log" | "model") => case.header.push(line.to_owned()),
+                _ => case.steps.push(line.to_owned()),
+            }
+        }
+
+        // A lock service also needs a resource and workers.
+        let is_lock = matches!(strategy, "lease-lock" | "redlock");
+        case.header.push(match nodes {
+            _ if !is_lock => nodes.to_owned(),
+            _ if nodes.ends_with(char::is_numeric) => "nodes 6".to_owned(),
+            _ => format!("{nodes} L3 storage w1 w2"),
+        });
+        case
+    }
+
+    fn text(&self) -> String {
+        [self.header.join("\n"), self.steps.join("\n")].join("\n")
+    }
+
+    /// Returns the account of each step, or `None` if the strategy cannot run the script.
+    fn accounts(&self) -> Option<Vec<StepAccount>> {
+        let source = Source::parse(&*self.text()).and_then(|source| source.with_changes(&[], &[]));
+        let source = source.unwrap_or_else(|error| panic!("{error}\n{}", self.text()));
+        let runner = Runner::new(&source, &source.scenario.variants[0]).ok()?;
+        let interrupt = AtomicBool::new(false);
+        let report = runner.run(&interrupt).expect("nothing interrupts the run");
+        Some(report.step_accounts(&source.scenario.script().expect("a script"), Style::default()))
+    }
+
+    fn and(&self, steps: &[&str]) -> Self {
+        let mut longer = self.clone();
+        longer.steps.extend(steps.iter().map(|&step| step.to_owned()));
+        longer
+    }
+
+    /// Continues the script so that the only faults are the `cuts`, and the outage of the node that is `left`.
+    fn repaired(&self, cuts: &[String], left: Option<&str>) -> Self {
+        let mut repairs = BTreeMap::new();
+        for (verb, name) in self.steps.iter().filter_map(|step| step.split_once(' ')) {
+            match verb {
+                "crash" => _ = repairs.insert(name, format!("restart {name}")),
+                "pause" => _ = repairs.insert(name, format!("resume {name}")),
+                "restart" | "resume" => _ = repairs.remove(name),
+                _ => {}
+            }
+        }
+        repairs.retain(|&name, _| Some(name) != left);
+
+        let mut repaired = self.and(&["heal"]);
+        repaired.steps.extend(cuts.iter().cloned().chain(repairs.into_values()));
+        repaired.and(&["deliver all"])
+    }
+
+    /// Returns the result that the operation of a step has by the end of the script.
+    fn result(&self, index: usize) -> String {
+        self.accounts().expect("the script has run before").swap_remove(index).result
+    }
+
+    fn completes(&self, index: usize) -> bool {
+        self.result(index) != "stays open"
+    }
+
+    fn succeeds(&self, index: usize) -> bool {
+        let result = self.result(index);
+        result != "stays open" && !result.starts_with("is refused")
+    }
+}
+
+/// Tests the obstacle of a script's last step. Returns what has let the step complete, or the replay that refutes the obstacle.
+fn replay(case: &Case, obstacle: &str) -> Result<&'static str, String> {
+    let index = case.steps.len() - 1;
+    let client = case.steps[index].split(' ').next().expect("a client");
+    let (node, predicate) = obstacle.split_once(' ').expect("a sentence");
+    let healthy = case.repaired(&[], None);
+    let retry = format!("{client} retries");
+
+    let (control, treatment) = if let Some((awaited, _)) =
+        predicate.strip_prefix("waits for ").and_then(|rest| rest.split_once(", as "))
+    {
+        let cuts = cuts_that_block(node, awaited);
+        let control = case.repaired(&cuts, None);
+        return replay_wait(&control, &case.repaired(&cuts[1..], None), index, &retry);
+    } else if predicate == "is down" || predicate == "is paused" {
+        let retry = format!("{retry} at {node}");
+        (case.repaired(&[], Some(node)), healthy.and(&["wait 2s", &retry, "wait 2s"]))
+    } else if predicate == "has replied" {
+        (case.clone(), case.and(&[&format!("deliver {node} to {client}")]))
+    } else if obstacle.starts_with("the partition separates")
+        || predicate == "has replied, but the reply is lost"
+    {
+        (case.clone(), healthy.and(&["wait 2s", &retry, "wait 2s"]))
+    } else if predicate.starts_with("waits, as ") {
+        // Only time ends a worker's work, or the lease of a client that has crashed.
+        let others = ["A", "B", "C", "Alice", "Bob"].into_iter().filter(|&other| other != client);
+        let holders = others
+            .filter(|other| case.steps.iter().any(|step| step.starts_with(&format!("{other} acquires"))));
+        let mut treatment = healthy.clone();
+        treatment.steps.extend(holders.map(|holder| format!("crash {holder}")));
+        (case.clone(), treatment.and(&["wait 5s"]))
+    } else if predicate == "says that it is not the leader" {
+        return replay_at_leader(case);
+    } else {
+        return Ok("not replayed");
+    };
+
+    if control.succeeds(index) {
+        Err(format!("it succeeds despite the obstacle:\n{}", control.text()))
+    } else if treatment.completes(index) {
+        Ok("the end of an outage or a delay")
+    } else {
+        Err(format!("it stays open without the obstacle:\n{}", treatment.text()))
+    }
+}
+
+/// Returns as few `cut` steps as leave a node without enough of the `awaited`, such as `2 of n2, n3 (down) and n4`.
+fn cuts_that_block(node: &str, awaited: &str) -> Vec<String> {
+    let awaited = awaited.replace(" (down)", "").replace(" (paused)", "");
+    let (count, list) = awaited.split_once(" of ").unwrap_or(("", &awaited));
+    let names: Vec<&str> = list.split([' ', ',']).filter(|word| !["", "and", "or"].contains(word)).collect();
+    let needed = count.parse().unwrap_or(if list.contains(" or ") { 1 } else { names.len() });
+    names[needed - 1..].iter().map(|name| format!("cut {node} {name}")).collect()
+}
+
+fn replay_wait(control: &Case, treatment: &Case, index: usize, retry: &str) -> Result<&'static str, String> {
+    let is_immediate = treatment.completes(index);
+    let control = if is_immediate { control.clone() } else { control.and(&[RESEND]) };
+    if control.succeeds(index) {
+        return Err(format!("it succeeds despite the obstacle:\n{}", control.text()));
+    }
+
+    // A node that has lost its office or its memory meanwhile can no longer answer, so the client must ask again.
+    let retried = treatment.and(&["wait 2s", retry, "wait 2s"]);
+    if is_immediate {
+        Ok("one link")
+    } else if treatment.and(&[RESEND]).completes(index) {
+        Ok("one link and a resend")
+    } else if treatment.and(&["wait 2s"]).completes(index) {
+        Ok("one link and a longer wait")
+    } else if retried.completes(index) {
+        Ok("one link and a retry")
+    } else {
+        Err(format!("it stays open without the obstacle:\n{}", retried.text()))
+    }
+}
+
+/// Lets the cluster recover before a refused step, and sends its request to the leader.
+fn replay_at_leader(case: &Case) -> Result<&'static str, String> {
+    let mut earlier = case.clone();
+    let step = earlier.steps.pop().expect("a step");
+    let operation = [" at ", " reaching ", " without "]
+        .iter()
+        .fold(&*step, |rest, clause| rest.split(clause).next().expect("a part"));
+    let treatment = earlier.repaired(&[], None).and(&["wait 2s", operation, "wait 2s"]);
+
+    let account =
+        treatment.accounts().expect("the script has run before").swap_remove(treatment.steps.len() - 2);
+    if account.obstacle.is_some_and(|obstacle| obstacle.ends_with("it is not the leader")) {
+        return Err(format!("the leader refuses it too:\n{}", treatment.text()));
+    }
+    Ok("asking the leader")
+}
+
+fn lecture() -> Vec<String> {
+    let mut paths: Vec<_> =
+        fs::read_dir(SCRIPTS).expect("the scripts").map(|entry| entry.expect("a file").path()).collect();
+    paths.retain(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("lecture-")));
+    paths.sort();
+    paths.iter().map(|path| fs::read_to_string(path).expect("a script")).collect()
+}
+
+#[test]
+fn removing_a_named_obstacle_lets_the_step_complete() {
+    let seeds = std::env::var("ANACHRON_SCRIPTS")
+        .map_or(if runs_all_cases() { 20 } else { 3 }, |count| count.parse().expect("a number"));
+    let menu = built_in_strategies().iter().map(|entry| entry.name);
+    let mut tally: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut failures = Vec::new();
+
+    for (number, strategy) in (0..).zip(menu.chain(VARIANTS)) {
+        let generated = (0..seeds).map(|seed| random::script(strategy, &mut Random(number * 1_000 + seed)));
+        let mut scripts = 0;
+        for text in lecture().into_iter().chain(generated) {
+            let case = Case::new(&text, strategy);
+            let Some(accounts) = case.accounts() else { continue };
+            scripts += 1;
+
+            // An election has no operation that a replay could complete.
+            for (index, account) in
+                accounts.iter().enumerate().filter(|(_, account)| account.is_read.is_some())
+            {
+                let Some(obstacle) = &account.obstacle else {
+                    *tally.entry("open without a reason").or_default() +=
+                        usize::from(account.clauses[0].contains("stays open"));
+                    continue;
+                };
+                let prefix = Case { steps: case.steps[..=index].to_vec(), ..case.clone() };
+                match replay(&prefix, obstacle) {
+                    Ok(remedy) => *tally.entry(remedy).or_default() += 1,
+                    Err(refutation) => failures.push(format!("step {}, {obstacle}: {refutation}", index + 1)),
+                }
+            }
+        }
+        assert!(scripts >= 4 + seeds, "{strategy} has run only {scripts} scripts");
+        *tally.entry("scripts").or_default() += usize::try_from(scripts).expect("a small number");
+    }
+
+    println!("{tally:#?}");
+    assert!(failures.is_empty(), "{} reasons are refuted:\n\n{}", failures.len(), failures.join("\n\n"));
+    assert!(tally["one link"] >= 100 && tally["asking the leader"] >= 30, "{tally:#?}");
+}
+
+#[test]
+fn replays_refute_a_wrong_obstacle() {
+    for (strategy, steps, right, wrong) in [
+        ("raft", "A writes X=1 reaching n1", "n1 waits for n2 or n3", "n1 waits for n2 and n3"),
+        (
+            "raft",
+            "nodes 5\nA writes X=1 reaching n1",
+            "n1 waits for 2 of n2, n3, n4 and n5",
+            "n1 waits for n2",
+        ),
+        ("total-order", "A writes X=1 at n2 reaching n2", "n2 waits for n1", "n2 waits for n3"),
+        (
+            "single-leader replication=synchronous",
+            "A writes X=1 reaching n1",
+            "n1 waits for n2 and n3",
+            "n1 waits for n2 or n3",
+        ),
+    ] {
+        let case = Case::new(steps, strategy);
+        assert_eq!(replay(&case, &format!("{right}, as it must")), Ok("one link"), "{right}");
+        assert!(replay(&case, &format!("{wrong}, as it must")).is_err(), "{wrong}");
+    }
+}
+
+#[test]
+fn a_node_says_what_it_waits_for() {
+    let cut_off = "strategy raft\npartition n1 | n2 n3\nA writes X=1\nB writes X=2";
+    let lock =
+        "strategy total-order\nAlice acquires L reaching n1\ncrash n1\npromote n2\nBob acquires L at n2";
+    for (script, options, phrase) in [
+        (cut_off, "", "B writes X=2 stays open: n1 waits for n2 or n3, as a majority must log the operation"),
+        (lock, "", "stays open: n2 waits for n1 (down), as the sequencer orders every operation"),
+        (
+            FAILOVER,
+            "--set strategy.options.replication=synchronous",
+            "stays open: n2 waits for n1 (down), as a new leader",
+        ),
+    ] {
+        let output = run(script, options);
+        assert_has(&output, phrase);
+        assert!(!output.stdout.contains("`wait`"), "{}", output.stdout);
+    }
+}
+
+#[test]
+fn the_option_that_raft_names_sends_a_second_entry() {
+    let script = "strategy raft\nA writes X=1 reaching n1\nB writes X=2 reaching n1 n2";
+    assert_has(&run(script, ""), "only after acknowledging the earlier entries (unless `pipelining=true`)");
+    assert_has(&run(script, "--set strategy.options.pipelining=true"), "reaching n1 n2 acknowledged by n1");
+}
