@@ -9,6 +9,8 @@ use anachron_scenario::{Expectation, ExpectedLevel, ExpectedVerdict, Variant};
 use serde_json::json;
 
 use super::{Error, title, with_run};
+use crate::check::analysis::Wording;
+use crate::runs::Layout;
 use crate::scenarios::Source;
 use crate::studies::Render;
 use crate::studies::list::group;
@@ -87,12 +89,13 @@ impl<'s> ScenarioPage<'s> {
     /// Fails if the variant is invalid, or if `interrupted` is set.
     pub fn new(source: &'s Source, style: Style, interrupted: &AtomicBool) -> Result<Self, Error> {
         with_run(source, None, interrupted, |report| {
-            Ok(Self {
-                source,
-                setup: report.setup(style),
-                outcome: report.result_text(style),
-                example: report.summary(style),
-            })
+            // A script has steps and no times, so a timeline in milliseconds would not show it.
+            let example = if source.scenario.script().is_some() {
+                report.text(Layout::default(), Wording { style, ..Wording::default() })
+            } else {
+                report.summary(style)
+            };
+            Ok(Self { source, setup: report.setup(style), outcome: report.result_text(style), example })
         })
     }
 

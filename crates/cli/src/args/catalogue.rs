@@ -146,7 +146,7 @@ Examples:
 /// Arguments of `new`.
 #[derive(Args, Debug)]
 pub(crate) struct NewArgs {
-    /// Name of the scenario, program or crate in kebab-case, or path of the file to create
+    /// Name of the scenario, program or crate in kebab-case, or path of the file to create (`.steps` for a script)
     #[arg(value_name = "NAME")]
     pub name: OsString,
     /// Create a node program for `anachron test` instead of a scenario

@@ -22,6 +22,8 @@ use nodes::StarterProgram;
 const TEMPLATE: &str = include_str!("new-scenario.json");
 /// The template for `--regions`, with nodes and clients in three regions.
 const REGIONS_TEMPLATE: &str = include_str!("new-regions.json");
+/// The template for a file with the extension `steps`.
+const SCRIPT_TEMPLATE: &str = include_str!("new-script.steps");
 /// The file name of the schema that `--schema` writes next to the scenario.
 const SCHEMA_FILE: &str = "anachron-scenario.schema.json";
 
@@ -39,7 +41,11 @@ pub(crate) fn new(args: &NewArgs, output: &mut Output) -> Result<Exit, CliError>
     }
     let id = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
     let schema = if args.schema { format!("\n  \"$schema\": \"{SCHEMA_FILE}\",") } else { String::new() };
-    let text = scenario_text(args, &id)?.replacen('{', &format!("{{{schema}"), 1);
+    let text = if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("steps")) {
+        script_text(args)?.to_owned()
+    } else {
+        scenario_text(args, &id)?.replacen('{', &format!("{{{schema}"), 1)
+    };
     output.notify_all(Source::parse(&*text)?.overridden_flags(&args.flags.to_flags(), &args.overrides.set));
     create(&path, &text)?;
     let name = source::quote_path(&path, output.style);
@@ -54,6 +60,18 @@ pub(crate) fn new(args: &NewArgs, output: &mut Output) -> Result<Exit, CliError>
     output.text("Use `anachron list --strategies` to see the strategies and their options.\n")?;
     output.json_line(|| jsonl::line("new", json!({ "file": path.display().to_string(), "id": id })))?;
     Ok(Exit::Success)
+}
+
+/// Returns the starter script, unless the arguments describe a timed scenario.
+fn script_text(args: &NewArgs) -> Result<&'static str, CliError> {
+    let has_overrides = !args.overrides.set.is_empty() || !args.overrides.bugs.is_empty();
+    if args.schema || args.regions || has_overrides || args.flags.to_flags() != Flags::default() {
+        return Err(CliError::usage(
+            "these options describe a timed scenario, but a `.steps` file is a script",
+        )
+        .with_hint("omit the options and edit the script, or use the extension `.json`"));
+    }
+    Ok(SCRIPT_TEMPLATE)
 }
 
 /// Returns the template or, if the arguments describe an experiment, its scenario.

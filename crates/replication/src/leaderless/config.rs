@@ -88,7 +88,8 @@ pub enum ReadRepair {
     Never,
     /// Sends the stale replicas the newest versions without waiting for acknowledgement (Dynamo §5).
     Background,
-    /// Responds only once `w` nodes store the result (Cassandra's blocking read repair; ABD's write-back).
+    /// Responds only once `w` nodes store the result (ABD's write-back). Cassandra's blocking read repair differs: it
+    /// repairs only the replicas of the read, only if they disagree, and whatever the level of writes.
     Blocking,
 }
 

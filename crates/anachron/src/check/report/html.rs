@@ -136,7 +136,7 @@ impl Report {
         // The embedded checker decides only linearizability.
         let source = (is_editable && self.guarantee_ruling().is_none())
             .then_some(Source::History { history, options });
-        let size = (history.records.len() as u64, history.clients.len());
+        let size = self.recorded_size();
         self.with_report_input(verdict, shown_operations, |input| write(input, size, self.coverage(), source))
     }
 }

@@ -1,6 +1,7 @@
 //! Renders a report as text: in full, or as one entry in a list of histories.
 
 use anachron_checker::{HistoryVerdict, Limit, SubhistoryVerdict};
+use anachron_history::Note;
 use anachron_report::number::{count, format_elapsed, thousands};
 use anachron_report::text::paragraph;
 use anachron_report::verdict::{footer, split};
@@ -45,7 +46,7 @@ impl Report {
         let (history, isolation) = (self.history(), self.findings.isolation.as_ref());
         let summary = isolation.map(|isolation| abridge(&isolation.summary(self.wording(style)), style));
         let mut out = summary.unwrap_or_default();
-        let clients = count(history.clients.len() as u64, "client");
+        let clients = count(self.recorded_size().1 as u64, "client");
         let format = format!("format {}", self.task.parsed.format_name());
         let format = if self.recorded.is_some() { String::new() } else { format };
         let time = format!("checking took {}", format_elapsed(self.elapsed));
@@ -173,8 +174,19 @@ impl Report {
     }
 
     /// Counts the operations, and those of the file if the history is an excerpt of a large one.
+    /// Returns the numbers of operations and clients, without those that the reader has added for the checker.
+    pub(super) fn recorded_size(&self) -> (u64, usize) {
+        let history = self.history();
+        let added = self.task.parsed.notes.iter().find_map(|note| match *note {
+            Note::SplitPuts { puts, clients } => Some((puts, clients)),
+            _ => None,
+        });
+        let (puts, clients) = added.unwrap_or_default();
+        (history.records.len().saturating_sub(puts) as u64, history.clients.len().saturating_sub(clients))
+    }
+
     fn operations_label(&self) -> String {
-        let shown = self.history().records.len() as u64;
+        let (shown, _) = self.recorded_size();
         match &self.large_file {
             Some(file) => format!("{} of {}", thousands(shown), count(file.size.operations, "operation")),
             None => count(shown, "operation"),
