@@ -300,7 +300,11 @@ impl Source {
         }
         let experiment = self.prepare(&self.scenario, variant);
         let mut experiment = experiment.map_err(|error| {
-            let errors = vec![self.locate(variant, &error.fields(), error.message())];
+            let at_step =
+                anachron_experiment::strategy::Declared::locate_string_list(&self.scenario, &self.text)
+                    .filter(|_| error.fields().is_empty());
+            let errors =
+                vec![at_step.unwrap_or_else(|| self.locate(variant, &error.fields(), error.message()))];
             Error::Invalid { name: self.name.clone(), errors }
         })?;
         self.validate_checks()?;

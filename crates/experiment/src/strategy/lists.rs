@@ -2,16 +2,33 @@
 //!
 //! Their state machine does not know the model, and takes an object for a string if the first value appended to it is one.
 
-use anachron_scenario::{Model, Scenario};
+use anachron_scenario::{Model, Scenario, ScenarioError};
 use anachron_sim::{OperationKind, Workload};
-use anachron_vocabulary::{Operation, Value};
+use anachron_vocabulary::{Operation, Value, VirtualTime};
 
 use super::Declared;
 
 /// Fails if a list may start with a string, so that a read would return a string instead of a list.
 pub(crate) fn validate(declared: Declared, scenario: &Scenario) -> Result<(), String> {
-    if scenario.model != Model::List || declared.built_in_name().is_none() {
-        return Ok(());
+    match refusal(scenario) {
+        Some((_, message)) if declared.built_in_name().is_some() => Err(message),
+        _ => Ok(()),
+    }
+}
+
+impl Declared {
+    /// Returns the built-in strategies' error for a script that starts a list with a string, at that step's line in `text`.
+    pub fn locate_string_list(scenario: &Scenario, text: &str) -> Option<ScenarioError> {
+        let (at, message) = refusal(scenario)?;
+        let line = scenario.script()?.steps.iter().find(|step| step.at == at)?.line;
+        Some(ScenarioError::in_steps(text, line, message))
+    }
+}
+
+/// Returns the time of an append that may start a list with a string, and the error that describes it.
+fn refusal(scenario: &Scenario) -> Option<(VirtualTime, String)> {
+    if scenario.model != Model::List {
+        return None;
     }
     let workloads = || scenario.clients.iter().map(|client| &client.workload);
     let reads = |workload: &Workload| match workload {
@@ -35,13 +52,19 @@ pub(crate) fn validate(declared: Declared, scenario: &Scenario) -> Result<(), St
                 && !workloads().any(appends_earlier)
                 && workloads().any(reads)
             {
-                return Err(format!(
+                let remedy = if scenario.has_steps() {
+                    "add the line `model key-value`"
+                } else {
+                    "set `model` to `key-value`"
+                };
+                let message = format!(
                     "{} appends {text}, but the built-in strategies cannot start a list with a string\n\
-                     hint: append integers, or set `model` to `key-value` to concatenate strings",
+                     hint: append integers, or {remedy} to concatenate strings",
                     client.name
-                ));
+                );
+                return Some((step.at, message));
             }
         }
     }
-    Ok(())
+    None
 }

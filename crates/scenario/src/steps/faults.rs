@@ -60,6 +60,7 @@ impl Compiler<'_> {
         words: &mut Words<'_>,
     ) -> Result<String, LineError> {
         let mut changed = Vec::new();
+        let mut repeated = Vec::new();
         if words.accept_phrase("all nodes") || words.accept("all") {
             // This means the nodes to which the step applies.
             for node in self.all_nodes().map(Endpoint::Node) {
@@ -71,10 +72,15 @@ impl Compiler<'_> {
         } else {
             for name in self.read_names(words, false)? {
                 let target = self.endpoint(name)?;
-                changed.push((target, self.change(keyword, target, name.word)?));
+                // A second crash or pause has no effect. Refusing it would break a script to which an earlier one is added.
+                if self.active.iter().any(|fault| fault.keyword == keyword && fault.target == Some(target)) {
+                    repeated.push(target);
+                } else {
+                    changed.push((target, self.change(keyword, target, name.word)?));
+                }
             }
         }
-        let targets: Vec<Endpoint> = changed.iter().map(|&(target, _)| target).collect();
+        let targets: Vec<Endpoint> = changed.iter().map(|&(target, _)| target).chain(repeated).collect();
         let echo = format!("{keyword} {}", self.echo_endpoints(&targets));
 
         let Some(without) = words.peek(0).filter(|word| word.is("without")) else { return Ok(echo) };
