@@ -72,6 +72,8 @@ enum Request {
     Play(RunParams),
     /// Runs a script of steps.
     Script(script::request::ScriptParams),
+    /// Tries the lines that a menu could add to a script.
+    Offers(script::request::OffersParams),
     /// Returns the scenario that `--chaos` draws for a seed.
     Draw {
         #[serde(flatten)]
@@ -154,6 +156,7 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
             grid::draw(&PreparedRun::new(&run)?, named, generator.as_deref())?
         }
         Request::Script(params) => script::request::run(&params)?,
+        Request::Offers(params) => script::request::try_offers(&params),
         Request::Check(params) => CheckedHistory::new(&params)?.view(params.origin.as_deref()),
         Request::CheckVerdict(params) => CheckedHistory::new(&params)?.verdict(),
         Request::Order(OrderParams { subject: Subject::Run(params), order }) => {

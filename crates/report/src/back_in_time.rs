@@ -93,11 +93,11 @@ impl<'a> Regression<'a> {
 }
 
 impl<'a> ReportInput<'a> {
-    /// Describes how the counterexample's register went back in time for one client, unless that is already shown.
+    /// Finds how the counterexample's register went back in time for one client, unless that is already shown.
     ///
     /// Only simulated runs are searched. A recorded history may be an excerpt, which can lack the writes that
     /// would explain a read.
-    pub(crate) fn back_in_time(&self, style: Style) -> Option<String> {
+    fn further_regression(&self, style: Style) -> Option<Regression<'a>> {
         let explanation = self.explanation.filter(|_| !self.nodes.is_empty())?;
         let anomalous = self.history.record(self.anomalous_operation()?);
         let mut regressions = self.regressions();
@@ -115,7 +115,21 @@ impl<'a> ReportInput<'a> {
         if regression.reads().iter().all(|read| explanation.number(read.id).is_some()) {
             return None;
         }
+        Some(regression)
+    }
 
+    /// Returns the reads that [`Self::back_in_time`] names, in their order.
+    pub(crate) fn named_reads_back_in_time(&self) -> Vec<OperationId> {
+        self.further_regression(Style::default())
+            .iter()
+            .flat_map(Regression::reads)
+            .map(|read| read.id)
+            .collect()
+    }
+
+    /// Describes the reads that go back in time, unless the counterexample already shows them.
+    pub(crate) fn back_in_time(&self, style: Style) -> Option<String> {
+        let regression = self.further_regression(style)?;
         let name = |text: &str| truncate(&escape(text, style), MAX_COLUMNS, style);
         let value = |read: &Read<'_>| {
             let value = if self.has_script() { &script_value(read.value) } else { read.value };

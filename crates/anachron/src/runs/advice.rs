@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anachron_experiment::catalogue::check_expectations;
+use anachron_page::ScenarioRun;
 use anachron_scenario::{ExpectedVerdict, Strategy, Variant};
-use anachron_vocabulary::Outcome;
 
 use super::{Report, Runner, Status};
 use crate::check::{Limits, VerdictKind};
@@ -21,9 +21,6 @@ pub const MAX_OTHER_VARIANTS: usize = 20;
 
 /// The maximum number of variants to suggest.
 const MAX_SUGGESTIONS: usize = 2;
-
-/// The strategies that are tried as fixes for a script, in order of preference.
-const SUGGESTED_STRATEGIES: [&str; 3] = ["raft", "abd", "total-order"];
 
 /// Variants that have been seen to do what `purpose` says.
 #[derive(Debug)]
@@ -55,7 +52,8 @@ impl<'a> Report<'a> {
             self.run_variant(variant, seed).is_some_and(|other| {
                 other.run.is_linearizable()
                     && other.status() == Status::Pass
-                    && (!self.source().scenario.has_steps() || self.is_served_by(&other))
+                    && (!self.source().scenario.has_steps()
+                        || self.scenario_run().is_served_by(other.run.history()))
                     && (verdict == VerdictKind::NotLinearizable || other.meets_expectations())
             })
         };
@@ -72,30 +70,12 @@ impl<'a> Report<'a> {
     /// Suggests a strategy that has been seen to prevent a script's violation.
     #[doc(hidden)]
     pub fn strategy_to_try(&self) -> Option<&'static str> {
-        SUGGESTED_STRATEGIES.into_iter().find(|name| {
+        ScenarioRun::SUGGESTED_STRATEGIES.into_iter().find(|name| {
             let variant = Variant::new(name, Strategy::named(name));
             let other = self.run_variant(&variant, variant.seed);
-            other.is_some_and(|other| other.status() == Status::Pass && self.is_served_by(&other))
-        })
-    }
-
-    /// Returns whether another run of this script completes the operation that went wrong here, and refuses no read. A run that
-    /// passes without doing so has avoided the question. If no single operation is at fault, all that succeeded here must complete.
-    fn is_served_by(&self, other: &Report<'_>) -> bool {
-        let wrong = self.report_input().marks().wrong;
-        // A step has the same time in every run.
-        let (ours, theirs) = (self.run.history(), other.run.history());
-        ours.iter().all(|(id, record)| {
-            let counterpart = theirs
-                .records
-                .iter()
-                .find(|other| (other.client, other.call) == (record.client, record.call));
-            let is_required = wrong.map_or(matches!(record.outcome, Outcome::Ok(_)), |wrong| wrong == id);
-            match counterpart.map(|other| &other.outcome) {
-                Some(Outcome::Ok(_)) => true,
-                Some(Outcome::Failed) if record.operation.is_read() => false,
-                _ => !is_required,
-            }
+            other.is_some_and(|other| {
+                other.status() == Status::Pass && self.scenario_run().is_served_by(other.run.history())
+            })
         })
     }
 

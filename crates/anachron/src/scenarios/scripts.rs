@@ -12,8 +12,9 @@ macro_rules! scripts {
 
 /// The lecture's examples, in its order.
 pub(crate) const LECTURE_SCRIPTS: &[BuiltIn] = scripts! {
-    "lecture-2-lock" "lecture-3-leadership" "lecture-4-log" "lecture-4-concurrent-writes" "lecture-5-version-vectors"
-    "lecture-5-lamport-clocks" "lecture-6-one-five-one" "lecture-7-failover" "lecture-8-total-order"
+    "lecture-2-lock" "lecture-3-leadership" "lecture-4-log" "lecture-4-concurrent-writes" "lecture-5-clock-skew"
+    "lecture-5-version-vectors" "lecture-5-siblings" "lecture-5-lamport-clocks" "lecture-6-one-five-one" "lecture-7-failover"
+    "lecture-8-total-order"
 };
 
 pub(super) const OTHER_SCRIPTS: &[BuiltIn] = scripts! {

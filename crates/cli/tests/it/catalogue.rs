@@ -85,7 +85,7 @@ fn filter_runs_what_it_lists() {
     // A file of the user's own does not stand in for a built-in script.
     let dir = TestDir::new();
     dir.write("lecture-2-lock.steps", "not a script");
-    for (filter, count) in [("lecture", 9), ("Transactions", 3), ("lecture-7-failover", 1)] {
+    for (filter, count) in [("lecture", 11), ("Transactions", 3), ("lecture-7-failover", 1)] {
         let listed = scenario_ids(&dir.anachron(&format!("list {filter} --output jsonl")).run(), "id");
         let output =
             dir.anachron(&format!("catalogue {filter} --max-seeds 0 --output jsonl")).run().assert_code(0);

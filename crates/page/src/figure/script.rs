@@ -8,14 +8,17 @@ mod slides;
 mod table;
 mod walls;
 
-use anachron_report::script::diagram::{Diagram, Frame};
+use std::collections::BTreeSet;
+
+use anachron_report::script::diagram::{Diagram, Frame, HistoryLine};
 use anachron_report::walkthrough::{Walkthrough, WalkthroughStep};
+use anachron_trace::{StepFinding, StepProblem};
+use anachron_vocabulary::VirtualDuration;
 use serde_json::{Value as Json, json};
 
 use super::canvas::{Canvas, DIM, INK, MARGIN, Text, tone_colour};
 use crate::result_text::explanation;
 use block::{Block, Layout, scalar};
-use slides::Slide;
 
 /// The widths of a column whose steps are written beside the lanes, and of that text.
 const WIDE: f64 = 820.0;
@@ -36,11 +39,37 @@ pub struct ScriptFigure {
     /// The strategy, with its options and injected bugs.
     pub(crate) strategy: String,
     pub(crate) diagram: Diagram,
+    /// The script's own words for the start, for each step and for the verdict, as far as they describe this run.
+    pub(crate) captions: Vec<String>,
+    /// How many nanoseconds each node's clock is ahead, at the start and after each step.
+    pub(crate) skews: Vec<Vec<i64>>,
     /// What the browser needs to edit the script.
     pub(crate) source: Json,
 }
 
 impl ScriptFigure {
+    /// Removes the captions from the first step on that has not gone as the script states, since they describe another run.
+    pub fn withdraw_captions(&mut self, findings: &BTreeSet<StepFinding>) {
+        if let Some(first) =
+            findings.iter().find(|finding| matches!(finding.problem, StepProblem::Differs { .. }))
+        {
+            self.captions.truncate(first.step);
+        }
+    }
+
+    /// Returns the lines of a view's cause, each after the number of its step.
+    fn cause(&self, view: &Json) -> Vec<String> {
+        let lines = view["cause"].as_array().into_iter().flatten().map(|line| {
+            let text = line["text"].as_str().unwrap_or_default();
+            let Some(at) = line["at"].as_u64() else { return text.to_owned() };
+            match self.diagram.walkthrough.all.partition_point(|step| step.to.0 < at) {
+                0 => format!("At the start: {text}"),
+                step => format!("Step {step}: {text}"),
+            }
+        });
+        if view["verdict"] == "not-linearizable" { lines.collect() } else { Vec::new() }
+    }
+
     /// Replaces the steps of a generated walkthrough with those of the script, followed by one for the verdict.
     pub(crate) fn replace_steps(&self, generated: &mut Walkthrough, is_violation: bool) {
         let Walkthrough { all, drawn, operations, keepers, .. } = self.diagram.walkthrough.clone();
@@ -82,33 +111,13 @@ impl ScriptFigure {
             "wide": wide.alone("The steps and their messages"),
             "narrow": narrow.alone("The steps and their messages"),
             "accounts": accounts,
+            "captions": self.captions,
+            "history": diagram.history.iter().map(|line| json!([line.text, tone(line)])).collect::<Json>(),
+            "cause": self.cause(view),
+            "skews": self.skews.iter().map(|skews| skews.iter().copied().map(skew_text).collect::<Json>()).collect::<Json>(),
             "proposals": diagram.frames.iter().map(proposals).collect::<Vec<_>>(),
             "source": self.source,
         });
-    }
-
-    /// Draws a slide for the start, for each step and for the verdict. `view` is the data of the run's view.
-    pub(crate) fn slides(&self, view: &Json) -> Vec<String> {
-        let frames = &self.diagram.frames;
-        let strategy = format!("Strategy: {}", self.strategy);
-        let explanation = explanation(view);
-        let status = view["status"].as_str().unwrap_or_default();
-        let remarks = view["remarks"].as_array().into_iter().flatten().filter_map(Json::as_str);
-
-        let mut all = vec![Slide {
-            title: frames[0].line.clone(),
-            sentences: vec![&self.title, &strategy],
-            ..Slide::of_step(0, &frames[0])
-        }];
-        all.extend(frames.iter().enumerate().skip(1).map(|(number, frame)| Slide::of_step(number, frame)));
-        all.push(Slide {
-            title: status.to_owned(),
-            sentences: std::iter::once(&*explanation).chain(remarks).collect(),
-            is_failure: view["verdict"] == "not-linearizable",
-            frame: frames.len() - 1,
-            shows_messages: false,
-        });
-        slides::draw(&self.diagram, &all)
     }
 
     /// Returns the steps in the columns that need the smallest slide, widened to fill it.
@@ -147,6 +156,25 @@ impl ScriptFigure {
         }
         let title = if self.title.is_empty() { status } else { &self.title };
         canvas.finish_with_width(title, best.width() + 2.0 * MARGIN, y + MARGIN)
+    }
+}
+
+/// Returns the highlight of an operation in the history.
+fn tone(line: &HistoryLine) -> &'static str {
+    match (line.is_anomalous, line.is_named_read) {
+        (true, _) => "got",
+        (false, true) => "want",
+        (false, false) => "",
+    }
+}
+
+/// Describes a clock that is some nanoseconds ahead. Empty if it is right.
+fn skew_text(skew: i64) -> String {
+    let direction = if skew < 0 { "behind" } else { "ahead" };
+    if skew == 0 {
+        String::new()
+    } else {
+        format!("clock {} {direction}", VirtualDuration(skew.unsigned_abs()))
     }
 }
 

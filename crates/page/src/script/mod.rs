@@ -1,6 +1,8 @@
 //! The text and the figure of a script's run, which the terminal and the browser share.
 
+mod comments;
 mod comparison;
+mod fix;
 pub(crate) mod request;
 mod source;
 
@@ -10,6 +12,7 @@ use anachron_report::script::{StepAccount, StrategyTraits, events_text};
 use anachron_report::text::paragraph;
 use anachron_report::{Cause, Style};
 use anachron_scenario::{Script, Strategy};
+use anachron_vocabulary::VirtualTime;
 
 use crate::{ScenarioRun, ScriptFigure, node_names};
 
@@ -40,11 +43,21 @@ impl ScenarioRun<'_> {
     /// Returns the figure of this run of a script, whose steps have the given accounts.
     #[doc(hidden)]
     pub fn script_figure(&self, script: &Script, accounts: &[StepAccount]) -> ScriptFigure {
+        let (lines, _) = self.scenario.script_lines();
+        let is_own = source::is_own_strategy(&lines, &self.variant.strategy);
+        let ends = script.steps.iter().map(|step| step.end);
         ScriptFigure {
+            // The comments describe the run under the script's own strategy.
+            captions: if is_own { comments::captions(&lines, script) } else { Vec::new() },
+            skews: [VirtualTime::ZERO]
+                .into_iter()
+                .chain(ends)
+                .map(|end| self.scenario.clock_skews_before(end))
+                .collect(),
             title: self.scenario.title.clone(),
             strategy: strategy_line(&self.variant.strategy),
             diagram: self.report_input(&node_names(&self.scenario.cluster)).diagram(script, accounts),
-            source: source::json(self.scenario, script, &self.variant.strategy),
+            source: source::json(self.scenario, script, (!is_own).then_some(&self.variant.strategy)),
         }
     }
 }

@@ -7,14 +7,14 @@
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::Explanation;
 use anachron_experiment::assess::AssessedRun;
-use anachron_experiment::strategy::built_in_strategies;
+use anachron_experiment::strategy::{Declared, built_in_strategies};
 use anachron_experiment::{Coverage, Experiment, RunResult};
 use anachron_report::Style;
 use anachron_report::notice::{Account, Level};
 use anachron_report::script::{add_findings, qualification, steps_text};
 use anachron_report::text::paragraph;
 use anachron_scenario::{Scenario, ScenarioError, Script, Strategy, Variant};
-use anachron_trace::Event;
+use anachron_trace::{Event, StepProblem};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -30,6 +30,15 @@ pub(crate) struct ScriptParams {
     strategy: String,
     /// The number of columns that the text may take.
     width: Option<usize>,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct OffersParams {
+    /// The script with each of the offered lines.
+    texts: Vec<String>,
+    strategy: String,
+    /// The number of the step that each line adds.
+    step: usize,
 }
 
 /// A script's run under one strategy.
@@ -52,7 +61,11 @@ impl FinishedRun {
             variant.strategy = resolved;
         }
         let mut experiment = Experiment::new(scenario, &variant).map_err(|error| {
-            describe(&ScenarioError::in_variant(text, 0, &error.fields(), error.message()))
+            let at_step = Declared::locate_string_list(scenario, text).filter(|_| error.fields().is_empty());
+            describe(
+                &at_step
+                    .unwrap_or_else(|| ScenarioError::in_variant(text, 0, &error.fields(), error.message())),
+            )
         })?;
         experiment.world.step_limit = MAX_STEPS;
         if !has_own_strategy {
@@ -89,18 +102,66 @@ fn describe(error: &ScenarioError) -> String {
     format!("line {}, column {}: {}", error.line, error.column, error.message)
 }
 
-/// Returns what each step did, and the run's report.
-pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Result<Json, String> {
-    let scenario = &Scenario::parse(text)
+fn variant_named(strategy: &str) -> Variant {
+    Variant::new(strategy, Strategy::named(strategy))
+}
+
+fn parse(text: &str) -> Result<(Scenario, Script), String> {
+    // A text without a word would be taken for an empty JSON file.
+    let is_empty = text.lines().map(str::trim).all(|line| line.is_empty() || line.starts_with("//"));
+    let scenario = Scenario::parse(if is_empty { "#" } else { text })
         .map_err(|errors| errors.iter().map(describe).collect::<Vec<_>>().join("\n"))?;
-    let script = &scenario.script().ok_or("this is a timed scenario\nhint: open it on the Check page")?;
+    let script = scenario.script().ok_or("this is a timed scenario\nhint: open it on the Check page")?;
     if scenario.cluster.nodes.len() > MAX_NODES {
         return Err(format!("the browser runs at most {MAX_NODES} nodes\nhint: use `anachron run`"));
     }
+    Ok((scenario, script))
+}
 
+/// Returns for each text whether it runs, and whether its new step has an effect.
+pub(crate) fn try_offers(OffersParams { texts, strategy, step }: &OffersParams) -> Json {
+    texts.iter().map(|text| has_effect(text, strategy, *step) == Ok(true)).collect()
+}
+
+fn has_effect(text: &str, strategy: &str, step: usize) -> Result<bool, String> {
+    let (scenario, script) = parse(text)?;
+    let variant = if strategy.is_empty() { scenario.variants[0].clone() } else { variant_named(strategy) };
+    let run = FinishedRun::new(&scenario, variant, text)?;
+
+    // A fault that no later step notices yet is still of use, because the user may add such a step next.
+    let added = script.steps.get(step.wrapping_sub(1)).ok_or("the script has no such step")?;
+    let starts_fault = scenario.faults.iter().any(|fault| fault.at == added.at);
+    let is_idle = run.account.step_findings().iter().any(|finding| {
+        finding.step == step && matches!(finding.problem, StepProblem::Unstated { is_idle: true, .. })
+    });
+    Ok(starts_fault || !is_idle)
+}
+
+/// Returns a strategy under which a replay of a failing run passes.
+fn find_fix(run: &ScenarioRun<'_>, text: &str) -> Option<&'static str> {
+    run.explanation?;
+    ScenarioRun::SUGGESTED_STRATEGIES.into_iter().find(|name| {
+        FinishedRun::new(run.scenario, variant_named(name), text).is_ok_and(|other| {
+            other.result.verdict_kind() == VerdictKind::Linearizable
+                && other.result.failures().is_empty()
+                && run.is_served_by(&other.result.run.history)
+        })
+    })
+}
+
+/// Returns the built-in strategies that accept the script's nodes and operations.
+fn usable_strategies(scenario: &Scenario) -> Vec<&'static str> {
+    let names = built_in_strategies().iter().map(|entry| entry.name);
+    names.filter(|name| Experiment::new(scenario, &variant_named(name)).is_ok()).collect()
+}
+
+/// Returns what each step did, and the run's report.
+pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Result<Json, String> {
+    let (scenario, script) = &parse(text)?;
     let original = FinishedRun::new(scenario, scenario.variants[0].clone(), text)?;
-    let variant = Variant::new(strategy, Strategy::named(strategy));
-    let other = (!strategy.is_empty()).then(|| FinishedRun::new(scenario, variant, text)).transpose()?;
+    let other = (!strategy.is_empty())
+        .then(|| FinishedRun::new(scenario, variant_named(strategy), text))
+        .transpose()?;
     let shown = other.as_ref().unwrap_or(&original);
 
     let (run, nodes) = (shown.scenario_run(scenario), node_names(&scenario.cluster));
@@ -110,12 +171,17 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
     coverage.cause = run.cause(&view.telling, &shown.experiment, true, Style::default());
     let mut accounts = run.step_accounts(&shown.experiment, script, style);
     add_findings(&mut accounts, script, shown.account.step_findings(), None, style);
-    coverage.script = Some(run.script_figure(script, &accounts));
+    let mut script_figure = run.script_figure(script, &accounts);
+    script_figure.withdraw_captions(shown.account.step_findings());
+    coverage.script = Some(script_figure);
 
     let mut sections =
         vec![steps_text(&accounts, style) + &run.cause_text(script, coverage.cause.as_ref(), style)];
     let mut remarks = String::new();
     if shown.variant.strategy != original.variant.strategy {
+        let entry = built_in_strategies().iter().find(|entry| entry.name == shown.variant.strategy.name);
+        remarks
+            .extend(entry.map(|entry| paragraph("", &format!("{}: {}.", entry.name, entry.summary), style)));
         let original = (&original.scenario_run(scenario), &original.experiment);
         remarks += &run.comparison_text(&shown.experiment, original, script, style);
     }
@@ -146,14 +212,21 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
     let mut figure = Vec::new();
     let page = Page { title: scenario.title.clone(), views: vec![view], open: 0, source: None };
     page.write_figure_with(&[coverage], &mut figure).map_err(|error| error.to_string())?;
-    Ok(json!({ "verdict": verdict, "text": sections.join("\n"), "figure": String::from_utf8_lossy(&figure) }))
+    Ok(json!({
+        "verdict": verdict,
+        "text": sections.join("\n"),
+        "figure": String::from_utf8_lossy(&figure),
+        "fix": find_fix(&run, text),
+        "strategies": usable_strategies(scenario),
+    }))
 }
 
 /// Returns the verdict, and a sentence that says what is wrong, if anything is. `doubt` qualifies a pass.
 fn verdict(run: &ScenarioRun<'_>, view: &View<'_>, script: &Script, doubt: Option<&str>) -> (String, String) {
     let history = &run.trial.run.history;
     if let Some(explanation) = run.explanation {
-        let finding = view.telling.violation_sentence();
+        let later = view.telling.later_back_in_time(Style::default()).unwrap_or_default();
+        let finding = format!("{} {later}", view.telling.violation_sentence());
         return (violation_headline(explanation), finding);
     }
     if let Some(failure) = run.failure() {

@@ -7,11 +7,12 @@
 //!                               │    [logs X=10]
 //! ```
 
+mod history;
 mod stage;
 
 use anachron_node::{Datum, Property};
 use anachron_trace::{Endpoint, Loss};
-use anachron_vocabulary::{ClientId, OperationId, Value, VirtualTime};
+use anachron_vocabulary::{ClientId, Value, VirtualTime};
 use anachron_world::script::{Script, StepAction};
 
 use super::rejections::term_of;
@@ -21,6 +22,7 @@ use crate::phrases::{Phrases, list};
 use crate::trace_index::{Delivery, Message, grants_vote};
 use crate::walkthrough::Walkthrough;
 use crate::{ReportInput, Style};
+pub use history::HistoryLine;
 
 /// The number of arrows above which a step only counts its messages. A wait has fewer, because it can have thousands.
 const MAX_ARROWS: usize = 30;
@@ -39,6 +41,8 @@ pub struct Diagram {
     pub clients: usize,
     /// The state before the first step, followed by a frame for each step.
     pub frames: Vec<Frame>,
+    /// The clients' operations, in the order of their IDs.
+    pub history: Vec<HistoryLine>,
     /// The same frames as the steps of an animation.
     pub walkthrough: Walkthrough,
 }
@@ -51,12 +55,14 @@ pub struct Frame {
     pub line: String,
     /// The sentences that say what the step did.
     pub account: Vec<String>,
-    /// Whether the step's operation is the one whose result cannot be explained.
+    /// Whether the result of the step's operation cannot be explained, or goes back in time.
     pub is_anomalous: bool,
     /// The messages, in causal order.
     pub arrows: Vec<Arrow>,
     /// A sentence that names the messages without an arrow, or an empty string.
     pub omitted: String,
+    /// The messages of earlier steps that are still in flight after this one.
+    pub waiting: Vec<Arrow>,
     /// How the step has changed each lane's node.
     pub changes: Vec<Vec<String>>,
     /// The types of the messages between nodes, in the order of their first use.
@@ -145,13 +151,23 @@ impl ReportInput<'_> {
         let intervals: Vec<Interval<'_>> =
             script.steps.iter().map(|step| Interval { phrases, trace, script, step, traits }).collect();
 
-        let wrong = self.marks().wrong;
+        let history = self.history_lines(&phrases, script);
         let mut frames = vec![self.first_frame(&phrases, script, start)];
-        frames
-            .extend(intervals.iter().zip(accounts).map(|(interval, account)| interval.frame(account, wrong)));
+        frames.extend(
+            intervals.iter().zip(accounts).map(|(interval, account)| interval.frame(account, &history)),
+        );
+
+        // Beside `1:X=5`, a bare term would look like a value. Given logs have only terms, as in the Raft paper.
+        let cells =
+            frames.iter_mut().flat_map(|frame| &mut frame.table.nodes).flat_map(|node| &mut node.cells);
+        for cell in cells.flatten() {
+            if script.start.is_none() && cell.term > 0 && !cell.has_operation && !cell.is_proposal {
+                cell.text += ":no-op";
+            }
+        }
 
         let walkthrough = stage::walkthrough(trace, start, &intervals, &frames);
-        Diagram { lanes, clients, frames, walkthrough }
+        Diagram { lanes, clients, frames, history, walkthrough }
     }
 
     /// Returns the frame of the start. It has only what the script has given, and what tells the nodes apart.
@@ -214,16 +230,17 @@ fn state(phrases: &Phrases<'_>, at: VirtualTime) -> Frame {
 }
 
 impl<'a> Interval<'a> {
-    fn frame(&self, account: &StepAccount, wrong: Option<OperationId>) -> Frame {
+    fn frame(&self, account: &StepAccount, history: &[HistoryLine]) -> Frame {
         let mut frame = state(&self.phrases, self.after());
         frame.line.clone_from(&account.text);
         frame.account.clone_from(&account.details);
         if !account.clauses.is_empty() {
             frame.account.insert(0, account.clauses.join("; "));
         }
-        frame.is_anomalous = self.operation().is_some_and(|(id, _)| wrong == Some(id));
+        frame.is_anomalous = self.operation().is_some_and(|(id, _)| history[id.index()].is_anomalous);
         frame.shows_table = self.step.action == StepAction::Show;
         (frame.arrows, frame.omitted) = self.arrows();
+        frame.waiting = self.waiting_arrows();
         for kind in self
             .sent()
             .iter()
@@ -297,6 +314,21 @@ impl<'a> Interval<'a> {
         let kinds: Vec<String> = omitted.iter().map(|(kind, total)| format!("{total} {kind}")).collect();
         let sentence = if kinds.is_empty() { String::new() } else { format!("Not drawn: {}", list(&kinds)) };
         (arrows.into_iter().map(|(_, arrow)| arrow).collect(), sentence)
+    }
+
+    /// Returns the arrows of the latest messages that earlier steps have sent, and that this step leaves in flight.
+    fn waiting_arrows(&self) -> Vec<Arrow> {
+        let all = &self.trace.messages.all;
+        let earlier = all[..all.partition_point(|message| message.sent < self.step.at)].iter().rev();
+        let waiting = earlier.filter(|message| message.ended() > self.after() && message.from != message.to);
+
+        let mut arrows: Vec<Arrow> = Vec::new();
+        for arrow in waiting.take(MAX_ARROWS).filter_map(|message| self.arrow(message, false)) {
+            if !arrows.iter_mut().any(|other| other.absorb(&arrow)) {
+                arrows.insert(0, arrow);
+            }
+        }
+        arrows
     }
 
     /// Returns whether a message only keeps the cluster running, as heartbeats and the renewals of a lease do.

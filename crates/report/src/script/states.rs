@@ -204,6 +204,8 @@ pub struct Cell {
     pub term: u64,
     /// Whether the node has accepted the entry, and does not know it to be chosen.
     pub is_proposal: bool,
+    /// Whether the entry has a client's operation.
+    pub has_operation: bool,
 }
 
 impl StateTable {
@@ -244,7 +246,12 @@ impl Cell {
         let entry = chosen.or_else(|| facts.get(&Property::Accepted(index)))?;
         let text = if chosen.is_some() { cell(phrases, entry) } else { accepted_cell(phrases, entry) };
         let term = if let Datum::Entry(entry) = entry { entry.term } else { 0 };
-        Some(Self { text, term, is_proposal: chosen.is_none() })
+        Some(Self {
+            text,
+            term,
+            is_proposal: chosen.is_none(),
+            has_operation: record_in(phrases, entry).is_some(),
+        })
     }
 }
 

@@ -123,7 +123,9 @@ fn make_entry(input: &ReportInput<'_>, id: OperationId, form: OperationForm) -> 
 /// operations may matter, so this includes all of the object's operations that did not fail and were called
 /// no later than the counterexample's last return.
 fn collect_entries(input: &ReportInput<'_>, key: Key, counterexample: &Counterexample) -> Vec<Entry> {
-    if counterexample.start == Start::Initial {
+    // A read of siblings is a counterexample on its own. Without the script's writes, it would seem to follow the initial state.
+    let lacks_writes = input.has_script() && counterexample.operations.len() == 1;
+    if counterexample.start == Start::Initial && !lacks_writes {
         return counterexample
             .operations
             .iter()

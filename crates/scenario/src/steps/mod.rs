@@ -27,8 +27,9 @@ mod sentence;
 mod setup;
 mod words;
 
-use anachron_world::OperationKind;
+use anachron_vocabulary::VirtualTime;
 use anachron_world::script::Script;
+use anachron_world::{Fault, OperationKind};
 use serde_json::{Value as Json, json};
 
 use self::compile::{Compiler, Element};
@@ -357,6 +358,18 @@ impl Scenario {
         let lines = self.step_lines().unwrap_or_default();
         let compiler = Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes);
         compiler.clients.into_iter().map(|client| client.typed).collect()
+    }
+
+    /// Returns by how many nanoseconds the clock steps before `end` have set each node's wall clock ahead.
+    pub fn clock_skews_before(&self, end: VirtualTime) -> Vec<i64> {
+        let mut skews = vec![0_i64; self.cluster.nodes.len()];
+        let faults = self.faults.iter().filter(|scheduled| scheduled.at < end);
+        for part in faults.flat_map(|scheduled| scheduled.fault.parts()) {
+            if let Fault::ClockStep { node, by } = part {
+                skews[node.index()] = skews[node.index()].saturating_add(*by);
+            }
+        }
+        skews
     }
 
     /// Checks that nothing has been added to or removed from what the steps schedule, as a generator or a shrinker would.

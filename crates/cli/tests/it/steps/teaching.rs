@@ -40,7 +40,7 @@ fn every_shipped_script_is_built_in() {
 #[test]
 fn course_lists_the_lectures_scripts_in_its_order() {
     let ids = listed_scripts("course");
-    assert_eq!(ids.len(), 9);
+    assert_eq!(ids.len(), 11);
     assert!(ids.is_sorted_by_key(|id| id["lecture-".len()..][..1].to_owned()), "{ids:?}");
     assert_eq!(ids[2..4], ["lecture-4-log", "lecture-4-concurrent-writes"]);
 }
@@ -73,6 +73,69 @@ fn slides_cover_the_start_each_step_and_the_verdict() {
 
     dir.anachron("run lamport-1-5-1 --slides timed").run().assert_code(2).assert_stderr_has("needs a script");
     assert!(!dir.path().join("timed").exists());
+}
+
+/// Returns the words on a slide, in the order in which they are drawn.
+fn words_on(dir: &TestDir, slide: &str) -> String {
+    let svg = dir.read(format!("deck/{slide}.svg").as_str());
+    let texts = svg.lines().filter_map(|line| Some(line.strip_suffix("</text>")?.split_once('>')?.1));
+    texts.collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn slides_keep_earlier_steps_and_end_with_the_history_and_the_cause() {
+    let dir = TestDir::new();
+    dir.anachron("run lecture-7-failover --slides deck").run().assert_code(1);
+
+    assert!(!words_on(&dir, "step-01").contains("write 10"));
+    for slide in ["step-02", "step-03", "step-04", "step-05", "verdict"] {
+        let words = words_on(&dir, slide);
+        assert!(words.contains("write 5") && words.contains("X=10 (in flight)"), "{slide}: {words}");
+    }
+    assert!(words_on(&dir, "step-04").contains("2:no-op"));
+
+    let verdict = words_on(&dir, "verdict");
+    for phrase in ["Step 5: B reads 5 (op3) ✗", "Step 4: an operator promoted n2", "down"] {
+        assert!(verdict.contains(phrase), "{verdict}");
+    }
+}
+
+#[test]
+fn slides_have_no_shell_syntax() {
+    for id in ["lecture-5-lamport-clocks", "lecture-5-siblings", "lecture-6-one-five-one"] {
+        let dir = TestDir::new();
+        dir.anachron(&format!("run {id} --slides deck")).run();
+        let words = words_on(&dir, "verdict");
+        assert!(words.contains("History") && !words.contains('`') && !words.contains("anachron"), "{words}");
+    }
+}
+
+#[test]
+fn comment_is_a_caption_only_under_the_scripts_own_strategy() {
+    let script =
+        "# Title\nstrategy version-vectors\n# First\n# words.\nA writes X=1\nB reads X\n# Last words.";
+    for (options, has_captions) in [("", true), ("--strategy raft", false)] {
+        let dir = TestDir::new();
+        dir.write("test.steps", script).anachron(&format!("run test.steps --slides deck {options}")).run();
+
+        assert_eq!(words_on(&dir, "step-01").contains("First words."), has_captions);
+        assert_eq!(words_on(&dir, "verdict").contains("Last words."), has_captions);
+        assert!(!words_on(&dir, "step-02").contains("words."));
+    }
+}
+
+#[test]
+fn second_crash_is_a_step_without_effect() {
+    run("A writes X=1\ncrash n1\ncrash n1: has no effect\nrestart n1", "").assert_code(0);
+    run("A writes X=1\ncrash n1\ncrash n1", "--strict").assert_code(5).assert_stderr_has("step 3");
+}
+
+#[test]
+fn list_of_words_is_refused_at_its_line_with_a_line_that_works() {
+    let steps = "A appends first to topic\nB reads topic";
+    let output = run(format!("# Title\n{steps}"), "").assert_code(2);
+    output.assert_stderr_has(":2:1").assert_stderr_has("add the line `model key-value`");
+    run(format!("model key-value\n{steps}"), "").assert_code(0);
 }
 
 #[test]

@@ -2,6 +2,8 @@
 
 use anachron_report::script::diagram::{Arrow, Condition, Diagram, Fate, Frame};
 
+mod growth;
+
 use super::table;
 use super::walls::Walls;
 use crate::figure::canvas::{
@@ -91,43 +93,18 @@ impl<'a> Layout<'a> {
             table::draw(&mut block.canvas, &frame.table, [self.gutter + 4.0, self.width], top + 2.0)
                 .max(text_bottom)
         } else {
-            self.lanes(&mut block.canvas, number, top, text_bottom)
+            self.lanes(&mut block.canvas, number, frame, top, text_bottom)
         };
         block
     }
 
-    /// Draws the lanes of a slide as they are after a step. The arrows that do not fit in `height` are counted.
-    pub(super) fn slide(&self, number: usize, shows_messages: bool, height: f64) -> Canvas {
-        let frame = &self.diagram.frames[number];
-        let walls = Walls::new(self.diagram, frame);
-        let mut canvas = Canvas::default();
-        self.walls(&mut canvas, &walls, [0.0, height]);
-        for (lane, &condition) in frame.conditions.iter().enumerate() {
-            self.lane(&mut canvas, lane, [0.0, height], condition);
-        }
-
-        let top = self.note(&mut canvas, &walls.others, 2.0) + 2.0;
-        if shows_messages {
-            let mut attempts = (0..=frame.arrows.len()).rev().map(|count| self.messages(frame, count));
-            let fitting = attempts.find(|block| top + block.height <= height);
-            canvas.insert(&fitting.unwrap_or_default().canvas, [0.0, top]);
-        }
-        canvas
-    }
-
-    /// Draws the first `count` arrows of a step, and says what is left out.
-    pub(super) fn messages(&self, frame: &Frame, count: usize) -> Block {
+    /// Draws the arrows of a step, and says what is left out.
+    fn messages(&self, frame: &Frame) -> Block {
         let mut canvas = Canvas::default();
         let walls = Walls::new(self.diagram, frame);
         let mut y = 0.0;
-        for arrow in &frame.arrows[..count] {
+        for arrow in &frame.arrows {
             y = self.arrow(&mut canvas, arrow, &walls, y);
-        }
-
-        let rest = frame.arrows[count..].iter().map(|arrow| arrow.senders.len() * arrow.receivers.len());
-        let rest: usize = rest.sum();
-        if rest > 0 {
-            y = self.note(&mut canvas, &format!("Later messages that do not fit: {rest}"), y + 2.0);
         }
         let height = self.note(&mut canvas, &frame.omitted, y + 2.0);
         Block { canvas, height }
@@ -162,9 +139,8 @@ impl<'a> Layout<'a> {
     }
 
     /// Draws the lanes from `top` to at least `min_bottom`, with a step's messages and changes, and returns their bottom.
-    fn lanes(&self, canvas: &mut Canvas, number: usize, top: f64, min_bottom: f64) -> f64 {
-        let frame = &self.diagram.frames[number];
-        let messages = self.messages(frame, frame.arrows.len());
+    fn lanes(&self, canvas: &mut Canvas, number: usize, frame: &Frame, top: f64, min_bottom: f64) -> f64 {
+        let messages = self.messages(frame);
         let mut contents = Canvas::default();
         contents.insert(&messages.canvas, [0.0, top + 2.0]);
         let mut y = top + 2.0 + messages.height;
@@ -193,7 +169,7 @@ impl<'a> Layout<'a> {
             _ if top >= bottom => {}
             Condition::Leading => canvas.rectangle([x - 2.5, x + 2.5], [top, bottom], LEADER),
             Condition::Running => canvas.line([x, top], [x, bottom], FAINT, false),
-            Condition::Stopped => canvas.line([x, top], [x, bottom], SHADE, true),
+            Condition::Stopped => canvas.line([x, top], [x, bottom], tone_colour("got"), true),
         }
     }
 
