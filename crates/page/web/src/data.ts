@@ -415,8 +415,6 @@ export interface ScriptSource {
   replacement: string[];
   /** The name by which a line refers to each client. */
   clients: string[];
-  /** The names of the built-in strategies. */
-  strategies: string[];
 }
 
 /** The run of a script, with a drawing of all its steps. */
@@ -428,6 +426,14 @@ export interface ScriptRun extends Drawing {
   slide: string;
   /** The sentences below each step of `View.stage`: the start, the steps of the script, and the verdict. */
   accounts: string[][];
+  /** The script's own words for those steps, as far as they describe this run. */
+  captions: string[];
+  /** The description and the highlight of each operation. */
+  history: [string, Tone][];
+  /** The events that led to a violation, each with its step. */
+  cause: string[];
+  /** How far each node's clock is off, such as `clock 5 s ahead`, at the start and after each step. */
+  skews: string[][];
   /** What each node has accepted but does not know to be chosen, at the start and after each step. */
   proposals: string[][][];
   source: ScriptSource;

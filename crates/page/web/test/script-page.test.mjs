@@ -1,7 +1,7 @@
 // Tests the Script page as a clone of the repository serves it, with nothing built.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -23,8 +23,8 @@ after(async () => {
   rmSync(directory, { recursive: true });
 });
 
-/** Opens the page. `requests` collects the paths that it loads, and `close` fails if it has logged an error. */
-async function openPage({ width = 1366, hash = "" } = {}) {
+/** Opens the page at an example. `requests` collects the paths that it loads, and `close` fails if it has logged an error. */
+async function openPage({ width = 1366, hash = "", example = hash === "" ? "Failover" : "" } = {}) {
   const context = await browser.newContext({ viewport: { width, height: 768 }, reducedMotion: "reduce" });
   const page = await context.newPage();
   page.setDefaultTimeout(Number(process.env.BROWSER_TIMEOUT_MS ?? 15_000));
@@ -33,6 +33,8 @@ async function openPage({ width = 1366, hash = "" } = {}) {
   page.on("console", (message) => message.type() === "error" && errors.push(message.text()));
   page.on("request", (request) => /^(blob|data):/.test(request.url()) || requests.push(request.url()));
   await page.goto(server.address + hash);
+  await settle(page);
+  if (example !== "") await page.selectOption("select[name=example]", example);
   await settle(page);
 
   async function close() {
@@ -45,6 +47,12 @@ async function openPage({ width = 1366, hash = "" } = {}) {
 const settle = (page) => page.waitForSelector('.result:is([data-state="done"], [data-state="error"])');
 const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
 const text = (page) => page.inputValue("textarea");
+
+async function goToStep(page, number) {
+  await page.focus(".player");
+  await page.keyboard.press(number === Infinity ? "End" : "Home");
+  for (let step = 0; step < number && number < Infinity; step++) await page.keyboard.press("ArrowRight");
+}
 
 /** Downloads the script, and returns the fingerprint of its run on the command line. */
 async function fingerprintOfSaved(page) {
@@ -68,9 +76,9 @@ test("a clone plays the failover, lets clicks change its verdict, and saves what
     captions.push(await page.textContent(".caption"));
   }
   assert.deepEqual(captions.slice(2), [
-    "crash n1",
-    "promote n2",
-    "B reads X at n2",
+    "n1 crashes with the only copy of X=10.",
+    "An operator promotes n2, which has only X=5.",
+    "B reads 5, although A was told that X is 10.",
     "✗ NOT LINEARIZABLE: stale read",
   ]);
   assert.match(await page.textContent(".step-notes"), /Client B read X=5 after the write of X=10/);
@@ -79,7 +87,7 @@ test("a clone plays the failover, lets clicks change its verdict, and saves what
   await click(page, "Link between n1 and n2");
   await click(page, "deliver n1 to n2");
   await settle(page);
-  assert.match(await text(page), /reaching n1\ndeliver n1 to n2\ncrash n1\n/);
+  assert.match(await text(page), /reaching n1\ndeliver n1 to n2\n# n1 crashes .*\ncrash n1\n/);
   assert.equal(await page.textContent(".caption"), "deliver n1 to n2");
   assert.equal(await page.textContent(".verdict"), "✓ LINEARIZABLE under single-leader");
   assert.equal(await fingerprintOfSaved(page), await page.getAttribute(".result", "data-fingerprint"));
@@ -114,6 +122,7 @@ test("the keyboard alone adds a step, plays it and undoes it", async () => {
   await page.keyboard.press("ArrowRight");
   await tabTo("Node n2");
   await page.keyboard.press("Enter");
+  await page.waitForSelector(".popover .box");
   await page.keyboard.press("Enter");
   await settle(page);
   assert.equal(await page.textContent(".caption"), "deliver to n2");
@@ -153,6 +162,183 @@ test("every shipped script is offered, and no text on its stage overlaps another
   }
 });
 
+test("the verdicts lead through the lecture, and each violation has a cause and a fix in view", async () => {
+  const { page, close } = await openPage({ example: "" });
+  assert.match(await page.textContent(".script-pane"), /A run is linearizable if/);
+  for (const link of await page.locator(".script-pane a").all())
+    assert.ok(existsSync(join(ROOT, await link.getAttribute("href"))));
+
+  const lecture = readdirSync(join(ROOT, "scenarios/steps")).filter((name) => name.startsWith("lecture-"));
+  let fixed = 0;
+  for (let example = 0; example < lecture.length; example++) {
+    const script = await text(page);
+    for (const comment of script.match(/(?<=\n# ).*/g).slice(0, -1)) {
+      await click(page, "Next step (→)");
+      assert.equal(await page.textContent(".caption"), comment);
+    }
+    await click(page, "Next step (→)");
+    assert.equal(await page.textContent(".position"), "Verdict", script);
+
+    if ((await page.textContent(".caption")).includes("NOT")) {
+      assert.ok((await page.locator(".cause-list li").count()) > 0, script);
+      const { y, height } = await page.locator(".fix").boundingBox();
+      assert.ok(y + height <= 768, script);
+      await page.click(".fix");
+      await settle(page);
+      assert.match(await page.textContent(".caption"), /^✓ LINEARIZABLE/);
+      assert.equal(await page.locator(".lesson").count(), 0);
+      fixed++;
+    }
+    await page.getByRole("button", { name: "Next example" }).click();
+    await settle(page);
+  }
+  assert.equal(await page.inputValue("select[name=example]"), "Quorums");
+  assert.equal(fixed, 7);
+  await close();
+});
+
+test("the stage marks the named reads, and draws skew, votes and the writes before a sibling read", async () => {
+  const { page, close } = await openPage({ example: "Reading 1, 5, 1" });
+  async function show(example, step) {
+    await page.selectOption("select[name=example]", example);
+    await settle(page);
+    await goToStep(page, step);
+  }
+
+  await goToStep(page, 5);
+  assert.equal(await page.locator(".client .held").count(), 3);
+  await goToStep(page, Infinity);
+  assert.deepEqual(await page.locator(".history-list :is(.got, .want)").allTextContents(), [
+    "Step 3: reader reads 1 (op3) ✗",
+    "Step 4: reader reads 5",
+    "Step 5: reader reads 1 ✗",
+  ]);
+
+  await show("Clock skew", 0);
+  assert.equal(await page.locator(".skew").count(), 0);
+  await goToStep(page, 1);
+  assert.match(await page.textContent(".skew"), /ahead/);
+  await show("Siblings", Infinity);
+  assert.deepEqual(await page.locator(".card.got .on").allTextContents(), ["X = 3"]);
+  await page.selectOption("select[name=example]", "Failover");
+  await page.selectOption("select[name=strategy]", "raft");
+  await settle(page);
+  await goToStep(page, 4);
+  assert.ok(await page.getByText("Vote: yes", { exact: true }).locator("visible=true").count());
+  assert.deepEqual(await page.locator(".log-table [scope=col]").allTextContents(), ["Index", "1", "2"]);
+  await close();
+});
+
+test("an edit withdraws the example's captions from its line on, but not the user's own", async () => {
+  const { page, close } = await openPage();
+  await page.fill("textarea", (await text(page)).replace("\ncrash n1", "\ncrash n3\n# Mine.\nshow"));
+  await settle(page);
+  const captions = [];
+  for (const step of [2, 3, 4, 5]) {
+    await goToStep(page, step);
+    captions.push(await page.textContent(".caption"));
+  }
+  assert.deepEqual(captions, [
+    "n1 acknowledges X=10 before any follower has it.",
+    "crash n3",
+    "Mine.",
+    "promote n2",
+  ]);
+  await close();
+});
+
+test("the stage survives every keystroke, with the error beside the editor", async () => {
+  const { page, close } = await openPage();
+  await page.focus("textarea");
+  await page.keyboard.press("Control+End");
+  let errors = 0;
+  for (const key of "restart n1\nC writes X=7\nC reads X at n2") {
+    await page.keyboard.type(key);
+    assert.equal(await page.locator(".player").count(), 1);
+    await settle(page);
+    assert.equal(await page.locator(".scene [data-server]").count(), 3);
+    errors += await page.locator(".script-pane .problem:visible").count();
+  }
+  assert.ok(errors >= 20, `only ${errors} lines were unfinished`);
+  assert.equal(await page.textContent(".position"), "Step 8 of 8");
+  assert.equal(await page.textContent(".problem"), "");
+
+  for (const [script, problem] of [
+    ["", /the script has no steps/],
+    ["# Title\nstrategy ra\nA writes X=1", /line 2/],
+    ["# Title\nA appends first to topic\nB reads topic", /line 2.*\n.*`model key-value`/],
+  ]) {
+    await page.fill("textarea", script);
+    await settle(page);
+    assert.match(await page.textContent(".problem"), problem);
+    assert.equal(await page.locator(".player").count(), 1, script);
+  }
+  await close();
+});
+
+for (const [example, step] of [
+  ["Failover", 2],
+  ["Reading 1, 5, 1", 2],
+])
+  test(`every offer of every menu works after step ${step} of ${example}`, async () => {
+    const { page, close } = await openPage({ example });
+    async function openMenu(target) {
+      await goToStep(page, step);
+      await page.getByRole("button", { name: target, exact: true }).press("Enter");
+      await page.waitForSelector(".popover");
+      return page.locator(".popover .box").allTextContents();
+    }
+
+    await goToStep(page, step);
+    const tried = [];
+    for (const target of await page
+      .locator(".script-targets > g")
+      .evaluateAll((all) => all.map((g) => g.ariaLabel))) {
+      const lines = await openMenu(target);
+      await page.keyboard.press("Escape");
+      for (const line of lines.filter((other) => !tried.includes(other))) {
+        await openMenu(target);
+        await click(page, line);
+        await settle(page);
+        assert.equal(await page.textContent(".problem"), "", line);
+        assert.equal(await page.textContent(".caption"), line);
+        // A fault shows on the stage, even if no later step notices it.
+        if (!/^(crash|pause|isolate|cut|clock)/.test(line))
+          assert.ok(!(await page.textContent(".result")).includes(`(\`${line}\`) has no effect`), line);
+        tried.push(line);
+        await click(page, "Undo");
+        await settle(page);
+      }
+    }
+    assert.ok(tried.length >= 20, `only ${tried.length} offers`);
+    assert.equal(tried.includes("crash n1"), example === "Failover");
+    assert.equal(tried.includes("promote n2"), example === "Failover");
+    assert.ok(!tried.includes("promote A"));
+
+    const strategies = await page
+      .locator("[name=strategy] option")
+      .evaluateAll((all) => all.map(({ value }) => value));
+    assert.ok(strategies.length >= 10);
+    for (const strategy of strategies) {
+      await page.selectOption("select[name=strategy]", strategy);
+      await settle(page);
+      assert.equal(await page.textContent(".problem"), "", strategy);
+    }
+    await close();
+  });
+
+test("a menu adds a step in full screen, which goes on afterwards", async () => {
+  const { page, close } = await openPage();
+  await goToStep(page, 2);
+  await click(page, "Full screen (f)");
+  await page.waitForSelector(":fullscreen");
+  await click(page, "Node n1");
+  await page.locator(":fullscreen .popover").getByRole("button", { name: "crash n1" }).click();
+  await settle(page);
+  assert.equal(await page.textContent(":fullscreen .caption"), "crash n1");
+  await close();
+});
+
 /** Returns a function that draws a seeded integer below a bound. */
 function randomBelow(seed) {
   let state = seed;
@@ -162,13 +348,13 @@ function randomBelow(seed) {
   };
 }
 
-/** Records each moment at which a stage is beside a text or a strategy that it was not computed from. */
+/** Records each moment at which a stage that is not marked as busy is beside a text or a strategy that it was not computed from. */
 function watchForStaleResults() {
   const inputs = () =>
     JSON.stringify([...document.querySelectorAll("textarea, [name=strategy]")].map(({ value }) => value));
   let shown;
   function check() {
-    const stage = document.querySelector(".player");
+    const stage = document.querySelector('.result:not([data-state="busy"]) .player');
     if (stage !== null && stage !== shown?.stage) shown = { stage, inputs: inputs() };
     if (stage !== null && shown.inputs !== inputs()) console.error("the result is stale");
   }
@@ -192,8 +378,9 @@ const ACTIONS = {
     const targets = await page.locator(".script-targets > g").all();
     if (targets.length === 0) return;
     await targets[below(targets.length)].press("Enter");
+    await page.waitForSelector(".popover");
     const lines = await page.locator(".popover .box").all();
-    await lines[below(lines.length)].click();
+    await lines[below(lines.length)]?.click();
   },
   example: (page, below) => page.selectOption("select[name=example]", { index: 1 + below(8) }),
   async strategy(page, below) {

@@ -29,7 +29,7 @@ function writeReport(script, name, ...options) {
 const shippedScripts = () => readdirSync(SCRIPTS).filter((name) => name.endsWith(".steps"));
 
 test("every shipped script has a legible figure", async () => {
-  assert.ok(shippedScripts().length >= 16);
+  assert.ok(shippedScripts().length >= 18);
   for (const name of shippedScripts()) {
     const file = writeReport(join(SCRIPTS, name), `${name}.html`, "--small");
     const { page, errors, close } = await openReport(browser, file, { ready: FIGURE });

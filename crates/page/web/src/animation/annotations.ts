@@ -38,10 +38,8 @@ function leaseAnnotations(run: Run, state: NodeState, time: number): string[] {
 export function nodeAnnotations(run: Run, node: number, state: NodeState, time: number): string[] {
   const unsynced = state[7]?.unsynced.length ?? 0;
   const { note } = at(run.view.nodes, node);
-  const step = run.steps.findLastIndex(({ to }) => to <= time);
-  const proposals = run.view.script?.proposals ?? [];
   return [
-    ...(proposals[Math.min(step, proposals.length - 1)]?.[node] ?? []),
+    ...(run.view.script?.proposals[run.scriptStepAt(time)]?.[node] ?? []),
     ...leaseAnnotations(run, state, time),
     ...(run.showsDisks && unsynced > 0
       ? [`${unsynced} ${unsynced === 1 ? "entry" : "entries"} not on disk`]

@@ -4,7 +4,7 @@ import { at, type NodeState, type WalkthroughStep } from "../data";
 import { svgEl } from "../dom";
 import type { Layout, CenteredBox } from "./layout";
 import { drawLog, logHeight } from "./log";
-import { drawCross, truncateText, drawText, measureText, type Group } from "./shapes";
+import { drawCross, drawPath, truncateText, drawText, measureText, type Group } from "./shapes";
 import { isDown, isLeader, isPaused, type Operation, type Run } from "./run";
 
 /** The highlights that a step applies to the node cards. */
@@ -187,6 +187,23 @@ export function drawNodeCard(
   return group;
 }
 
+/** Draws a clock on the top edge of a node's card, with a label that says how far it is off. */
+export function drawSkew(text: string, { x, y, width, height }: CenteredBox, size: number): Group {
+  const radius = size * 0.6;
+  const labelWidth = measureText(text, size) + size * 2.4;
+  const left = x + width / 2 - labelWidth - 4;
+  const middle = y - height / 2 - size * 0.25;
+  const centre = left + size * 0.9;
+  return svgEl(
+    "g",
+    { class: "skew" },
+    svgEl("rect", { x: left, y: middle - size * 0.8, width: labelWidth, height: size * 1.6, rx: size * 0.8 }),
+    svgEl("circle", { cx: centre, cy: middle, r: radius }),
+    drawPath(`M${centre} ${middle - radius * 0.7}V${middle}h${radius * 0.6}`, ""),
+    drawText(left + size * 1.8, middle + size * 0.36, text, { size, bold: true }),
+  );
+}
+
 /**
  * Returns an operation's text at `time`, which includes the result once the operation has returned. An
  * operation that never returns is shown as pending while it is the client's latest (`isLast`), and as unknown
@@ -218,7 +235,13 @@ export function drawClientCard(
   const isAnomalous = (operation: Operation): boolean => showsAnomaly && operation.tone === "got";
   const name = truncateText(run.view.clients[index] ?? "", narrow ? box.width - 16 : 100, size) || "…";
   const [width, height] = [Math.max(size * 2.1, measureText(name, size) + size), size * 2];
-  const left = narrow ? box.x - width / 2 : box.x - box.width / 2;
+  // In a script, the name is to the right of the operations, where the client's messages end.
+  const isMirrored = run.isScript && !narrow;
+  const left = narrow
+    ? box.x - width / 2
+    : isMirrored
+      ? box.x + box.width / 2 - width
+      : box.x - box.width / 2;
   const group = svgEl(
     "g",
     { class: `client ${started.some(isAnomalous) ? "got" : ""}` },
@@ -241,14 +264,16 @@ export function drawClientCard(
         }));
   shown.forEach(({ operation, fullText }, line) => {
     const isLast = operation === last;
-    const maxWidth = narrow ? box.width - 6 : box.x + box.width / 2 - (left + width + 14);
+    const maxWidth = narrow ? box.width - 6 : box.width - width - 14;
     const maxSize = narrow ? 13 : size * 0.9;
     const fontSize = Math.max(Math.min(maxSize, (maxWidth - 1) / measureText(fullText, 1)), maxSize * 0.7);
-    const x = narrow ? box.x : left + width + 14;
     const y = narrow ? box.y + 36 : box.y + fontSize * 0.36 + (line - (shown.length - 1) / 2) * maxSize * 1.3;
     const label = truncateText(fullText, maxWidth, fontSize) || "…";
-    if (isAnomalous(operation)) {
-      const labelWidth = measureText(label, fontSize);
+    const labelWidth = measureText(label, fontSize);
+    const x = narrow ? box.x : isMirrored ? left - 14 - labelWidth : left + width + 14;
+    // A script also marks the other reads that the explanation names.
+    const isMarked = isAnomalous(operation) || (showsAnomaly && run.isScript && operation.tone !== "");
+    if (isMarked) {
       group.append(
         svgEl("rect", {
           x: (narrow ? x - labelWidth / 2 : x) - 6,
@@ -256,7 +281,7 @@ export function drawClientCard(
           width: labelWidth + 12,
           height: fontSize * 1.34,
           rx: 5,
-          class: "held got",
+          class: `held ${operation.tone}`,
         }),
       );
     }
@@ -264,8 +289,8 @@ export function drawClientCard(
       drawText(x, y, label, {
         size: fontSize,
         anchor: narrow ? "middle" : "start",
-        bold: isLast || isAnomalous(operation),
-        class: isAnomalous(operation) ? "on" : isLast ? "" : "faint",
+        bold: isLast || isMarked,
+        class: isMarked ? "on" : isLast ? "" : "faint",
       }),
     );
   });

@@ -215,7 +215,10 @@ export function placeMessageLabels(
     const [width, height] = measureLabel(animated.message.text, layout.labelSize, animated.message.lost);
     const { x1, y1, x2, y2 } = animated.route;
     const length = Math.hypot(x2 - x1, y2 - y1) || 1;
-    const candidates = [0, 0.6, -0.6, 1.2, -1.2].flatMap((offset) =>
+    // A response, or the list of a link's messages, is worth a place further from its route.
+    const isImportant = animated.message.to >= 0 || animated.message.text.includes("\n");
+    const offsets = [0, 0.6, -0.6, 1.2, -1.2, ...(isImportant ? [2, -2, 3, -3, 4, -4] : [])];
+    const candidates = offsets.flatMap((offset) =>
       (animated.message.ended > endTime ? [1, 1.2, 0.8, 1.5] : [0.6, 0.5, 0.7, 0.4, 0.8, 0.3, 0.2, 0.9]).map(
         (fraction): CenteredBox => {
           const [x, y] = animated.pointAt(fraction * animated.progressAt(endTime));

@@ -106,6 +106,13 @@ export function drawCandidateOrders(run: Run, narrow: boolean): { element: Group
   return elements;
 }
 
+/** Returns the part of a scene that `drawCandidateOrders` uses. */
+export function ordersViewBox({ walkthrough: { orders } }: Run, narrow: boolean): string {
+  const maxSteps = Math.max(...orders.map((order) => order.steps.length));
+  if (narrow) return `0 70 390 ${Math.min(104 * maxSteps, 392)}`;
+  return orders.length === 1 ? "290 112 1280 192" : "290 0 1280 410";
+}
+
 function drawOrderRow(
   order: CandidateOrder,
   index: number,

@@ -25,6 +25,10 @@ export interface PlayerHost {
   whatIf?: ((time: number) => void) | undefined;
   /** Draws a layer above the scene of a script's step. */
   overlay?: ((run: Run, layout: Layout, stepIndex: number) => SVGSVGElement) | undefined;
+  /** The buttons to offer at a script's verdict. */
+  actions?: HTMLElement[];
+  /** The element that fills the screen, if that is more than the player. */
+  screen?: HTMLElement;
 }
 
 export class Player {
@@ -111,10 +115,10 @@ export class Player {
     this.element = htmlEl(
       "section",
       { class: narrow ? "player narrow" : "player", "aria-label": "Walkthrough" },
-      this.caption,
-      this.canvas,
-      toolbar,
-      ...(this.run.isScript ? [this.notes] : []),
+      // The steps of a script differ in height, which must not move the buttons.
+      ...(this.run.isScript
+        ? [toolbar, this.caption, this.canvas, this.notes]
+        : [this.caption, this.canvas, toolbar]),
     );
     this.element.classList.toggle("scripted", this.run.isScript);
     this.canvas.addEventListener("click", () => this.forward());
@@ -224,7 +228,10 @@ export class Player {
     const overlay = this.host.overlay?.(run, this.layout, stepIndex);
     this.canvas.replaceChildren(scene.svg, ...(overlay === undefined ? [] : [overlay]));
     this.position.textContent = positionText(stepIndex, run.steps.length);
-    this.notes.replaceChildren(...renderNotes(run.view.script?.accounts[stepIndex] ?? [], scene.legend));
+    if (run.view.script !== undefined)
+      this.notes.replaceChildren(
+        ...renderNotes(run, run.view.script, stepIndex, scene.legend, this.host.actions ?? []),
+      );
   }
 
   private seek(progress: number): void {
@@ -250,7 +257,10 @@ export class Player {
 
   private updateCaption(): void {
     this.caption.classList.remove("past");
-    this.caption.replaceChildren(...renderCaption(this.run.steps[this.stepIndex]?.say ?? []));
+    const { steps, view } = this.run;
+    // The verdict keeps its headline, and has its caption in the notes.
+    const own = this.stepIndex < steps.length - 1 ? (view.script?.captions[this.stepIndex] ?? "") : "";
+    this.caption.replaceChildren(...(own === "" ? renderCaption(steps[this.stepIndex]?.say ?? []) : [own]));
     fitCaption(this.caption);
   }
 
@@ -281,7 +291,7 @@ export class Player {
   }
 
   private toggleFullscreen(): void {
-    if (document.fullscreenElement === null) void this.element.requestFullscreen();
+    if (document.fullscreenElement === null) void (this.host.screen ?? this.element).requestFullscreen();
     else void document.exitFullscreen();
   }
 

@@ -53,7 +53,7 @@ export const isLeader = (state: NodeState): boolean => (state[3] & 1) !== 0;
 /** Converts a message endpoint to a node index. The result is negative for a client. */
 export const nodeIndex = (endpoint: number): number => -1 - endpoint;
 
-/** Times a script's messages within their step, so that each link shows one after the other. */
+/** Times a script's messages within their step, so that each link shows one after the other. A label lists those that it replaces. */
 function inTurn(messages: Message[], { from, to }: WalkthroughStep): Message[] {
   const timed = messages.map((message) => ({
     ...message,
@@ -61,10 +61,16 @@ function inTurn(messages: Message[], { from, to }: WalkthroughStep): Message[] {
     ended: message.ended > to ? Infinity : message.ended,
   }));
   return timed.map((message, index) => {
-    const next = timed
-      .slice(index + 1)
-      .find((other) => other.from === message.from && other.to === message.to);
-    return { ...message, replacedAt: next?.sent };
+    const isAlike = ({ from, to, lost, ended }: Message): boolean =>
+      from === message.from &&
+      to === message.to &&
+      lost === message.lost &&
+      isFinite(ended) === isFinite(message.ended);
+    const texts = timed
+      .slice(0, index + 1)
+      .filter(isAlike)
+      .map(({ text }) => text);
+    return { ...message, text: texts.join("\n"), replacedAt: timed.slice(index + 1).find(isAlike)?.sent };
   });
 }
 
@@ -137,7 +143,7 @@ export class Run {
         requestText,
         text: `${verb} ${value}`.trim(),
         value,
-        tone: tones[numbered.indexOf(index)] ?? "",
+        tone: view.script?.history[index]?.[1] ?? tones[numbered.indexOf(index)] ?? "",
       };
     });
     this.clients = [...new Set(this.operations.map(({ client }) => client))].sort((a, b) => a - b);
@@ -177,6 +183,11 @@ export class Run {
       this.walkthrough.servers[node]?.[0] ??
       EMPTY_STATE
     );
+  }
+
+  /** Returns the number of a script's last step that has ended by `time`. The start is 0. */
+  scriptStepAt(time: number): number {
+    return this.steps.slice(0, -1).findLastIndex(({ to }) => to <= time);
   }
 
   /** Returns the annotations on a node's card, most important first. */

@@ -3,7 +3,7 @@
 
 import { at, type Fault } from "../data";
 import { svgEl } from "../dom";
-import { drawClientCard, drawNodeCard, type Highlights } from "./cards";
+import { drawClientCard, drawNodeCard, drawSkew, type Highlights } from "./cards";
 import {
   animateMessages,
   placeMessageLabels,
@@ -14,7 +14,7 @@ import {
 } from "./messages";
 import { drawLegend, orderEntries, stepEntries, type Entry } from "./legend";
 import { drawSignals } from "./signals";
-import { drawCandidateOrders, drawExplanation } from "./orders";
+import { drawCandidateOrders, drawExplanation, ordersViewBox } from "./orders";
 import { drawPath, type Group } from "./shapes";
 import { type Layout } from "./layout";
 import { isLeader, type Run } from "./run";
@@ -128,8 +128,14 @@ export class Scene {
       ...groups(this.messages.filter(involvesClient)),
       ...this.messages.map(({ labelGroup }) => labelGroup),
       this.nodeCards,
+      ...[...nodes].flatMap(([node, box]) => {
+        const skew = run.view.script?.skews[run.scriptStepAt(step.to)]?.[node] ?? "";
+        return skew === "" ? [] : [drawSkew(skew, box, layout.labelSize * 0.85)];
+      }),
     );
     this.orderElements = this.showsOrders ? drawCandidateOrders(run, narrow) : [];
+    // A script's verdict has the history below it, and needs the room of the cards for that and for the cause.
+    const isCropped = run.isScript && this.orderElements.length > 0;
     if (this.showsOrders && this.orderElements.length === 0 && showsAnomaly)
       this.orderElements.push({ element: drawExplanation(run, narrow), step: 0 });
     this.legend = this.showsOrders
@@ -142,13 +148,12 @@ export class Scene {
     this.svg = svgEl(
       "svg",
       {
-        viewBox: `0 0 ${width} ${height}`,
+        viewBox: isCropped ? ordersViewBox(run, narrow) : `0 0 ${width} ${height}`,
         class: "scene",
         role: "img",
         "aria-label": step.say.map((span) => span.text).join(""),
       },
-      this.clusterLayer,
-      this.clientCards,
+      ...(isCropped ? [] : [this.clusterLayer, this.clientCards]),
       drawSignals(run, layout, stepIndex),
       ...this.orderElements.map(({ element }) => element),
       drawLegend(narrow || run.isLive || run.isScript ? [] : this.legend, layout),

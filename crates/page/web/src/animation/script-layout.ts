@@ -5,10 +5,10 @@ import type { Run } from "./run";
 
 type Point = [number, number];
 
-const WIDE = { width: 1280, height: 600 };
+const WIDE = { width: 1280, height: 540 };
 const NARROW_WIDTH = 390;
 /** The room for the clients: on the left, or at the top of a narrow screen. */
-const CLIENTS_WIDTH = 350;
+const CLIENTS_WIDTH = 440;
 const CLIENTS_HEIGHT = 130;
 /** The margin to the left of the clients, and between them and the nodes. */
 const MARGIN = 40;
@@ -24,7 +24,7 @@ const SHORT_LOG = 6;
 // prettier-ignore
 const POSITIONS: Record<number, Point[]> = {
   1: [[0.5, 0.5]],
-  2: [[0.7, 0], [0.7, 1]],
+  2: [[0.1, 0], [1, 1]],
   3: [[0.5, 0], [0, 1], [1, 1]],
   4: [[0.1, 0], [1, 0], [1, 1], [0.1, 1]],
   5: [[0.5, 0], [1, 0.46], [0.86, 1], [0.14, 1], [0, 0.46]],
@@ -38,8 +38,8 @@ interface Card {
 }
 
 function wideCard(count: number, hasClients: boolean): Card {
-  if (count <= 4) return { width: 330, height: 196, textSize: 25 };
-  if (count === 5) return { width: 280, height: 164, textSize: 22 };
+  if (count <= 4) return { width: 290, height: 180, textSize: 24 };
+  if (count === 5) return { width: 250, height: 156, textSize: 21 };
   if (count <= 7) return { width: hasClients ? 240 : 310, height: 128, textSize: 21 };
   return { width: 200, height: 100, textSize: 17 };
 }

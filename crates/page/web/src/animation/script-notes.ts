@@ -1,7 +1,10 @@
-// The text below a script's stage: what the step did, and the legend.
+// The text below a script's stage: what the step did and the logs, or the history and the cause.
 
-import { htmlEl } from "../dom";
+import { at, type ScriptRun } from "../data";
+import { htmlEl, type Content } from "../dom";
+import { renderLogTable } from "../playground/log-table";
 import type { Entry } from "./legend";
+import type { Run } from "./run";
 
 /** Names a step of the stage, whose first is the start and whose last is the verdict. */
 export function positionText(index: number, count: number): string {
@@ -9,13 +12,53 @@ export function positionText(index: number, count: number): string {
   return index === count - 1 ? "Verdict" : `Step ${index} of ${count - 2}`;
 }
 
-export function renderNotes(account: string[], legend: Entry[]): HTMLElement[] {
-  const sentences = account.filter((sentence) => sentence !== "");
+/** Sets the parts of a sentence that are between backticks as code. */
+const withCode = (sentence: string): Content[] =>
+  sentence.split("`").map((part, index) => (index % 2 === 0 ? part : htmlEl("code", {}, part)));
+
+function renderList(title: string, items: HTMLElement[]): HTMLElement[] {
+  const list = htmlEl("ol", { class: `${title.toLowerCase()}-list`, "aria-label": title }, ...items);
+  return items.length === 0 ? [] : [htmlEl("h3", {}, title), list];
+}
+
+function renderEvidence({ history, cause }: ScriptRun): HTMLElement[] {
+  return [
+    ...renderList(
+      "History",
+      history.map(([text, tone]) => htmlEl("li", { class: tone }, text)),
+    ),
+    ...renderList(
+      "Cause",
+      cause.map((line) => htmlEl("li", {}, ...withCode(line))),
+    ),
+  ];
+}
+
+/** Renders the notes of a step. `actions` are the buttons of the verdict. */
+export function renderNotes(
+  run: Run,
+  script: ScriptRun,
+  index: number,
+  legend: Entry[],
+  actions: HTMLElement[],
+): HTMLElement[] {
+  const { say, to } = at(run.steps, index);
+  const caption = script.captions[index] ?? "";
+  const account = at(script.accounts, index)
+    .filter((sentence) => sentence !== "")
+    .map((sentence) => htmlEl("p", {}, ...withCode(sentence)));
   const entries = legend.map(([tone, description]) =>
     htmlEl("li", {}, ...(tone === "" ? [] : [htmlEl("i", { class: `swatch ${tone}` })]), description),
   );
-  return [
-    ...sentences.map((sentence) => htmlEl("p", {}, sentence)),
-    ...(entries.length === 0 ? [] : [htmlEl("ul", { "aria-label": "Legend" }, ...entries)]),
-  ];
+  const key = entries.length === 0 ? [] : [htmlEl("ul", { "aria-label": "Legend" }, ...entries)];
+
+  if (index === run.steps.length - 1) {
+    const lesson = caption === "" ? [] : [htmlEl("p", { class: "lesson" }, caption)];
+    const buttons = htmlEl("p", { class: "buttons" }, ...actions);
+    return [htmlEl("div", {}, ...key, ...lesson, ...account, ...renderEvidence(script), buttons)];
+  }
+  // A caption takes the place of the step's line above the stage.
+  const line = caption === "" ? [] : [htmlEl("p", {}, htmlEl("code", {}, ...say.map(({ text }) => text)))];
+  const logs = renderLogTable(run, to);
+  return [htmlEl("div", {}, ...line, ...account, ...key), ...(logs === undefined ? [] : [logs])];
 }

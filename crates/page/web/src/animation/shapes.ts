@@ -66,8 +66,8 @@ export function drawArrowhead(
 
 /** Returns the width and height of a message label. */
 export const measureLabel = (text: string, size: number, lost: boolean): [number, number] => [
-  measureText(text, size) + size * (lost ? 2.05 : 0.9),
-  size * 1.4,
+  Math.max(...text.split("\n").map((line) => measureText(line, size))) + size * (lost ? 2.05 : 0.9),
+  size * (0.2 + 1.2 * text.split("\n").length),
 ];
 
 /** Draws a message label centred on the origin, with a cross if the message is dropped. */
@@ -77,8 +77,14 @@ export function drawLabel(text: string, size: number, lost: boolean, className: 
   const group = svgEl(
     "g",
     { class: `label ${className}` },
-    svgEl("rect", { x: -width / 2, y: -height / 2, width, height, rx: height / 2 }),
-    drawText(shift, size * 0.36, text, { size, anchor: "middle", bold: true }),
+    svgEl("rect", { x: -width / 2, y: -height / 2, width, height, rx: size * 0.7 }),
+    ...text.split("\n").map((line, index) =>
+      drawText(shift, size * (1.06 + 1.2 * index) - height / 2, line, {
+        size,
+        anchor: "middle",
+        bold: true,
+      }),
+    ),
   );
   if (lost) group.append(drawCross(width / 2 - size * 0.75, 0, size * 0.25, ""));
   return group;

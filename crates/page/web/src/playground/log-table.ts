@@ -1,11 +1,11 @@
 // The nodes' logs side by side, aligned by index.
 
+import type { Run } from "../animation/run";
 import { at, type NodeState } from "../data";
 import { htmlEl } from "../dom";
-import type { LiveRun } from "./live-run";
 
 function renderEntry(
-  run: LiveRun,
+  run: Run,
   [, , , , , entries, commitIndex, details]: NodeState,
   index: number,
 ): HTMLElement {
@@ -15,14 +15,14 @@ function renderEntry(
   const term = details?.terms[position] ?? 0;
   return htmlEl(
     "td",
-    { class: index <= commitIndex ? "entry committed" : "entry" },
+    { class: `entry t${term % 4}${index <= commitIndex ? " committed" : ""}` },
     at(entries, position)[1],
     ...(term > 0 ? [htmlEl("small", {}, run.view.terms?.[term] ?? `term ${term}`)] : []),
   );
 }
 
 /** Renders the logs at `time`. Returns `undefined` if no node has an entry. */
-export function renderLogTable(run: LiveRun, time: number): HTMLElement | undefined {
+export function renderLogTable(run: Run, time: number): HTMLElement | undefined {
   const nodes = run.nodes.filter(
     (node) => !["worker", "resource", "master", "controller"].includes(run.stateAt(node, time)[1]),
   );

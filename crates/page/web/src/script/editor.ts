@@ -12,7 +12,7 @@ import { Drafts, isDraft, type Draft } from "./drafts";
 import { LineNumbers } from "./line-numbers";
 import { renderNotation } from "./notation";
 import { ResultPane, type Outcome } from "./result-pane";
-import { insertLine, linePositions, replaceStrategy, stepAtLine } from "./text";
+import { insertLine, linePositions, replaceStrategy, stepAtLine, withoutStaleComments } from "./text";
 
 export const LINK_PREFIX = "#script=";
 /** Chat and mail programs truncate links to much longer scripts. */
@@ -39,21 +39,27 @@ export interface EditorOptions {
 /** The step to show after a change: a given one, one that was just added, or the one at the caret. */
 type Destination = { step: number; isAdded?: boolean } | "caret";
 
+const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** Returns the numbers of the lines at which the simulator has located errors. */
+const wrongLines = (message: string): number[] =>
+  [...message.matchAll(/^line (\d+)/gm)].map(([, line]) => Number(line));
+
 export class ScriptEditor {
   readonly element: HTMLElement;
   private readonly text = htmlEl("textarea", {
     "aria-label": "Script",
-    wrap: "off",
     spellcheck: "false",
     autocapitalize: "off",
     autocomplete: "off",
   });
   private readonly example = htmlEl("select", { name: "example" });
-  private readonly strategy = htmlEl("select", { name: "strategy" }, new Option("as in the script", ""));
+  private readonly strategy = htmlEl("select", { name: "strategy" });
   private readonly undo = button("Undo", () => this.move(-1), "box");
   private readonly redo = button("Redo", () => this.move(1), "box");
   private readonly share = htmlEl("span");
   private readonly save = button("Save script", () => this.saveScript(), "box");
+  private readonly problem = htmlEl("pre", { class: "problem", role: "status" });
   private readonly result = new ResultPane();
   private readonly lineNumbers: LineNumbers;
   private readonly drafts: Drafts;
@@ -101,7 +107,10 @@ export class ScriptEditor {
 
   private renderPane(): HTMLElement {
     const titles = [...this.options.examples.keys()];
-    this.example.append(new Option("your own script", ""), ...titles.map((title) => new Option(title)));
+    this.example.append(
+      new Option("your own script", ""),
+      ...titles.map((title, index) => new Option(`${index + 1}. ${title}`, title)),
+    );
     const examples = titles.length === 0 ? [] : [htmlEl("label", {}, "Example", this.example)];
     return htmlEl(
       "div",
@@ -109,6 +118,7 @@ export class ScriptEditor {
       ...this.options.header,
       htmlEl("div", { class: "choices" }, ...examples, htmlEl("label", {}, "Strategy", this.strategy)),
       htmlEl("div", { class: "lines" }, this.text),
+      this.problem,
       htmlEl("p", { class: "buttons" }, this.undo, this.redo, this.share, this.save),
       renderNotation(),
     );
@@ -122,10 +132,7 @@ export class ScriptEditor {
     this.strategy.addEventListener("change", () =>
       this.change({ ...this.drafts.current, strategy: this.strategy.value }, { step: this.step }),
     );
-    this.example.addEventListener("change", () => {
-      const text = this.options.examples.get(this.example.value);
-      if (text !== undefined) this.change({ text, strategy: "" }, { step: 0 });
-    });
+    this.example.addEventListener("change", () => this.openExample(this.example.value));
 
     // The text area's own history knows nothing of the lines that clicks have added.
     this.element.addEventListener("keydown", (event) => {
@@ -135,6 +142,11 @@ export class ScriptEditor {
       this.move(key === "y" || event.shiftKey ? 1 : -1);
     });
     addEventListener("hashchange", () => this.followLink(), { signal: this.listeners.signal });
+  }
+
+  private openExample(title: string): void {
+    const text = this.options.examples.get(title);
+    if (text !== undefined) this.change({ text, strategy: "" }, { step: 0 });
   }
 
   private followLink(): void {
@@ -150,9 +162,10 @@ export class ScriptEditor {
     }
     this.requests++;
     this.showDraft();
-    this.result.showError(
+    this.showProblem(
       "this link is incomplete\nhint: the editor shows your last script, and runs it when you change it",
     );
+    this.result.showError(false);
   }
 
   private change(draft: Draft, destination: Destination): void {
@@ -174,10 +187,9 @@ export class ScriptEditor {
 
   /** Makes the controls and the URL show the current draft. */
   private showDraft(): void {
-    const { text, strategy } = this.drafts.current;
+    const { text } = this.drafts.current;
     if (this.text.value !== text) this.text.value = text;
-    this.offerStrategies([strategy]);
-    this.strategy.value = strategy;
+    this.offerStrategies([...this.strategy.options].map(({ value }) => value));
     this.example.value = [...this.options.examples].find(([, example]) => example === text)?.[0] ?? "";
     this.lineNumbers.update();
     this.source = undefined;
@@ -201,56 +213,115 @@ export class ScriptEditor {
     this.share.replaceChildren(copy);
   }
 
+  /** Fills the menu of strategies, which always has the script's own and the chosen one. */
   private offerStrategies(names: string[]): void {
-    const offered = [...this.strategy.options].map(({ value }) => value);
-    this.strategy.append(...names.filter((name) => !offered.includes(name)).map((name) => new Option(name)));
+    const { strategy } = this.drafts.current;
+    const options = [...new Set(["", ...names, strategy])].map(
+      (name) => new Option(name || "as in the script", name),
+    );
+    this.strategy.replaceChildren(...options);
+    this.strategy.value = strategy;
+  }
+
+  private showProblem(message: string): void {
+    this.problem.textContent = message && `error: ${message}`;
+    this.lineNumbers.update(wrongLines(message));
   }
 
   private async run(destination: Destination): Promise<void> {
     const request = ++this.requests;
+    const { text } = this.drafts.current;
+    let problem = "";
+    const outcome = await this.simulate(text, request).catch((error: unknown) => {
+      problem = messageOf(error);
+      return this.simulateBefore(text, problem, request);
+    });
+    if (request !== this.requests) return;
+
+    this.showProblem(problem);
+    if (outcome !== undefined) this.showOutcome(outcome, destination);
+    if (problem !== "") this.result.showError(outcome !== undefined);
+  }
+
+  /** Runs the lines before the first that `problem` names, so that an unfinished line leaves the stage in place. */
+  private async simulateBefore(text: string, problem: string, request: number): Promise<Outcome | undefined> {
+    const lines = text.split("\n");
+    const wrong = Math.min(...wrongLines(problem));
+    if (wrong > lines.length) return undefined;
+
+    const start = lines.slice(0, wrong - 1).join("\n");
     try {
-      const outcome = await this.simulate();
-      if (request === this.requests && outcome !== undefined) this.showOutcome(outcome, destination);
+      return await this.simulate(start, request);
     } catch (error) {
-      if (request !== this.requests) return;
-      const message = error instanceof Error ? error.message : String(error);
-      this.lineNumbers.update([...message.matchAll(/^line (\d+)/gm)].map(([, line]) => Number(line)));
-      this.result.showError(message);
+      // A line may need a later one. An error of the whole script, such as that it has no step, is in line 1.
+      if (!wrongLines(messageOf(error)).includes(1))
+        return this.simulateBefore(start, messageOf(error), request);
+      return this.simulate(`${start}\nshow`, request).catch(() => undefined);
     }
   }
 
-  /** Runs the current draft. Resolves to `undefined` if a later run has replaced this one before it started. */
-  private async simulate(): Promise<Outcome | undefined> {
+  /** Runs a text. Resolves to `undefined` if a later request has replaced this one before it started. */
+  private async simulate(typed: string, request: number): Promise<Outcome | undefined> {
+    if (request !== this.requests) return undefined;
     const width = Math.max(0, Math.floor((this.result.element.clientWidth - PADDING) / CHARACTER_WIDTH));
+    const text = withoutStaleComments(typed, [this.options.text, ...this.options.examples.values()]);
     this.wasm.dropQueued(TAG);
 
     // See `crates/page/src/script/request.rs`.
-    const request = { do: "script", ...this.drafts.current, width };
-    const response = await this.wasm.request<{ text: string; figure: string }>(TAG, request, true);
+    const params = { do: "script", ...this.drafts.current, text, width };
+    const response = await this.wasm.request<Omit<Outcome, "view" | "script"> & { figure: string }>(
+      TAG,
+      params,
+      true,
+    );
     if (response === undefined) return undefined;
 
     const data = new DOMParser().parseFromString(response.figure, "text/html").querySelector("script");
     const view = data === null ? undefined : at((await loadReport(data)).views, 0);
-    if (view?.script?.source === undefined) throw new Error("the simulator is older than this page");
+    if (view?.script?.captions === undefined) throw new Error("the simulator is older than this page");
     await Promise.all(FONTS.map((font) => document.fonts.load(font)));
-    return { view, script: view.script, text: response.text };
+    return { ...response, view, script: view.script };
   }
 
   private showOutcome(outcome: Outcome, destination: Destination): void {
     const { source } = outcome.script;
     const { text } = this.drafts.current;
-    this.offerStrategies(source.strategies);
+    this.offerStrategies(outcome.strategies);
     // A scenario in JSON may have steps too, but not as lines of this text.
-    const hasLines = linePositions(text).length === source.lines.length && !/^\s*\{/m.test(text);
+    const hasLines = !/^\s*\{/m.test(text);
     this.source = hasLines ? source : undefined;
 
     const caretLine = text.slice(0, this.text.selectionStart).split("\n").length - 1;
     const { step, isAdded = false } =
       destination === "caret" ? { step: stepAtLine(text, source, caretLine) } : destination;
+    const editing = {
+      tryLines: (lines: string[]) => this.tryLines(source, lines),
+      addLine: (line: string) => this.addLine(source, line),
+    };
     this.result.showOutcome(outcome, step, isAdded, {
       onStep: (shown) => this.markStep(shown),
-      addLine: hasLines ? (line) => this.addLine(source, line) : undefined,
+      editing: hasLines ? editing : undefined,
+      actions: this.renderActions(outcome),
     });
+  }
+
+  /** Renders the ways to go on from a verdict: to its fix, and to the next example. */
+  private renderActions({ fix }: Outcome): HTMLElement[] {
+    const actions = [];
+    if (fix !== null) {
+      const fixed = { ...this.drafts.current, strategy: fix };
+      actions.push(
+        button(
+          `Fix it: run the same steps under ${fix}`,
+          () => this.change(fixed, { step: Infinity }),
+          "box fix",
+        ),
+      );
+    }
+    const next = this.example.value === "" ? undefined : this.example.options[this.example.selectedIndex + 1];
+    if (next !== undefined)
+      actions.push(button(`Next example: ${next.value}`, () => this.openExample(next.value), "box"));
+    return actions;
   }
 
   private markStep(step: number): void {
@@ -259,13 +330,29 @@ export class ScriptEditor {
     this.lineNumbers.mark(index === undefined ? undefined : linePositions(this.drafts.current.text)[index]);
   }
 
-  private addLine({ insertions }: ScriptSource, line: string): void {
+  /** Returns the draft with a line after the step that is shown, and the number of the new step. */
+  private withLine({ insertions }: ScriptSource, line: string): Draft & { step: number } {
     const step = Math.min(this.step, insertions.length - 1);
     const { text, strategy } = this.drafts.current;
-    this.change(
-      { text: insertLine(text, at(insertions, step), line), strategy },
-      { step: step + 1, isAdded: true },
+    return { text: insertLine(text, at(insertions, step), line), strategy, step: step + 1 };
+  }
+
+  private async tryLines(source: ScriptSource, lines: string[]): Promise<string[]> {
+    // Only the lines on the stage count, and not an unfinished one below them.
+    const end = linePositions(this.drafts.current.text)[source.lines.length];
+    const texts = lines.map((line) =>
+      this.withLine(source, line)
+        .text.split("\n", end === undefined ? undefined : end + 1)
+        .join("\n"),
     );
+    const request = { do: "offers", ...this.withLine(source, ""), texts };
+    const results = await this.wasm.request<boolean[]>("offers", request, true).catch(() => undefined);
+    return lines.filter((_, index) => results?.[index] === true);
+  }
+
+  private addLine(source: ScriptSource, line: string): void {
+    const { step, ...draft } = this.withLine(source, line);
+    this.change(draft, { step, isAdded: true });
   }
 
   /** Downloads the text, with the strategy of the menu as its own, so that the command line gives the same run. */

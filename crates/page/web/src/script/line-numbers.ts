@@ -1,4 +1,4 @@
-// Numbers the lines of a text area that does not wrap.
+// Numbers the lines of a text area. Each number has a hidden copy of its line behind the text, and so wraps to the same height.
 
 import { htmlEl } from "../dom";
 
@@ -13,10 +13,11 @@ export class LineNumbers {
 
   /** Shows a number for each line, and highlights those in `wrong`. */
   update(wrong: number[] = []): void {
-    const numbers = this.text.value.split("\n").map((_, index) => index + 1);
-    this.gutter.replaceChildren(
-      ...numbers.map((line) => htmlEl("div", { class: wrong.includes(line) ? "wrong" : "" }, String(line))),
-    );
+    const rows = this.text.value.split("\n").map((line, index) => {
+      const number = htmlEl("b", { class: wrong.includes(index + 1) ? "wrong" : "" }, String(index + 1));
+      return htmlEl("div", {}, number, htmlEl("span", {}, line));
+    });
+    this.gutter.replaceChildren(...rows);
     this.gutter.scrollTop = this.text.scrollTop;
   }
 

@@ -8,7 +8,10 @@ const NOTATION: [string[], string][] = [
     ["strategy lamport r=2 w=2", "nodes A B C", "initially X=0"],
     "The start. By default, the nodes are n1, n2 and n3, and the first one leads.",
   ],
-  [["log n2 1 1 4", "term 7"], "For Raft, the terms of a node's entries, and the current term."],
+  [
+    ["log n2 1 1 4", "term 7"],
+    "For Raft, the terms of a node's entries, and the current term. A term is the number of an election.",
+  ],
   [
     ["A writes X=5", "B reads X at n2", "A acquires L", "A retries"],
     "A client's operation. It goes to the leader, unless “at” names a node.",
@@ -23,6 +26,8 @@ const NOTATION: [string[], string][] = [
     ["promote n2", "timeout n2", "wait 2s"],
     "An operator promotes a node, its election timer fires, or time passes. No timer fires otherwise.",
   ],
+  [["clock n2 +5s", "clock n2 -5s"], "The node's wall clock jumps."],
+  [["# The leader crashes."], "A comment is the caption of the next step. The first one is the title."],
   [["show"], "Prints each node's role and its log, timestamps or version vectors."],
   [
     ["B reads X: returns 5", "A writes X=1 reaching n1: stays open", "expect n2 leads"],

@@ -15,13 +15,26 @@ export interface Outcome {
   view: View;
   script: ScriptRun;
   text: string;
+  /** A strategy under which a replay has passed, if this run fails. */
+  fix: string | null;
+  /** The strategies that can run the script. */
+  strategies: string[];
+}
+
+interface Editing {
+  /** Resolves to those of the lines that would run, and have an effect, after the step that is shown. */
+  tryLines: (lines: string[]) => Promise<string[]>;
+  /** Adds a line after that step. */
+  addLine: (line: string) => void;
 }
 
 interface ResultHost {
   /** Called with the number of each step that is shown. The start is 0. */
   onStep: (step: number) => void;
-  /** Adds a line after the step that is shown. Absent if the text is not a list of lines. */
-  addLine: ((line: string) => void) | undefined;
+  /** Absent if the text is not a list of lines. */
+  editing: Editing | undefined;
+  /** The buttons of the verdict. */
+  actions: HTMLElement[];
 }
 
 export class ResultPane {
@@ -33,20 +46,25 @@ export class ResultPane {
     this.menu.element.addEventListener("keydown", ({ key }) => key === "Escape" && this.menu.close());
   }
 
+  /** Marks the result as outdated. A stage stays in view until the next one is ready. */
   showProgress(): void {
-    // The page keeps its height, and with it its scroll position, until the next result.
-    const height = this.element.offsetHeight;
-    this.show("busy", htmlEl("p", { class: "progress" }, "Running… ", downloadBar()));
-    this.element.style.minHeight = `${height}px`;
+    if (this.player === undefined)
+      this.show("busy", htmlEl("p", { class: "progress" }, "Running… ", downloadBar()));
+    this.menu.close();
+    this.element.dataset.state = "busy";
+    delete this.element.dataset.fingerprint;
   }
 
-  showError(message: string): void {
-    this.show("error", htmlEl("pre", { role: "status" }, `error: ${message}`));
+  /** Marks the script as faulty. Unless the pane shows the lines before the fault, it is emptied. */
+  showError(hasOutcome: boolean): void {
+    if (!hasOutcome) this.show("error", htmlEl("p", { class: "dim" }, "No step can run yet."));
+    this.element.dataset.state = "error";
+    delete this.element.dataset.fingerprint;
   }
 
   /** Shows a run at a step, which is played if `animate` is set. */
   showOutcome({ view, script, text }: Outcome, step: number, animate: boolean, host: ResultHost): void {
-    const { onStep, addLine } = host;
+    const { onStep, editing, actions } = host;
     const verdict = button(view.status ?? "", () => this.player?.goTo(Infinity), "headline");
     verdict.dataset.verdict = view.verdict;
     const frame = htmlEl("div", { class: "player-frame" });
@@ -60,7 +78,7 @@ export class ResultPane {
         htmlEl("span", {}, ` under ${script.strategy}`),
       ),
       frame,
-      ...(addLine === undefined ? [] : [htmlEl("p", { class: "dim small" }, hint), this.menu.element]),
+      ...(editing === undefined ? [] : [htmlEl("p", { class: "dim small" }, hint), this.menu.element]),
       ...renderRemarks({ ...view, caveats: [] }),
       htmlEl("pre", { class: "output", tabindex: "0" }, text),
       htmlEl("figure", {}, renderDrawing(script)),
@@ -72,11 +90,14 @@ export class ResultPane {
       view,
       {
         onStep,
+        actions,
+        // Unlike the player, the pane has the menu and outlasts a change to the script.
+        screen: this.element,
         overlay:
-          addLine &&
+          editing &&
           ((run, layout, index) => {
             this.menu.close();
-            return drawTargets(run, layout, index, (...offer) => this.openMenu(addLine, ...offer));
+            return drawTargets(run, layout, index, (...offer) => void this.openMenu(editing, ...offer));
           }),
       },
       step,
@@ -100,9 +121,18 @@ export class ResultPane {
     this.player = undefined;
   }
 
-  private openMenu(addLine: (line: string) => void, title: string, lines: string[], target: Element): void {
+  private async openMenu(
+    { tryLines, addLine }: Editing,
+    title: string,
+    lines: string[],
+    target: Element,
+  ): Promise<void> {
     this.player?.pause();
-    const content = lines.map((line) => button(line, () => addLine(line), "box"));
+    const working = await tryLines(lines);
+    // The user may have gone on in the meantime.
+    if (!target.isConnected || this.element.dataset.state === "busy") return;
+    const content: HTMLElement[] = working.map((line) => button(line, () => addLine(line), "box"));
+    if (content.length === 0) content.push(htmlEl("p", {}, "No step fits here."));
     this.menu.open({ title, content }, target, this.element);
   }
 
@@ -110,8 +140,6 @@ export class ResultPane {
     const hadFocus = this.element.contains(document.activeElement);
     this.close();
     this.element.dataset.state = state;
-    delete this.element.dataset.fingerprint;
-    this.element.style.minHeight = "";
     this.element.replaceChildren(...content);
     if (hadFocus) this.element.focus({ preventScroll: true });
   }

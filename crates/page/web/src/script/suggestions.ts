@@ -37,7 +37,7 @@ export function nodeLines(run: Run, node: number, time: number): string[] {
   const verbs = ["crash", "pause", ...(run.nodes.length > 1 ? ["isolate"] : []), "promote", "timeout"];
   const hasMessages = inFlight(run, time).some(([, to]) => nodeIndex(to) === node);
   const deliveries = hasMessages ? [`deliver to ${name}`, `drop to ${name}`] : [];
-  return [...deliveries, ...verbs.map((verb) => `${verb} ${name}`), "wait 1s"];
+  return [...deliveries, ...verbs.map((verb) => `${verb} ${name}`), `clock ${name} +5s`, "wait 1s"];
 }
 
 export function linkLines(run: Run, one: number, other: number, time: number): string[] {

@@ -37,7 +37,7 @@ function drawTarget(
 export function drawTargets(run: Run, layout: Layout, stepIndex: number, offer: Offer): SVGSVGElement {
   const { to: time, kind } = at(run.steps, stepIndex);
   const { nodes: names, clients: clientNames } = run.view;
-  // The candidate orders take the place of the nodes.
+  // The candidate orders take the place of the cards.
   const boxes = kind === "orders" ? [] : [...layout.nodes].sort(([a], [b]) => a - b);
 
   const links = boxes.flatMap(([one, a], index) =>
@@ -51,7 +51,7 @@ export function drawTargets(run: Run, layout: Layout, stepIndex: number, offer: 
   const nodes = boxes.map(([node, box]) =>
     drawTarget(`Node ${at(names, node).name}`, () => nodeLines(run, node, time), offer, outline(box)),
   );
-  const clients = [...layout.clients].map(([client, box]) => {
+  const clients = (kind === "orders" ? [] : [...layout.clients]).map(([client, box]) => {
     const area = layout.narrow ? { ...box, y: box.y + 12 } : { ...box, width: box.width + 16, height: 84 };
     return drawTarget(
       `Client ${at(clientNames, client)}`,

@@ -29,8 +29,39 @@ export function replaceStrategy(text: string, source: ScriptSource, setup: strin
   return lines.join("\n");
 }
 
-/** Returns the number of the last step that starts at or before a line, or 0 if the line precedes the steps. */
+const isComment = (line: string): boolean => /^\s*(#|\/\/)/.test(line);
+const isCode = (line: string): boolean => line.trim() !== "" && !isComment(line);
+
+/** Returns the number of the step that a line belongs to, or 0 if it precedes the steps. A comment belongs to the next step. */
 export function stepAtLine(text: string, source: ScriptSource, position: number): number {
   const index = linePositions(text).findLastIndex((other) => other <= position);
-  return source.steps.findLastIndex((line) => line <= index) + 1;
+  const isCaption = index > 0 && isComment(source.lines[index] ?? "");
+  return source.steps.findLastIndex((line) => line <= index) + (isCaption ? 2 : 1);
+}
+
+/** Returns a script without the results that it states. */
+export const withoutOutcomes = (text: string): string =>
+  text.replaceAll(/^expect .*\n?|: (returns .*|is (acknowledged|granted|elected))$/gm, "");
+
+/** Returns the lines that decide what happens up to the end of the step that follows a comment. */
+function linesUpToStep(lines: string[], position: number): string {
+  const next = lines.findIndex((line, other) => other > position && isCode(line));
+  const code = lines.slice(0, next < 0 ? undefined : next + 1).filter(isCode);
+  return withoutOutcomes(code.map((line) => `${line.trim()}\n`).join(""));
+}
+
+/**
+ * Empties each comment that comes from one of the `originals`, if its step or an earlier line has been changed since.
+ * It may then be false, so the simulator's account takes over. The user's own comments and the title stay.
+ */
+export function withoutStaleComments(text: string, originals: string[]): string {
+  const sources = originals.map((original) => original.split("\n"));
+  const lines = text.split("\n");
+  function isStale(line: string, position: number): boolean {
+    const matches = sources.flatMap((source) =>
+      source.flatMap((other, index) => (index > 0 && other === line ? [linesUpToStep(source, index)] : [])),
+    );
+    return matches.length > 0 && !matches.includes(linesUpToStep(lines, position));
+  }
+  return lines.map((line, position) => (isComment(line) && isStale(line, position) ? "#" : line)).join("\n");
 }

@@ -2,23 +2,26 @@
 
 import { htmlEl } from "../dom";
 import { ScriptEditor } from "../script/editor";
+import { withoutOutcomes } from "../script/text";
 import type { WasmClient } from "../wasm-client";
 
 /** A JSON object with the text of each script in `scenarios/steps/`, by name. Injected by build.mjs. */
 declare const SCRIPTS: string;
 
-const FIRST = "lecture-7-failover";
+const FIRST = "lecture-2-lock";
 
 /** The lecture's examples in its order, and then the others. */
 const TITLES = {
-  "lecture-2-lock": "Lock",
+  [FIRST]: "Lock",
   "lecture-3-leadership": "Leadership",
   "lecture-4-log": "Replication log",
   "lecture-4-concurrent-writes": "Concurrent writes",
+  "lecture-5-clock-skew": "Clock skew",
   "lecture-5-version-vectors": "Version vectors",
+  "lecture-5-siblings": "Siblings",
   "lecture-5-lamport-clocks": "Lamport clocks",
   "lecture-6-one-five-one": "Reading 1, 5, 1",
-  [FIRST]: "Failover",
+  "lecture-7-failover": "Failover",
   "lecture-8-total-order": "Total order",
   quorums: "Quorums",
   abd: "ABD",
@@ -32,13 +35,12 @@ const TITLES = {
 /** Returns a shipped script without the results that it states, which any What if would contradict. */
 function example(name: string): string {
   const scripts = JSON.parse(SCRIPTS) as Record<string, string>;
-  return (scripts[name] ?? "").replaceAll(
-    /^expect .*\n|: (returns .*|is (acknowledged|granted|elected))$/gm,
-    "",
-  );
+  return withoutOutcomes(scripts[name] ?? "");
 }
 
 export function initScriptPage(root: HTMLElement, wasm: WasmClient): void {
+  // A clone has the guides as Markdown, and the site as pages.
+  const { grammar = "writing-a-story.html", course = "course/index.html" } = root.dataset;
   const editor = new ScriptEditor(wasm, {
     text: example(FIRST),
     examples: new Map(Object.entries(TITLES).map(([name, title]) => [title, example(name)])),
@@ -48,8 +50,19 @@ export function initScriptPage(root: HTMLElement, wasm: WasmClient): void {
       htmlEl("h1", {}, "Run a script"),
       htmlEl(
         "p",
+        {},
+        "A run is ",
+        htmlEl("b", {}, "linearizable"),
+        " if the clients could have got the same results from a single copy of the data, with each operation taking effect at one instant between its request and its response.",
+      ),
+      htmlEl(
+        "p",
         { class: "dim" },
-        "Write one step per line. The script runs as you type, and nothing leaves your browser.",
+        "Step through the lecture's examples, or type your own. See the ",
+        htmlEl("a", { href: grammar }, "grammar of scripts"),
+        " and the ",
+        htmlEl("a", { href: course }, "course"),
+        ".",
       ),
     ],
   });
