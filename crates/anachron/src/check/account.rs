@@ -42,7 +42,7 @@ impl fmt::Display for Expected {
 }
 
 /// Returns the notice that states a result, which `summary` describes. A pass needs none.
-pub(crate) fn judge(
+pub(crate) fn verdict_notice(
     expected: Option<Expected>,
     verdict: Verdict,
     anomaly: Option<AnomalyKind>,

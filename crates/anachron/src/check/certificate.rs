@@ -6,7 +6,7 @@ use anachron_history::format::observe_failed_cas;
 use anachron_history::Parsed;
 use anachron_report::notice::{Account, Failure, Notice, Shown};
 
-use super::account::{history_account, judge, reader_notices};
+use super::account::{history_account, reader_notices, verdict_notice};
 use super::ambiguity::Readings;
 use super::dependence::Dependence;
 use super::ignored::IgnoredFields;
@@ -63,8 +63,9 @@ impl Checker {
         }
 
         let conclusion = if is_total { "constant total".to_owned() } else { claim.to_string() };
-        let (summary, judgement) = self.conclude(&result, claim, &(conclusion + &dependence.qualification()));
-        let mut notices = Vec::from_iter(judgement);
+        let (summary, stated_result) =
+            self.conclude(&result, claim, &(conclusion + &dependence.qualification()));
+        let mut notices = Vec::from_iter(stated_result);
         notices.extend(reader_notices(&notes, verdict));
         notices.extend(IgnoredFields::from_notes(&notes).notice().map(|notice| notice.shown(Shown::Always)));
         notices.extend(dependence.notices);
@@ -124,7 +125,8 @@ impl Checker {
                 (format!("certificate rejected: {unproven}"), Verdict::Violation, None)
             }
         };
-        let notice = judge(expected, verdict, None, &summary).map(|notice| notice.shown(Shown::InResult));
+        let notice =
+            verdict_notice(expected, verdict, None, &summary).map(|notice| notice.shown(Shown::InResult));
         (notice.as_ref().map_or(summary, |notice| notice.text.clone()), notice)
     }
 }

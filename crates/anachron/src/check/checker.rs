@@ -29,6 +29,17 @@ static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 /// The time for a check whose only purpose is to find doubts. A mapping or a certificate must not wait for a hard search.
 const DOUBT_BUDGET: Duration = Duration::from_secs(5);
 
+/// What has been inferred about a history before it is checked.
+struct Settings {
+    options: CheckOptions,
+    /// The notes that go with any verdict.
+    notes: Vec<Notice>,
+    /// The history as registers, if it is checked as transactions but also gets the textbook's levels.
+    registers: Option<Parsed>,
+    /// The history with its fencing tokens. An inferred model must not ignore them, so they get a check of their own.
+    with_tokens: Option<Input>,
+}
+
 /// A builder for checks. One checker can check any number of histories.
 ///
 /// ```
@@ -429,58 +440,86 @@ impl Checker {
         Ok(())
     }
 
-    fn check_numbered(&self, input: Input) -> Result<Report, Error> {
-        let Input(reading, source) = input;
+    /// Checks one reading of a history. The stages are those of ARCHITECTURE.md.
+    fn check_numbered(&self, Input(reading, source): Input) -> Result<Report, Error> {
         let versions = if self.guarantee.is_none() { reading.version_counters() } else { None };
         let mut parsed = reading.parsed;
         // A history with no successful operations is trivially linearizable, but usually indicates a broken test.
         if parsed.history.is_vacuous() {
             return Ok(Report::empty(self, parsed));
         }
-        let unchecked =
-            parsed.notes.iter().find(|note| matches!(note, Note::Unchecked(_))).map(ToString::to_string);
         let examples = parsed.history.examples();
         let successes = Successes::of_examples(&examples);
         let mut assumptions = reader_notices(successes.note().as_slice(), Verdict::Pass);
+        let unchecked =
+            parsed.notes.iter().find(|note| matches!(note, Note::Unchecked(_))).map(ToString::to_string);
         if self.is_raw(&parsed.history) {
-            let report = self.check_raw(parsed)?;
-            return match (report.verdict(), unchecked) {
-                (Verdict::Pass, Some(reason)) => Err(Error::Unchecked(reason)),
-                _ => Ok(report.qualify_pass(assumptions)),
-            };
+            return self.confirm_pass(
+                self.check_raw(parsed)?.qualify_pass(assumptions),
+                unchecked,
+                None,
+                None,
+            );
         }
+
         caveats::require_compatible_reading(&parsed, self)?;
-        let model_as_read = self.model_for(&parsed, &examples);
-        let registers = self.restore_registers(&mut parsed);
+        let model = self.model_for(&parsed, &examples);
+        let Settings { options, notes, registers, with_tokens } =
+            self.infer_settings(&mut parsed, model, &successes, &mut assumptions)?;
+        let report = if parsed.notes.contains(&Note::ProgramOrder) {
+            self.check_without_times(parsed, options, notes, u64::MAX)?
+        } else {
+            self.add_answers(pipeline::run(self.clone(), parsed, source, options, notes, false)?, registers)?
+        };
+
+        let report = report.qualify_pass(assumptions).with_eventual_hint();
+        if self.guarantee.is_some() {
+            report.require_more_than_total()?;
+        }
+        self.confirm_pass(report, unchecked, versions, with_tokens)
+    }
+
+    /// Settles the model and the initial value, and normalizes the history for them. Adds what a pass rests on to `assumptions`.
+    fn infer_settings(
+        &self,
+        parsed: &mut Parsed,
+        model_as_read: Result<Model, Error>,
+        successes: &Successes,
+        assumptions: &mut Vec<Notice>,
+    ) -> Result<Settings, Error> {
+        let registers = self.restore_registers(parsed);
         let may_be_rewritten = parsed.notes.contains(&Note::ProgramOrder);
-        let model = if may_be_rewritten { self.resolve_model(&parsed)? } else { model_as_read? };
+        let model = if may_be_rewritten { self.resolve_model(parsed)? } else { model_as_read? };
+
         // Normalization strips the tokens unless the model uses them.
         let has_grants = successes.contains("acquire") || successes.contains("acquire-as");
         let tokens = if has_grants { caveats::count_fencing_tokens(&parsed.history) } else { 0 };
-        // An inferred model must not ignore the tokens, so they get a check of their own.
         let has_ignored_tokens = tokens > 0 && self.model.is_none() && model == Model::OwnedLock;
         let with_tokens = has_ignored_tokens.then(|| Input(parsed.clone().into(), None));
 
-        let options = self.prepare_keys_as(model, &mut parsed)?;
+        let options = self.prepare_keys_as(model, parsed)?;
         let mut notes = Vec::new();
         if !has_ignored_tokens {
             notes.extend(caveats::ignored_fencing_tokens(tokens, options.model, self.syntax));
         }
         if self.initial.is_none() {
             // Textbooks differ on the initial value, so a violation states it too.
-            let list = if parsed.format_name() == "textbook" { &mut notes } else { &mut assumptions };
-            list.extend(caveats::assumed_initial(&parsed, &options, self.syntax));
+            let list = if parsed.format_name() == "textbook" { &mut notes } else { &mut *assumptions };
+            list.extend(caveats::assumed_initial(parsed, &options, self.syntax));
         }
         assumptions.extend(caveats::never_observed(&parsed.history));
-        let report = if parsed.notes.contains(&Note::ProgramOrder) {
-            self.check_without_times(parsed, options, notes, u64::MAX)?
-        } else {
-            self.add_answers(pipeline::run(self.clone(), parsed, source, options, notes, false)?, registers)?
-        };
-        let report = report.qualify_pass(assumptions).with_eventual_hint();
-        if self.guarantee.is_some() {
-            report.require_more_than_total()?;
-        }
+        Ok(Settings { options, notes, registers, with_tokens })
+    }
+
+    /// Lets a pass stand only if it covers the whole file. `unchecked` says why it does not, in which case the file's `versions`
+    /// may still show a violation.
+    fn confirm_pass(
+        &self,
+        report: Report,
+        unchecked: Option<String>,
+        versions: Option<Parsed>,
+        with_tokens: Option<Input>,
+    ) -> Result<Report, Error> {
         match (report.verdict(), unchecked, with_tokens) {
             (Verdict::Pass, Some(reason), _) => {
                 let counted = versions.map(|counters| self.check_versions(counters, &report)).transpose()?;

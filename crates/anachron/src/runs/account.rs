@@ -17,26 +17,23 @@ use super::{Layout, Report};
 use crate::check::{AnomalyKind, VerdictKind};
 
 impl Report<'_> {
-    /// Returns the account of the run.
+    /// Returns the account of the run, which decides whether it passes. If `is_strict`, a warning fails it.
     ///
     /// `shown` is the layout of the run's text, if a person reads that. The warnings then get remedies, which take further runs.
     #[doc(hidden)]
-    pub fn account(&self, expectation: Option<Expectation>, shown: Option<Layout>, style: Style) -> Account {
+    pub fn account(
+        &self,
+        expectation: Option<Expectation>,
+        is_strict: bool,
+        shown: Option<Layout>,
+        style: Style,
+    ) -> Account {
         let warnings =
             shown.map_or_else(|| self.warnings(), |layout| self.warnings_after_text(layout.nearby, style));
-        self.account_with(expectation, &warnings)
-    }
-
-    /// Like [`account`](Self::account), without an expectation or remedies.
-    pub(super) fn plain_account(&self) -> Account {
-        self.account_with(None, &self.warnings())
-    }
-
-    fn account_with(&self, expectation: Option<Expectation>, warnings: &[CoverageWarning]) -> Account {
         let verdict = describe(self.run.verdict(), self.anomaly());
         let mut subject = Subject::new(&*self.variant().name, &*verdict);
         subject.notices = self.failure_notices(expectation);
-        subject.notices.extend(warning_notices(&self.coverage, warnings));
+        subject.notices.extend(warning_notices(&self.coverage, &warnings));
 
         // The text of the run has these in places of their own.
         let promise = self.unkept_promise().map(|text| Notice::note("no-promise", text));
@@ -46,7 +43,14 @@ impl Report<'_> {
         let notes =
             notes.chain(self.listed_violations()).chain(self.coverage_notes()).chain(self.limit_notes());
         subject.notices.extend(notes.map(|note| note.shown(Shown::InResult)));
-        Account::new(&*self.source().scenario.id, verdict, vec![subject])
+        let mut account = Account::new(&*self.source().scenario.id, verdict, vec![subject]);
+        account.strict = is_strict.then_some(Failure::Empty);
+        account
+    }
+
+    /// Like [`account`](Self::account), without an expectation or remedies.
+    pub(super) fn plain_account(&self) -> Account {
+        self.account(None, false, None, Style::default())
     }
 
     /// Returns the findings, of which the worst has the weight of the run's status.

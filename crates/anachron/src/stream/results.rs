@@ -6,7 +6,7 @@ use anachron_report::notice::{Account, Notice, Shown};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
 
-use crate::check::account::{history_account, judge};
+use crate::check::account::{history_account, verdict_notice};
 use crate::check::ignored::IgnoredFields;
 use crate::check::{self, Expected, Report, Style, Verdict, VerdictKind};
 
@@ -176,7 +176,7 @@ impl Summary {
         let summary = self.headline.clone().unwrap_or_else(|| VerdictKind::NotLinearizable.to_string());
         let undecided =
             self.undecided.iter().map(|text| Notice::note("undecided-object", text).shown(Shown::InResult));
-        let mut notices = Vec::from_iter(judge(self.expected, self.verdict, None, &summary));
+        let mut notices = Vec::from_iter(verdict_notice(self.expected, self.verdict, None, &summary));
         notices.extend(self.ignored.notice().into_iter().chain(undecided).chain(self.notes.iter().cloned()));
         history_account(file, &summary, notices)
     }

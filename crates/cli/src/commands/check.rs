@@ -8,6 +8,7 @@ pub(super) mod refusal;
 mod store;
 mod tally;
 
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -131,22 +132,17 @@ impl<'a> Command<'a> {
         if args.histories() > 1 { self.print_totals(guarantee) } else { Ok(()) }
     }
 
-    /// Checks one history, without holding it in memory if possible, and prints the result.
+    /// Reads one history, checks it, and prints and saves the result. The stages are those of ARCHITECTURE.md.
     fn check_one(&mut self, path: &Path) -> Result<(), Refusal> {
-        let (args, style) = (self.args, self.output.style);
+        let args = self.args;
+        // A stream or a large file is checked while it is read, unless that turns out to be impossible.
         let mut buffered_stdin = None;
         if args.files.len() == 1 && is_stdin(path) && args.can_stream() {
-            let (checker, progress) = with_progress(&self.checker, path, style);
-            match stream::follow(&checker, args.lag, self.output)?.into_buffered() {
-                Ok(bytes) => buffered_stdin = Some(bytes),
-                Err(rest) => {
-                    let summary = rest.finish().map_err(stream::refuse)?;
-                    drop(progress);
-                    return Ok(self.print_stream(summary)?);
-                }
+            match self.check_stream(path)? {
+                ControlFlow::Break(summary) => return Ok(self.print_stream(summary)?),
+                ControlFlow::Continue(bytes) => buffered_stdin = Some(bytes),
             }
-        } else if !args.merge
-            && let Some(report) = large_file::check_if_large(&self.checker, path, args, style)
+        } else if let Some(report) = large_file::check_if_large(&self.checker, path, args, self.output.style)
         {
             return Ok(self.print_and_save(path, report, EvidenceFiles::open(args)?)?);
         }
@@ -160,6 +156,15 @@ impl<'a> Command<'a> {
         let (report, files) =
             self.check_input(path, input).map_err(|refusal| Refusal { notices, ..refusal })?;
         Ok(self.print_and_save(path, report, files)?)
+    }
+
+    /// Checks standard input incrementally. Continues with its bytes if it has to be checked like a file.
+    fn check_stream(&mut self, path: &Path) -> Result<ControlFlow<Summary, Vec<u8>>, Refusal> {
+        let (checker, _progress) = with_progress(&self.checker, path, self.output.style);
+        Ok(match stream::follow(&checker, self.args.lag, self.output)?.into_buffered() {
+            Ok(bytes) => ControlFlow::Continue(bytes),
+            Err(rest) => ControlFlow::Break(rest.finish().map_err(stream::refuse)?),
+        })
     }
 
     /// Reads a history into memory. `buffered_stdin` holds it if standard input has already been read.
@@ -374,7 +379,7 @@ fn with_progress(checker: &Checker, path: &Path, style: Style) -> (Checker, impl
     (checker, progress)
 }
 
-/// Runs a check with a progress display, and converts any error.
+/// Runs a check with a progress display.
 fn run_checker(
     checker: &Checker,
     path: &Path,
@@ -396,12 +401,13 @@ fn run_checker(
         Ok(report)
     });
     drop(progress);
-    let error = match result {
-        Ok(report) => return Ok(report.named(name)),
-        Err(error) => error,
-    };
+    result.map(|report| report.named(&name)).map_err(|error| refuse(error, path, &name, args))
+}
+
+/// Converts an error in checking the history that starts in `path`, and is called `name`.
+fn refuse(error: Error, path: &Path, name: &str, args: &CheckArgs) -> Refusal {
     let (file, message) = (path.display().to_string(), format!("{name}: {error}"));
-    Err(match error {
+    match error {
         Error::InvalidCertificate { .. } => CliError::internal(message).into(),
         Error::NotTransactions { level, model } => CliError::usage(format!(
             "{name}: {} requires transactions, but the model is `{model}`",
@@ -420,7 +426,7 @@ fn run_checker(
             )
         }
         _ => Refusal::new(CliError::usage(&message), jsonl::error(&file, None, &message)),
-    })
+    }
 }
 
 /// Returns the names of the guarantees that apply to a model.

@@ -5,10 +5,11 @@ mod slides;
 mod text;
 
 use std::io;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anachron::programs::Program;
 use anachron::runs::{Error, Fingerprint, Layout, Report, Runner};
+use anachron::scenarios::Source;
 use anachron::studies::Expectation;
 use anachron::{ENGINE, LATEST_ENGINE, Scenario, Variant};
 use anachron_report::notice::{Account, Failure, Notice};
@@ -30,48 +31,42 @@ use files::Files;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// Runs the scenario, prints the result and writes the requested files.
+/// Runs the scenario, prints the result and writes the requested files. The stages are those of ARCHITECTURE.md.
 pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError> {
     output.is_verbose = args.verbose;
-    let (Loaded { source, program, variant, .. }, given_seed) = SingleRun::from(args).load(output)?;
-    let variant = source.variant(variant.as_deref())?;
-    if args.variant.is_none() && program.is_none() && args.flags.to_flags().strategies.len() > 1 {
-        output.notify(
-            Notice::note("first-strategy", "only the first strategy is run")
-                .with_hint("select another with `--variant`, or compare them with `sweep`"),
-        );
-    }
-    let mut runner = configure(Runner::new(&source, variant)?, given_seed, args);
-    output.notify_all(source::option_notice(variant));
-    let experiment = runner.experiment_mut();
-    let metrics = metrics::select(&args.metrics, experiment)?;
-    experiment.weighs_messages = !metrics.is_empty();
-    let files = Files::open(args, &source)?;
+    let (loaded, seed) = SingleRun::from(args).load(output)?;
+    let variant = select_variant(&loaded, args, output)?;
+    let (runner, metrics) = prepare(&loaded.source, variant, seed, args, output)?;
+    let files = Files::open(args, &loaded.source)?;
 
-    print_heading(&source.scenario, variant, given_seed.unwrap_or(variant.seed), args, output)?;
-    let start = Instant::now();
-    let Some(report) = simulate(runner, &source.scenario.id, output)? else { return Ok(Exit::Interrupted) };
-    let elapsed = format_elapsed(start.elapsed());
-    program.as_ref().map(|program| program.ensure_started(&report)).transpose()?;
+    print_heading(&loaded.source.scenario, variant, seed.unwrap_or(variant.seed), args, output)?;
+    let Some((report, elapsed)) = simulate_and_check(runner, &loaded, output)? else {
+        return Ok(Exit::Interrupted);
+    };
+    output.add(build_account(&report, loaded.program.as_ref(), args, output)?);
 
-    let account = judge(&report, program.as_ref(), args, output)?;
-    output.add(account);
-    output.transcript = has_figures(args).then(String::new);
-    print_result(&report, &elapsed, args, output)?;
+    print_result(&report, elapsed, args, output)?;
     metrics::print_for_run(report.experiment(), &report.run().trial, &metrics, output)?;
     output.print_notices()?;
     print_extra_checks(&report, args, output)?;
 
     let written = files.write(&report, args, output);
-    // The advice costs further runs, and is not part of the JSON output.
-    if let Format::Human = output.format {
-        output.text(&text::next_steps(&report, args, output.style))?;
-    }
-    output.flush()?;
+    print_next_steps(&report, args, output)?;
     output.continue_after(written)?;
 
     let exit = output.finish(None)?;
     Ok(if interrupted() && exit != Exit::Diverged { Exit::Interrupted } else { exit })
+}
+
+fn select_variant<'a>(loaded: &'a Loaded, args: &RunArgs, output: &Output) -> Result<&'a Variant, CliError> {
+    let variant = loaded.source.variant(loaded.variant.as_deref())?;
+    if args.variant.is_none() && loaded.program.is_none() && args.flags.to_flags().strategies.len() > 1 {
+        output.notify(
+            Notice::note("first-strategy", "only the first strategy is run")
+                .with_hint("select another with `--variant`, or compare them with `sweep`"),
+        );
+    }
+    Ok(variant)
 }
 
 fn has_figures(args: &RunArgs) -> bool {
@@ -87,17 +82,26 @@ fn layout(args: &RunArgs, format: Format) -> Layout {
     layout
 }
 
-fn configure<'a>(runner: Runner<'a>, seed: Option<u64>, args: &RunArgs) -> Runner<'a> {
-    let mut runner = runner
+/// Returns the runner of the variant's experiment, and the names of the metrics that it measures.
+fn prepare<'a>(
+    source: &'a Source,
+    variant: &'a Variant,
+    seed: Option<u64>,
+    args: &RunArgs,
+    output: &Output,
+) -> Result<(Runner<'a>, Vec<String>), CliError> {
+    let mut runner = Runner::new(source, variant)?
         .limits(args.budget.limits())
         .all_levels(args.levels)
         .full_trace(args.trace.is_some() || args.self_check || args.between.is_some())
         .trace_labels(has_figures(args) || args.verbose);
-    runner.experiment_mut().own.clone_from(&args.define);
-    match seed {
-        Some(seed) => runner.seed(seed),
-        None => runner,
-    }
+    output.notify_all(source::option_notice(variant));
+
+    let experiment = runner.experiment_mut();
+    experiment.own.clone_from(&args.define);
+    let metrics = metrics::select(&args.metrics, experiment)?;
+    experiment.weighs_messages = !metrics.is_empty();
+    Ok((seed.into_iter().fold(runner, Runner::seed), metrics))
 }
 
 fn print_heading(
@@ -115,12 +119,21 @@ fn print_heading(
     output.flush()
 }
 
-/// Simulates the run and checks it. Returns `None` if the simulation was interrupted, and says so.
-fn simulate<'a>(runner: Runner<'a>, id: &str, output: &mut Output) -> Result<Option<Report<'a>>, CliError> {
-    let progress = Progress::start(&format!("running {id}"), output.style);
+/// Returns the run with its findings, and the time that it took. Returns `None` if it was interrupted, and says so.
+fn simulate_and_check<'a>(
+    runner: Runner<'a>,
+    loaded: &Loaded,
+    output: &mut Output,
+) -> Result<Option<(Report<'a>, Duration)>, CliError> {
+    let start = Instant::now();
+    let progress = Progress::start(&format!("running {}", loaded.source.scenario.id), output.style);
     let result = runner.run(&INTERRUPTED);
     drop(progress);
-    let Err(Error::Interrupted { operations }) = result else { return Ok(Some(result?)) };
+    let Err(Error::Interrupted { operations }) = result else {
+        let report = result?;
+        loaded.program.iter().try_for_each(|program| program.ensure_started(&report))?;
+        return Ok(Some((report, start.elapsed())));
+    };
 
     let operation_count = count(operations as u64, "operation");
     output.line(&format!(
@@ -131,7 +144,7 @@ fn simulate<'a>(runner: Runner<'a>, id: &str, output: &mut Output) -> Result<Opt
 }
 
 /// Returns the account of the run, with what the arguments require of it.
-fn judge(
+fn build_account(
     report: &Report<'_>,
     program: Option<&Program>,
     args: &RunArgs,
@@ -140,8 +153,7 @@ fn judge(
     let expectation =
         args.expect.map(|expected| Expectation { verdict: expected.verdict, anomaly: expected.kind });
     let shown = matches!(output.format, Format::Human).then(|| layout(args, output.format));
-    let mut account = report.account(expectation, shown, output.style);
-    account.strict = args.strict.then_some(Failure::Empty);
+    let mut account = report.account(expectation, args.strict, shown, output.style);
 
     let notices = &mut account.subjects[0].notices;
     notices.extend(report.budget_warning(FLAGS).map(|text| Notice::note("out-of-time", text)));
@@ -164,8 +176,14 @@ fn judge(
     Ok(account)
 }
 
-fn print_result(report: &Report<'_>, elapsed: &str, args: &RunArgs, output: &mut Output) -> io::Result<()> {
+fn print_result(
+    report: &Report<'_>,
+    elapsed: Duration,
+    args: &RunArgs,
+    output: &mut Output,
+) -> io::Result<()> {
     let style = output.style;
+    output.transcript = has_figures(args).then(String::new);
     if let Format::Jsonl = output.format {
         report.json_details().try_for_each(|record| output.json_line(|| record))?;
     }
@@ -179,8 +197,10 @@ fn print_result(report: &Report<'_>, elapsed: &str, args: &RunArgs, output: &mut
         }
     }
     if args.verbose {
-        let timing =
-            verdict::footer(&[format!("computed in {elapsed}"), format!("anachron {VERSION}")], style);
+        let timing = verdict::footer(
+            &[format!("computed in {}", format_elapsed(elapsed)), format!("anachron {VERSION}")],
+            style,
+        );
         output.text(&format!("\n{}{timing}", report.statistics(style)))?;
     }
 
@@ -214,6 +234,14 @@ fn print_extra_checks(report: &Report<'_>, args: &RunArgs, output: &mut Output) 
         output.notify_all(verification.messages().into_iter().map(|text| Notice::note("verification", text)));
     }
     Ok(())
+}
+
+fn print_next_steps(report: &Report<'_>, args: &RunArgs, output: &mut Output) -> io::Result<()> {
+    // The advice costs further runs, and is not part of the JSON output.
+    if let Format::Human = output.format {
+        output.text(&text::next_steps(report, args, output.style))?;
+    }
+    output.flush()
 }
 
 /// Returns a failure if this run does not match `--expect-run` or `--engine`.

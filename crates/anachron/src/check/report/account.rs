@@ -10,7 +10,7 @@ use anachron_report::notice::{Account, Notice, Shown};
 
 use super::{Report, Verdict};
 use crate::check::Expected;
-use crate::check::account::{history_account, judge};
+use crate::check::account::{history_account, verdict_notice};
 use crate::check::analysis::Verification;
 
 impl Report {
@@ -71,6 +71,6 @@ impl Report {
             }
             (verdict, _) => verdict,
         };
-        judge(expected, verdict, self.anomaly(), &self.summary())
+        verdict_notice(expected, verdict, self.anomaly(), &self.summary())
     }
 }

@@ -21,6 +21,9 @@ pub(super) fn check_if_large(
     args: &CheckArgs,
     style: Style,
 ) -> Option<Report> {
+    if args.merge {
+        return None;
+    }
     let (checker, _progress) = with_progress(checker, path, style);
     // The HTML report of a large file does not show a linearization, so only `--certificate` needs one.
     let checker = checker.certify(args.certificate.is_some());
