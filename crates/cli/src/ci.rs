@@ -12,7 +12,7 @@ use std::borrow::Cow;
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
 
-use anachron_report::notice::{Annotation, Level, Location};
+use anachron_report::notice::{Account, Level, Location, Notice};
 use anachron_report::{Style, text};
 
 /// The maximum number of annotations of one level that GitHub shows per step. It silently drops the rest.
@@ -26,15 +26,26 @@ pub(crate) fn is_github() -> bool {
     std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true")
 }
 
-/// Prints annotations as workflow commands (see "Workflow commands for GitHub Actions"). If there are more of a level
+/// Prints the annotations and writes the step summary, if this process is running in GitHub Actions.
+pub(crate) fn publish_to_github(account: &Account) -> io::Result<()> {
+    if !is_github() {
+        return Ok(());
+    }
+    annotate(account);
+    append_step_summary(&account.markdown())
+}
+
+/// Prints the notices as workflow commands (see "Workflow commands for GitHub Actions"). If there are more of a level
 /// than GitHub shows, the last one printed reports how many were omitted.
-pub(crate) fn annotate(annotations: &[Annotation]) {
+fn annotate(account: &Account) {
     let mut commands = Vec::new();
-    for same in annotations.chunk_by(|a, b| command_name(a) == command_name(b)) {
+    for same in
+        account.annotations().chunk_by(|a, b| command_name(account, a.1) == command_name(account, b.1))
+    {
+        let name = command_name(account, same[0].1);
         let shown = if same.len() > MAX_ANNOTATIONS { MAX_ANNOTATIONS - 1 } else { same.len() };
-        commands.extend(same[..shown].iter().map(command));
+        commands.extend(same[..shown].iter().map(|(title, notice)| command(name, title, notice)));
         if shown < same.len() {
-            let name = command_name(&same[0]);
             commands.push(format!("::{name}::{} more {name}s are listed in the log", same.len() - shown));
         }
     }
@@ -45,29 +56,29 @@ pub(crate) fn annotate(annotations: &[Annotation]) {
     }
 }
 
-fn command_name(annotation: &Annotation) -> &'static str {
-    match annotation.level {
+fn command_name(account: &Account, notice: &Notice) -> &'static str {
+    match notice.level {
         Level::Note => "notice",
-        Level::Warning => "warning",
-        Level::Failure(_) => "error",
+        level if account.failure_at(level).is_none() => "warning",
+        _ => "error",
     }
 }
 
-fn command(annotation: &Annotation) -> String {
+fn command(name: &str, title: &str, notice: &Notice) -> String {
     let escape_data = |value: &str| value.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
     let escape_property = |value: &str| escape_data(value).replace(':', "%3A").replace(',', "%2C");
     // GitHub converts an absolute path to one relative to the repository.
-    let location = annotation.location.as_ref().and_then(|Location { file, line, column }| {
+    let location = notice.location.as_ref().and_then(|Location { file, line, column, .. }| {
         // On Windows, a canonical path starts with `\\?\`, which the runner does not convert.
         let file = if cfg!(windows) { std::path::absolute(file) } else { file.canonicalize() }.ok()?;
         Some(format!("file={},line={line},col={column},", escape_property(&file.to_string_lossy())))
     });
-    let (title, message) = (escape_property(&annotation.title), escape_data(&annotation.message));
-    format!("::{} {}title={title}::{message}", command_name(annotation), location.unwrap_or_default())
+    let (title, message) = (escape_property(title), escape_data(&notice.in_full()));
+    format!("::{name} {}title={title}::{message}", location.unwrap_or_default())
 }
 
 /// Appends to the GitHub step summary, if there is one. GitHub rejects a long one, so its last lines may be left out.
-pub(crate) fn append_step_summary(markdown: &str) -> io::Result<()> {
+fn append_step_summary(markdown: &str) -> io::Result<()> {
     let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|path| !path.is_empty()) else {
         return Ok(());
     };

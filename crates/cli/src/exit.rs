@@ -5,7 +5,6 @@ use std::io;
 use std::path::Path;
 use std::process::ExitCode;
 
-use anachron::studies::Severity;
 use anachron::sweeps::{Criterion, Results};
 use anachron_report::notice::{Failure, Notice};
 use anachron_report::{Style, text};
@@ -52,30 +51,26 @@ pub(crate) enum Context {
     BrokenTest,
 }
 
-/// The exit codes that differ from that of the [`Severity`]. The first row that applies wins. `docs/output.md` has the
-/// same table.
-const EXCEPTIONS: [(Context, &[Severity], Exit); 5] = {
-    use Severity::{Empty, Failure, Pass, Undecided, Violation};
+/// The exit codes that replace the usual ones. The first row that applies wins. `docs/output.md` has the same table.
+const EXCEPTIONS: [(Context, &[Exit], Exit); 5] = {
+    use Exit::{Diverged, Empty, RunFailure, Success, Undecided, Usage, Violation};
     [
-        (Context::BrokenTest, &[Pass, Empty, Undecided, Failure], Exit::Usage),
-        (Context::Nondeterministic, &[Pass, Empty, Undecided, Failure, Violation], Exit::Diverged),
+        (Context::BrokenTest, &[Success, Empty, Undecided, RunFailure], Usage),
+        (Context::Nondeterministic, &[Success, Empty, Undecided, RunFailure, Violation], Diverged),
         // A batch scheduler must retry a shard if, and only if, it is incomplete.
-        (Context::CompleteShard, &[Empty, Undecided, Failure, Violation], Exit::Success),
-        (Context::PartialShard, &[Pass], Exit::Undecided),
-        (Context::Campaign, &[Failure], Exit::Violation),
+        (Context::CompleteShard, &[Empty, Undecided, RunFailure, Violation], Success),
+        (Context::PartialShard, &[Success], Undecided),
+        (Context::Campaign, &[RunFailure], Violation),
     ]
 };
 
 impl Context {
-    /// Returns the context of a shard.
-    fn shard(is_complete: bool) -> Self {
-        if is_complete { Self::CompleteShard } else { Self::PartialShard }
-    }
-
     /// Returns the contexts of a search that has ended.
     pub(crate) fn of_search(results: &Results) -> [Option<Self>; 3] {
         [
-            results.is_shard().then(|| Self::shard(results.is_complete())),
+            results
+                .is_shard()
+                .then(|| if results.is_complete() { Self::CompleteShard } else { Self::PartialShard }),
             results.nondeterministic_seed().map(|_| Self::Nondeterministic),
             (results.criterion() == Criterion::Guarantees).then_some(Self::Campaign),
         ]
@@ -83,34 +78,20 @@ impl Context {
 }
 
 impl Exit {
-    /// Returns the exit code of a result.
-    pub(crate) fn of(severity: Severity, contexts: &[Option<Context>]) -> Self {
-        let exception = EXCEPTIONS.iter().find(|(context, severities, _)| {
-            contexts.contains(&Some(*context)) && severities.contains(&severity)
-        });
-        match (exception, severity) {
-            (Some(&(.., exit)), _) => exit,
-            (None, Severity::Pass) => Self::Success,
-            (None, Severity::Empty) => Self::Empty,
-            (None, Severity::Undecided) => Self::Undecided,
-            (None, Severity::Failure) => Self::RunFailure,
-            (None, Severity::Violation) => Self::Violation,
-        }
-    }
-
     /// Returns the exit code of an account with this failure.
-    pub(crate) fn of_failure(failure: Option<Failure>, contexts: &[Option<Context>]) -> Self {
-        let severity = match failure {
-            None => Severity::Pass,
-            Some(Failure::Empty) => Severity::Empty,
-            Some(Failure::Undecided) => Severity::Undecided,
-            Some(Failure::Run) => Severity::Failure,
-            Some(Failure::Violation) => Severity::Violation,
-            Some(Failure::Diverged) => return Self::Diverged,
-            Some(Failure::Invalid) => return Self::Usage,
-            Some(Failure::Internal) => return Self::Internal,
+    pub(crate) fn of(failure: Option<Failure>, contexts: &[Option<Context>]) -> Self {
+        let usual = match failure {
+            None => Self::Success,
+            Some(Failure::Empty) => Self::Empty,
+            Some(Failure::Undecided) => Self::Undecided,
+            Some(Failure::Run) => Self::RunFailure,
+            Some(Failure::Violation) => Self::Violation,
+            Some(Failure::Diverged) => Self::Diverged,
+            Some(Failure::Invalid) => Self::Usage,
+            Some(_) => Self::Internal,
         };
-        Self::of(severity, contexts)
+        let mut exceptions = EXCEPTIONS.iter().filter(|(context, ..)| contexts.contains(&Some(*context)));
+        exceptions.find(|(_, replaced, _)| replaced.contains(&usual)).map_or(usual, |&(.., exit)| exit)
     }
 }
 
@@ -235,24 +216,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_study_ranks_its_statuses_by_severity() {
-        use anachron::studies::Status::{Empty, Failure, Interrupted, Pass, Undecided, Violation};
-        let mut statuses = [Interrupted, Violation, Failure, Undecided, Empty, Pass];
-        statuses.sort();
-        assert_eq!(statuses.map(|status| Exit::from(status) as u8), [0, 5, 3, 6, 1, 130]);
+    fn a_later_failure_has_precedence() {
+        use Failure::{Diverged, Empty, Internal, Invalid, Run, Undecided, Violation};
+        let mut failures = [Internal, Invalid, Diverged, Violation, Run, Undecided, Empty];
+        failures.sort();
+        assert_eq!(failures.map(|failure| Exit::of(Some(failure), &[]) as u8), [5, 3, 6, 1, 4, 2, 70]);
     }
 
     #[test]
     fn exceptions_apply_only_in_their_context() {
-        let code = |severity, contexts: &[Context]| {
-            Exit::of(severity, &contexts.iter().copied().map(Some).collect::<Vec<_>>()) as u8
+        let code = |failure, contexts: &[Context]| {
+            Exit::of(failure, &contexts.iter().copied().map(Some).collect::<Vec<_>>()) as u8
         };
-        assert_eq!(code(Severity::Failure, &[]), 6);
-        assert_eq!(code(Severity::Failure, &[Context::Campaign]), 1);
-        assert_eq!(code(Severity::Failure, &[Context::Campaign, Context::CompleteShard]), 0);
-        assert_eq!(code(Severity::Pass, &[Context::PartialShard]), 3);
-        assert_eq!(code(Severity::Failure, &[Context::BrokenTest, Context::CompleteShard]), 2);
-        assert_eq!(code(Severity::Violation, &[Context::BrokenTest]), 1);
-        assert_eq!(code(Severity::Violation, &[Context::Nondeterministic]), 4);
+        assert_eq!(code(Some(Failure::Run), &[]), 6);
+        assert_eq!(code(Some(Failure::Run), &[Context::Campaign]), 1);
+        assert_eq!(code(Some(Failure::Run), &[Context::Campaign, Context::CompleteShard]), 0);
+        assert_eq!(code(None, &[Context::PartialShard]), 3);
+        assert_eq!(code(Some(Failure::Run), &[Context::BrokenTest, Context::CompleteShard]), 2);
+        assert_eq!(code(Some(Failure::Violation), &[Context::BrokenTest]), 1);
+        assert_eq!(code(Some(Failure::Violation), &[Context::Nondeterministic]), 4);
+        assert_eq!(code(Some(Failure::Internal), &[Context::CompleteShard]), 70);
     }
 }

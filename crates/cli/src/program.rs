@@ -7,10 +7,9 @@ use anachron::Scenario;
 use anachron::programs::{self, Error, Program, Workload};
 use anachron::runs::Size;
 use anachron::scenarios::{self, Change, Flags, Source, built_in, closest};
-use anachron::studies::Severity;
 use anachron::sweeps::Criterion;
 use anachron_report::Style;
-use anachron_report::notice::Notice;
+use anachron_report::notice::{Failure, Notice};
 
 use crate::args::{ChaosArg, Command, OverrideArgs, ProgramArgs};
 use crate::exit::{CliError, Context, Exit};
@@ -62,7 +61,7 @@ pub(crate) fn ensure_start_succeeded(criterion: Criterion, style: Style) -> Resu
     };
     let message = format!("the program's nodes do not start, so no seed was run\n{}", failure.trim_end());
     let context = (criterion == Criterion::Guarantees).then_some(Context::Campaign);
-    Err(CliError::Message(Exit::of(Severity::Failure, &[context]), message))
+    Err(CliError::Message(Exit::of(Some(Failure::Run), &[context]), message))
 }
 
 /// Prints the output of a node that exited during a search, which the search's own results lack.

@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use anachron::Scenario;
 use anachron::check::Limits;
-use anachron::studies::{Error, Evaluator, Event, Status};
+use anachron::studies::{Error, Evaluator, Event};
 use anachron_report::number::{count, format_elapsed};
 
 use crate::exit::{CliError, Exit, describe_io_error};
@@ -118,12 +118,6 @@ pub(crate) fn interrupted_error() -> CliError {
         Exit::Interrupted,
         "interrupted: the results are incomplete, so no report was written".to_owned(),
     )
-}
-
-impl From<Status> for Exit {
-    fn from(status: Status) -> Self {
-        status.severity().map_or(Self::Interrupted, |severity| Self::of(severity, &[]))
-    }
 }
 
 impl From<Error> for CliError {

@@ -5,7 +5,7 @@
 //! CoverageWarning { name: "partition", … }                 ─▶  warning `not-exercised`: the partition had no effect
 //! ```
 
-use anachron_experiment::assess::{Finding, Kind, Severity};
+use anachron_experiment::assess::{Assessment, Finding, Kind, Severity};
 use anachron_experiment::{Coverage, CoverageWarning};
 use anachron_report::notice::{Failure, Level, Notice, Shown};
 
@@ -23,13 +23,12 @@ pub fn failure(severity: Severity) -> Option<Failure> {
 /// Returns a notice for each finding of a run, and a note for the label of each excused one. The run's text shows them all.
 ///
 /// `result` is what the command's policy makes of the findings. None weighs more than that, so those of a pass are notes.
-pub fn of_findings<'a>(
-    findings: impl IntoIterator<Item = &'a Finding>,
-    excused: &[String],
-    result: Severity,
-) -> Vec<Notice> {
-    let findings = findings.into_iter().map(|finding| of_finding(finding, result));
-    let excused = excused.iter().map(|label| Notice::note("excused", format!("excused: {label}")));
+/// The findings of the rule `skipped` are left out.
+pub fn of_findings(assessment: &Assessment, result: Severity, skipped: Option<&str>) -> Vec<Notice> {
+    let findings = assessment.findings().iter().filter(|finding| Some(finding.rule) != skipped);
+    let findings = findings.map(|finding| of_finding(finding, result));
+    let excused =
+        assessment.excused().into_iter().map(|label| Notice::note("excused", format!("excused: {label}")));
     findings.chain(excused).map(|notice| notice.shown(Shown::InResult)).collect()
 }
 

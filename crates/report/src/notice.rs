@@ -7,9 +7,8 @@
 //! use anachron_report::Style;
 //! use anachron_report::notice::{Account, Failure, Notice, Subject};
 //!
-//! let mut raft = Subject::new("raft", "100 runs");
-//! raft.notices.push(Notice::warning("idle-fault", "no partition occurred").with_hint("run for longer"));
-//! let mut account = Account::new("failover", "No violations in 100 runs", vec![raft]);
+//! let idle = Notice::warning("idle-fault", "no partition occurred").with_hint("run for longer");
+//! let mut account = Account::of("failover", Subject::new("raft", "No violations in 100 runs", [idle]));
 //! assert_eq!(account.headline(Style::default()), "✓ No violations in 100 runs, with 1 warning");
 //! assert!(account.junit("anachron sweep").contains("no partition occurred"));
 //!
@@ -25,11 +24,9 @@ use std::path::PathBuf;
 
 use serde_json::{Value as Json, json};
 
-pub use ci::Annotation;
-
 /// The kinds of result that are not a pass. Each has its own exit code, and later variants take precedence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[doc(hidden)]
+#[non_exhaustive]
 pub enum Failure {
     /// There was nothing to check.
     Empty,
@@ -56,7 +53,7 @@ impl Failure {
 
 /// The weight of a notice. Later variants take precedence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[doc(hidden)]
+#[non_exhaustive]
 pub enum Level {
     /// A remark that never changes the exit code.
     Note,
@@ -79,7 +76,7 @@ impl Level {
 
 /// Where a terminal shows a notice. Files and JSON always have it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
+#[non_exhaustive]
 pub enum Shown {
     /// On standard error.
     Always,
@@ -91,7 +88,7 @@ pub enum Shown {
 
 /// A position in an input file. Lines and columns start at 1.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
+#[non_exhaustive]
 pub struct Location {
     /// The path, relative to the working directory.
     pub file: PathBuf,
@@ -103,7 +100,7 @@ pub struct Location {
 
 /// A failure, a warning or a note.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
+#[non_exhaustive]
 pub struct Notice {
     /// A stable name for programs, in kebab case. No renderer depends on its value.
     pub code: String,
@@ -150,10 +147,17 @@ impl Notice {
         Self::new(Level::Failure(failure), code, text)
     }
 
-    /// Sets the hint.
+    /// Adds a hint.
     #[must_use]
     pub fn with_hint(self, hint: impl Into<String>) -> Self {
-        Self { hint: hint.into(), ..self }
+        let separator = if self.hint.is_empty() { "" } else { "\n" };
+        Self { hint: self.hint + separator + &hint.into(), ..self }
+    }
+
+    /// Sets the location.
+    #[must_use]
+    pub fn at(self, file: impl Into<PathBuf>, line: usize, column: usize) -> Self {
+        Self { location: Some(Location { file: file.into(), line, column }), ..self }
     }
 
     /// Sets the details.
@@ -182,7 +186,7 @@ impl Notice {
 
 /// One of the things that a command has judged, such as a history, a variant or a row of a sweep. It is a test case in JUnit.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[doc(hidden)]
+#[non_exhaustive]
 pub struct Subject {
     /// The group of subjects, such as a scenario, which is a test suite in JUnit. If it is empty, the suite has the account's title, or else the subject's name.
     pub group: String,
@@ -192,16 +196,25 @@ pub struct Subject {
     pub file: String,
     /// The result in a few words, without a mark.
     pub summary: String,
-    /// Whether the subject was left unjudged, for the reason in `summary`.
-    pub is_skipped: bool,
     /// The notices that concern only this subject, the most important first.
     pub notices: Vec<Notice>,
 }
 
 impl Subject {
-    /// Creates a subject without a group or notices.
-    pub fn new(name: impl Into<String>, summary: impl Into<String>) -> Self {
-        Self { name: name.into(), summary: summary.into(), ..Self::default() }
+    /// Creates a subject without a group or a file.
+    pub fn new(name: &str, summary: &str, notices: impl IntoIterator<Item = Notice>) -> Self {
+        Self {
+            name: name.into(),
+            summary: summary.into(),
+            notices: Vec::from_iter(notices),
+            ..Self::default()
+        }
+    }
+
+    /// Sets the group and the file.
+    #[must_use]
+    pub fn within(self, group: &str, file: &str) -> Self {
+        Self { group: group.into(), file: file.into(), ..self }
     }
 
     /// Returns the name together with the group, unless that only repeats it.
@@ -216,7 +229,7 @@ impl Subject {
 
 /// The result of a command.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[doc(hidden)]
+#[non_exhaustive]
 pub struct Account {
     /// What the command ran, such as a scenario. If it is empty, each remark names its subject.
     pub title: String,
@@ -234,6 +247,11 @@ impl Account {
     /// Creates an account without general notices, in which warnings do not fail.
     pub fn new(title: impl Into<String>, summary: impl Into<String>, subjects: Vec<Subject>) -> Self {
         Self { title: title.into(), summary: summary.into(), subjects, ..Self::default() }
+    }
+
+    /// Creates the account of a command that has judged one subject.
+    pub fn of(title: &str, subject: Subject) -> Self {
+        Self::new(title, subject.summary.clone(), vec![subject])
     }
 
     /// Returns every notice with its subject, starting with the general ones.
@@ -275,7 +293,7 @@ impl Account {
     }
 
     /// Returns the failure that a notice of this level causes.
-    fn failure_at(&self, level: Level) -> Option<Failure> {
+    pub fn failure_at(&self, level: Level) -> Option<Failure> {
         match level {
             Level::Note => None,
             Level::Warning => self.strict,

@@ -78,9 +78,7 @@ pub(crate) fn verdict_notice(
 
 /// Returns an account whose only subject is the history in `file`. In JUnit, each file is a suite with one case.
 pub fn history_account(file: &str, summary: &str, notices: Vec<Notice>) -> Account {
-    let subject =
-        Subject { group: file.to_owned(), file: file.to_owned(), notices, ..Subject::new(file, summary) };
-    Account::new("", summary, vec![subject])
+    Account::of("", Subject::new(file, summary, notices).within(file, file))
 }
 
 /// Converts the notes on how a file was read. Those that a strict check with this verdict rejects are warnings.

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use anachron_checker::HistoryVerdict;
 use anachron_cluster::{Command, Outcome};
 use anachron_page::{PropertyVerdict, View, notices};
-use anachron_report::notice::{Account, Notice, Shown};
+use anachron_report::notice::{Account, Notice, Shown, Subject};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize, truncate};
 use anachron_report::verdict::footer;
@@ -337,8 +337,7 @@ impl ClusterRun {
     #[doc(hidden)]
     pub fn notices(&self) -> Vec<Notice> {
         let assessment = self.assess();
-        let mut found =
-            notices::of_findings(assessment.findings(), &assessment.excused(), assessment.severity());
+        let mut found = notices::of_findings(&assessment, assessment.severity(), None);
         let known = self.known.found.iter().map(|(name, headline)| {
             Notice::note("known-failure", printable(&format!("known failure `{name}`: {headline}")))
         });
@@ -447,7 +446,7 @@ impl ClusterRun {
         is_deterministic: Option<bool>,
         out: &mut impl Write,
     ) -> io::Result<()> {
-        let account = Account { notices: self.notices(), ..Account::default() };
+        let account = Account::of("", Subject::new("", "", self.notices()));
         self.write_report(command, is_deterministic, &account, out)
     }
 

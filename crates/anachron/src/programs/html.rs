@@ -8,7 +8,7 @@ use anachron_checker::HistoryVerdict;
 use anachron_experiment::watch::invariant_title;
 use anachron_page::{Coverage, LoggedMessage, Page, PropertyVerdict};
 use anachron_program::with_service_messages;
-use anachron_report::notice::Account;
+use anachron_report::notice::{Account, Subject};
 use anachron_report::number::{count, thousands};
 use anachron_report::{Failure, FailureTrace, NodeName, ReportInput, Style};
 use anachron_trace::{Event, EventKind};
@@ -44,7 +44,7 @@ impl TestRun<'_> {
     }
 
     pub(super) fn own_account(&self) -> Account {
-        Account { notices: self.notices(), ..Account::default() }
+        Account::of("", Subject::new("", "", self.notices()))
     }
 
     /// Writes the HTML report with the messages that have been recorded so far.

@@ -31,8 +31,7 @@ impl Report<'_> {
         let warnings =
             shown.map_or_else(|| self.warnings(), |layout| self.warnings_after_text(layout.nearby, style));
         let verdict = describe(self.run.verdict(), self.anomaly());
-        let mut subject = Subject::new(&*self.variant().name, &*verdict);
-        subject.notices = self.failure_notices(expectation);
+        let mut subject = Subject::new(&self.variant().name, &verdict, self.failure_notices(expectation));
         subject.notices.extend(warning_notices(&self.coverage, &warnings));
 
         // The text of the run has these in places of their own.
@@ -43,7 +42,7 @@ impl Report<'_> {
         let notes =
             notes.chain(self.listed_violations()).chain(self.coverage_notes()).chain(self.limit_notes());
         subject.notices.extend(notes.map(|note| note.shown(Shown::InResult)));
-        let mut account = Account::new(&*self.source().scenario.id, verdict, vec![subject]);
+        let mut account = Account::of(&self.source().scenario.id, subject);
         account.strict = is_strict.then_some(Failure::Empty);
         account
     }
@@ -58,9 +57,7 @@ impl Report<'_> {
         let result = self.status_under(Policy::RUN.expecting(expectation)).severity();
 
         // An expectation alone decides about the verdict.
-        let findings = self.assessment.findings().iter();
-        let findings = findings.filter(|finding| finding.rule != LINEARIZABILITY || expectation.is_none());
-        let mut found = notices::of_findings(findings, &self.assessment.excused(), result);
+        let mut found = notices::of_findings(&self.assessment, result, expectation.map(|_| LINEARIZABILITY));
         found.splice(..0, expectation.and_then(|expected| self.unmet_expectation(expected, result)));
 
         // The verdict can fail a run without being a finding, for example if it is undecided under a mode that permits anomalies.

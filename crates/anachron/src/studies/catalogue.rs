@@ -311,7 +311,8 @@ impl Evaluator<'_> {
     /// Shows observers a notice of the results, unless the text of a result has it. `subject` goes before its text.
     fn announce(&self, subject: &str, notice: &Notice) {
         if notice.shown != Shown::InResult {
-            let named = Notice { text: format!("{subject}{}", notice.text), ..notice.clone() };
+            let mut named = notice.clone();
+            named.text.insert_str(0, subject);
             self.emit(Event::Warning(&named.lines()));
         }
     }
@@ -366,12 +367,13 @@ impl<'s> CatalogueResults<'s> {
     /// Returns the invalid inputs, the expectations that were not met, the run failures that no expectation declares, the
     /// claims that are refuted, undecided or untested, the hard-coded results, and the differences from a baseline.
     pub fn unmet(&self) -> impl Iterator<Item = UnmetExpectation> {
-        self.account().annotations().into_iter().filter_map(|annotation| {
-            let Location { file, line, column } = annotation.location?;
-            let unmet =
-                UnmetExpectation { file, line, column, title: annotation.title, message: annotation.message };
-            matches!(annotation.level, Level::Failure(_)).then_some(unmet)
-        })
+        let account = self.account();
+        let unmet = account.annotations().into_iter().filter_map(|(title, notice)| {
+            account.failure_at(notice.level)?;
+            let Location { file, line, column, .. } = notice.location.clone()?;
+            Some(UnmetExpectation { file, line, column, title, message: notice.in_full() })
+        });
+        unmet.collect::<Vec<_>>().into_iter()
     }
 
     fn differences(&self) -> &[Difference] {

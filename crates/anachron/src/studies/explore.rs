@@ -137,8 +137,7 @@ impl Exploration<'_> {
         let failure = self.status().severity().and_then(notices::failure);
         let failure = failure.map(|failure| Notice::failure(failure, "exploration", &*summary));
         let notices = failure.into_iter().chain(self.remarks()).map(|notice| notice.shown(Shown::InResult));
-        let subject = Subject { notices: notices.collect(), ..Subject::new(&*self.variant.name, &*summary) };
-        Account::new(&*self.scenario.id, summary, vec![subject])
+        Account::of(&self.scenario.id, Subject::new(&self.variant.name, &summary, notices))
     }
 
     /// Returns the sentences that qualify the verdict.

@@ -10,7 +10,7 @@ use anachron_experiment::matrix::{
     Cell, CellStatus, FaultPattern, Guarantee, Row, SEEDS, check_support, row,
 };
 use anachron_experiment::sweep::in_order;
-use anachron_report::notice::Notice;
+use anachron_report::notice::{Account, Failure, Notice, Shown, Subject};
 use anachron_report::text::{self, paragraph, table};
 use anachron_report::{Style, jsonl};
 use serde_json::json;
@@ -25,6 +25,8 @@ pub struct Matrix {
     /// Whether the text lists the evidence for each cell.
     is_detailed: bool,
     is_complete: bool,
+    /// A note for each mode that was skipped.
+    skipped: Vec<Notice>,
 }
 
 struct RowResult<'a>(&'a Matrix, &'a Row);
@@ -41,6 +43,7 @@ impl Evaluator<'_> {
     pub fn matrix(&self, modes: &[StrategyMode], seeds: u64) -> Result<Matrix, Error> {
         let is_detailed = !modes.is_empty();
         let mut supported = Vec::new();
+        let mut skipped = Vec::new();
         for (entry, mode) in if is_detailed { modes.to_vec() } else { self.modes() } {
             match check_support(entry, mode)
                 .map_err(|error| Error::UnsupportedMode { mode: mode.name, reason: error.message() })
@@ -48,15 +51,17 @@ impl Evaluator<'_> {
                 Ok(()) => supported.push((entry, mode)),
                 Err(error) if is_detailed => return Err(error),
                 Err(_) if entry.has_manual_failover(mode) => {}
-                Err(error) => self.notify(&Notice::note("skipped-mode", error.to_string())),
+                Err(error) => skipped.push(Notice::note("skipped-mode", error.to_string())),
             }
         }
+        skipped.iter().for_each(|note| self.notify(note));
         let mut matrix = Matrix {
             rows: Vec::new(),
             seeds,
             executable: self.executable.to_owned(),
             is_detailed,
             is_complete: false,
+            skipped,
         };
         let test_mode = |index: u64| {
             let (entry, mode) = supported[usize::try_from(index).ok()?];
@@ -82,14 +87,25 @@ impl Evaluator<'_> {
 impl Matrix {
     /// Returns the overall result, which is a pass if every mode provides the guarantees that it claims.
     pub fn status(&self) -> Status {
-        if !self.is_complete {
-            return Status::Interrupted;
+        match self.account().failure() {
+            _ if !self.is_complete => Status::Interrupted,
+            None => Status::Pass,
+            Some(Failure::Undecided) => Status::Undecided,
+            Some(_) => Status::Violation,
         }
-        let unmet = self.rows.iter().flat_map(Row::unmet_guarantees);
-        let statuses = unmet.map(|(_, cell)| {
-            if cell.answer == CellStatus::Undecided { Status::Undecided } else { Status::Violation }
-        });
-        statuses.max().unwrap_or(Status::Pass)
+    }
+
+    /// Returns the account of the matrix. Each mode is a subject, with a failure for each guarantee that it claims but lacks.
+    pub fn account(&self) -> Account {
+        self.account_of(
+            self.rows.iter().map(|row| Subject::new(row.mode.name, "", failures(row, None))).collect(),
+        )
+    }
+
+    fn account_of(&self, subjects: Vec<Subject>) -> Account {
+        let mut account = Account::new("", "", subjects);
+        account.notices.clone_from(&self.skipped);
+        account
     }
 
     /// Returns the number of modes that were tested.
@@ -169,20 +185,7 @@ impl Render for Matrix {
             if self.is_detailed {
                 out += &self.evidence(row, style);
             }
-            for (guarantee, cell) in row.unmet_guarantees() {
-                let result = if cell.answer == CellStatus::Undecided {
-                    "the result is undecided"
-                } else {
-                    "the guarantee does not hold"
-                };
-                let message = format!(
-                    "{} claims \"{}\", but {result} ({})",
-                    row.mode.name,
-                    guarantee.title(),
-                    cell.said
-                );
-                out += &paragraph("", &message, style);
-            }
+            out.extend(failures(row, None).map(|failure| paragraph("", &failure.text, style)));
         }
         out
     }
@@ -193,14 +196,30 @@ impl Render for RowResult<'_> {
         let Self(matrix, row) = self;
         let claimed = row.claimed_guarantees();
         let records = row.columns().map(|(guarantee, cell)| {
+            let subject = Subject::new(row.mode.name, "", failures(row, Some(guarantee)));
             json!({
                 "mode": row.mode.name, "strategy": row.entry.name, "guarantee": guarantee.name(),
                 "answer": cell.answer.name(), "said": cell.said, "runs": cell.runs,
                 "promised": claimed.contains(&guarantee), "replay": matrix.replay(row, guarantee, cell),
+                "notices": matrix.account_of(vec![subject]).to_json(None),
             })
         });
         records.map(|fields| jsonl::line("cell", fields)).collect()
     }
+}
+
+/// Returns a failure for each guarantee that a mode claims but was not seen to provide, or `only` for one.
+fn failures(row: &Row, only: Option<Guarantee>) -> impl Iterator<Item = Notice> {
+    let unmet = row.unmet_guarantees().into_iter();
+    unmet.filter(move |(guarantee, _)| only.is_none_or(|only| only == *guarantee)).map(|(guarantee, cell)| {
+        let (failure, result) = match cell.answer {
+            CellStatus::Undecided => (Failure::Undecided, "the result is undecided"),
+            _ => (Failure::Violation, "the guarantee does not hold"),
+        };
+        let text =
+            format!("{} claims \"{}\", but {result} ({})", row.mode.name, guarantee.title(), cell.said);
+        Notice::failure(failure, "unmet-guarantee", text).shown(Shown::InResult)
+    })
 }
 
 fn symbol(status: CellStatus, style: Style) -> &'static str {

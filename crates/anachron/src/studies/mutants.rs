@@ -5,6 +5,7 @@ use anachron_experiment::mutants::{
     Detection, Exemption, MutantSearch, Oracle, Undetected, fault_kinds, meets_expectations, seeds_to_detect,
 };
 use anachron_experiment::shrink::{Settings, Size, expect_observed};
+use anachron_report::notice::{Account, Notice, Shown, Subject};
 use anachron_report::number::count;
 use anachron_report::{Style, jsonl};
 use anachron_scenario::Scenario;
@@ -12,6 +13,8 @@ use serde_json::json;
 
 use super::markdown::{header, row};
 use super::{Error, Evaluator, Event, Generator, Mutant, Render};
+
+const NOT_SHRUNK: &str = "no failing run could be shrunk";
 
 /// Limits on the work for one mutant.
 #[derive(Clone, Copy, Debug)]
@@ -105,30 +108,41 @@ impl Evaluator<'_> {
     }
 }
 
-impl Render for MutantResult {
-    fn text(&self, _: Style) -> String {
-        let detection = match &self.detection {
-            Ok(detection) => detection,
-            Err(undetected) => {
-                return match (self.mutant.exemption(), undetected.later) {
-                    (Some(exemption), None) => {
-                        format!("{}: not found, and exempt. {}\n", self.id, exemption.reason())
-                    }
-                    (_, Some(_)) => format!("{}: not found with the initial seeds. {undetected}\n", self.id),
-                    (None, None) => format!("{}: not found. {undetected}\n", self.id),
-                };
+impl MutantResult {
+    /// Returns the account of the search. It measures the generator, so a bug that is not found is a note and no failure.
+    pub fn account(&self) -> Account {
+        let note = match &self.detection {
+            Err(_) => Some(Notice::note("not-found", self.summary())),
+            Ok(_) => self.smallest.is_none().then(|| Notice::note("not-shrunk", NOT_SHRUNK)),
+        };
+        Account::of("", Subject::new(&self.id, &self.summary(), note.map(|note| note.shown(Shown::InResult))))
+    }
+
+    fn summary(&self) -> String {
+        let detection = match (&self.detection, self.mutant.exemption()) {
+            (Ok(detection), _) => detection,
+            (Err(undetected), _) if undetected.later.is_some() => {
+                return format!("not found with the initial seeds. {undetected}");
             }
+            (Err(_), Some(exemption)) => return format!("not found, and exempt. {}", exemption.reason()),
+            (Err(undetected), None) => return format!("not found. {undetected}"),
         };
         let (median, p90) =
             seeds_to_detect(detection.times, detection.seeds).expect("a seed exposed the bug");
         let smallest = match &self.smallest {
             Some(scenario) => format!("smallest case: {}", Size::of(scenario)),
-            None => "no failing run could be shrunk".to_owned(),
+            None => NOT_SHRUNK.to_owned(),
         };
         format!(
-            "{}: found in mode {} (seeds needed: median {median}, p90 {p90}); {smallest}\n",
-            self.id, detection.mode.name
+            "found in mode {} (seeds needed: median {median}, p90 {p90}); {smallest}",
+            detection.mode.name
         )
+    }
+}
+
+impl Render for MutantResult {
+    fn text(&self, _: Style) -> String {
+        format!("{}: {}\n", self.id, self.summary())
     }
 
     fn json_lines(&self) -> Vec<String> {

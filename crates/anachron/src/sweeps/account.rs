@@ -23,18 +23,10 @@ impl Results {
     /// Returns the account of the sweep. If `is_strict`, a warning fails it.
     #[doc(hidden)]
     pub fn account(&self, is_strict: bool) -> Account {
-        let most_important = self.most_important_untested();
-        let mut subjects = Vec::new();
-        for row in self.rows() {
-            let mut subject = row.subject();
-            let untested = row.untested();
-            for notice in &mut subject.notices {
-                if untested.contains(notice) && !most_important.contains(notice) {
-                    notice.shown = Shown::IfVerbose;
-                }
-            }
-            subjects.push(subject);
-        }
+        let mut subjects: Vec<Subject> = self.rows().map(Row::subject).collect();
+        let minor = self.minor_untested();
+        let notices = subjects.iter_mut().flat_map(|subject| &mut subject.notices);
+        notices.filter(|notice| minor.contains(notice)).for_each(|notice| notice.shown = Shown::IfVerbose);
 
         let mut account = Account::new(self.scenario(), text::summary(self), subjects);
         account.notices = self.saved_notes();
@@ -68,8 +60,9 @@ impl Results {
         account
     }
 
-    /// Selects the first note of each row, then the second of each, and so on.
-    fn most_important_untested(&self) -> Vec<Notice> {
+    /// Returns the notes on what was not tested that a terminal has no room for. It prefers the first note of each row, then the
+    /// second of each, and so on.
+    fn minor_untested(&self) -> Vec<Notice> {
         let mut ranked: Vec<(usize, Notice)> =
             self.rows().flat_map(|row| row.untested().into_iter().enumerate()).collect();
         anachron_sorted::by_key(&mut ranked, |(rank, _)| *rank);
@@ -80,8 +73,7 @@ impl Results {
                 selected.push(notice);
             }
         }
-        selected.truncate(MAX_UNTESTED_SHOWN);
-        selected
+        selected.split_off(selected.len().min(MAX_UNTESTED_SHOWN))
     }
 }
 
@@ -95,12 +87,12 @@ impl Row<'_> {
             notice.text = sanitize(&notice.text, Style::default());
             notice.hint = sanitize(&notice.hint, Style::default());
         }
-        Subject { notices, ..Subject::new(self.label(), self.totals()) }
+        Subject::new(&self.label(), &self.totals(), notices)
     }
 
     /// Returns the field `notices` of the row's summary, which also has the notes on the whole sweep.
     pub(crate) fn notices_json(self) -> serde_json::Value {
-        let mut account = Account::new("", "", vec![self.subject()]);
+        let mut account = Account::of("", self.subject());
         account.notices = self.results.saved_notes();
         account.to_json(None)
     }

@@ -40,9 +40,12 @@ impl Row<'_> {
 
         if self.header().modes().is_some() && self.severity() < Severity::Failure {
             for (name, text) in operation_coverage::failed_operations(coverage) {
-                let warning = self.named_warning(name, &text, "check that the strategy serves it");
-                warnings
-                    .extend(warning.map(|warning| Notice { code: "not-exercised".to_owned(), ..warning }));
+                if let Some(mut warning) =
+                    self.named_warning(name, &text, "check that the strategy serves it")
+                {
+                    "not-exercised".clone_into(&mut warning.code);
+                    warnings.push(warning);
+                }
             }
             let unreached = coverage.unreached().collect::<Vec<_>>().join("; ");
             if !unreached.is_empty() && !coverage.notes_unreached_states() {

@@ -55,10 +55,8 @@ impl super::ProgramArgs {
         if self.bin.is_none() || self.environment.clean_env {
             return notice;
         }
-        let hint = format!(
-            "{}\nany inherited variable can change a program's run; repeat the original test with `--clean-env`",
-            notice.hint
-        );
-        notice.with_hint(hint)
+        notice.with_hint(
+            "any inherited variable can change a program's run; repeat the original test with `--clean-env`",
+        )
     }
 }

@@ -12,7 +12,7 @@ use anachron::cluster::{Cluster, ClusterRun, Coverage, Error, GuidedRuns, RunOpt
 use anachron::runs::{Fingerprint, Status};
 use anachron::scenarios::quote;
 use anachron::sweeps::{Results, Row, RunIdentity, Storage};
-use anachron_report::notice::{Account, Failure, Notice};
+use anachron_report::notice::{Account, Failure, Notice, Subject};
 use anachron_report::number::{count, format_elapsed};
 use anachron_report::{Style, jsonl, verdict};
 
@@ -128,7 +128,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     drop(progress);
     let mut run = result?;
     if let Some(error) = run.boot_error() {
-        let account = Account { notices: run.notices(), ..Account::default() };
+        let account = Account::of("", Subject::new("", "", run.notices()));
         files.write(
             &run,
             &replay_command(args, seed, saved.as_deref(), None, Style::default()),

@@ -57,7 +57,7 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
         name_after_file(scenario, &path);
     }
     output.add(result.account());
-    output.print_result(&result)?;
+    output.print_result(None, &result)?;
     advice(&result, args).iter().try_for_each(|line| output.line(line))?;
     if let Some(scenario) = &result.counterexample {
         let json = scenario.to_json().map_err(CliError::internal)?;

@@ -88,8 +88,8 @@ fn abort(args: &GradeArgs, error: CliError) -> CliError {
         let (text, details) = message.split_once('\n').unwrap_or((message, ""));
         let file = args.suite.display().to_string();
         let notices = vec![Notice::failure(Failure::Invalid, "invalid-input", text).with_details(details)];
-        let subject = Subject { name: file.clone(), file, notices, ..Subject::default() };
-        let junit = || Account::new("", "", vec![subject]).junit("anachron grade");
+        let junit =
+            || Account::of("", Subject::new(&file, "", notices).within("", &file)).junit("anachron grade");
         let inputs: Vec<&Path> =
             [&*args.suite, &*args.bin].into_iter().chain(args.arguments.iter().map(Path::new)).collect();
         if let Err(unwritten) =

@@ -26,6 +26,7 @@ pub(crate) fn matrix(args: &MatrixArgs, output: &mut Output) -> Result<Exit, Cli
     let limits = Limits { threads: args.threads.unwrap_or(defaults.threads), ..defaults };
     let start = Instant::now();
     let matrix = study::run(limits, output, |evaluator| evaluator.matrix(&modes, args.seeds))?;
+    output.add(matrix.account());
     output.print(&matrix)?;
     study::print_duration(matrix.modes(), "row", start, output)?;
     if matrix.status() == Status::Interrupted {
@@ -37,5 +38,5 @@ pub(crate) fn matrix(args: &MatrixArgs, output: &mut Output) -> Result<Exit, Cli
         study::save(markdown, || report)?;
         study::save(svg, || matrix.svg())?;
     }
-    Ok(matrix.status().into())
+    output.finish(None)
 }

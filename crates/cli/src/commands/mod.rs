@@ -72,8 +72,9 @@ fn add_run(seed: u64, mut notices: Vec<Notice>, is_strict: bool, output: &mut Ou
     let strict = if is_searched { output.account().strict } else { is_strict.then_some(Failure::Empty) };
 
     let name = format!("seed {seed}");
-    let subject = Subject { notices, ..Subject::new(&*name, "") };
-    output.add(Account { strict, ..Account::new(name, "", vec![subject]) });
+    let mut account = Account::of(&name, Subject::new(&name, "", notices));
+    account.strict = strict;
+    output.add(account);
 }
 
 /// Formats the number of runs, their duration and their rate.

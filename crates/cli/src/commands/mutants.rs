@@ -34,8 +34,9 @@ pub(crate) fn mutants(args: &MutantsArgs, output: &mut Output) -> Result<Exit, C
         if let (Some(path), Some(scenario)) = (path, &result.smallest) {
             study::save_scenario(&path, scenario)?;
         }
-        output.print(&result)?;
-        output.flush()?;
+        let subject = output.add(result.account());
+        output.print_result(Some(subject), &result)?;
+        output.release()?;
         results.push(result);
     }
     study::print_duration(results.len() as u64, "injected bug", start, output)?;
@@ -43,5 +44,5 @@ pub(crate) fn mutants(args: &MutantsArgs, output: &mut Output) -> Result<Exit, C
         return Err(study::interrupted_error());
     }
     study::save(report, || mutants_markdown(&results, args.seeds))?;
-    Ok(Exit::Success)
+    output.finish(None)
 }

@@ -68,7 +68,8 @@ fn print_figure(figure: &Figure, differences: &Differences, output: &mut Output)
     if let Some(error) = error {
         status(error);
     }
-    let mut subject = Subject::new(figure.name(), if results.is_empty() { "reproduced" } else { "differs" });
+    let mut subject =
+        Subject::new(figure.name(), if results.is_empty() { "reproduced" } else { "differs" }, []);
     output.line(&format!("{}: {}", text::sanitize(figure.name(), style), subject.summary))?;
     for difference in results {
         let lines: Vec<String> = difference.lines().map(|line| text::sanitize(line, style)).collect();
@@ -82,7 +83,7 @@ fn print_figure(figure: &Figure, differences: &Differences, output: &mut Output)
         output.line(&format!("    the results match, but this release formats {names} differently"))?;
     }
     let fields = json!({ "title": figure.title, "command": figure.command, "differs": results, "reformatted": reformatted });
-    let index = output.add(Account::new("artefact", "", vec![subject]));
+    let index = output.add(Account::of("artefact", subject));
     output.json_result(Some(index), || jsonl::line("figure", fields));
     Ok(output.release()?)
 }

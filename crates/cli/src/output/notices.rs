@@ -113,15 +113,14 @@ impl Output {
         }
     }
 
-    /// Like [`print`](Self::print), for a final result whose last JSON object gets all notices.
-    pub(crate) fn print_result(&mut self, result: &dyn Render) -> io::Result<()> {
+    /// Like [`print`](Self::print), for a result whose last JSON object gets the notices of one subject or of all.
+    pub(crate) fn print_result(&mut self, subject: Option<usize>, result: &dyn Render) -> io::Result<()> {
         if let Format::Human = self.format {
             return self.print(result);
         }
         let mut lines = result.json_lines();
-        let last = lines.pop();
-        lines.into_iter().try_for_each(|line| self.json_line(|| line))?;
-        self.held.extend(last.map(|line| Held::Result(line, None)));
+        let last = lines.pop().map(|line| Held::Result(line, subject));
+        self.held.extend(lines.into_iter().map(Held::Plain).chain(last));
         Ok(())
     }
 
@@ -153,8 +152,10 @@ impl Output {
         // CI needs its files even if stdout was closed early.
         let released = self.release();
         if let Some(Ci { command, junit }) = ci {
-            if ci::is_github() {
-                self.publish_to_github();
+            let published = ci::publish_to_github(&self.account());
+            if let Err(error) = published {
+                let text = format!("cannot write the GitHub step summary: {error}");
+                self.notify(Notice::note("no-step-summary", text));
             }
             study::save(junit, || self.account().junit(&format!("anachron {command}")))?;
         }
@@ -164,7 +165,7 @@ impl Output {
         if account.fails_only_by_warnings() {
             super::error("`--strict` requires a result without warnings");
         }
-        Ok(Exit::of_failure(account.failure(), contexts))
+        Ok(Exit::of(account.failure(), contexts))
     }
 
     /// Like [`finish`](Self::finish), for a search whose totals are in the account and that has no outputs for CI.
@@ -173,17 +174,6 @@ impl Output {
             Ok(Exit::Interrupted)
         } else {
             self.finish_in(&Context::of_search(totals), None)
-        }
-    }
-
-    fn publish_to_github(&self) {
-        ci::annotate(&self.account().annotations());
-        let summary = self.account().markdown();
-        if let Err(error) = ci::append_step_summary(&summary) {
-            self.notify(Notice::note(
-                "no-step-summary",
-                format!("cannot write the GitHub step summary: {error}"),
-            ));
         }
     }
 

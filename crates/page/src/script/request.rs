@@ -201,7 +201,8 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
         .iter()
         .map(|warning| notices::of_coverage(&shown.account, warning, Level::Warning))
         .collect();
-    let account = Account { notices, ..Account::default() };
+    let mut account = Account::default();
+    account.notices = notices;
     if has_passed {
         verdict += &account.warning_clause();
     }

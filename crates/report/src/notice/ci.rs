@@ -1,30 +1,9 @@
 //! Formats an account for CI systems: as a JUnit file, as annotations and as a summary in Markdown.
 
 use super::markdown::{escape_cell, header, row};
-use super::{Account, Level, Location, Notice, Subject};
+use super::{Account, Notice, Subject};
 use crate::Style;
 use crate::junit::{self, Case, Outcome, Suite};
-
-/// A notice as a CI system shows it beside the source code.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
-pub struct Annotation {
-    /// The level, which is a failure for a warning that `--strict` rejects.
-    pub level: Level,
-    /// The position.
-    pub location: Option<Location>,
-    /// The subjects, or the title of the account if the notice concerns all of them.
-    pub title: String,
-    /// The text, the hints and the details.
-    pub message: String,
-}
-
-impl Notice {
-    /// Returns everything that the notice says.
-    fn in_full(&self) -> String {
-        format!("{}\n{}", self.lines(), self.details).trim_end().to_owned()
-    }
-}
 
 impl Account {
     /// Returns a JUnit document with a test case for each subject. Consecutive subjects of one group form a suite.
@@ -49,33 +28,29 @@ impl Account {
 
     /// Returns the test case of a subject, and its standard output.
     fn test_case(&self, subject: &Subject) -> (Case, String) {
-        let notices = || subject.notices.iter().chain(&self.notices);
-        let text = notices().map(Notice::in_full).collect::<Vec<_>>().join("\n");
+        let notices = subject.notices.iter().chain(&self.notices);
+        let text = notices.clone().map(Notice::in_full).collect::<Vec<_>>().join("\n");
 
         // Of several equal maxima, `max_by_key` returns the last.
-        let worst = notices().rev().max_by_key(|notice| notice.level);
+        let worst = notices.rev().max_by_key(|notice| notice.level);
         let failure = worst.and_then(|notice| Some((self.failure_at(notice.level)?, notice.text.clone())));
         let (outcome, output) = match failure {
             Some((failure, message)) if failure.is_conclusive() => {
                 (Outcome::Failed(message, text), String::new())
             }
             Some((_, message)) => (Outcome::Error(message, text), String::new()),
-            None if subject.is_skipped => (Outcome::Skipped(subject.summary.clone()), text),
             None => (Outcome::Passed, format!("{}\n{text}", subject.summary).trim().to_owned()),
         };
         (Case { name: subject.name.clone(), file: subject.file.clone(), outcome }, output)
     }
 
-    /// Returns an annotation for each distinct notice, the most important first.
-    pub fn annotations(&self) -> Vec<Annotation> {
-        let annotate = |(notice, subjects): (&Notice, String)| Annotation {
-            level: self.failure_at(notice.level).map_or(notice.level, Level::Failure),
-            location: notice.location.clone(),
-            title: if subjects.is_empty() { self.title.clone() } else { subjects },
-            message: notice.in_full(),
-        };
-        let mut annotations: Vec<Annotation> = self.distinct().into_iter().map(annotate).collect();
-        annotations.sort_by_key(|annotation| std::cmp::Reverse(annotation.level));
+    /// Returns each distinct notice, the most important first, under a title that names its subjects or else the account.
+    pub fn annotations(&self) -> Vec<(String, &Notice)> {
+        let mut annotations = self.distinct();
+        annotations.sort_by_key(|(_, notice)| std::cmp::Reverse(notice.level));
+        for (title, _) in annotations.iter_mut().filter(|(subjects, _)| subjects.is_empty()) {
+            title.clone_from(&self.title);
+        }
         annotations
     }
 
@@ -89,8 +64,8 @@ impl Account {
         let annotations = self.annotations();
         if !annotations.is_empty() {
             text += &header(&["About", "Notice"]);
-            for Annotation { title, message, .. } in &annotations {
-                let lines: Vec<String> = message.lines().map(escape_cell).collect();
+            for (title, notice) in &annotations {
+                let lines: Vec<String> = notice.in_full().lines().map(escape_cell).collect();
                 text += &row(&[&escape_cell(title), &lines.join("<br>")]);
             }
             text += "\n";
@@ -99,8 +74,11 @@ impl Account {
         text += &header(&["", "Subject", "Result"]);
         for subject in &self.subjects {
             let level = subject.notices.iter().chain(&self.notices).map(|notice| notice.level).max();
-            let mark = if subject.is_skipped { "–" } else { self.mark(level, style) };
-            text += &row(&[mark, &escape_cell(&subject.label()), &escape_cell(&subject.summary)]);
+            text += &row(&[
+                self.mark(level, style),
+                &escape_cell(&subject.label()),
+                &escape_cell(&subject.summary),
+            ]);
         }
         text + "\n"
     }

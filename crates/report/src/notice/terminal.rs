@@ -20,6 +20,11 @@ impl Notice {
         self.lines_about("")
     }
 
+    /// Returns everything that the notice says: its [`lines`](Self::lines) and its details.
+    pub fn in_full(&self) -> String {
+        format!("{}\n{}", self.lines(), self.details).trim_end().to_owned()
+    }
+
     /// Like [`lines`](Self::lines), with the names of the subjects before the text unless they are empty.
     fn lines_about(&self, subjects: &str) -> String {
         // Like cargo, a terminal calls the reason for a failing exit code an error.
@@ -39,8 +44,8 @@ impl Account {
 
     /// Returns the end of a headline that counts the distinct warnings. It is empty if there are none.
     pub fn warning_clause(&self) -> String {
-        let is_warning = |(notice, _): &&(&Notice, String)| notice.level == Level::Warning;
-        let warnings = self.distinct().iter().filter(is_warning).count() as u64;
+        let warnings =
+            self.distinct().iter().filter(|(_, notice)| notice.level == Level::Warning).count() as u64;
         if warnings == 0 { String::new() } else { format!(", with {}", count(warnings, "warning")) }
     }
 
@@ -69,8 +74,8 @@ impl Account {
 
     /// Returns the [lines](Notice::lines) of each distinct notice that is shown in one of the given ways.
     pub fn remarks(&self, shown: &[Shown]) -> Vec<String> {
-        let selected = self.distinct().into_iter().filter(|(notice, _)| shown.contains(&notice.shown));
-        selected.map(|(notice, subjects)| notice.lines_about(&subjects)).collect()
+        let selected = self.distinct().into_iter().filter(|(_, notice)| shown.contains(&notice.shown));
+        selected.map(|(subjects, notice)| notice.lines_about(&subjects)).collect()
     }
 
     /// Returns the remarks for a file, which has room for those that a terminal shows only with `-v`.
@@ -94,7 +99,7 @@ impl Account {
     }
 
     /// Returns each distinct notice once, with the names of the subjects that have it, or an empty string if all do.
-    pub(super) fn distinct(&self) -> Vec<(&Notice, String)> {
+    pub(super) fn distinct(&self) -> Vec<(String, &Notice)> {
         let mut groups: Vec<(&Notice, Vec<&Subject>)> = Vec::new();
         for (subject, notice) in self.all() {
             match groups.iter_mut().find(|(other, _)| *other == notice) {
@@ -102,7 +107,7 @@ impl Account {
                 None => groups.push((notice, Vec::from_iter(subject))),
             }
         }
-        groups.into_iter().map(|(notice, subjects)| (notice, self.name_subjects(&subjects))).collect()
+        groups.into_iter().map(|(notice, subjects)| (self.name_subjects(&subjects), notice)).collect()
     }
 
     fn name_subjects(&self, subjects: &[&Subject]) -> String {

@@ -5,7 +5,7 @@ const LEVELS: [Level; 4] =
     [Level::Note, Level::Warning, Level::Failure(Failure::Undecided), Level::Failure(Failure::Violation)];
 
 fn account(notices: Vec<Notice>) -> Account {
-    let subjects = vec![Subject { notices, ..Subject::new("raft", "9 runs") }, Subject::new("abd", "9 runs")];
+    let subjects = vec![Subject::new("raft", "9 runs", notices), Subject::new("abd", "9 runs", [])];
     Account::new("failover", "18 runs", subjects)
 }
 
@@ -21,7 +21,7 @@ fn every_renderer_shows_a_notice_of_each_level_with_an_unknown_code() {
             ("JSON", account.to_json(None).to_string()),
             ("JSON of the subject", account.to_json(Some(0)).to_string()),
             ("JUnit", account.junit("anachron")),
-            ("annotations", account.annotations().into_iter().map(|annotation| annotation.message).collect()),
+            ("annotations", account.annotations().iter().map(|(_, notice)| notice.in_full()).collect()),
             ("Markdown", account.markdown()),
             ("text of a page", account.report("✓ LINEARIZABLE\n")),
         ];
@@ -65,7 +65,7 @@ fn strict_rejects_warnings_in_every_output_and_accepts_notes() {
         account.qualify("✓ FINE\n", Style::default()),
         "? REJECTED BY `--strict`\n✓ FINE, with 1 warning\n"
     );
-    assert_eq!(account.annotations()[0].level, Level::Failure(Failure::Empty));
+    assert_eq!(account.failure_at(account.annotations()[0].1.level), Some(Failure::Empty));
     assert_eq!(account.junit("anachron").matches("<error").count(), 1);
 }
 

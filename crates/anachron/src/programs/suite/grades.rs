@@ -202,6 +202,7 @@ impl<'s> Grades<'s> {
     /// Returns the account of the suite, with a subject for each case.
     #[doc(hidden)]
     pub fn account(&self) -> Account {
+        let file = self.suite.path.display().to_string();
         let subject = |grade: &Grade<'_>| {
             let failure = grade.failure.as_ref().map(|failure| {
                 Notice::failure(notice::Failure::Violation, "failed-case", &*failure.message)
@@ -209,17 +210,11 @@ impl<'s> Grades<'s> {
                     .shown(Shown::InResult)
             });
             let note = grade.warning().map(|text| Notice::note("incomplete-case", text));
-            Subject {
-                file: self.suite.path.display().to_string(),
-                notices: failure.into_iter().chain(note).collect(),
-                ..Subject::new(grade.name(), format!("{} of {}", grade.score(), grade.case.points))
-            }
+            let points = format!("{} of {}", grade.score(), grade.case.points);
+            Subject::new(grade.name(), &points, failure.into_iter().chain(note)).within("", &file)
         };
-        Account::new(
-            &*self.suite.title,
-            format!("score {}", self.score()),
-            self.grades.iter().map(subject).collect(),
-        )
+        let subjects = self.grades.iter().map(subject).collect();
+        Account::new(&*self.suite.title, format!("score {}", self.score()), subjects)
     }
 
     /// Renders the `results.json` of a Gradescope autograder.

@@ -6,7 +6,7 @@
 //! | A scenario | Each variant, each claim such as ``fix `abd` ``, and each `hard-coded result N` |
 //! | `baseline` | `comparison`, and each difference |
 
-use anachron_report::notice::{Account, Failure, Location, Notice, Shown, Subject};
+use anachron_report::notice::{Account, Failure, Notice, Shown, Subject};
 use anachron_scenario::{ScenarioError, Variant};
 
 use super::claims::ClaimResult;
@@ -74,7 +74,7 @@ pub(super) fn failure_in_result(failure: Failure, code: &str, message: &str) -> 
 }
 
 pub(super) fn located(notice: Notice, file: &str, line: usize, column: usize) -> Notice {
-    Notice { location: Some(Location { file: file.into(), line, column }), ..notice }
+    notice.at(file, line, column)
 }
 
 /// Locates a notice at one of a variant's fields. An empty path refers to the variant itself.
@@ -84,7 +84,7 @@ pub(super) fn at_field(notice: Notice, source: &Source, variant: &Variant, path:
 }
 
 pub(super) fn subject(group: &str, name: String, file: &str, summary: &str, notices: Vec<Notice>) -> Subject {
-    Subject { group: group.to_owned(), file: file.to_owned(), notices, ..Subject::new(name, summary) }
+    Subject::new(&name, summary, notices).within(group, file)
 }
 
 fn invalid_subject(UnmetExpectation { title, line, column, message, .. }: &UnmetExpectation) -> Subject {

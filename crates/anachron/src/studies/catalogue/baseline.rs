@@ -244,8 +244,9 @@ impl Comparison {
         let level = if self.is_update { Level::Note } else { Level::Failure(Failure::Violation) };
         let mut whole = subject(GROUP, "comparison".to_owned(), &self.file, &self.summary(), Vec::new());
         if !self.differences.is_empty() {
-            let notice = failure_in_result(Failure::Violation, "baseline-differs", &self.summary());
-            whole.notices.push(Notice { level, ..notice }.with_hint(self.hint().unwrap_or_default()));
+            let mut notice = failure_in_result(Failure::Violation, "baseline-differs", &self.summary());
+            notice.level = level;
+            whole.notices.push(notice.with_hint(self.hint().unwrap_or_default()));
         }
         let differences = self.differences.iter().map(|difference| difference.subject(level));
         std::iter::once(whole).chain(differences).collect()
