@@ -260,12 +260,14 @@ class Verdict(Renderable):
 
     def __repr__(self) -> str:
         count = sum(notice.level == "warning" for notice in self.notices)
-        warnings = f", with {count} warning{'s' * (count > 1)}" if count else ""
+        assumptions = " and ".join(self.facts.get("assumptions", []))
+        doubts = f", assuming that {assumptions}" if assumptions else ""
+        doubts += f", with {count} warning{'s' * (count > 1)}" if count else ""
         if self.guarantee is not None:
-            return f"<{self.guarantee['guarantee']}: {self.guarantee['state']}{warnings}>"
+            return f"<{self.guarantee['guarantee']}: {self.guarantee['state']}{doubts}>"
         summary = (
             self.explanations[0]["headline"]
             if self.explanations
             else f"{self.facts['operations']} operations"
         )
-        return f"<{self.verdict}: {summary}{warnings}>"
+        return f"<{self.verdict}: {summary}{doubts}>"

@@ -325,7 +325,7 @@ impl<'a> ViewData<'a> {
         if let Some(overview) = &self.overview {
             data["overview"] = overview.json(self.timebase);
         }
-        add_result_text(&mut data, &coverage.text);
+        add_result_text(&mut data, coverage);
         data
     }
 

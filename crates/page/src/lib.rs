@@ -162,8 +162,10 @@ pub struct Coverage {
     pub cause: Option<anachron_report::Cause>,
     /// What the hosts of a cluster did.
     pub hosts: Option<HostActivity>,
-    /// The result as the terminal shows it, with its notes and warnings.
+    /// The result as the terminal shows it on standard output.
     pub text: String,
+    /// The account of the result. The report shows its notices above the timeline, and adds its remarks to the `text`.
+    pub account: anachron_report::notice::Account,
     /// The times of a recorded history's events, if its timestamps are event numbers.
     #[doc(hidden)]
     pub event_times: anachron_history::format::EventTimes,

@@ -1,19 +1,22 @@
 //! Adds the terminal's text of a result to a view, so that a report cannot lack any of it.
 //!
-//! The report shows the entire text. It repeats the verdict and the remarks above the timeline, and recognizes them by the
-//! signs and prefixes that all commands share.
+//! The report shows the entire text, and the notices of its account above the timeline. It also repeats the verdict's line
+//! and the labelled sentences below it, which it finds by the signs and labels that all commands share.
 
+use anachron_report::notice::{Level, Shown};
 use anachron_report::{Style, text};
 use serde_json::Value as Json;
 
+use crate::Coverage;
+
 const VERDICT_SIGNS: [&str; 7] = ["✓ ", "✗ ", "? ", "○ ", "OK ", "X ", "o "];
 const VIOLATION_SIGNS: [&str; 2] = ["✗ ", "X "];
-const REMARK_PREFIXES: [&str; 7] = ["error: ", "hint: ", "note: ", "Note: ", "warning: ", "! ", "Excused: "];
 const CAVEAT_LABELS: [&str; 3] = ["  Unsuccessful: ", "  Nearby: ", "  Run: "];
 /// The phrases that start a wall-clock time, which would make two reports of one run differ.
 const TIMINGS: [&str; 2] = ["checking took ", "computed in "];
 
-pub(crate) fn add_result_text(data: &mut Json, result: &str) {
+pub(crate) fn add_result_text(data: &mut Json, coverage: &Coverage) {
+    let result = coverage.text.clone() + &coverage.account.all_remarks();
     let lines: Vec<String> = result
         .lines()
         .filter_map(without_timing)
@@ -28,12 +31,32 @@ pub(crate) fn add_result_text(data: &mut Json, result: &str) {
         }
         data["status"] = parts.join(" · ").into();
     }
-    data["remarks"] = paragraphs(&lines, &REMARK_PREFIXES).map(unwrap_lines).collect();
+    data["remarks"] = remarks(coverage).lines().map(|line| text::sanitize(line, Style::default())).collect();
     let caveats = caveats(&lines);
     if !caveats.is_empty() {
         data["caveats"] = caveats.into();
     }
     data["text"] = lines.join("\n").trim_end().into();
+}
+
+/// Returns the lines of every notice that the headline and the explanation do not state.
+fn remarks(coverage: &Coverage) -> String {
+    let mut account = coverage.account.clone();
+    for subject in &mut account.subjects {
+        // The most important failure comes first, and the headline is about it.
+        if subject
+            .notices
+            .first()
+            .is_some_and(|first| first.level > Level::Warning && first.shown == Shown::InResult)
+        {
+            subject.notices.remove(0);
+        }
+        // The explanation of a script has its notes.
+        if coverage.script.is_some() {
+            subject.notices.retain(|notice| notice.level != Level::Note || notice.shown != Shown::InResult);
+        }
+    }
+    account.remarks(&[Shown::Always, Shown::IfVerbose, Shown::InResult]).join("\n")
 }
 
 /// Returns the sentences that follow the verdict in a view's text.
@@ -50,12 +73,7 @@ fn caveats(lines: &[String]) -> Vec<String> {
     let sentences = lines.chunk_by(|line, next| {
         line.starts_with(' ') && !line.ends_with('.') && next.starts_with(' ') && !is_labelled(next)
     });
-    let caveats = sentences.filter_map(|lines| {
-        let text = unwrap_lines(lines);
-        (is_labelled(&lines[0]) || lines[0].starts_with(' ') && text.contains("does not promise it"))
-            .then_some(text)
-    });
-    caveats.collect()
+    sentences.filter(|lines| is_labelled(&lines[0])).map(unwrap_lines).collect()
 }
 
 fn is_violation(line: &str) -> bool {

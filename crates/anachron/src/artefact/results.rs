@@ -91,7 +91,7 @@ fn has_same_fields(recorded: &Json, reproduced: &Json) -> bool {
         let is_ignored = IGNORED_FIELDS.contains(&name.as_str()) && !value.is_object();
         // These only qualify the results. The warnings of a coverage object follow from its counts.
         let is_context = name.starts_with('#')
-            || ["caveats", "notices", "notes"].contains(&name.as_str())
+            || ["assumptions", "caveats", "notices", "notes"].contains(&name.as_str())
             || name == "warnings" && recorded.get("random_faults").is_some();
         // A state file has the length and the checksum of its CSV file, which may gain columns and is compared by itself.
         let is_csv_prefix = name == "table" && value.get("checksum").is_some();

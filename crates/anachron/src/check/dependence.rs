@@ -146,8 +146,11 @@ impl Dependence {
         format!(", assuming that {}", self.premises.join(" and "))
     }
 
-    /// Adds the fields to a JSON record, if there are any.
+    /// Adds the fields and the premises to a JSON record, if there are any.
     pub(super) fn add_to(&self, record: &mut serde_json::Value) {
+        if !self.premises.is_empty() {
+            record["assumptions"] = json!(self.premises);
+        }
         if !self.fields.is_empty() {
             record["ambiguous_fields"] = json!(self.fields);
         }

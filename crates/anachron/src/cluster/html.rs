@@ -29,7 +29,8 @@ impl ClusterRun {
     ) -> io::Result<()> {
         let (events, hosts) = self.trace();
         let mut coverage = Coverage::default();
-        coverage.text = account.report(&self.text(Style::default()));
+        coverage.text = account.qualify(&self.text(Style::default()), Style::default());
+        coverage.account = account.clone();
         coverage.hosts = Some(hosts);
         if is_deterministic == Some(false) {
             NONDETERMINISTIC.clone_into(&mut coverage.note);

@@ -42,6 +42,7 @@ impl TestRun<'_> {
         found.extend(
             warning_notices(&coverage, &coverage.warnings()).into_iter().map(|notice| notice.shown(shown)),
         );
+        found.extend(self.exception_note().map(|note| note.shown(Shown::InResult)));
         if self.is_deterministic() == Some(false) {
             let text =
                 "the node program is not deterministic: a second run of this seed differs from the first";

@@ -54,7 +54,7 @@ impl TestRun<'_> {
         account: &Account,
         out: &mut impl Write,
     ) -> io::Result<()> {
-        let text = account.report(&self.result_text()?);
+        let text = account.qualify(&self.result_text()?, Wording::default().style);
         let property_verdict = self.property_verdict();
         // Spend no time on linearizability if another verdict replaces it.
         let time = if property_verdict.is_some() { Some(Duration::ZERO) } else { self.test.limits.time };
@@ -76,7 +76,7 @@ impl TestRun<'_> {
             let (events, nodes) = self.with_services(&view.telling);
             (view.telling.events, view.telling.nodes) = (&events, &nodes);
             let mut coverage = self.coverage(&view.telling);
-            coverage.text = text;
+            (coverage.text, coverage.account) = (text, account.clone());
             let title = self.scenario().title.clone();
             Page { title, views: vec![view], open: 0, source: None }.write_with(&[coverage], out)
         });

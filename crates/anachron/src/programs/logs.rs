@@ -3,6 +3,7 @@
 use anachron_experiment::watch::InvariantViolation;
 use anachron_program::{Diagnostic, DiagnosticKind};
 use anachron_report::Style;
+use anachron_report::notice::Notice;
 use anachron_report::text::paragraph;
 
 use super::TestRun;
@@ -40,14 +41,19 @@ impl TestRun<'_> {
         self.first_exception().is_some_and(|report| report.kind == DiagnosticKind::Uncaught)
     }
 
-    /// Renders the first exception that did not end its node.
-    pub(super) fn render_exception(&self, style: Style) -> String {
-        let Some(report) = self.first_exception() else { return String::new() };
+    /// Returns a note on the first exception that did not end its node. Its details are what the node logged.
+    pub(super) fn exception_note(&self) -> Option<Notice> {
+        let report = self.first_exception()?;
         let (time, node) = (describe_time(report.time), &self.config.nodes[report.node.index()]);
         let what = if report.kind == DiagnosticKind::Uncaught { "an uncaught" } else { "an" };
-        let mut out = paragraph("! ", &format!("At {time}, {node} logged {what} exception:"), style);
-        out.extend(report.lines.iter().map(|line| indented(line, style)));
-        out
+        let text = format!("At {time}, {node} logged {what} exception");
+        Some(Notice::note("exception", text).with_details(report.lines.join("\n")))
+    }
+
+    pub(super) fn render_exception(&self, style: Style) -> String {
+        let Some(note) = self.exception_note() else { return String::new() };
+        let heading = paragraph("! ", &format!("{}:", note.text), style);
+        note.details.lines().fold(heading, |text, line| text + &indented(line, style))
     }
 }
 

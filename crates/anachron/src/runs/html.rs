@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use anachron_experiment::strategy;
 use anachron_page::{Coverage, Page, PropertyVerdict, View};
+use anachron_report::notice::Account;
 
 use super::{Error, Layout, Report, Runner};
 use crate::check::analysis::Wording;
@@ -19,8 +20,8 @@ pub struct Html<'a> {
     selected: &'a Report<'a>,
     others: Vec<Report<'a>>,
     is_editable: bool,
-    /// What a command has printed about the selected run.
-    printed: Option<String>,
+    /// What a command has printed about the selected run, and its account.
+    printed: Option<(String, Account)>,
 }
 
 impl Report<'_> {
@@ -75,10 +76,10 @@ impl Html<'_> {
         Self { is_editable: self.is_editable && editable, ..self }
     }
 
-    /// Replaces the default text of the selected run with what a command has printed about it.
+    /// Replaces the default text of the selected run with what a command has printed about it, and its account with the command's.
     #[doc(hidden)]
-    pub fn printed(self, text: String) -> Self {
-        Self { printed: Some(text), ..self }
+    pub fn printed(self, printed: (String, Account)) -> Self {
+        Self { printed: Some(printed), ..self }
     }
 
     /// Writes a self-contained HTML file.
@@ -121,16 +122,17 @@ impl Html<'_> {
                 let accounts = report.step_accounts(script, anachron_report::Style::default());
                 report.scenario_run().script_figure(script, &accounts)
             });
-            coverage.text = match &self.printed {
-                Some(text) if report.variant().name == self.selected.variant().name => text.clone(),
+            (coverage.text, coverage.account) = match &self.printed {
+                Some(printed) if report.variant().name == self.selected.variant().name => printed.clone(),
                 _ if has_text => {
                     let text =
                         report.text_with_cause(coverage.cause.clone(), Layout::default(), Wording::default());
-                    report.plain_account().report(&text)
+                    let account = report.plain_account();
+                    (account.qualify(&text, anachron_report::Style::default()), account)
                 }
-                _ => String::new(),
+                _ => Default::default(),
             };
-            // The page takes the warnings from the text, if there is one.
+            // The page takes the warnings from the account, which goes with the text.
             let warnings = if coverage.text.is_empty() { report.warnings() } else { Vec::new() };
             coverage.note = report.scenario_run().note_with_warnings(&report.coverage, &warnings);
             coverage.traced = report.traced_interval();

@@ -56,9 +56,14 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     if let Some(scenario) = &mut result.counterexample {
         name_after_file(scenario, &path);
     }
-    output.add(result.account());
+    let (mut account, hint) = (result.account(), advice(&result, args));
+    // The advice on a search without a result belongs to its failure, which comes first.
+    if account.failure().is_some() {
+        account.subjects[0].notices[0].hint.clone_from(&hint);
+    }
+    output.add(account);
     output.print_result(None, &result)?;
-    advice(&result, args).iter().try_for_each(|line| output.line(line))?;
+    hint.lines().try_for_each(|line| output.line(&format!("hint: {line}")))?;
     if let Some(scenario) = &result.counterexample {
         let json = scenario.to_json().map_err(CliError::internal)?;
         study::save(Some(target.map_or_else(|| outputs.open(&path), Ok)?), || json)?;
@@ -75,29 +80,19 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     Ok(if result.status() == Status::Interrupted { Exit::Interrupted } else { exit })
 }
 
-/// Returns the hints for extending the search. There are none after a violation.
-fn advice(result: &Exploration<'_>, args: &ExploreArgs) -> Vec<String> {
+/// Returns the hints for extending the search, one per line. There are none after a violation.
+fn advice(result: &Exploration<'_>, args: &ExploreArgs) -> String {
     let (timeouts, crashes) = (result.timeouts + 1, args.crashes + 1);
+    let election = if args.elected { "" } else { ", or skip the first election with `--elected`" };
     match result.status() {
-        Status::Empty => {
-            let election = if args.elected { "" } else { ", or skip the first election with `--elected`" };
-            vec![
-                format!(
-                    "hint: allow more timers to fire, for example with `--timeouts {timeouts}`{election}"
-                ),
-                "hint: requests are not redirected, so check that each client's `node` serves them"
-                    .to_owned(),
-            ]
-        }
+        Status::Empty => format!(
+            "allow more timers to fire, for example with `--timeouts {timeouts}`{election}\n\
+             requests are not redirected, so check that each client's `node` serves them"
+        ),
         Status::Undecided => {
-            vec![
-                "hint: raise `--budget` or `--memory`, or use fewer operations, timeouts or crashes"
-                    .to_owned(),
-            ]
+            "raise `--budget` or `--memory`, or use fewer operations, timeouts or crashes".to_owned()
         }
-        Status::Pass => {
-            vec![format!("hint: widen the search with `--timeouts {timeouts}` or `--crashes {crashes}`")]
-        }
-        _ => Vec::new(),
+        Status::Pass => format!("widen the search with `--timeouts {timeouts}` or `--crashes {crashes}`"),
+        _ => String::new(),
     }
 }

@@ -108,6 +108,8 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     notices.extend(
         args.replay.mismatch(|| run.identity()).map(|notice| args.program.explain_divergence(notice)),
     );
+    let live = "the nodes ran in real time, so this run cannot be replayed";
+    notices.extend(args.live.then(|| Notice::note("real-time", live)));
     super::add_run(run.seed(), notices, args.strict, output);
     let printed = print_result(&test, &run, runs, start.elapsed(), args, output)
         .and_then(|()| print_exercised(&run, totals.as_ref(), output));
@@ -333,13 +335,7 @@ fn print_result(
     output.text(&run.statistics(style))?;
     let work = if runs == 1 { "finished".to_owned() } else { count(runs, "run") };
     output.text(&verdict::footer(&[format!("{work} in {}", format_elapsed(elapsed))], style))?;
-    if args.live {
-        output.text(&paragraph(
-            "! ",
-            "The nodes ran in real time, so this run cannot be replayed.",
-            style,
-        ))?;
-    } else if run.status() != Status::Pass {
+    if !args.live && run.status() != Status::Pass {
         let command = replay_run(test, run, args, style);
         output.verbatim(&format!("Replay: {command}{}\n", replay_comment(run, args)))?;
     }

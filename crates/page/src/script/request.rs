@@ -206,8 +206,8 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
     if has_passed {
         verdict += &account.warning_clause();
     }
-    coverage.text =
-        format!("{verdict}\n  {finding} {}\n{}", remarks.replace('\n', " "), account.all_remarks());
+    coverage.text = format!("{verdict}\n  {finding} {}\n", remarks.replace('\n', " "));
+    coverage.account = account;
     sections.extend((!remarks.is_empty()).then_some(remarks));
 
     let mut figure = Vec::new();

@@ -5,9 +5,10 @@ use std::path::Path;
 
 use anachron_checker::transactions::IsolationLevel;
 use anachron_page::{Coverage, Page, Source, View, shown_operations};
-use anachron_report::ReportInput;
 use anachron_report::notice::Level;
 use anachron_report::number::count;
+use anachron_report::text::fold;
+use anachron_report::{ReportInput, Style};
 
 use super::sample::FileSample;
 use super::{ConsistencyLevel, Report, Verdict};
@@ -43,7 +44,8 @@ impl Report {
         let mut coverage = Coverage::default();
         coverage.isolation_levels =
             settled.map(|(title, verdict)| (title.to_owned(), verdict == Verdict::Pass)).collect();
-        coverage.text = self.to_string();
+        coverage.text = fold(&self.text(Style::default()), Style::default().width).into_owned();
+        coverage.account = self.account("");
         coverage.event_times = self.event_times.clone();
         // The page shows the verdict itself, so this adds only what qualifies it.
         let verdict = self.qualified_summary().map(|summary| format!("Result: {summary}."));

@@ -44,7 +44,7 @@ impl Files {
             // The report also runs the other variants.
             output.notify_all(report.source().scenario.variants.iter().filter_map(source::option_notice));
         }
-        let printed = output.transcript.take().unwrap_or_default() + &output.account().all_remarks();
+        let printed = (output.transcript.take().unwrap_or_default(), output.account().clone());
 
         let results = [
             self.history.map(|target| target.write(|file| report.write_history(file))),

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anachron::runs::Report;
 use anachron::scenarios::Source;
-use anachron_report::notice::Notice;
+use anachron_report::notice::{Account, Notice};
 use anachron_report::number::count;
 
 use crate::exit::CliError;
@@ -27,11 +27,11 @@ pub(super) fn check(directory: &Path, source: &Source) -> Result<(), CliError> {
     check_directory(directory)
 }
 
-/// Writes `step-00.svg` for the start, a file for each step, and `verdict.svg`. `printed` is the command's output.
+/// Writes `step-00.svg` for the start, a file for each step, and `verdict.svg`. `printed` is the command's output and its account.
 pub(super) fn write(
     directory: &Path,
     report: &Report<'_>,
-    printed: String,
+    printed: (String, Account),
     outputs: &mut Outputs,
     output: &Output,
 ) -> Result<(), CliError> {
