@@ -123,6 +123,8 @@ Exit codes:
 pub(crate) enum CliError {
     /// The exit code and the message to print.
     Message(Exit, String),
+    /// An error, and a hint that says what to do next.
+    Hinted(Box<Self>, String),
     /// Stdout was closed early. No message is printed.
     BrokenPipe,
 }
@@ -140,10 +142,25 @@ impl CliError {
 
     /// Appends a `hint:` line that says what to do next.
     pub(crate) fn with_hint(self, hint: impl Display) -> Self {
-        match self {
-            Self::Message(exit, message) => Self::Message(exit, format!("{message}\nhint: {hint}")),
-            Self::BrokenPipe => self,
-        }
+        if let Self::BrokenPipe = self { self } else { Self::Hinted(Box::new(self), hint.to_string()) }
+    }
+
+    /// Converts the error to a notice. Returns `None` for an interrupt or a closed pipe, which are not results.
+    pub(crate) fn notice(&self, code: &str) -> Option<Notice> {
+        let (failure, message) = match self {
+            Self::Message(Exit::Interrupted, _) | Self::BrokenPipe => return None,
+            Self::Hinted(error, hint) => return Some(error.notice(code)?.with_hint(hint)),
+            Self::Message(Exit::Usage, message) => (Failure::Invalid, message),
+            Self::Message(_, message) => (Failure::Internal, message),
+        };
+        let (text, details) = message.split_once('\n').unwrap_or((message, ""));
+        Some(Notice::failure(failure, code, text).with_details(details))
+    }
+
+    /// Returns whether the arguments or the input are invalid.
+    pub(crate) fn is_usage(&self) -> bool {
+        matches!(self, Self::Message(Exit::Usage, _))
+            || matches!(self, Self::Hinted(error, _) if error.is_usage())
     }
 
     /// Creates an error for a file that cannot be read.
@@ -155,33 +172,16 @@ impl CliError {
 
     /// Prints the message, if there is one, to stderr and returns the exit code.
     pub(crate) fn report(self) -> Exit {
-        match self {
-            Self::Message(exit, message) => {
-                // An interrupt is not an error, so its message has no `error:` prefix.
-                if exit == Exit::Interrupted {
-                    output::status(&message);
-                } else {
-                    output::error(&message);
-                }
-                exit
-            }
-            Self::BrokenPipe => Exit::BrokenPipe,
-        }
+        let (exit, line) = match self {
+            // An interrupt is not an error, so its message has no `error:` prefix.
+            Self::Message(Exit::Interrupted, message) => (Exit::Interrupted, message),
+            Self::Message(exit, message) => (exit, format!("error: {message}")),
+            Self::Hinted(error, hint) => (error.report(), format!("hint: {hint}")),
+            Self::BrokenPipe => return Exit::BrokenPipe,
+        };
+        output::status(&line);
+        exit
     }
-}
-
-/// Converts an error to a notice. Returns `None` for an interrupt or a closed pipe, which are not results.
-pub(crate) fn failure_notice(error: &CliError, code: &str) -> Option<Notice> {
-    let (failure, message) = match error {
-        CliError::Message(Exit::Interrupted, _) | CliError::BrokenPipe => return None,
-        CliError::Message(Exit::Usage, message) => (Failure::Invalid, message),
-        CliError::Message(_, message) => (Failure::Internal, message),
-    };
-    let (problem, hints) = message.split_once("\nhint: ").unwrap_or((message, ""));
-    let (text, details) = problem.split_once('\n').unwrap_or((problem, ""));
-    Some(
-        Notice::failure(failure, code, text).with_hint(hints.replace("\nhint: ", "\n")).with_details(details),
-    )
 }
 
 /// Describes an error from accessing `path`, omitting the OS error code for the common kinds.

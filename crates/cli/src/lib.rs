@@ -99,8 +99,8 @@ pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
     #[cfg(unix)]
     allocator::configure(!custom.is_empty());
     anachron::strategy::watchdog::on_give_up(|step| {
-        output::error(&format!(
-            "{step}\nhint: replay that seed with `run` in a debugger, and interrupt it to see the loop"
+        output::status(&format!(
+            "error: {step}\nhint: replay that seed with `run` in a debugger, and interrupt it to see the loop"
         ));
         std::process::exit(Exit::Undecided as i32);
     });
@@ -158,7 +158,7 @@ fn parse_and_run() -> Result<Exit, CliError> {
         .and_then(|()| output.release());
     output.notify_all(program::observations());
     let exit = result.map_err(|error| {
-        let suggestion = matches!(error, CliError::Message(Exit::Usage, _)).then(suggested_command).flatten();
+        let suggestion = error.is_usage().then(suggested_command).flatten();
         suggestion.into_iter().fold(error, CliError::with_hint)
     })?;
     flushed?;

@@ -166,12 +166,8 @@ fn locale_is_unicode() -> bool {
 /// Whether notes are limited to ASCII. This is global because threads without an [`Output`] also print notes.
 static ASCII_NOTES: AtomicBool = AtomicBool::new(false);
 
-/// Prints the error that ends a command to stderr.
-pub(crate) fn error(message: &str) {
-    write_stderr(&format!("error: {message}"));
-}
-
-/// Prints progress, a timing or the name of a written file to stderr. Anything that qualifies a result is a notice instead.
+/// Prints progress, a timing, the name of a written file or the error that ends a command to stderr.
+/// Anything that qualifies a result is a notice instead.
 pub(crate) fn status(message: &str) {
     write_stderr(message);
 }

@@ -425,7 +425,7 @@ fn refuse(error: Error, path: &Path, name: &str, args: &CheckArgs) -> Refusal {
                 jsonl::error(&file, None, &error.to_string()),
             )
         }
-        _ => Refusal::new(CliError::usage(&message), jsonl::error(&file, None, &message)),
+        _ => CliError::usage(message).into(),
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Instant;
 use anachron::output::Staged;
 use anachron::programs::Program;
 use anachron::programs::suite::{Grader, Suite, SuiteError};
-use anachron_report::notice::{Account, Failure, Notice, Subject};
+use anachron_report::notice::{Account, Subject};
 
 use super::check::wording;
 use crate::args::GradeArgs;
@@ -84,10 +84,8 @@ pub(crate) fn grade(args: &GradeArgs, output: &mut Output) -> Result<Exit, CliEr
 
 /// Writes the error that ends grading to the JUnit report, so that no earlier report passes for this one.
 fn abort(args: &GradeArgs, error: CliError) -> CliError {
-    if let (Some(path), CliError::Message(_, message)) = (&args.junit, &error) {
-        let (text, details) = message.split_once('\n').unwrap_or((message, ""));
+    if let (Some(path), notices @ Some(_)) = (&args.junit, error.notice("invalid-input")) {
         let file = args.suite.display().to_string();
-        let notices = vec![Notice::failure(Failure::Invalid, "invalid-input", text).with_details(details)];
         let junit =
             || Account::of("", Subject::new(&file, "", notices).within("", &file)).junit("anachron grade");
         let inputs: Vec<&Path> =

@@ -14,7 +14,7 @@ use anachron::programs::{
 use anachron::runs::Status;
 use anachron::scenarios::quote;
 use anachron::sweeps::{Options, Results, RunIdentity};
-use anachron_report::notice::Notice;
+use anachron_report::notice::{Level, Notice};
 use anachron_report::number::{count, format_elapsed};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, verdict};
@@ -400,8 +400,10 @@ fn shrink(
     let job = ShrinkJob { scenario_id: id, variant, seed: run.seed(), command: &command, options: &options };
     match job.run(|progress| run.shrink(progress), Some(out), output) {
         // The exit code must still report the verdict.
-        Err(CliError::Message(Exit::Usage, message)) => {
-            output.notify(Notice::note("not-shrunk", message));
+        Err(error) if error.is_usage() => {
+            let mut note = error.notice("not-shrunk").expect("a usage error is a result");
+            note.level = Level::Note;
+            output.notify(note);
             Ok(Exit::Success)
         }
         result => result,

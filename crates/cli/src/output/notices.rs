@@ -25,7 +25,7 @@ use anachron_report::number::count;
 
 use super::{Output, write_stderr};
 use crate::args::Format;
-use crate::exit::{CliError, Context, Exit, failure_notice};
+use crate::exit::{CliError, Context, Exit};
 use crate::output_target::OutputTarget;
 use crate::{ci, program, study};
 
@@ -56,7 +56,7 @@ impl Output {
             return;
         }
         if self.shown().contains(&notice.shown) {
-            write_stderr(&notice.lines());
+            write_stderr(&notice.in_full());
         }
         account.notices.push(notice);
     }
@@ -93,8 +93,7 @@ impl Output {
     /// Turns an error from writing a file into a failure, so that the remaining outputs are still written and report it.
     pub(crate) fn continue_after(&self, written: Result<(), CliError>) -> Result<(), CliError> {
         let Err(error) = written else { return Ok(()) };
-        let notice = failure_notice(&error, "not-written").ok_or(error)?;
-        self.notify(notice);
+        self.notify(error.notice("not-written").ok_or(error)?);
         Ok(())
     }
 
@@ -163,7 +162,7 @@ impl Output {
 
         let account = self.account();
         if account.fails_only_by_warnings() {
-            super::error("`--strict` requires a result without warnings");
+            write_stderr("error: `--strict` requires a result without warnings");
         }
         Ok(Exit::of(account.failure(), contexts))
     }

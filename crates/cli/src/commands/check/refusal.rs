@@ -15,13 +15,13 @@ use anachron_report::jsonl;
 use anachron_report::notice::{Notice, Shown};
 use serde_json::json;
 
-use crate::exit::{CliError, Exit, failure_notice};
+use crate::exit::{CliError, Exit};
 use crate::output::Output;
 
 /// The reason why a history has no verdict.
 pub(crate) struct Refusal {
     pub error: CliError,
-    /// The JSON record of kind `error`.
+    /// The JSON record of kind `error`, if it says more than the error, such as a line number.
     pub record: Option<String>,
     /// The notices on how the file was read, which may explain the error.
     pub notices: Vec<Notice>,
@@ -42,17 +42,18 @@ impl Refusal {
     /// Adds the history to the account and prints the error. Returns its exit code.
     pub(crate) fn report(self, path: &Path, output: &mut Output) -> Result<Exit, CliError> {
         let Self { error, record, mut notices } = self;
-        let Some(failure) = failure_notice(&error, "no-verdict") else { return Err(error) };
+        let Some(failure) = error.notice("no-verdict") else { return Err(error) };
         let file = path.display().to_string();
         let texts: Vec<String> = notices.iter().map(|notice| notice.text.clone()).collect();
+
+        let message = format!("{}\n{}", failure.text, failure.details);
+        let record = record.unwrap_or_else(|| jsonl::error(&file, None, message.trim_end()));
 
         // The error is printed below with its excerpt of the file, which a remark would omit.
         notices.insert(0, failure.shown(Shown::InResult));
         let index = output.add(history_account(&file, "no verdict", notices));
         let printed = print_note_records(&file, &texts, output).and_then(|()| output.print_notices());
-        if let Some(record) = record {
-            output.json_result(Some(index), || record);
-        }
+        output.json_result(Some(index), || record);
         let exit = error.report();
         Ok(printed.map(|()| exit)?)
     }
