@@ -40,8 +40,8 @@ pub(super) struct Command {
     /// The arguments, without the program name.
     arguments: Vec<String>,
     approved: Approved,
-    /// Whether the command also writes the summaries of its sweep.
-    saves_summaries: bool,
+    /// Whether the summaries of its sweep are among the command's files. An earlier artefact has only its text.
+    keeps_summaries: bool,
 }
 
 /// The results of running a [`Command`].
@@ -52,8 +52,8 @@ pub(super) struct Run<'a> {
     pub stderr: Option<String>,
     /// The name of the file that holds standard output.
     pub stdout_file: String,
-    /// Whether another file has the data that standard output shows.
-    pub has_summaries: bool,
+    /// The files that only present results which another file has, so that their wording may change.
+    pub presentations: Vec<PathBuf>,
     /// The checksums of the files that the command created or changed, by path.
     pub files: BTreeMap<String, String>,
 }
@@ -81,8 +81,11 @@ impl Command {
                 .to_owned());
         }
         let approved = approve((executable.parse)(&words)?)?;
-        let saves_summaries = ["sweep", "merge", "campaign", "compare"].contains(&&*approved.subcommand);
-        Ok(Self { arguments: words.split_off(1), approved, saves_summaries })
+        Ok(Self { arguments: words.split_off(1), approved, keeps_summaries: true })
+    }
+
+    fn is_sweep(&self) -> bool {
+        ["sweep", "merge", "campaign", "compare"].contains(&&*self.approved.subcommand)
     }
 
     /// Adds arguments that select the defaults of older releases, unless the command overrides them: the `classic` fault
@@ -108,8 +111,8 @@ impl Command {
             arguments.push("--long-tables");
         }
         // Only the text of an earlier artefact has its results, so the rerun must print all of them.
-        if self.saves_summaries && text_format < super::SUMMARIES_TEXT_FORMAT {
-            self.saves_summaries = false;
+        if self.is_sweep() && text_format < super::SUMMARIES_TEXT_FORMAT {
+            self.keeps_summaries = false;
             arguments.push("--full-tables");
         }
         let end = self.end_of_options();
@@ -155,7 +158,8 @@ impl Command {
         // The output goes to a file, so tables need not fit a terminal.
         let width: &[&str] = if self.approved.has("--width") { &[] } else { &["--width", "140"] };
         let (options, rest) = self.arguments.split_at(self.end_of_options());
-        let summaries = self.saves_summaries.then(|| format!("--summaries=output-{number}.jsonl"));
+        let summaries_file = format!("output-{number}.jsonl");
+        let summaries = self.is_sweep().then(|| format!("--summaries={summaries_file}"));
         // A relative path might be resolved against the sandbox, whose files are untrusted.
         let output = std::process::Command::new(std::path::absolute(&executable.path).map_err(Error::Spawn)?)
             .args(width)
@@ -184,9 +188,25 @@ impl Command {
         let code = output.status.code().unwrap_or(INTERNAL_ERROR);
         let stderr = (!RESULT_CODES.contains(&code))
             .then(|| String::from_utf8_lossy(&output.stderr).trim_end().to_owned());
-        let has_summaries = files.contains_key(&format!("output-{number}.jsonl"));
-        Ok(Run { subcommand: &self.approved.subcommand, code, stderr, stdout_file, has_summaries, files })
+
+        let mut presentations = Vec::new();
+        // The report on a campaign of modes has the digests of its runs. That on a scenario, which runs under `--chaos`, has no data.
+        if self.approved.subcommand == "campaign" && is_chaos_sweep(&sandbox.path().join(&summaries_file)) {
+            presentations.extend(self.approved.report.iter().map(|report| sandbox.path().join(report)));
+        }
+        if !self.keeps_summaries {
+            files.remove(&summaries_file);
+        } else if files.contains_key(&summaries_file) {
+            presentations.push(sandbox.path().join(&stdout_file));
+        }
+        Ok(Run { subcommand: &self.approved.subcommand, code, stderr, stdout_file, presentations, files })
     }
+}
+
+fn is_chaos_sweep(summaries: &Path) -> bool {
+    let text = std::fs::read_to_string(summaries).unwrap_or_default();
+    let first = text.lines().next().and_then(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+    first.is_some_and(|summary| summary.get("chaos").is_some())
 }
 
 /// Returns the scenarios of a catalogue's directory, relative to `root`. Any other name is returned unchanged.

@@ -62,7 +62,7 @@ impl Differences {
             }
             // A sweep file names its build, and one release can have several.
             let is_sweep_file = intact.is_some_and(|(old, _)| old.starts_with(r#"{"v":1,"kind":"header","#));
-            let is_only_presentation = is_stdout && run.has_summaries && intact.is_some();
+            let is_only_presentation = intact.is_some() && run.presentations.contains(&sandbox.join(name));
             if (is_sweep_file || !artefact.is_from_this_release())
                 && (is_only_presentation || has_same_results(name, is_stdout, run.subcommand, intact))
             {
@@ -86,8 +86,6 @@ fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option
         // Plots and HTML reports only present results that the command also prints.
         (Some("svg" | "pdf" | "png" | "html"), _) => true,
         (_, None) => false,
-        // So does the Markdown summary of a campaign of a scenario.
-        (_, Some((old, _))) if subcommand == "campaign" && !is_stdout && old.starts_with("### ") => true,
         (Some("csv"), Some((old, new))) => has_recorded_values(old, new, b','),
         (Some("dat"), Some((old, new))) => has_recorded_values(old, new, b'\t'),
         (_, Some((old, new))) => results::is_same_json(old, new).unwrap_or_else(|| {
