@@ -354,11 +354,8 @@ fn numbered_operations(input: &ReportInput<'_>) -> Vec<OperationId> {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let style = Style::default();
-        f.write_str(&anachron_report::text::fold(&self.text(style), style.width))?;
-        self.remarks().try_for_each(|notice| {
-            let lead = format!("{}: ", notice.level.name());
-            f.write_str(&anachron_report::text::paragraph(&lead, &join_hints(&notice, "; "), style))
-        })
+        let text = self.text(style) + &self.account("").all_remarks();
+        f.write_str(&anachron_report::text::fold(&text, style.width))
     }
 }
 

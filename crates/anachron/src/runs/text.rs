@@ -51,7 +51,9 @@ pub struct Layout {
 
 impl fmt::Display for Report<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.plain_account().report(&self.text(Layout::default(), Wording::default())))
+        let account = self.plain_account();
+        let text = account.qualify(&self.text(Layout::default(), Wording::default()), Style::default());
+        f.write_str(&(text + &account.all_remarks()))
     }
 }
 

@@ -22,7 +22,7 @@ fn every_output_names_the_ignored_fields() {
         dir.anachron("check h.jsonl --mapping h.mapping --junit j.xml --report r.html --small").run();
     output.assert_code(0).assert_stdout_has("Ignored fields: `lane`.");
     assert!(dir.read("j.xml").contains("warning: Ignored fields: `lane`."));
-    assert!(dir.read("r.html").contains("Ignored fields: lane."));
+    assert!(dir.read("r.html").contains("Ignored fields: `lane`."));
     for file in ["h.jsonl", "-"] {
         // The threshold makes standard input a stream.
         let command =

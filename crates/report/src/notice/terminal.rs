@@ -83,11 +83,6 @@ impl Account {
         self.remarks(&[Shown::Always, Shown::IfVerbose]).into_iter().map(|remark| remark + "\n").collect()
     }
 
-    /// Returns the text of a result for a file or a library's user: [qualified](Self::qualify), and with all remarks.
-    pub fn report(&self, text: &str) -> String {
-        self.qualify(text, Style::default()) + &self.all_remarks()
-    }
-
     /// Returns the mark of a result whose greatest notice has the given level.
     pub(super) fn mark(&self, level: Option<Level>, style: Style) -> &'static str {
         match level.and_then(|level| self.failure_at(level)) {

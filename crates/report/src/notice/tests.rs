@@ -23,7 +23,7 @@ fn every_renderer_shows_a_notice_of_each_level_with_an_unknown_code() {
             ("JUnit", account.junit("anachron")),
             ("annotations", account.annotations().iter().map(|(_, notice)| notice.in_full()).collect()),
             ("Markdown", account.markdown()),
-            ("text of a page", account.report("✓ LINEARIZABLE\n")),
+            ("text of a page", account.all_remarks()),
         ];
         for (name, text) in outputs {
             assert!(

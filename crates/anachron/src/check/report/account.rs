@@ -20,18 +20,14 @@ impl Report {
     ///
     /// [`Checker::expected`]: crate::check::Checker::expected
     pub fn account(&self, file: &str) -> Account {
-        let hints =
-            self.hints().iter().map(|hint| Notice::note("possible-cause", hint).shown(Shown::InResult));
-        let notices =
-            self.result_notice().into_iter().chain(self.ignored.notice()).chain(self.remarks()).chain(hints);
-        history_account(file, &self.summary(), notices.collect())
-    }
-
-    /// Returns the notices that the [`text`](Self::text) does not contain.
-    pub(super) fn remarks(&self) -> impl Iterator<Item = Notice> {
         let verification = self.verification().map(Verification::messages).unwrap_or_default();
-        let verification = verification.into_iter().map(|message| Notice::note("verification", message));
-        self.notes.iter().chain(&self.dependence.notices).cloned().chain(verification)
+        let mut notices = Vec::from_iter(self.result_notice());
+        notices.extend(self.ignored.notice());
+        notices.extend(self.notes.iter().chain(&self.dependence.notices).cloned());
+        notices.extend(verification.into_iter().map(|message| Notice::note("verification", message)));
+        let hints = self.hints().iter();
+        notices.extend(hints.map(|hint| Notice::note("possible-cause", hint).shown(Shown::InResult)));
+        history_account(file, &self.summary(), notices)
     }
 
     /// Returns the result in a few words, if its verdict alone would mislead: it has an assumption or a warning, or another

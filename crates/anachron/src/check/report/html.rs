@@ -5,7 +5,6 @@ use std::path::Path;
 
 use anachron_checker::transactions::IsolationLevel;
 use anachron_page::{Coverage, Page, Source, View, shown_operations};
-use anachron_report::notice::Level;
 use anachron_report::number::count;
 use anachron_report::text::fold;
 use anachron_report::{ReportInput, Style};
@@ -47,13 +46,6 @@ impl Report {
         coverage.text = fold(&self.text(Style::default()), Style::default().width).into_owned();
         coverage.account = self.account("");
         coverage.event_times = self.event_times.clone();
-        // The page shows the verdict itself, so this adds only what qualifies it.
-        let verdict = self.qualified_summary().map(|summary| format!("Result: {summary}."));
-        let warnings = self.remarks().filter(|notice| notice.level == Level::Warning);
-        let warnings = warnings.map(|notice| format!("Warning: {}.", notice.text));
-        let sentences =
-            verdict.into_iter().chain(warnings).chain(self.ignored.notice().map(|notice| notice.text));
-        coverage.note = sentences.collect::<Vec<_>>().join(" ").replace('`', "");
         coverage
     }
 
