@@ -9,7 +9,7 @@ use anachron_experiment::watch::invariant_title;
 use anachron_page::{Coverage, LoggedMessage, Page, PropertyVerdict};
 use anachron_program::with_service_messages;
 use anachron_report::notice::{Account, Subject};
-use anachron_report::number::{count, thousands};
+use anachron_report::number::count;
 use anachron_report::{Failure, FailureTrace, NodeName, ReportInput, Style};
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, VirtualTime};
@@ -189,13 +189,9 @@ impl TestRun<'_> {
                     findings.iter().take(MAX_FINDINGS).map(|f| f.text.clone()).collect();
                 sentences[0] = format!("{}: {}", labels.join(", "), first.text);
                 sentences.extend(omitted_findings(findings, MAX_FINDINGS));
-                let headline = match findings.len() {
-                    1 => "One response is incorrect".to_owned(),
-                    total => format!("{} responses are incorrect", thousands(total as u64)),
-                };
                 Some(PropertyVerdict {
                     is_right: Some(false),
-                    headline,
+                    headline: "A response is incorrect".to_owned(),
                     sentences,
                     operations: first.operations.clone(),
                 })

@@ -441,8 +441,8 @@ pub(super) fn indented(line: &str, style: Style) -> String {
 pub(super) fn omitted_findings(findings: &[Finding], shown: usize) -> Option<String> {
     match findings.len().saturating_sub(shown) {
         0 => None,
-        1 => Some("One more response is incorrect.".to_owned()),
-        omitted => Some(format!("{} more responses are incorrect.", thousands(omitted as u64))),
+        1 => Some("One more finding is not shown.".to_owned()),
+        omitted => Some(format!("{} more findings are not shown.", thousands(omitted as u64))),
     }
 }
 

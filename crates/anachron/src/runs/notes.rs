@@ -126,8 +126,8 @@ impl Report<'_> {
                 } if summary.kind == "refused" && client.index() < self.source().scenario.clients.len() => {
                     let Some(at) = stepped_down[node.index()] else { continue };
                     return Some(format!(
-                        "{} rejected a request because it was no longer the leader. It had stepped down at {} ms, for lack of contact \
-                         with a majority; `--set strategy.options.check_quorum=false` turns that off.",
+                        "{} rejected a request after it had stepped down at {} ms, in the same term. To keep a leader in office \
+                         without a majority, add `--set strategy.options.check_quorum=false`.",
                         self.node_name(*node),
                         at.0 / 1_000_000
                     ));

@@ -357,7 +357,7 @@ fn html_report_shows_workload_verdict() {
     let Some(correct) = report("totals") else { return };
     assert!(correct.contains("Every node returns the correct sum"));
     let buggy = report("changes").expect("the first run was not skipped");
-    assert!(buggy.contains("responses are incorrect") && buggy.contains("final read"));
+    assert!(buggy.contains("response is incorrect") && buggy.contains("final read"));
 }
 
 #[test]
