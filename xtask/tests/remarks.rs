@@ -7,9 +7,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// What a file of the command must not contain, and the files that may. A progress line may note that the build is slow.
-const FORBIDDEN: [(&str, &[&str]); 5] = [
+const FORBIDDEN: [(&str, &[&str]); 7] = [
     ("\"warning: ", &[]),
     ("\"note: ", &["progress.rs"]),
+    ("\"Note: ", &[]),
+    ("\"! ", &[]),
     ("eprint", &[]),
     ("io::stderr()", &["output.rs", "ci.rs", "progress.rs"]),
     ("write_stderr(", &["output.rs", "output/notices.rs"]),

@@ -158,6 +158,7 @@ fn build_account(
     let notices = &mut account.subjects[0].notices;
     notices.extend(report.budget_warning(FLAGS).map(|text| Notice::note("out-of-time", text)));
     notices.extend(program.and_then(|program| program.diagnose(report)));
+    notices.extend(text::missing_anomaly(report, args));
     if args.self_check {
         notices.push(match report.self_check() {
             Ok(()) => Notice::note(

@@ -261,14 +261,14 @@ fn live_test_is_checked_but_not_replayable() {
         if bug.is_empty() { command.run() } else { command.arg(bug).run() }
     };
     let correct = test("--time-limit 2 --nemesis partition --nemesis-interval 0.5 --report page.html", "");
-    correct.assert_code(0).assert_stdout_has("✓ LINEARIZABLE").assert_stdout_has("cannot be replayed");
+    correct.assert_code(0).assert_stdout_has("✓ LINEARIZABLE").assert_stderr_has("cannot be replayed");
     assert!(dir.read("page.html").contains("<title>lin-kv on 3 nodes"));
     let buggy = test("--time-limit 3 --log-net-recv", "stale").assert_code(1);
     buggy
         .assert_stdout_has("✗ NOT LINEARIZABLE")
         .assert_stdout_has("\nCounterexample (")
         .assert_stdout_has("received  n1 → n0")
-        .assert_stdout_has("cannot be replayed");
+        .assert_stderr_has("cannot be replayed");
     let crashing =
         dir.anachron("test --live --time-limit 1 --node-count 1 --bin").arg(&PYTHON).arg("--").arg("-c");
     crashing

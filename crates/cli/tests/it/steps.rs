@@ -161,7 +161,7 @@ fn each_protocols_rule_decides_its_script() {
 fn suggested_fix_serves_the_reads() {
     assert_has(&run(FAILOVER, ""), "Try `--strategy raft`");
     assert_has(&run(shipped("lecture-3-leadership"), ""), "Try `--strategy abd`");
-    assert_has(&run("A writes X=1\nexpect stale-read", "").assert_code(0), "expects an anomaly");
+    run("A writes X=1\nexpect stale-read", "").assert_code(0).assert_stderr_has("expects an anomaly");
 }
 
 /// The caption of Figure 7 gives the logs. A node votes for a log whose last term is higher, or equal with at least as many entries.

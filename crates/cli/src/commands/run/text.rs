@@ -4,6 +4,7 @@ use anachron::check::VerdictKind;
 use anachron::runs::{Advice, MAX_OTHER_VARIANTS, Report, Status, strategy_line};
 use anachron::scenarios::{quote, quote_path};
 use anachron::{ClientPlan, Scenario, Value, Variant};
+use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_report::text::{self, paragraph};
 use anachron_report::{Style, jsonl};
@@ -104,19 +105,28 @@ pub(super) fn next_steps(report: &Report<'_>, args: &RunArgs, style: Style) -> S
     format!("{gap}{advice}{example}{}\n", lines.join("\n"))
 }
 
-/// Suggests a strategy that has been seen to prevent a script's violation. Notes an unmet `expect`.
-fn script_suggestion(report: &Report<'_>, args: &RunArgs, style: Style) -> String {
-    let is_unchanged = args.flags.to_flags().strategies.is_empty()
+/// Returns whether the arguments leave a script as it is written, and do not just replay it.
+fn is_as_written(args: &RunArgs) -> bool {
+    args.flags.to_flags().strategies.is_empty()
         && args.overrides.set.is_empty()
-        && args.overrides.bugs.is_empty();
-    if !is_unchanged || args.expect_run.is_some() {
-        return String::new();
-    }
-    if report.variant().expect.is_anomaly() && report.run().is_linearizable() {
-        return paragraph("Note: ", "The script expects an anomaly, so it fails in `catalogue`.", style);
-    }
+        && args.overrides.bugs.is_empty()
+        && args.expect_run.is_none()
+}
+
+/// Returns a note if a script lacks the anomaly in its `expect`.
+pub(super) fn missing_anomaly(report: &Report<'_>, args: &RunArgs) -> Option<Notice> {
+    let scenario = &report.source().scenario;
+    let is_missing = report.variant().expect.is_anomaly() && report.run().is_linearizable();
+    let note = Notice::note("missing-anomaly", "The script expects an anomaly, so it fails in `catalogue`.");
+    (scenario.has_steps() && scenario.variants.len() == 1 && is_missing && is_as_written(args))
+        .then_some(note)
+}
+
+/// Suggests a strategy that has been seen to prevent a script's violation.
+fn script_suggestion(report: &Report<'_>, args: &RunArgs, style: Style) -> String {
     // Another strategy does not fix the user's own.
-    if report.status() != Status::Violation
+    if !is_as_written(args)
+        || report.status() != Status::Violation
         || report.experiment().strategy.declared().built_in_name().is_none()
     {
         return String::new();
