@@ -6,8 +6,10 @@
 //! "objects": { "sweep": { "about": "The summary of one row of a search.", "fields": { "rate": "The share of …" } } }
 //! ```
 //!
-//! The tests run a sample of commands, and look up each field that they write. The tables of `docs/output.md` are generated from
+//! The tests run every command, and look up each field that they write. The tables of `docs/output.md` are generated from
 //! those fields, in the order in which they are written, and `UPDATE_EXPECT=1` rewrites them.
+
+mod sample;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -15,50 +17,18 @@ use std::fs;
 
 use serde_json::{Value as Json, json};
 
-use super::{copy_directory, files_below, replace_table, root};
+use super::{files_below, replace_table, root};
 use crate::harness::TestDir;
-
-/// Commands that together write most kinds of object. The golden files add those of the slower commands.
-const COMMANDS: &str = "
-run lost-acked-write-on-failover --levels --metric messages --trace trace.jsonl
-run two-votes-one-term
-check docs/course/one-five-one.jsonl --model register --levels --certificate proof.json
-check docs/course/one-five-one.jsonl --expect causal
-check docs/course/one-five-one.jsonl --print-mapping
-check docs/examples/doctors.edn --levels
-check missing.jsonl
-verify proof.json docs/course/one-five-one.jsonl
-sweep --strategy lamport,raft --operations 10 --loss 0,5% --seed-count 2 --metric available --out sweep.jsonl
-sweep --strategy single-leader --chaos --seed-count 2 --shard 1/2 --out shard.jsonl
-merge sweep.jsonl
-compare docs/sweeps/reading.json abd chain --seed-count 1
-campaign abd --seed-count 1 --out campaign.jsonl
-shrink lost-acked-write-on-failover
-explore new-old-inversion-strict-quorum
-catalogue deposit-lost --baseline baseline.txt --update-baseline
-catalogue lost-acked-write-on-failover --baseline baseline.txt --max-seeds 1 --claims
-catalogue broken.steps wrong.steps
-matrix abd --seeds 1
-list
-list --strategies abd
-list --modes
-list --anomalies
-list --metrics
-list --regions
-list --clocks
-list faults
-explain quorum
-explain lamport-1-5-1
-new example
-completions bash
-artefact paper figures.txt --without-binary
-reproduce paper";
-
-/// The files of JSON objects that [`COMMANDS`] write.
-const WRITTEN_FILES: [&str; 4] = ["trace.jsonl", "sweep.jsonl", "shard.jsonl", "campaign.jsonl"];
+use sample::{Sample, parse_objects};
 
 /// The kind of object whose fields are the metrics that the user selected.
 const METRIC_VALUES: &str = "measures";
+
+/// The kinds that only an interrupt, a slow search or a very long run writes.
+const RARE_KINDS: [&str; 4] = ["checkpoint", "interrupted", "limit", "progress"];
+
+/// The columns that are named after the field that the sample varies, and after its metric.
+const SELECTED_COLUMNS: [&str; 4] = ["loss", "available", "available_low", "available_high"];
 
 /// How the description of a field starts if the keys of its value are data, such as the names of metrics.
 const MAP: &str = "A map";
@@ -75,6 +45,21 @@ impl Meanings {
     fn of(&self, kind: &str, field: &str) -> Option<&str> {
         let object = self.0["objects"].get(kind)?;
         object["fields"][field].as_str().or(self.0["common"][field].as_str())
+    }
+
+    /// Returns the meaning of a column in a CSV file whose lines stand for objects of this kind.
+    fn of_column(&self, kind: &str, column: &str) -> Option<&str> {
+        // This is the only column whose field in JSON has another name.
+        self.of(kind, if column == "seeds" { "judged" } else { column })
+    }
+
+    /// Returns whether the columns of a CSV file are all documented as those of summaries, of runs, or of a plot.
+    fn cover_columns(&self, header: &str) -> bool {
+        let columns = header.split(',').filter(|column| !SELECTED_COLUMNS.contains(column));
+        let is_about = |kind| columns.clone().all(|column| self.of_column(kind, column).is_some());
+        is_about("sweep")
+            || is_about("seed")
+            || columns.clone().all(|column| self.0["plot_columns"][column].is_string())
     }
 
     /// Returns the paths of the fields of an object, and of the objects directly in it, that have no meaning.
@@ -102,29 +87,6 @@ fn inner_fields(value: &Json) -> impl Iterator<Item = &String> {
     elements.iter().filter_map(Json::as_object).flat_map(serde_json::Map::keys)
 }
 
-fn parse_objects(text: &str) -> Vec<Json> {
-    let lines = text.lines().filter(|line| line.starts_with(r#"{"v":1,"kind":"#));
-    // A golden file may have a line in which a timing is masked.
-    lines.filter_map(|line| serde_json::from_str(line).ok()).collect()
-}
-
-/// Runs [`COMMANDS`], and returns the objects that they print or save.
-fn written_objects(dir: &TestDir) -> Vec<Json> {
-    copy_directory(&root().join("docs"), &dir.path().join("docs"));
-    dir.write("figures.txt", "# Figure\nanachron sweep --strategy abd --seeds 0..1\n");
-    dir.write("broken.steps", "A jumps").write("wrong.steps", "A writes X=1\nB reads X: returns 2");
-
-    let mut objects = Vec::new();
-    // The first line is empty, which stands for `anachron` without a command.
-    for command in COMMANDS.lines() {
-        let printed = dir.anachron(&format!("--output jsonl {command}")).run().json_objects();
-        assert!(!printed.is_empty(), "`anachron {command}` printed nothing");
-        objects.extend(printed);
-    }
-    objects.extend(WRITTEN_FILES.iter().flat_map(|file| parse_objects(&dir.read(file))));
-    objects
-}
-
 /// Returns the columns of the CSV file that a sweep writes with these further flags.
 fn csv_columns(dir: &TestDir, flags: &str) -> Vec<String> {
     dir.anachron(&format!("sweep --strategy abd --seed-count 1 --replace --out rows.csv {flags}"))
@@ -143,15 +105,32 @@ fn fields_of(kind: &str, objects: &[Json]) -> Vec<String> {
 #[test]
 fn every_json_field_and_csv_column_is_documented() {
     let (meanings, dir) = (Meanings::load(), TestDir::new());
-    let mut objects = written_objects(&dir);
+    let Sample { mut objects, csv_headers, commands, has_programs } = Sample::collect(&dir);
+
+    // A new command or kind must join the sample, or its fields would pass unseen.
+    if has_programs {
+        let welcome = objects.iter().find(|object| object["kind"] == "welcome").expect("a list of commands");
+        let names = welcome["commands"].as_array().expect("a list").iter().filter_map(Json::as_str);
+        let not_run: Vec<&str> = names.filter(|name| !commands.contains(*name)).collect();
+        assert!(not_run.is_empty(), "add these commands to fields/sample.rs: {not_run:?}");
+
+        let documented = meanings.0["objects"].as_object().expect("a map").keys();
+        let is_written = |kind: &str| objects.iter().any(|object| object["kind"] == kind);
+        let unseen: Vec<&String> =
+            documented.filter(|kind| !is_written(kind) && !RARE_KINDS.contains(&kind.as_str())).collect();
+        assert!(unseen.is_empty(), "no command in fields/sample.rs writes these kinds: {unseen:?}");
+    }
+
     for file in files_below("crates/cli/tests/golden") {
         objects.extend(parse_objects(&fs::read_to_string(root().join(file)).unwrap_or_default()));
     }
-
-    let kinds: BTreeSet<&str> = objects.iter().filter_map(|object| object["kind"].as_str()).collect();
-    assert!(kinds.len() >= 40, "only these kinds were written: {kinds:?}");
     let missing: BTreeSet<String> = objects.iter().flat_map(|object| meanings.undocumented(object)).collect();
     assert!(missing.is_empty(), "describe these fields in docs/output-fields.json: {missing:#?}");
+
+    assert!(csv_headers.len() >= 5, "only these CSV files were written: {csv_headers:?}");
+    for (file, header) in &csv_headers {
+        assert!(meanings.cover_columns(header), "{file} has an undocumented column: {header}");
+    }
 
     let tables = [
         ("run", "run", fields_of("run", &objects)),
@@ -166,10 +145,9 @@ fn every_json_field_and_csv_column_is_documented() {
         let mut rows = String::new();
         // These two have their own paragraphs, because they are in many objects.
         for name in fields.iter().filter(|name| !["notices", "coverage"].contains(&name.as_str())) {
-            // This is the only column whose field in JSON has another name.
-            let field = if name == "seeds" { "judged" } else { name };
-            let meaning =
-                meanings.of(kind, field).unwrap_or_else(|| panic!("the column `{name}` has no meaning"));
+            let meaning = meanings
+                .of_column(kind, name)
+                .unwrap_or_else(|| panic!("the column `{name}` has no meaning"));
             writeln!(rows, "| `{name}` | {meaning} |").expect("writing to a String cannot fail");
         }
         page = replace_table(&page, table, &rows);
@@ -202,4 +180,7 @@ fn an_unknown_field_is_reported() {
     let run = json!({ "v": 1, "kind": "run", "seed": 1, "colour": "red", "troubles": [{ "text": "", "shade": 2 }] });
     assert_eq!(meanings.undocumented(&run), ["run.colour", "run.troubles.shade"]);
     assert_eq!(meanings.undocumented(&json!({ "kind": "zebra" })), ["zebra.kind"]);
+    assert!(meanings.cover_columns("variant,loss,seed,verdict"));
+    assert!(!meanings.cover_columns("variant,seed,colour"));
+    assert!(!meanings.cover_columns("measure,variant,value,rate"));
 }
