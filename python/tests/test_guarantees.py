@@ -1,5 +1,7 @@
 """`check` with a guarantee other than linearizability."""
 
+from pathlib import Path
+
 import pytest
 
 import anachron as an
@@ -40,6 +42,24 @@ def test_a_doubtful_pass_shows_its_warning() -> None:
     assert warning.text in str(verdict)
     assert warning.text in verdict._repr_html_()
     assert "with 1 warning" in repr(verdict)
+
+
+def test_repr_states_the_doubts_that_are_only_notes(tmp_path: Path) -> None:
+    tie = an.check(
+        [
+            {"client": 1, "f": "write", "arg": 1, "call": 0, "return": 10},
+            {"client": 1, "f": "write", "arg": 2, "call": 10, "return": 20},
+            {"client": 1, "f": "read", "ret": 1, "call": 20, "return": 30},
+        ]
+    )
+    assert "assuming that a client's operations with equal timestamps" in repr(tie)
+
+    events = ["invoke :f :write :value 1", "ok :f :write :value 1"]
+    events += ["invoke :f :cas :value [1 2]", "fail :f :cas :value [1 2]"]
+    file = tmp_path / "failed-cas.edn"
+    file.write_text("".join(f"{{:process 0 :type :{event}}}\n" for event in events))
+    assert "assuming that a compare-and-set that failed" in repr(an.check(file))
+    assert "assuming" not in repr(an.check([{"client": 1, "f": "write", "arg": 1, "call": 0, "return": 10}]))
 
 
 def test_an_unmet_expectation_is_a_notice() -> None:

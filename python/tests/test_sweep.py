@@ -251,6 +251,14 @@ def test_a_sweep_shows_what_it_has_not_tested() -> None:
     assert note.text in sweep._repr_html_()
 
 
+def test_a_saved_sweep_has_the_notes_about_its_command() -> None:
+    sweep = an.sweep(strategy="abd", faults="none", seeds=3)
+    saved = an.Sweep(sweep.file)
+    (note,) = [notice for notice in saved.notices if notice.code == "held-fixed"]
+    assert (note.level, note.subject) == ("note", None)
+    assert note.text in str(saved)
+
+
 def test_the_summary_has_the_share_of_each_anomaly() -> None:
     summary = an.sweep(strategy=["lamport", "raft"], faults="partition", seeds=20).summary
     shares = summary.filter(regex=r"^anomalies\.[a-z-]+$")

@@ -123,7 +123,7 @@ fn findings(record: &Json) -> BTreeSet<&str> {
 fn printed_commands(text: &str) -> Vec<String> {
     let commands = text.lines().filter_map(|line| {
         let (label, command) = line.trim_start().split_once(": ")?;
-        ["Replay", "Save", "Shrink", "Vary them"].contains(&label).then_some(command)
+        ["Replay", "Save", "Shrink"].contains(&label).then_some(command)
     });
     // A sweep file never names a program to run, so its commands leave that to the user.
     commands.filter(|command| !command.contains("# append")).map(str::to_owned).collect()
@@ -297,6 +297,8 @@ impl Trip<'_> {
     fn commands(&self) -> Vec<String> {
         let mut commands = printed_commands(&self.output.stdout);
         commands.extend(printed_commands(&unescape_xml(&self.shell.dir.read("all.xml"))));
+        let advice = self.output.stderr.lines().filter_map(|line| line.strip_prefix("hint: vary them: "));
+        commands.extend(advice.filter(|command| !command.contains("# append")).map(str::to_owned));
         commands.sort();
         commands.dedup();
         commands

@@ -13,8 +13,10 @@ use serde_json::Value as Json;
 use super::draw::{Random, with_options};
 use super::laws::{Breach, ensure};
 use super::options::options_of;
-use super::shell::{Output, Shell, standard_executable};
+use super::shell::{Output, Shell, records, standard_executable};
 use crate::harness::runs_all_cases;
+
+const PAGE_REMARKS: &str = "the page's list of remarks";
 
 /// The cells that have been compared.
 #[derive(Default, Debug)]
@@ -56,14 +58,18 @@ fn add_strings(json: &Json, text: &mut String) {
     }
 }
 
-/// Returns all the text in the data of an HTML report.
-fn page_text(html: &str) -> String {
+/// Returns the data of an HTML report.
+fn page_data(html: &str) -> Json {
     let (_, data) = html.split_once(r#"<script id="data" type="text/plain">"#).unwrap();
     let gzip = BASE64_STANDARD.decode(data.split_once('<').unwrap().0).unwrap();
     let mut json = String::new();
     flate2::read::GzDecoder::new(&gzip[..]).read_to_string(&mut json).unwrap();
+    serde_json::from_str(&json).unwrap()
+}
+
+fn all_strings(json: &Json) -> String {
     let mut text = String::new();
-    add_strings(&serde_json::from_str(&json).unwrap(), &mut text);
+    add_strings(json, &mut text);
     text
 }
 
@@ -94,7 +100,14 @@ impl Execution {
         };
         let mut files = Vec::new();
         files.extend(take("law.xml").map(|xml| ("JUnit", xml)));
-        files.extend(take("law.html").map(|html| ("HTML", page_text(&html))));
+        if let Some(data) = take("law.html").map(|html| page_data(&html)) {
+            files.push(("HTML", all_strings(&data)));
+            // The text of a result is folded away, so the list above the timeline must have the remarks too. A script has
+            // its notes in its explanation.
+            let view = data["open"].as_u64().map(|index| &data["views"][usize::try_from(index).unwrap()]);
+            let view = view.filter(|view| view["script"].is_null());
+            files.extend(view.map(|view| (PAGE_REMARKS, all_strings(&view["remarks"]))));
+        }
         if let Some(summary) = take("law.md") {
             files.push(("the step summary", summary));
             let annotations: String = output.stderr.lines().filter(|line| line.starts_with("::")).collect();
@@ -169,13 +182,24 @@ fn compare(shell: &Shell, command: &str, is_repeatable: bool, cells: &mut Cells)
     for notice in &notices {
         let (sentence, is_failure) = (notice["text"].as_str().unwrap(), notice["level"] == "failure");
         // The terminal and the page explain a failure at length, in other words.
-        for (name, contents) in json.files.iter().filter(|(name, _)| !is_failure || *name != "HTML") {
+        for (name, contents) in
+            json.files.iter().filter(|(name, _)| !is_failure || !["HTML", PAGE_REMARKS].contains(name))
+        {
             cells
                 .add(letters(contents).contains(&letters(sentence)), || format!("{name} lacks `{sentence}`"));
         }
         if is_repeatable && notice["level"] == "warning" {
             cells.add(terminal.contains(&letters(sentence)), || format!("the terminal lacks `{sentence}`"));
         }
+    }
+
+    // Python states the assumptions of a verdict from this field.
+    for record in records(&json.output.stdout, "verdict").iter().filter(|_| is_repeatable) {
+        let assumptions = letters(&all_strings(&record["assumptions"]));
+        let is_stated = !assumptions.is_empty() && terminal.contains(&format!("assumingthat{assumptions}"));
+        let is_alone = command.matches(".jsonl").count() == 1;
+        let agrees = is_stated || assumptions.is_empty() && !(is_alone && terminal.contains("assumingthat"));
+        cells.add(agrees, || "the JSON output and the headline differ in their assumptions".to_owned());
     }
 
     // Standard output alone shows no bare pass.
@@ -189,6 +213,37 @@ fn compare(shell: &Shell, command: &str, is_repeatable: bool, cells: &mut Cells)
         "standard output shows a bare pass".to_owned()
     });
     Ok(text.output)
+}
+
+/// Runs a search with a file, and looks for each of its notices in that file and in the outputs of its merge.
+fn compare_saved(shell: &Shell, command: &str, cells: &mut Cells) -> Result<(), Breach> {
+    let live = Execution::new(shell, &with_options(command, "--output jsonl --out law.jsonl --replace"))?;
+    let merge = Execution::new(shell, "merge law.jsonl --output jsonl")?;
+    let merged_text = Execution::new(shell, "merge law.jsonl --verbose")?.output;
+    let mut outputs = vec![
+        ("the sweep file", all_strings(&records(&shell.dir.read("law.jsonl"), "sweep").into())),
+        ("the merge's JSON output", all_strings(&merge.notices().into())),
+    ];
+    outputs.extend(merge.files);
+
+    // The last object of `test` is about one run, which a sweep file does not explain.
+    let summaries = ["sweep", "campaign"].into_iter().flat_map(|kind| records(&live.output.stdout, kind));
+    for notice in summaries.flat_map(|summary| summary["notices"].as_array().unwrap().clone()) {
+        let sentence = notice["text"].as_str().unwrap();
+        let is_failure = notice["level"] == "failure";
+        for (name, contents) in outputs.iter().filter(|(name, _)| !is_failure || *name != "HTML") {
+            cells.add(letters(contents).contains(&letters(sentence)), || {
+                format!("after saving, {name} lacks `{sentence}`")
+            });
+        }
+        if notice["subject"].is_null() {
+            let terminal = letters(&format!("{}{}", merged_text.stdout, merged_text.stderr));
+            cells.add(terminal.contains(&letters(sentence)), || {
+                format!("the merge's text lacks `{sentence}`")
+            });
+        }
+    }
+    Ok(())
 }
 
 /// Checks the law for a command of a journey.
@@ -229,7 +284,20 @@ const HISTORIES: [(&str, &str); 4] = [
 ];
 
 /// Commands that fail or qualify their pass, each in another way.
-const PROVOCATIONS: [&str; 16] = [
+const PROVOCATIONS: &[&str] = &[
+    "sweep --strategy abd --faults none --seed-count 3",
+    "sweep --strategy abd --loss 0,0.01,5% --seed-count 2",
+    "sweep --strategy abd --loss 1% --set cluster.network.drop=0 --seed-count 2",
+    "sweep --strategy abd --chaos --nodes 3 --loss 1% --inject-bug abd-writer-skips-query --seed-count 5",
+    "matrix abd --seeds 1",
+    "matrix lamport-one --seeds 1",
+    "mutants raft-ack-before-fsync --seeds 1 --max-seeds 1 --max-runs 1",
+    "explore new-old-inversion-strict-quorum",
+    "explore new-old-inversion-strict-quorum --timeouts 0 --budget 1ns",
+    "check tie.jsonl",
+    "check ignored.jsonl",
+    "check stale.jsonl --initial 1 --verify",
+    "run missing-anomaly.steps",
     "sweep --strategy abd --chaos --faults none --seed-count 5",
     "sweep --strategy single-leader-manual-failover --seed-count 5",
     "sweep --strategy lamport,raft --seed-count 5 --metric latency",
@@ -266,10 +334,11 @@ fn every_output_of_a_command_says_the_same() {
     for (name, text) in HISTORIES {
         shell.dir.write(name, text);
     }
+    shell.dir.write("missing-anomaly.steps", "A writes X=1\nexpect stale-read");
     let mut random = Random::new(7);
     let drawn: Vec<String> =
         (0..if runs_all_cases() { 300 } else { 20 }).map(|_| draw_command(&mut random)).collect();
-    let provocations = PROVOCATIONS.into_iter().filter(|command| {
+    let provocations = PROVOCATIONS.iter().copied().filter(|command| {
         cfg!(all(target_os = "linux", target_arch = "x86_64")) || !command.contains("--bin")
     });
     let plain = provocations.map(str::to_owned).chain(drawn);
@@ -278,7 +347,15 @@ fn every_output_of_a_command_says_the_same() {
     let unfinished = "sweep --strategy abd --seed-count 100000 --time 300ms".to_owned();
     for command in plain.chain([unfinished]).flat_map(|command| [with_options(&command, "--strict"), command])
     {
+        let options = options_of(command.split(' ').next().unwrap());
+        if command.contains("--strict") && !options.iter().any(|option| option == "strict") {
+            continue;
+        }
         let before = cells.wrong.len();
+        let is_search = command.contains("--seed-count") && options.iter().any(|option| option == "resume");
+        if is_search && !command.contains("--strict") && !command.contains("--time ") {
+            compare_saved(&shell, &command, &mut cells).unwrap_or_else(|breach| panic!("{}", breach.text));
+        }
         let result = compare(&shell, &command, !command.contains("--time "), &mut cells);
         let output = result.unwrap_or_else(|breach| panic!("{}", breach.text));
         assert!(
@@ -291,6 +368,21 @@ fn every_output_of_a_command_says_the_same() {
     println!("{} cells agree, and {} do not", cells.agreeing, cells.wrong.len());
     assert!(cells.wrong.is_empty(), "the messages above name the cells");
     assert!(cells.agreeing > 500, "too few facts were provoked");
+}
+
+#[test]
+fn a_history_without_a_verdict_is_in_every_output() {
+    let shell = Shell::new(standard_executable(), "");
+    shell.dir.write("stale.jsonl", HISTORIES[0].1);
+    let mut cells = Cells::default();
+    for command in
+        ["check stale.jsonl --expect serializable", "check stale.jsonl missing.jsonl", "check missing.jsonl"]
+    {
+        let output =
+            compare(&shell, command, true, &mut cells).unwrap_or_else(|breach| panic!("{}", breach.text));
+        assert_eq!(output.code, 2, "{command}");
+    }
+    assert_eq!(cells.wrong, Vec::<String>::new());
 }
 
 #[test]
