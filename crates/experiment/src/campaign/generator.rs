@@ -458,11 +458,15 @@ impl SwarmScenarios<'_> {
         VirtualTime(2_000_000)..VirtualTime::ZERO + scenario.duration
     }
 
-    /// Returns whether a scenario's register can be replaced with a list. This requires a built-in replicated state
+    /// Returns whether a scenario's register can be replaced with a list. This requires a replicated state
     /// machine, in a mode that is linearizable and allows clients to retry a request.
     fn supports_lists(&self, scenario: &Scenario) -> bool {
+        // Every description has that data type by default, so the trial must confirm a custom one.
+        let is_confirmed = self.declared.built_in_name().is_some()
+            || self.cache.support.get().is_some_and(Support::includes_lists);
         self.declared.data_type(&scenario.variants[0].strategy)
             == Some(crate::strategy::DataType::StateMachine)
+            && is_confirmed
             && scenario.model == Model::Register
             && self.mode.is_linearizable()
             && self.mode.retries == Retries::SameRequest

@@ -1,7 +1,7 @@
 //! Determines which operations and optional faults a strategy supports.
 //!
 //! Those of a built-in strategy are declared, so that a bug cannot remove an operation from its campaign.
-//! A custom strategy is tried with each set of operations, with one client and no faults.
+//! Any other strategy is tried with each set of operations, with one client and no faults, whatever its description says.
 
 use std::num::NonZeroUsize;
 use std::sync::atomic::AtomicBool;
@@ -64,10 +64,13 @@ impl Support {
         prepare: Prepare<'_>,
     ) -> Self {
         let mut untested = Vec::new();
-        let mut operations = if let Some(subject) = declared.subject(&template.scenario, template.variant()) {
-            Some(described_operations(subject))
+        let subject = declared.subject(&template.scenario, template.variant());
+        let mut operations = if let Some(subject) = subject
+            && declared.built_in_name().is_some()
+        {
+            Some(built_in_operations(subject))
         } else {
-            discover(&template.scenario, time_scale, prepare).map(|discovered| {
+            discover(&template.scenario, subject.is_some(), time_scale, prepare).map(|discovered| {
                 untested = discovered.untested_models();
                 discovered.supported
             })
@@ -87,6 +90,10 @@ impl Support {
         Self { operations, untested: Vec::new(), declared, tolerates_disk_loss: false }
     }
 
+    pub(super) fn includes_lists(&self) -> bool {
+        self.operations.as_ref().is_some_and(|sets| sets.contains(&Of(Model::List)))
+    }
+
     /// Sometimes adds process kills and, if the strategy tolerates it, the loss of a disk.
     pub(super) fn add_restarts(&self, scenario: &mut Scenario, swarm: &Swarm, seed: u64) {
         let rng = &mut Rng::unscaled(seed, Stream::Restarts);
@@ -103,11 +110,16 @@ impl Support {
     }
 }
 
-/// Returns the sets of operations with which a described strategy is tested. Changing them changes the case of each seed.
-fn described_operations(subject: Subject<'_>) -> Vec<Operations> {
+/// Returns every set of operations. Changing their order changes the case of each seed.
+fn all_operations() -> Vec<Operations> {
+    [&SINGLE_VALUE[..], &[Of(Model::Set), Of(Model::Mutex)], &TRANSACTIONS].concat()
+}
+
+/// Returns the sets of operations with which a built-in strategy is tested. Changing them changes the case of each seed.
+fn built_in_operations(subject: Subject<'_>) -> Vec<Operations> {
     let omitted = subject.description.omitted_models;
     let data_type = (subject.description.data_type)(&subject.variant.strategy);
-    let mut sets = [&SINGLE_VALUE[..], &[Of(Model::Set), Of(Model::Mutex)], &TRANSACTIONS].concat();
+    let mut sets = all_operations();
     sets.retain(|set| {
         !omitted.contains(&set.model()) && set.kinds().all(|kind| data_type.supports(kind.name()))
     });
@@ -138,7 +150,14 @@ impl Discovered {
 /// Stores differ in what an operation such as `append` means, and some acknowledge operations that they do not
 /// know. A set therefore counts only if its trial is linearizable, or if its operations have only one meaning
 /// and the strategy does reject unknown ones.
-fn discover(template: &Scenario, time_scale: u64, prepare: Prepare<'_>) -> Option<Discovered> {
+///
+/// A described strategy is tried with every set, so that an accurate description gives the cases that it gives a built-in one.
+fn discover(
+    template: &Scenario,
+    is_described: bool,
+    time_scale: u64,
+    prepare: Prepare<'_>,
+) -> Option<Discovered> {
     let start = VirtualTime(TRIAL_START.0 * time_scale);
     let trial = |operations| {
         let scenario = trial_scenario(template, operations, time_scale);
@@ -146,6 +165,7 @@ fn discover(template: &Scenario, time_scale: u64, prepare: Prepare<'_>) -> Optio
     };
     let mut control = trial(Of(template.model))?;
     let candidates = match template.model {
+        _ if is_described => all_operations(),
         Model::Register | Model::CasRegister | Model::KeyValue => {
             [&SINGLE_VALUE[1..], &[Of(Model::Set)], &TRANSACTIONS].concat()
         }
@@ -158,6 +178,10 @@ fn discover(template: &Scenario, time_scale: u64, prepare: Prepare<'_>) -> Optio
     let unknown = run_trial(&control);
     let mut discovered = Discovered::default();
     for operations in candidates {
+        // One client alone cannot tell a lock from a store that acknowledges anything.
+        if operations == Of(Model::Mutex) && unknown == Trial::Accepted {
+            continue;
+        }
         let Some(experiment) = trial(operations) else { continue };
         let is_unambiguous =
             matches!(operations, Of(Model::CasRegister | Model::KeyValue | Model::Transactions))

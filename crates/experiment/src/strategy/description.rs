@@ -165,7 +165,8 @@ impl Description {
         Self { drills: Some(drills), ..self }
     }
 
-    /// Says what the replicas store, which selects the operations of a search.
+    /// Says what the replicas store. A hand-written scenario is refused if this type has none of its updates. The operations of a
+    /// search follow from it only for a built-in strategy, and otherwise from a trial.
     #[must_use]
     pub const fn data_type(self, data_type: fn(&anachron_scenario::Strategy) -> DataType) -> Self {
         Self { data_type, ..self }
@@ -183,7 +184,7 @@ impl Description {
         Self { routing, ..self }
     }
 
-    /// Sets the clauses with which explanations say how a configuration works.
+    /// Sets the function that says whether a configuration has manual failover.
     #[must_use]
     pub const fn rules(self, rules: fn(Subject<'_>) -> Rules) -> Self {
         Self { rules: Some(rules), ..self }
@@ -196,7 +197,8 @@ impl Description {
         Self { base_mode: Some(base_mode), ..self }
     }
 
-    /// Lists the models of the data type that a generator does not add to the mode's own. Changing them changes the case of each seed.
+    /// Lists the models of the data type that a generator does not add to a built-in mode's own. Changing them changes the case of
+    /// each seed. For a custom strategy, a trial chooses the models, and this list has no effect.
     #[must_use]
     pub const fn omitted_models(self, omitted_models: &'static [Model]) -> Self {
         Self { omitted_models, ..self }

@@ -5,7 +5,10 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::Experiment;
 use anachron_experiment::campaign::{self, Cause, Coverage, Generator, Runner};
-use anachron_experiment::strategy::{Configured, Mode, STRATEGIES, modes};
+use anachron_experiment::strategy::description::{DataType, Description, Promises, Subject};
+use anachron_experiment::strategy::{
+    Configured, Mode, OptionError, Options, STRATEGIES, Strategy, StrategyEntry, modes,
+};
 use anachron_node::{
     Answer, AuditedLog, Context, Disk, DiskError, DiskErrorAction, Position, Refusal, Replica, Request,
     RequestId, View, Voters,
@@ -230,6 +233,62 @@ fn custom_strategy_gets_only_the_operations_that_it_implements() {
     for behavior in [Behavior::AcknowledgesUnknown, Behavior::PanicsAtUnknown] {
         let coverage = search(&store_runner::<false>(behavior, 1)).unwrap();
         assert_eq!(successful_operations(&coverage), ["read", "write"]);
+    }
+}
+
+fn store_promises(_: Subject<'_>) -> Promises {
+    let mut promises = Promises::state_machine(true);
+    promises.tolerates_minority = false;
+    // The other nodes store nothing.
+    promises.catches_up = false;
+    promises
+}
+
+const STORE: Description =
+    Description::new(StrategyEntry::new("store", configure_store::<0>), &[], store_promises);
+
+/// Descriptions that overstate, understate and misstate the operations of the store.
+static DESCRIPTIONS: [Description; 4] = [
+    STORE,
+    STORE.data_type(|_| DataType::Registers),
+    STORE.data_type(|_| DataType::Transactions),
+    STORE.omitted_models(&[Model::CasRegister, Model::KeyValue]),
+];
+
+/// Configures the store with one of the [`DESCRIPTIONS`], and with the behaviour that its name selects.
+fn configure_store<const INDEX: usize>(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
+    DESCRIPTIONS[INDEX].configure(options, |options| {
+        let behavior = match options.scenario().variants[0].strategy.name.as_str() {
+            "broken-cas" => Behavior::CasAlwaysSucceeds,
+            "broken-delete" => Behavior::IgnoresDelete,
+            "acknowledges-unknown" => Behavior::AcknowledgesUnknown,
+            _ => Behavior::Correct,
+        };
+        if options.nodes() > 1 {
+            return Err(options.error("name", "the store has one node"));
+        }
+        Ok(Box::new(Configured::<Store>(behavior)))
+    })
+}
+
+#[test]
+fn a_description_does_not_change_which_operations_are_searched() {
+    for configure in [configure_store::<0>, configure_store::<1>, configure_store::<2>, configure_store::<3>]
+    {
+        let search_store = |name| {
+            let entry = StrategyEntry::new(name, configure);
+            search(&Runner::new(&entry, &Mode { name, ..Mode::BASE }, None, Generator::Chaos).unwrap())
+        };
+
+        let coverage = search_store("correct").unwrap();
+        assert_eq!(successful_operations(&coverage), ["cas", "delete", "read", "write"]);
+        let coverage = search_store("acknowledges-unknown").unwrap();
+        assert_eq!(successful_operations(&coverage), ["read", "write"]);
+
+        for name in ["broken-cas", "broken-delete"] {
+            let result = search_store(name);
+            assert!(matches!(result, Err(Cause::Anomaly(_))), "{name}: {result:?}");
+        }
     }
 }
 
