@@ -134,7 +134,9 @@ impl<'a> Image<'a> {
         let python = mappings.iter().find(|mapping| mapping.path.contains("/libpython"));
         let path = python.map_or(executable.to_str()?, |mapping| &mapping.path);
         let first = mappings.iter().position(|mapping| mapping.path == path)?;
-        let text = mappings.iter().find(|mapping| mapping.path == path && mapping.is_executable)?;
+        // The official builds of Node.js have a small executable segment before the main one.
+        let segments = mappings.iter().filter(|mapping| mapping.path == path && mapping.is_executable);
+        let text = segments.max_by_key(|mapping| mapping.end - mapping.start)?;
         let memory = open_memory(process).ok()?;
         let headers = read(&memory, mappings[first].start, PAGE)?;
         // Erlang processes share no memory, and their runtime relies on spin locks.
