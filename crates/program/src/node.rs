@@ -63,6 +63,10 @@ const MAX_BATCH_DELAY: VirtualDuration = VirtualDuration::micros(250);
 /// The maximum number of inputs in a batch. The supervisor limits the work that a program may do at one instant.
 const MAX_BATCH_SIZE: usize = 16;
 
+/// The number of inputs after which a program that has not finished its work is hurried. Its event loop would otherwise do
+/// about one task per millisecond, and a storm would pile up inside it unseen.
+const LONG_STEP: usize = 32;
+
 /// The roles that a program can report.
 const ROLES: [&str; 6] = ["leader", "follower", "candidate", "primary", "backup", "replica"];
 
@@ -222,8 +226,13 @@ impl Program {
         }
         let (now, reduce_cpu_limit) = (self.clocks(cx), self.shared.lock().is_cpu_limit_reduced);
         let Some(process) = &mut self.process else { return };
+        let is_hurried = self.probes.is_waiting() || self.storm_step.inputs.len() >= LONG_STEP;
+        process.hurry(is_hurried);
         let RunOutput { status, stdout, stderr, wakes_at } = process.run(now, reduce_cpu_limit);
         let (is_stalled, input_depth) = (process.is_stalled(), self.depth.min(MAX_BATCHED_DEPTH));
+        // A program that busy-waits always seems to have work. It has finished if even a hurried run has no input or output.
+        let is_quiet = is_hurried && self.inputs.is_empty() && stdout.is_empty();
+        self.probes.is_busy = is_stalled || !is_quiet && process.may_have_work();
         let breach = process.take_breach();
         let disk_use = process.disk_use();
         self.steps += 1;
@@ -251,6 +260,8 @@ impl Program {
             } else {
                 self.stalled_depths.clear();
                 self.unfinished_inputs.clear();
+            }
+            if !self.probes.is_busy {
                 self.shared.lock().storms.growth.on_step(std::mem::take(&mut self.storm_step));
             }
             self.inputs.clear();

@@ -111,14 +111,22 @@ impl Process {
         }
     }
 
+    /// Sets whether the supervisor lets an event loop do more work at one instant.
+    pub(crate) fn hurry(&mut self, is_hurried: bool) {
+        if let Self::Supervised(process) = self {
+            process.supervisor.hurry(is_hurried);
+        }
+    }
+
+    /// Returns whether the program has unread input, or a thread that is either working or busy-waiting.
+    pub(crate) fn may_have_work(&mut self) -> bool {
+        let Self::Supervised(process) = self else { return false };
+        process.supervisor.may_have_work()
+    }
+
     /// Returns whether the supervisor has suspended a thread in the middle of its work.
     pub(crate) fn is_stalled(&self) -> bool {
         matches!(self, Self::Supervised(process) if process.supervisor.is_stalled())
-    }
-
-    /// Like [`is_stalled`](Self::is_stalled), but includes a thread that may be busy-waiting.
-    pub(crate) fn is_delayed(&self) -> bool {
-        matches!(self, Self::Supervised(process) if process.supervisor.is_delayed())
     }
 
     /// Returns what the threads are waiting for, if a supervisor knows that.

@@ -25,7 +25,7 @@ use crate::linux::kernel::{CLOCK_TICK_NS, SharedPage, WALL_CLOCKS};
 
 /// How far reads may advance a clock beyond the time that the caller has set. A further read waits for
 /// virtual time to pass, because the program may be spinning until the time changes.
-const MAX_LEAD_NS: u64 = 1_000_000;
+pub(crate) const MAX_LEAD_NS: u64 = 1_000_000;
 
 /// Indexes of the words in the page, which the code in `kernel.rs` also updates.
 const MONOTONIC: usize = 0;

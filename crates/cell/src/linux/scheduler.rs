@@ -27,6 +27,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
 use crate::Supervisor;
+use crate::linux::clock::MAX_LEAD_NS;
 use crate::linux::kernel::{Response, Syscall};
 use crate::linux::policy::Policy;
 use crate::linux::reads::READ_CALLS;
@@ -116,6 +117,10 @@ pub(crate) struct Scheduler {
     /// The monotonic time before which no stall starts.
     no_stalls_until: u64,
     spin_weight: u64,
+    /// The monotonic time by which the latest wait that was imposed on a possible busy-wait loop ends.
+    throttled_until: u64,
+    /// See [`Supervisor::hurry`].
+    is_hurried: bool,
     /// The number of intercepted calls at this instant.
     calls: u64,
     /// Whether a thread has been delayed for the current busy-wait since the last input.
@@ -149,6 +154,8 @@ impl Scheduler {
             stall_budget_ns: STALL_BURST_NS,
             no_stalls_until: 0,
             spin_weight: 0,
+            throttled_until: 0,
+            is_hurried: false,
             calls: 0,
             has_spun_since_input: false,
             spinning_since: None,
@@ -163,6 +170,14 @@ impl Scheduler {
     pub(crate) fn record_input(&mut self, lines: usize) {
         self.new_inputs += lines;
         (self.spin_weight, self.time_slice, self.has_spun_since_input) = (0, None, false);
+    }
+
+    fn record_output(&mut self) {
+        self.has_started = true;
+        // Output without new input comes from a backlog. A program that works it off is not busy-waiting, so its delays stay short.
+        if self.is_hurried && self.input_times[1] != Some(self.now) {
+            self.spinning_since = self.spinning_since.and(Some(self.now));
+        }
     }
 
     pub(crate) fn count_call(&mut self, call: &Syscall) {
@@ -204,6 +219,7 @@ impl Scheduler {
             Spin::Yield => 1,
             Spin::ReadyPoll if !self.has_spun_since_input && self.calls < BUSY_CALLS => 0,
             Spin::Attempt | Spin::ReadyPoll => SPIN_LIMIT / 62,
+            Spin::IdlePoll if self.is_hurried => SPIN_LIMIT / 250,
             Spin::IdlePoll => SPIN_LIMIT / 4,
             Spin::TimeSlice => {
                 // A server's long computation must not take so much virtual time that its peers give up.
@@ -215,6 +231,8 @@ impl Scheduler {
         let is_due = self.spin_weight >= SPIN_LIMIT;
         if is_due {
             self.spin_weight = 0;
+            // The wait starts on the program's clock, which may be ahead of this instant.
+            self.throttled_until = self.now.saturating_add(MAX_LEAD_NS + MIN_SPIN_DELAY_NS);
         }
         is_due
     }
@@ -282,6 +300,19 @@ impl Supervisor {
         self.scheduler.no_stalls_until = until;
     }
 
+    /// Sets whether the program may make many more polls before virtual time must pass, so that it can work off a backlog.
+    pub fn hurry(&mut self, is_hurried: bool) {
+        self.scheduler.is_hurried = is_hurried;
+    }
+
+    /// Returns whether the program has unread input, or has a thread that was made to wait as if it were busy-waiting. An event
+    /// loop polls between its tasks, so the program may have more work although all of its threads are blocked.
+    pub fn may_have_work(&mut self) -> bool {
+        let until = self.scheduler.throttled_until;
+        let is_throttled = |wait: &Wait| matches!(wait.deadline, Deadline::Monotonic(end) if end <= until);
+        self.stdin.is_readable() || self.is_delayed() || self.threads.waits().any(is_throttled)
+    }
+
     /// Returns whether the scheduler has stalled a thread, so that the program's work on its input is not finished.
     pub fn is_stalled(&self) -> bool {
         !self.scheduler.is_spinning() && self.is_delayed()
@@ -340,7 +371,7 @@ impl Supervisor {
     /// lets the others run first. Returns whether it was preempted.
     fn preempt(&mut self, index: usize, call: Syscall) -> bool {
         if matches!(call.number, libc::SYS_write | libc::SYS_writev) && call.args[0] == 1 {
-            self.scheduler.has_started = true;
+            self.scheduler.record_output();
         }
         if self.policy.delays_busy_threads && self.has_used_time_slice(index) {
             self.delay_spinning_thread(index, call);

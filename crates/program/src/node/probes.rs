@@ -6,9 +6,8 @@ use anachron_node::Context;
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 
 use super::{Message, Program};
-use crate::process::Process;
 
-/// The longest wait for a program to finish its earlier work. One that busy-waits never does.
+/// The longest time for which messages are held back, so that a correct program under load is not starved.
 const MAX_WAIT: VirtualDuration = VirtualDuration::millis(100);
 
 /// The messages that are waiting for a program to become idle.
@@ -16,8 +15,16 @@ const MAX_WAIT: VirtualDuration = VirtualDuration::millis(100);
 pub(super) struct ProbeQueue {
     /// A probe and the messages that arrived after it, which must not overtake it.
     pub(super) messages: VecDeque<Message>,
-    /// The end of the wait. It stays set until the program is found idle, so a busy-waiting one is awaited only once.
+    /// Whether the program's last run may have left work unfinished.
+    pub(super) is_busy: bool,
+    /// The time at which all remaining messages are delivered. It is set while there are any.
     deadline: Option<VirtualTime>,
+}
+
+impl ProbeQueue {
+    pub(super) fn is_waiting(&self) -> bool {
+        self.deadline.is_some()
+    }
 }
 
 impl Program {
@@ -29,24 +36,19 @@ impl Program {
 
         // `run` calls this function, so take the queue to prevent recursion.
         let mut messages = std::mem::take(&mut self.probes.messages);
+        let deadline = *self.probes.deadline.get_or_insert(cx.now() + MAX_WAIT);
         // A probe must be the only input of its step, so let the program read any earlier input first.
         self.end_batch(cx);
-        while !messages.is_empty()
-            && !self.must_wait(cx.now())
+        while (!self.probes.is_busy || cx.now() >= deadline)
             && let Some(message) = messages.pop_front()
         {
             self.write(&message);
             self.run(cx);
         }
-        self.probes.messages = messages;
-    }
 
-    /// Returns whether the program is still busy. Starts the deadline if it is, and clears it otherwise.
-    fn must_wait(&mut self, now: VirtualTime) -> bool {
-        if !self.process.as_ref().is_some_and(Process::is_delayed) {
+        if messages.is_empty() {
             self.probes.deadline = None;
-            return false;
         }
-        now < *self.probes.deadline.get_or_insert(now + MAX_WAIT)
+        self.probes.messages = messages;
     }
 }

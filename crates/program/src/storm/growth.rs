@@ -14,7 +14,10 @@
 //!
 //! Copies may differ only in `msg_id` and `in_reply_to`, so gossip that has IDs of its own or waits for a timer is subject only
 //! to the other limits. Gossip that would end only after forwarding more than 64 equal copies may be stopped. Probes start above
-//! 1,000 messages per second, and wait up to 100 ms for their receiver to become idle.
+//! 1,000 messages per second, and wait up to 100 ms for their receiver to finish its work.
+//!
+//! A step lasts until the node has finished, which may be many instants later if it has threads or an event loop. Its inputs
+//! count as undelivered until then, so a backlog inside a node is seen too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
