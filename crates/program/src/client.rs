@@ -18,6 +18,9 @@ use crate::message::{Body, truncate};
 use crate::schema::{Response, parse_response};
 use crate::{ProgramConfig, Workload};
 
+/// The error code with which a node says that it has no handler for a type of request.
+const NOT_SUPPORTED: i64 = 10;
+
 /// A client's action after it receives a response.
 #[derive(PartialEq, Debug)]
 pub(crate) enum ClientAction {
@@ -62,6 +65,8 @@ pub(crate) struct Clients {
     malformed: BTreeMap<String, Malformed>,
     /// The request types that have had a valid response other than an error.
     succeeded: BTreeSet<String>,
+    /// See [`SharedState::understands`](crate::SharedState::understands).
+    pub(crate) understood: BTreeMap<String, bool>,
     /// See [`RunOptions::sends_integers`](crate::RunOptions::sends_integers).
     pub(crate) sends_integers: bool,
     pub(crate) substitutes: Substitutes,
@@ -119,6 +124,8 @@ impl Clients {
             return None;
         }
         let response = parse_response(config.workload, kind, body);
+        let is_understood = !matches!(response, Err(_) | Ok(Response::Error(NOT_SUPPORTED)));
+        *self.understood.entry(kind.clone()).or_default() |= is_understood;
         let action = response.clone().and_then(|response| match config.workload {
             Workload::Kafka => Ok(self.consumers.handle_response(client, operation, kind, response)),
             workload => {

@@ -169,6 +169,12 @@ impl SharedState {
         self.lock().warnings.clone()
     }
 
+    /// Returns whether a request of this type has had a well-formed response other than the error `not-supported`, or `None` if
+    /// none has had any response.
+    pub fn understands(&self, request_type: &str) -> Option<bool> {
+        self.lock().clients.understood.get(request_type).copied()
+    }
+
     /// Returns the integers that were sent in place of the scenario's values.
     #[doc(hidden)]
     pub fn substitutes(&self) -> Substitutes {

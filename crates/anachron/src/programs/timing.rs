@@ -10,11 +10,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anachron_experiment::campaign::ProgramTrial;
 use anachron_experiment::strategy::find;
 use anachron_experiment::{Experiment, ExperimentError};
-use anachron_program::{RunOptions, variant};
+use anachron_program::{RunOptions, SharedState, variant};
 use anachron_scenario::{Scenario, Variant, parse_duration};
 use anachron_sim::Workload as ClientWorkload;
 use anachron_trace::{Event, EventKind, Observer, TraceLevel};
-use anachron_vocabulary::{Outcome, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use serde_json::{Map, Value as Json, json};
 
 use super::strategy::{CLOCK_SPEED, INITIAL_LEADER, INTEGERS, MAX_CLOCK_SPEED, RETRY_UNAVAILABLE, WARM_UP};
@@ -95,7 +95,7 @@ impl Program {
     /// those of the scenario.
     ///
     /// # Errors
-    /// Fails if the program does not start, or on an interrupt.
+    /// Fails if the program does not start, if a search needs another workload than the program's, or on an interrupt.
     #[doc(hidden)]
     pub fn run_trial(
         mut self,
@@ -117,7 +117,13 @@ impl Program {
             (measured.startup, failed_start) =
                 self.try_start(workload, &numbered_nodes(0, nodes.len()), interrupted)?;
         }
+        // The trial has the program's own arguments, and it may work with those that `--set` or `--vary` give it.
+        let has_other_arguments = !self.trusted_options.is_empty();
         if is_search && workload == Workload::LinKv && measured.search.is_none() {
+            if failed_start.is_none() && !has_other_arguments {
+                on_phase("trying a read and a write");
+                self.ensure_key_value_store(&nodes, interrupted)?;
+            }
             let prepare = |scenario: &Scenario, variant: &Variant| {
                 let strategy = self.strategy(scenario, variant, workload, Topology::Grid, None);
                 let strategy = strategy.map_err(|error| ExperimentError::World(error.to_string()))?;
@@ -129,8 +135,6 @@ impl Program {
         if interrupted.load(Ordering::Relaxed) {
             return Err(Error::Interrupted);
         }
-        // The trial has the program's own arguments, and it may start with those that `--set` or `--vary` give it.
-        let has_other_arguments = !self.trusted_options.is_empty();
         self.progress.end_trial(if has_other_arguments { None } else { failed_start });
         self.measured = Some(measured);
         Ok(self)
@@ -164,18 +168,69 @@ impl Program {
         nodes: &[String],
         interrupted: &AtomicBool,
     ) -> Result<(StartupTime, Option<String>), Error> {
-        let Some(scenario) = trial(workload, nodes) else { return Ok((StartupTime::default(), None)) };
+        let update = match workload {
+            Workload::LinKv => "write",
+            Workload::GSet => "add",
+            Workload::PnCounter => "increment",
+            _ => return Ok((StartupTime::default(), None)),
+        };
+        let (successes, shared_state) = self.try_operations(workload, &[update], nodes, interrupted)?;
+        Ok((StartupTime::new(successes.update.unwrap_or_default()), shared_state.failed_setup()))
+    }
+
+    /// Fails if the program is a node of another workload, which a search would accuse of breaking a promise that it never made.
+    fn ensure_key_value_store(&self, nodes: &[String], interrupted: &AtomicBool) -> Result<(), Error> {
+        if self.is_key_value_store(nodes, interrupted)?
+            || self.is_key_value_store(&numbered_nodes(0, nodes.len()), interrupted)?
+        {
+            return Ok(());
+        }
+        Err(Error::Invalid(
+            "this search needs a node of the workload `lin-kv`, but the program did not answer `read` and `write` like one, so no \
+             seed was run\nhint: `anachron test -w lin-kv` shows its responses\nhint: to search another workload, use `anachron test` \
+             with `-w` and `--seed-count`"
+                .to_owned(),
+        ))
+    }
+
+    /// Returns whether the nodes treat requests as a key-value store does, even one that is unavailable or has a bug.
+    fn is_key_value_store(&self, nodes: &[String], interrupted: &AtomicBool) -> Result<bool, Error> {
+        let (_, both) = self.try_operations(Workload::LinKv, &["write", "read"], nodes, interrupted)?;
+        if let Some(understands_write) = both.understands("write") {
+            return Ok(understands_write && both.understands("read") != Some(false));
+        }
+
+        // A write may have ended the process, so the reads need their own run. A counter or a set answers them too, but does not
+        // say that the key is missing.
+        let (successes, reads) = self.try_operations(Workload::LinKv, &["read"], nodes, interrupted)?;
+        Ok(reads.understands("read") == Some(true) && successes.read.is_none_or(|value| value == Value::Null))
+    }
+
+    /// Runs some nodes without faults, until each of the operations has succeeded. At most one of them may be an update.
+    fn try_operations(
+        &self,
+        workload: Workload,
+        operations: &[&str],
+        nodes: &[String],
+        interrupted: &AtomicBool,
+    ) -> Result<(Successes, SharedState), Error> {
+        let scenario = trial(workload, operations, nodes);
         let strategy = self.strategy(&scenario, &scenario.variants[0], workload, Topology::Grid, None)?;
         let (environment, settings) = scenario.environment_and_settings(&variant(0));
         let is_done = AtomicBool::new(false);
-        let mut observer = FirstSuccess { time: None, is_done: &is_done, interrupted };
+        let mut observer = FirstSuccess {
+            successes: Successes::default(),
+            expected: operations.len(),
+            is_done: &is_done,
+            interrupted,
+        };
         let (_, shared_state) =
             strategy.execute(&environment, &settings, &mut observer, &is_done, RunOptions::default());
         self.check_start(&shared_state)?;
         if interrupted.load(Ordering::Relaxed) {
             return Err(Error::Interrupted);
         }
-        Ok((StartupTime::new(observer.time.unwrap_or_default()), shared_state.failed_setup()))
+        Ok((observer.successes, shared_state))
     }
 }
 
@@ -183,23 +238,25 @@ fn numbered_nodes(first: usize, count: usize) -> Vec<String> {
     (first..first + count).map(|number| format!("n{number}")).collect()
 }
 
-/// Returns a scenario that keeps sending updates to the first nodes. Each has its own client, because a node may drop or hold it.
-fn trial(workload: Workload, nodes: &[String]) -> Option<Scenario> {
-    let update = match workload {
-        Workload::LinKv => "write",
-        Workload::GSet => "add",
-        Workload::PnCounter => "increment",
-        _ => return None,
-    };
+/// Returns a scenario that keeps sending the operations to the first nodes, one kind in each round. Each request has its own client,
+/// because a node may drop or hold it.
+fn trial(workload: Workload, operations: &[&str], nodes: &[String]) -> Scenario {
     let duration = format!("{TRIAL_LENGTH}ms");
     let mut clients = Vec::new();
     let mut time = FIRST_ROUND;
-    while time < TRIAL_LENGTH {
+    for &name in operations.iter().cycle() {
+        if time >= TRIAL_LENGTH {
+            break;
+        }
         for node in nodes.iter().take(DEFAULT_NODES) {
             let number = clients.len() + 1;
+            let mut operation = json!({"at": format!("{time}ms"), "f": name, "key": "0"});
+            if name != "read" {
+                operation["arg"] = number.into();
+            }
             clients.push(json!({
                 "name": format!("trial-client-{number}"), "node": node, "timeout": duration, "retry": {"attempts": 1},
-                "operations": [{"at": format!("{time}ms"), "f": update, "key": "0", "arg": number}],
+                "operations": [operation],
             }));
         }
         time += (time / 5).max(FIRST_ROUND);
@@ -208,11 +265,22 @@ fn trial(workload: Workload, nodes: &[String]) -> Option<Scenario> {
         "model": workload.model().to_string(), "strategy": "program", "duration": duration, "clients": clients,
         "cluster": {"nodes": nodes, "network": {"latency": "500us"}}, "recovery": {"heal": false},
     });
-    Some(Scenario::parse(&file.to_string()).expect("the trial is a valid scenario"))
+    Scenario::parse(&file.to_string()).expect("the trial is a valid scenario")
+}
+
+/// The first success of each kind of operation.
+#[derive(Default)]
+struct Successes {
+    /// The time at which an update was acknowledged.
+    update: Option<VirtualDuration>,
+    /// The value that a read returned.
+    read: Option<Value>,
 }
 
 struct FirstSuccess<'a> {
-    time: Option<VirtualDuration>,
+    successes: Successes,
+    /// The number of kinds of operation that the run waits for.
+    expected: usize,
     /// Ends the run.
     is_done: &'a AtomicBool,
     interrupted: &'a AtomicBool,
@@ -224,10 +292,18 @@ impl Observer for FirstSuccess<'_> {
     }
 
     fn observe(&mut self, event: Event) {
-        if let EventKind::Return { outcome: Outcome::Ok(_), .. } = event.what {
-            self.time.get_or_insert(event.time.since(VirtualTime::ZERO));
+        let Successes { update, read } = &mut self.successes;
+        match event.what {
+            EventKind::Return { outcome: Outcome::Ok(Reply::Value(value)), .. } => {
+                read.get_or_insert(value);
+            }
+            EventKind::Return { outcome: Outcome::Ok(_), .. } => {
+                update.get_or_insert(event.time.since(VirtualTime::ZERO));
+            }
+            _ => {}
         }
-        if self.time.is_some() || self.interrupted.load(Ordering::Relaxed) {
+        let count = usize::from(update.is_some()) + usize::from(read.is_some());
+        if count == self.expected || self.interrupted.load(Ordering::Relaxed) {
             self.is_done.store(true, Ordering::Relaxed);
         }
     }

@@ -122,3 +122,62 @@ fn flood_with_a_limit_on_its_hops_is_no_storm() {
         output.assert_code(0);
     }
 }
+
+/// The ways in which `busy_gossip.py` reads its input and writes its output.
+const BUSY_RUNTIMES: [&str; 6] = ["pool", "tasks", "threads", "background", "spin", "sleep"];
+
+fn test_busy_gossip(runtime: &str, gossip: &str, flags: &str) -> Option<TestOutput> {
+    let command = anachron(&format!("test -w broadcast --no-store {flags} --bin")).arg(&PYTHON).arg("--");
+    run_or_skip(command.arg(&source_path("busy_gossip.py").to_string_lossy()).arg(runtime).arg(gossip))
+}
+
+#[test]
+fn flood_is_stopped_although_its_nodes_are_never_idle() {
+    for runtime in BUSY_RUNTIMES {
+        for flags in ["--nodes 5 --time-limit 5 --rate 10", "--nodes 3 --time-limit 5 --rate 10 --latency 20"]
+        {
+            let Some(flood) = test_busy_gossip(runtime, "flood", flags) else { return };
+            let flood = flood.assert_code(6);
+            assert!(
+                has_phrase(&flood.stdout, "each copy causes several more"),
+                "{runtime}: {}",
+                flood.stdout
+            );
+        }
+    }
+}
+
+#[test]
+fn correct_gossip_of_nodes_that_are_never_idle_is_no_storm() {
+    for runtime in BUSY_RUNTIMES {
+        for gossip in ["deduplicate", "hops", "retry"] {
+            let Some(output) = test_busy_gossip(runtime, gossip, "--nodes 5 --time-limit 1 --rate 3") else {
+                return;
+            };
+            let output = output.assert_code(0);
+            assert!(!has_phrase(&output.stdout, " 0.00 server messages"), "{}", output.stdout);
+        }
+    }
+}
+
+#[test]
+fn search_ends_if_the_program_has_another_workload() {
+    for design in ["acknowledges", "not-supported", "silent", "exits", "counter"] {
+        let Some(output) = search("campaign --chaos --seed-count 1", "other_workloads.py", design) else {
+            return;
+        };
+        let output = output.assert_code(2);
+        assert!(has_phrase(&output.stderr, "needs a node of the workload `lin-kv`"), "{}", output.stderr);
+        assert_eq!(output.stdout, "");
+    }
+}
+
+#[test]
+fn search_blames_a_key_value_store_that_does_not_work() {
+    for design in ["unavailable", "ignores-writes"] {
+        let Some(output) = search("campaign --chaos --seed-count 3", "other_workloads.py", design) else {
+            return;
+        };
+        output.assert_code(1).assert_stdout_has("broke its own guarantee");
+    }
+}
