@@ -86,7 +86,7 @@
 //! `Membership`. `--chaos` also runs those that are left out, and prints their results, but they cannot fail a run.
 //! `Declared::vary` lists options and their values, from which each seed draws. Use it to turn off a redundant repair mechanism,
 //! which could otherwise hide a bug in another. For the command line, let the entry's `configure` function return
-//! `DECLARED.attach(strategy)`, as the starter crate does.
+//! `DECLARED.attach(strategy)`, or give it a [`description`], as the starter crate does.
 //!
 //! The safety checks of [`Replica`] run under every generator, and in the scenarios that a campaign saves.
 //!

@@ -3,9 +3,12 @@
 #![allow(clippy::disallowed_types)] // these tests cover the released result types
 #![cfg(feature = "simulation")]
 
-// The replica that `anachron new --crate` writes, with its test.
-#[path = "../../cli/src/commands/new/replica.rs"]
-mod starter;
+// The files that `anachron new --crate` writes. The replica has a test of its own.
+#[path = "../../cli/src/commands/new"]
+mod starter {
+    pub(crate) mod description;
+    pub(crate) mod replica;
+}
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -531,4 +534,17 @@ fn a_campaign_names_the_remedy_for_retries_only_if_it_works() {
     let reveals =
         text(StrategyEntry::new("mine", |_| Ok(Box::new(Configured::<Central>(Bug::ReadBeforeSync)))));
     assert!(reveals.contains("Guarantees violated") && !reveals.contains("GiveUp"), "{reveals}");
+}
+
+#[test]
+fn the_starter_keeps_the_promises_of_its_description() {
+    let entry = starter::description::ENTRY;
+    let runner = campaigns::Runner::new(&entry, &entry.modes[0], None, Generator::Chaos).unwrap();
+    let mut seeds_with_option = 0;
+    for seed in 0..50 {
+        let case = runner.generated_case(seed).unwrap();
+        seeds_with_option += usize::from(case.variant().strategy.options.contains_key("poll_interval"));
+        assert_eq!(runner.run(&case, Limits::default(), &NEVER_INTERRUPTED).cause, None, "seed {seed}");
+    }
+    assert!(seeds_with_option > 0);
 }

@@ -4,18 +4,22 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use anachron::strategy::{
-    Answer, Applied, Check, Context, Declared, Disk, Key, Mode, NodeId, Operation, Quorums, Refusal, Replica,
-    Reply, Request, RequiredLinks, Value, View, VirtualDuration,
+    Answer, Applied, Context, Disk, Initial, Key, Mode, NodeId, Operation, Quorums, Refusal, Replica, Reply,
+    Request, RequiredLinks, Value, View, VirtualDuration,
 };
 
 /// The guarantees and the fault model. A protocol with failover sets `goes_on` to `RequiredLinks::Majority`.
 pub(crate) const MODE: Mode = Mode { goes_on: Some(RequiredLinks::All), ..Mode::BASE };
 
-/// The further checks that a run must pass. The others only report what they see.
-pub(crate) const DECLARED: Declared = Declared::new().checks(&[Check::Completion, Check::CatchUp]);
-
 const PRIMARY: NodeId = NodeId(0);
-const POLL_INTERVAL: VirtualDuration = VirtualDuration::millis(50);
+
+/// What every node is told when it boots.
+#[derive(Clone)]
+pub(crate) struct Config {
+    pub(crate) poll_interval: VirtualDuration,
+    /// The values of the keys that have not been written.
+    pub(crate) initial: Initial,
+}
 
 /// The network may drop, delay, duplicate and reorder these.
 #[derive(Clone, Hash, Debug)]
@@ -30,6 +34,7 @@ pub(crate) enum Message {
 pub(crate) struct PollTimer;
 
 pub(crate) struct Store {
+    config: Config,
     is_primary: bool,
     log: Vec<Request>,
     values: BTreeMap<Key, Value>,
@@ -53,13 +58,14 @@ impl Store {
 }
 
 impl Replica for Store {
-    type Config = ();
+    type Config = Config;
     type Message = Message;
     type Timer = PollTimer;
     type Record = Request;
 
-    fn boot((): &(), disk: Disk<'_, Request>, cx: &mut Context<'_, Self>) -> Self {
+    fn boot(config: &Config, disk: Disk<'_, Request>, cx: &mut Context<'_, Self>) -> Self {
         let mut store = Self {
+            config: config.clone(),
             is_primary: cx.me() == PRIMARY,
             log: Vec::new(),
             values: BTreeMap::new(),
@@ -71,7 +77,7 @@ impl Replica for Store {
         // Records that have survived a kill may still be only in the page cache.
         cx.sync();
         if !store.is_primary {
-            cx.set_timer(PollTimer, POLL_INTERVAL);
+            cx.set_timer(PollTimer, config.poll_interval);
         }
         store
     }
@@ -83,7 +89,10 @@ impl Replica for Store {
             return cx.refuse(id, Refusal::NotLeader { leader: Some(PRIMARY) });
         }
         let reply = match request.operation {
-            Operation::Read => Reply::Value(self.values.get(&request.key).cloned().unwrap_or_default()),
+            Operation::Read => {
+                let initial = self.config.initial.get(request.key);
+                Reply::Value(self.values.get(&request.key).unwrap_or(initial).clone())
+            }
             // A client retries with the same ID, and its write must not take effect twice.
             Operation::Write(_) if self.log.iter().any(|write| write.id == id) => Reply::Done,
             Operation::Write(_) => {
@@ -113,7 +122,7 @@ impl Replica for Store {
 
     fn on_timer(&mut self, _: PollTimer, cx: &mut Context<'_, Self>) {
         cx.send(PRIMARY, Message::Poll { start: self.log.len() });
-        cx.set_timer(PollTimer, POLL_INTERVAL);
+        cx.set_timer(PollTimer, self.config.poll_interval);
     }
 
     fn view(&self) -> View {
@@ -137,14 +146,17 @@ impl Replica for Store {
     }
 
     /// Lets it check that each acknowledged write is on a disk. With failover, reads need a quorum too.
-    fn quorums(&self, (): &(), _: usize) -> Quorums {
+    fn quorums(&self, _: &Config, _: usize) -> Quorums {
         Quorums::NONE.with_durable(1)
     }
 }
 
 #[test]
 fn tolerates_faults() {
-    use anachron::strategy::{Generator, campaign};
+    use anachron::strategy::{Check, Declared, Generator, campaign};
 
-    campaign::<Store>(()).mode(MODE).declare(DECLARED).generator(Generator::Chaos).seeds(0..50).assert();
+    let config = Config { poll_interval: VirtualDuration::millis(50), initial: Initial::default() };
+    // The liveness checks that a run must pass. The command line derives them from description.rs.
+    let declared = Declared::new().checks(&[Check::Completion, Check::CatchUp]);
+    campaign::<Store>(config).mode(MODE).declare(declared).generator(Generator::Chaos).seeds(0..50).assert();
 }

@@ -11,23 +11,15 @@ use crate::exit::{CliError, Exit};
 use crate::output::Output;
 use crate::source::quote_path;
 
-const MAIN: &str = r#"//! The Anachron command line, with this crate's strategy beside the built-in ones.
+const MAIN: &str = r"//! The Anachron command line, with this crate's strategy beside the built-in ones.
 
+mod description;
 mod replica;
 
-use anachron::strategy::{Mode, StrategyEntry, entry};
-use replica::{DECLARED, MODE, Store};
-
-const ENTRY: StrategyEntry = StrategyEntry {
-    modes: &[Mode { name: "NAME", ..MODE }],
-    configure: |options| Ok(DECLARED.attach((entry::<Store>("NAME").configure)(options)?)),
-    ..entry::<Store>("NAME")
-};
-
 fn main() -> std::process::ExitCode {
-    anachron_cli::main_with(&[ENTRY])
+    anachron_cli::main_with(&[description::ENTRY])
 }
-"#;
+";
 
 /// The packages that run for every seed of a search.
 const HOT_PACKAGES: [&str; 17] = [
@@ -63,7 +55,9 @@ pub(super) fn create(directory: &Path, clone: Option<&Path>, output: &mut Output
         .map_err(|error| CliError::usage(format!("cannot create directory `{quoted}`: {error}")))?;
     super::create(&directory.join("Cargo.toml"), &manifest(&name, &relative_path(directory, &clone)))?;
     super::create(&directory.join(".gitignore"), "/target\n")?;
-    super::create(&directory.join("src/main.rs"), &MAIN.replace("NAME", &name))?;
+    super::create(&directory.join("src/main.rs"), MAIN)?;
+    let description = include_str!("description.rs").replace("my-strategy", &name);
+    super::create(&directory.join("src/description.rs"), &description)?;
     let replica = directory.join("src/replica.rs");
     super::create(&replica, include_str!("replica.rs"))?;
     // Cargo keeps these versions of the dependencies, with which Anachron is tested.
