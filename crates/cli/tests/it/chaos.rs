@@ -161,7 +161,8 @@ fn weak_strategies_fail_as_expected_and_replay() {
 #[test]
 fn the_advice_of_a_plain_sweep_exposes_replication_lag() {
     let output = anachron("sweep --strategy lamport --faults none --seed-count 5").run().assert_code(0);
-    let command = output.stdout.lines().find_map(|line| line.strip_prefix("Vary them: anachron ")).unwrap();
+    let command =
+        output.stderr.lines().find_map(|line| line.strip_prefix("hint: vary them: anachron ")).unwrap();
     anachron(&format!("{command} --fail-fast")).run().assert_code(1).assert_stdout_has("as expected");
 }
 

@@ -14,7 +14,8 @@ fn record(output: &TestOutput, kind: &str) -> Json {
 #[test]
 fn a_campaign_failure_recurs_until_its_bug_is_removed() {
     for (mode, bug, seed, text) in [
-        ("raft-log", "raft-vote-not-persisted", 46, "One Vote per Term"),
+        // The node votes twice only later. Shrinking keeps the first violation, and may remove its consequences.
+        ("raft-log", "raft-vote-not-persisted", 46, "Promise Keeping"),
         ("raft-read-index", "raft-no-no-op", 4, "operations do not complete after the time for recovery"),
     ] {
         let dir = TestDir::new();
