@@ -11,6 +11,7 @@ mod determinism_rules;
 mod dist;
 mod emulation;
 mod engine;
+mod false_alarms;
 mod fingerprints;
 mod installation;
 mod instructions;

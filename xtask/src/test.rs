@@ -10,9 +10,9 @@ use std::process::ExitCode;
 use crate::step::{Counts, OnFailure, Phase, Step, run_all, run_command};
 use crate::tools::{Tool, succeeds};
 use crate::{
-    cargo, cargo_tests, compatibility, dependencies, determinism_rules, dist, emulation, fingerprints,
-    installation, instructions, page, portability, python, released_binary, released_scenarios, semver,
-    tools,
+    cargo, cargo_tests, compatibility, dependencies, determinism_rules, dist, emulation, false_alarms,
+    fingerprints, installation, instructions, page, portability, python, released_binary, released_scenarios,
+    semver, tools,
 };
 
 /// The first step of every tier.
@@ -148,6 +148,11 @@ const RELEASE_TEST_STEPS: &[Step] = &[Step {
 
 /// The last phase of the release tier.
 const PLATFORM_STEPS: &[Step] = &[
+    Step {
+        name: "false alarms",
+        hint: "replay the failing run, and correct either the rule or the strategy",
+        run: false_alarms::check,
+    },
     Step {
         name: "last release's binary",
         hint: "restore the released behaviour, or list the correction in crates/cli/tests/it/journeys/released.rs",
