@@ -1,20 +1,25 @@
 #!/usr/bin/env python3
-"""Searches for each mechanical mutant with `--chaos=3`, and prints the score of each strategy.
+"""Searches for a random sample of mechanical mutants with `--chaos=3`, and prints the score of each strategy.
 
-Run it from the repository root, with a binary that was built from the output of mutate.py.
+Run it from the repository root, with a binary that was built from the output of mutate.py. Each outcome is
+appended to RESULTS, and a mutant that is already there is not searched again. The same command therefore resumes
+an interrupted audit, or recomputes the score after survivors.tsv has labelled more mutants.
 """
 
 import argparse
 import csv
 import json
 import os
+import random
 import subprocess
 import tempfile
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
-from mutate import REACHED, STRATEGIES, Mutant, all_mutants
+from mutate import REACHED, SOURCES, STRATEGIES, Mutant, all_mutants
 
+# The modes that can run the code under each path. The first match counts.
 MODES = {
     "single_leader": [
         "single-leader-semi-synchronous",
@@ -31,19 +36,44 @@ MODES = {
         "multi-leader-wall-clock",
     ],
     "raft": ["raft-lease", "raft-follower-read-index", "raft-read-index", "raft-log"],
+    "multi_paxos": ["multi-paxos", "multi-paxos-local"],
+    "viewstamped": ["viewstamped", "viewstamped-local"],
+    "chain": ["craq", "chain"],
+    "total_order/sequencer": ["total-order-sequencer", "total-order-local-reads"],
+    "total_order/lamport": ["total-order-lamport-1978"],
+    "total_order/consensus.rs": [
+        "total-order-raft",
+        "total-order-multi-paxos",
+        "total-order-raft-local-reads",
+    ],
+    "total_order": [
+        "total-order-sequencer",
+        "total-order-lamport-1978",
+        "total-order-raft",
+        "total-order-local-reads",
+    ],
 }
+
+# The search was tuned on the mutants that disable a line of these strategies, up to this number.
+TUNED_STRATEGIES = ["single_leader", "leaderless", "multi_leader", "raft"]
+LAST_TUNED_NUMBER = 1966291199
 
 # A mutant may loop while it allocates, so each search has limits of CPU time and memory.
 LIMITS = ["prlimit", "--cpu=60", f"--as={8 << 30}"]
 LOOP_WARNING = "its replica probably loops"
 
 # The outcomes that are not the cause of a failure.
-SURVIVED, NOT_REACHED, NO_VERDICT = MISSES = ("survived", "not reached", "no verdict")
+SURVIVED, NOT_REACHED, NO_VERDICT, FALSE_ALARM = MISSES = (
+    "survived",
+    "not reached",
+    "no verdict",
+    "false alarm",
+)
 
 
-def search(anachron: str, modes: list[str], seeds: int, mutant: Mutant | None) -> str:
+def search(anachron: str, modes: list[str], seeds: range, mutant: Mutant | None) -> str:
     """Return the cause of a campaign's first failure, or one of the MISSES."""
-    command = [*LIMITS, anachron, "campaign", *modes, "--chaos=3", f"--seed-count={seeds}"]
+    command = [*LIMITS, anachron, "campaign", *modes, "--chaos=3", f"--seeds={seeds.start}..{seeds.stop}"]
     command += ["--fail-fast", "--threads=1", "--output=jsonl"]
     environment = {**os.environ, "MUTANT": str(mutant.number) if mutant else ""}
 
@@ -54,63 +84,106 @@ def search(anachron: str, modes: list[str], seeds: int, mutant: Mutant | None) -
                 is_reached |= REACHED in line.decode()
                 if LOOP_WARNING in line.decode():
                     process.kill()
-                    return "a replica loops"
+                    return "a replica loops" if is_reached else FALSE_ALARM
 
         if process.returncode == 0:
             return SURVIVED if is_reached else NOT_REACHED
         output.seek(0)
         runs = (json.loads(line) for line in output if line.endswith("\n"))
-        return next((f"{run['cause']} in {run['scenario']}" for run in runs if run.get("cause")), NO_VERDICT)
+        failure = next((run for run in runs if run.get("cause")), None)
 
-
-def harmless_mutants() -> set[int]:
-    """Return the numbers of the mutants that survivors.tsv labels as unable to break a promise."""
-    with Path(__file__).with_name("survivors.tsv").open() as table:
-        rows = csv.DictReader(table, delimiter="\t", quoting=csv.QUOTE_NONE)
-        return {int(row["mutant"]) for row in rows if row["class"] != "harmful"}
+    if failure is None:
+        return NO_VERDICT
+    # A failure counts only if its seed passes without the mutant.
+    seed = failure["seed"]
+    if mutant and search(anachron, [failure["mode"]], range(seed, seed + 1), None) != NOT_REACHED:
+        return FALSE_ALARM
+    return f"{failure['cause']} in {failure['scenario']}"
 
 
 def audit(anachron: str, mutant: Mutant, seeds: int) -> tuple[str, int]:
-    """Return the outcome, and the seeds per mode of the search that gave it.
+    """Return the outcome, and the seeds per mode that had been allowed by then."""
+    modes = next(modes for path, modes in MODES.items() if mutant.line.path.is_relative_to(SOURCES / path))
 
-    The modes first share the seeds. If the mutant survives that, each mode gets all of them.
-    """
-    modes = MODES[mutant.path.parent.name]
-    # Results are printed in batches, so a short search finds a mutant whose failing runs are slow.
-    for budget in [10, seeds // len(modes), seeds]:
-        outcome = search(anachron, modes, budget, mutant)
-        if outcome not in (SURVIVED, NOT_REACHED):
-            break
-    return outcome, budget
+    # A campaign finishes one mode before the next, so short rounds reach the mode that fails sooner.
+    outcomes = []
+    start = 0
+    for stop in sorted({min(limit, seeds) for limit in [4, 32, 250, seeds]}):
+        outcomes.append(search(anachron, modes, range(start, stop), mutant))
+        if outcomes[-1] not in (SURVIVED, NOT_REACHED):
+            return outcomes[-1], stop
+        start = stop
+    return SURVIVED if SURVIVED in outcomes else NOT_REACHED, seeds
+
+
+def was_tuned_on(mutant: Mutant) -> bool:
+    """Return whether a mutant was in view when the checks were written."""
+    return mutant.strategy in TUNED_STRATEGIES and not mutant.change and mutant.number <= LAST_TUNED_NUMBER
+
+
+def read_rows(path: Path) -> list[list[str]]:
+    """Return the rows of a table whose first column is a mutant's number."""
+    with path.open() as table:
+        return [row for row in csv.reader(table, delimiter="\t", quoting=csv.QUOTE_NONE) if row[0].isdigit()]
+
+
+def print_score(sample: list[Mutant], results: Path) -> None:
+    """Print the share of harmful mutants that were found. A miss is harmful unless survivors.tsv says otherwise."""
+    outcomes = {int(row[0]): row[1] for row in read_rows(results)}
+    labels = {int(row[0]): row[1] for row in read_rows(Path(__file__).with_name("survivors.tsv"))}
+    misses = [mutant for mutant in sample if outcomes[mutant.number] in MISSES]
+
+    found = Counter(mutant.strategy for mutant in sample if mutant not in misses)
+    missed = Counter(
+        mutant.strategy for mutant in misses if labels.get(mutant.number, "harmful") == "harmful"
+    )
+    for strategy in STRATEGIES:
+        print(f"{strategy}: found {found[strategy]} of {found[strategy] + missed[strategy]} harmful mutants")
+    print(
+        f"all: found {found.total()} of {found.total() + missed.total()} harmful mutants, in a sample of {len(sample)}"
+    )
+
+    if unlabelled := sum(mutant.number not in labels for mutant in misses):
+        print(f"{unlabelled} misses have no label in survivors.tsv, and count as harmful")
 
 
 def main() -> None:
-    """Print a row for each mutant that may be harmful, and then the scores."""
+    """Search for the mutants of the sample that have no result yet, and print the scores."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("anachron")
-    parser.add_argument("--start", type=int, default=0, help="the position of the first mutant")
-    parser.add_argument("--count", type=int, default=432)
-    parser.add_argument("--seeds", type=int, default=1000)
+    parser.add_argument("results", type=Path, metavar="RESULTS")
+    parser.add_argument("--sample", type=int, required=True, help="the seed that draws the mutants")
+    parser.add_argument("--count", type=int, default=200, help="the number of mutants")
+    parser.add_argument("--seeds", type=int, default=1000, help="the number of seeds in each mode")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count())
     arguments = parser.parse_args()
 
-    for modes in MODES.values():
-        outcome = search(arguments.anachron, modes, arguments.seeds, None)
-        if outcome != NOT_REACHED:
-            parser.exit(1, f"error: the search fails without a mutant: {outcome}\n")
+    # A shuffle makes a smaller sample a prefix of a larger one.
+    unseen = [mutant for mutant in all_mutants() if not was_tuned_on(mutant)]
+    random.Random(arguments.sample).shuffle(unseen)
+    sample = unseen[: arguments.count]
 
-    harmless = harmless_mutants()
-    found: Counter[str] = Counter()
-    missed: Counter[str] = Counter()
-    for mutant in all_mutants()[arguments.start :][: arguments.count]:
-        if mutant.number in harmless:
-            continue
-        outcome, budget = audit(arguments.anachron, mutant, arguments.seeds)
-        print(mutant.number, outcome, budget, mutant.place, mutant.code, sep="\t", flush=True)
-        counts = missed if outcome in MISSES else found
-        counts[mutant.path.parent.name] += 1
+    with arguments.results.open("a") as results, ThreadPoolExecutor(arguments.jobs) as pool:
+        known = {int(row[0]) for row in read_rows(arguments.results)}
+        pending = [mutant for mutant in sample if mutant.number not in known]
+        audits = {
+            pool.submit(audit, arguments.anachron, mutant, arguments.seeds): mutant for mutant in pending
+        }
+        try:
+            for finished in as_completed(audits):
+                mutant = audits[finished]
+                row = [
+                    mutant.number,
+                    *finished.result(),
+                    mutant.place,
+                    mutant.change or "disabled",
+                    mutant.line.code,
+                ]
+                print(*row, sep="\t", file=results, flush=True)
+        finally:
+            pool.shutdown(cancel_futures=True)
 
-    for strategy in STRATEGIES:
-        print(f"{strategy}: found {found[strategy]} of {found[strategy] + missed[strategy]} harmful mutants")
+    print_score(sample, arguments.results)
 
 
 if __name__ == "__main__":
