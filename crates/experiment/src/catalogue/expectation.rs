@@ -13,7 +13,7 @@ use anachron_scenario::{
 use anachron_vocabulary::VirtualDuration;
 
 use super::{Case, INVARIANTS_FIELD, Mismatch, VACUOUS_FIELD};
-use crate::assess::{AssessedRun, Kind, Severity};
+use crate::assess::{AssessedRun, Assessment, Kind, Severity};
 use crate::check::Limits;
 use crate::metrics::bounds::to_number;
 use crate::metrics::{Metrics, Sums, Unit};
@@ -29,34 +29,9 @@ pub(super) fn check_result(
 ) -> (RunResult, Vec<Mismatch>) {
     if let Some(rule) = &experiment.known_failure {
         let mut collector = Collector { result: &result, unmet: Vec::new() };
-        let known = assessment.findings().iter().find(|finding| {
-            [finding.rule, invariant_title(finding.rule)].contains(&rule.as_str())
-                && finding.kind.severity() >= Severity::Failure
-        });
-        if known.is_none() {
-            let actual = assessment
-                .cause()
-                .map_or("no failure; if it is fixed, remove it from `known_failures`", |finding| {
-                    &finding.text
-                });
-            collector.record(
-                "verdict",
-                format!("the known failure `{rule}`"),
-                actual,
-                assessment.severity() == Severity::Undecided,
-            );
-        }
-        // A known stall must not switch off the checks of the history and of the invariants.
-        if known.is_some_and(|finding| !finding.kind.is_safety()) {
-            if variant.expect.verdict == ExpectedVerdict::Linearizable
-                && let Some(violation) = assessment.find(Kind::Consistency)
-            {
-                collector.fail("verdict", format!("only the known failure `{rule}`"), &violation.text);
-            }
-            collector.check_invariants(variant);
-        }
+        collector.check_known_failure(&variant.expect, rule, &assessment);
         let unmet = collector.unmet;
-        // The bug behind a known failure may have other symptoms.
+        // The bug behind a known failure may also stall the run, or leave its replicas diverged.
         return (RunResult { troubles: Vec::new(), ..result }, unmet);
     }
     let mut unmet = check_expectations(variant, experiment, &result);
@@ -109,7 +84,7 @@ pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &R
     } else if let Some(expected) = expect.kind.as_ref().filter(|expected| find_anomaly(expected) != kind) {
         collector.fail("kind", expected.as_str(), kind_name);
     }
-    collector.check_invariants(variant);
+    collector.check_invariants(expect, None);
     let is_violated = |name: &&String| {
         result.invariant_violations().any(|found| invariant_title(found.invariant) == invariant_title(name))
     };
@@ -309,18 +284,43 @@ struct Collector<'t> {
 }
 
 impl Collector<'_> {
-    /// Records the first violated invariant that the variant does not list.
-    fn check_invariants(&mut self, Variant { expect, .. }: &Variant) {
+    /// Requires the failure that `known_failures` names, which excuses no other invariant.
+    fn check_known_failure(&mut self, expect: &Expectation, rule: &str, assessment: &Assessment) {
+        let known = assessment.findings().iter().find(|finding| {
+            [finding.rule, invariant_title(finding.rule)].contains(&rule)
+                && finding.kind.severity() >= Severity::Failure
+        });
+        let Some(known) = known else {
+            let fixed = "no failure; if it is fixed, remove it from `known_failures`";
+            let actual = assessment.cause().map_or(fixed, |finding| &finding.text);
+            let undecided = assessment.severity() == Severity::Undecided;
+            return self.record("verdict", format!("the known failure `{rule}`"), actual, undecided);
+        };
+
+        // A known stall must not switch off the check of the history.
+        if expect.verdict == ExpectedVerdict::Linearizable
+            && !known.kind.is_safety()
+            && let Some(violation) = assessment.find(Kind::Consistency)
+        {
+            self.fail("verdict", format!("only the known failure `{rule}`"), &violation.text);
+        }
+        self.check_invariants(expect, known.is_violation().then_some(known.rule));
+    }
+
+    /// Records the first violated invariant that is neither listed in `expect` nor the `known` failure.
+    fn check_invariants(&mut self, expect: &Expectation, known: Option<&str>) {
         // An anomaly often follows from a violated invariant. A variant that lists none says nothing about them.
         let is_forbidden = expect.seeds.is_some_and(|range| range.occurs == Occurs::Never);
         let expects_anomaly = (expect.verdict == ExpectedVerdict::NotLinearizable) != is_forbidden;
-        if expects_anomaly && expect.breaks.is_empty() {
+        let lists_none = expect.breaks.is_empty() && known.is_none();
+        if expects_anomaly && lists_none {
             return;
         }
 
-        let mut violations = self.result.invariant_violations();
+        let mut violations =
+            self.result.invariant_violations().filter(|found| Some(found.invariant) != known);
         if let Some(violation) = violations.find(|violation| !lists_invariant(expect, violation.invariant)) {
-            let other = if expect.breaks.is_empty() { "" } else { " other" };
+            let other = if lists_none { "" } else { " other" };
             self.fail(INVARIANTS_FIELD, format!("no{other} invariant violations"), violation.to_string());
         }
     }

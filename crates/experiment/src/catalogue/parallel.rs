@@ -7,7 +7,7 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_scenario::{Occurs, SeedRange};
 use anachron_sorted::SortedSet;
 
-use super::expectation::{check_certificate_and_levels, check_result};
+use super::expectation::{check_certificate_and_levels, check_result, lists_invariant};
 use super::{Case, INVARIANTS_FIELD, Mismatch, Plan, Verification, Warning};
 use crate::RunResult;
 use crate::assess::{Assessment, Assessor};
@@ -200,7 +200,8 @@ fn failure_names(assessment: &Assessment) -> SortedSet<&'static str> {
 fn unlisted_invariants(case: &Case<'_>, assessment: &Assessment) -> Vec<&'static str> {
     let known = case.experiment.known_failure.as_deref().map(invariant_title);
     let violations = assessment.findings().iter().filter(|finding| finding.is_violation());
-    violations.map(|finding| invariant_title(finding.rule)).filter(|&title| Some(title) != known).collect()
+    let titles = violations.map(|finding| invariant_title(finding.rule));
+    titles.filter(|&title| Some(title) != known && !lists_invariant(&case.variant.expect, title)).collect()
 }
 
 fn forbidden_result(case: &Case<'_>, result: &RunResult) -> Mismatch {

@@ -6,7 +6,7 @@ use anachron_scenario::{ExpectedVerdict, Scenario};
 
 use crate::Experiment;
 use crate::assess::{Assessment, Assessor};
-use crate::catalogue::{Case, verify_default_seed};
+use crate::catalogue::{Case, lists_invariant, verify_default_seed};
 use crate::check::Limits;
 use crate::strategy::StrategyEntry;
 use crate::watch::invariant_title;
@@ -36,11 +36,18 @@ pub fn declare_results(strategies: &[StrategyEntry], scenario: &mut Scenario, li
     }
 }
 
-/// Records the failure of the first variant's run, if it has one, in `known_failures`.
+/// Records the failure of the first variant's run, if it has one, in `known_failures`, and its other violated invariants in
+/// `expect`. The cause stays unexpected, so `run` still fails.
 #[doc(hidden)]
 pub fn declare_failure(scenario: &mut Scenario, assessment: &Assessment) {
-    if let Some(cause) = assessment.cause().filter(|_| assessment.has_failed()) {
-        let variant = scenario.variants[0].name.clone();
-        scenario.set_known_failures([(variant, invariant_title(cause.rule).to_owned())].into());
+    let Some(cause) = assessment.cause().filter(|_| assessment.has_failed()) else { return };
+    let variant = &mut scenario.variants[0];
+    for finding in assessment.findings().iter().filter(|finding| finding.is_violation()) {
+        if finding.rule != cause.rule && !lists_invariant(&variant.expect, finding.rule) {
+            variant.expect.breaks.push(invariant_title(finding.rule).to_owned());
+        }
     }
+
+    let known = (variant.name.clone(), invariant_title(cause.rule).to_owned());
+    scenario.set_known_failures([known].into());
 }

@@ -113,3 +113,47 @@ fn unlisted_invariant_fails_unless_an_anomaly_is_expected_and_none_is_listed() {
         );
     }
 }
+
+#[test]
+fn known_failure_excuses_no_other_invariant() {
+    let dir = TestDir::new();
+    let both = ["Leader Completeness", "State Machine Safety"];
+    for verdict in ["linearizable", "not-linearizable"] {
+        for (known, other) in [(both[0], both[1]), (both[1], both[0])] {
+            for (listed, code) in [(json!([]), RUN_FAILURE), (json!([other]), 0)] {
+                let expect = json!({"verdict": verdict, "violates": listed});
+                let mut scenario: Json = serde_json::from_str(&anomaly_with_two_invariants(&expect)).unwrap();
+                let name = scenario["variants"][0]["name"].as_str().unwrap().to_owned();
+                scenario["known_failures"] = json!({name: known});
+                dir.write("s.json", scenario.to_string());
+
+                let output = dir.anachron("catalogue s.json --width 300").run().assert_code(code);
+                let hint = format!("add [\"{other}\"] to `expect.violates`");
+                assert_eq!(output.stdout.contains(&hint), code != 0, "{}", output.stdout);
+                dir.anachron("run s.json").run().assert_code(1);
+            }
+        }
+    }
+}
+
+#[test]
+fn saved_failure_lists_every_invariant_that_it_violates() {
+    for run in
+        ["raft-half-is-majority", "paxos-own-value", "swarm-raft-log-46+raft-vote-not-persisted --seed 46"]
+    {
+        let dir = TestDir::new();
+        dir.anachron(&format!("shrink {run} --max-runs 3 --threads 1 --out s.json")).run().assert_code(0);
+        dir.anachron("catalogue s.json --strict").run().assert_code(0);
+        dir.anachron("run s.json").run().assert_code(RUN_FAILURE);
+
+        // Earlier releases saved only the known failure.
+        let mut older = anachron::Scenario::parse(&dir.read("s.json")).unwrap();
+        older.variants[0].expect.breaks.clear();
+        dir.write("s.json", older.to_json().unwrap());
+        dir.anachron("catalogue s.json")
+            .run()
+            .assert_code(RUN_FAILURE)
+            .assert_stdout_has("`expect.violates`");
+        dir.anachron("run s.json").run().assert_code(RUN_FAILURE);
+    }
+}
