@@ -6,7 +6,7 @@
 //! |-|-|
 //! | `wait 1000ms` | `wait 1s` |
 //! | `partition n3 n2 / n1`, `isolate n1` | `partition n1 \| n2 n3` |
-//! | `timeout n1 reaching n3 n1` | `timeout n1 reaching n3` |
+//! | `timeout n1 reaching n3`, `timeout n1 reaching n3 n1` | `timeout n1 reaching n1 n3` |
 //! | `A reads X reaching all` | `A reads X` |
 
 use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration};
@@ -18,8 +18,10 @@ use crate::Scenario;
 impl Scenario {
     /// Reads `steps` in place of the script's own steps and `expect` lines, and returns them with canonical texts.
     /// Returns `None` if the scenario is not a script, or if `steps` do not fit its setup.
+    ///
+    /// Only a run shows where a request without `at` goes. `receivers` has that node for each step, if it is known.
     #[doc(hidden)]
-    pub fn canonical_script(&self, steps: &[String]) -> Option<Script> {
+    pub fn canonical_script(&self, steps: &[String], receivers: Vec<Option<NodeId>>) -> Option<Script> {
         let own = self.script()?;
         let mut setup = self.step_lines()?;
         for line in own.steps.iter().map(|step| step.line).chain(own.expectations.iter().map(|it| it.line)) {
@@ -28,6 +30,7 @@ impl Scenario {
 
         let mut compiler = Compiler::new(&self.cluster.nodes);
         compiler.is_canonical = true;
+        compiler.receivers = receivers;
         let compiler = compiler.read(setup.iter().chain(steps).map(String::as_str));
         compiler.errors.is_empty().then_some(compiler.script)
     }
@@ -53,14 +56,17 @@ impl Compiler<'_> {
         }
 
         // A step always reaches the nodes at which it starts.
+        let receiver = self.receivers.get(self.script.steps.len()).copied().flatten();
         let is_start = |node: &NodeId| match action {
-            StepAction::Call(attempt) | StepAction::Retry(attempt) => attempt.node == Some(*node),
+            StepAction::Call(attempt) | StepAction::Retry(attempt) => {
+                attempt.node.or(receiver) == Some(*node)
+            }
             StepAction::Promote(start) | StepAction::Timeout(start) => start == node,
             StepAction::Deliver(links) => links.to.contains(&Endpoint::Node(*node)),
             _ => false,
         };
-        let others = self.all_nodes().filter(|node| !is_start(node));
-        let (reached, unreached): (Vec<_>, Vec<_>) = others.partition(|node| nodes.contains(node));
+        let (reached, unreached): (Vec<_>, Vec<_>) =
+            self.all_nodes().partition(|node| nodes.contains(node) || is_start(node));
         if unreached.is_empty() { String::new() } else { format!(" reaching {}", self.echo_nodes(&reached)) }
     }
 }

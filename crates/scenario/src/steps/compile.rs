@@ -58,6 +58,8 @@ pub(super) struct Compiler<'n> {
     pub(super) has_other_leader: bool,
     /// Whether the echo of a step is [canonical](super::canonical), rather than close to its line.
     pub(super) is_canonical: bool,
+    /// For the canonical echo, the node that gets the request of each step, if it is known.
+    pub(super) receivers: Vec<Option<NodeId>>,
     /// The number of `partition` and `isolate` steps in all lines, in each stretch between two `heal` steps.
     pub(super) splits: Vec<usize>,
     logs: Logs,

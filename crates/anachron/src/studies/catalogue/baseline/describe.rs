@@ -6,16 +6,20 @@
 
 use std::borrow::Cow;
 use std::path::Path;
+use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::campaign::with_stated_checks;
-use anachron_scenario::{Claims, Scenario, Script, canonical_json, documented_name, parse_duration};
+use anachron_scenario::{Claims, Script, canonical_json, documented_name, parse_duration};
 use anachron_sorted::SortedSet;
-use anachron_world::script::StepAction;
+use anachron_trace::{Event, EventKind};
+use anachron_vocabulary::{Endpoint, NodeId};
+use anachron_world::script::{ScriptStep, StepAction};
 use serde_json::{Value as Json, json};
 
 use super::lines::Lines;
 use super::results::add_results;
 use super::{Entry, Origin, VariantEntry, paths};
+use crate::check::Limits;
 use crate::scenarios::{DESCRIPTION_FIELDS, Source};
 use crate::studies::catalogue::VariantResult;
 
@@ -50,7 +54,7 @@ pub(super) fn entry(results: &[VariantResult<'_>], baseline: &Path) -> Entry {
     variants.sort_by(|first, second| first.name.cmp(&second.name));
 
     let mut lines = scenario_lines(source, file).into();
-    respell_steps(&mut lines, &source.scenario);
+    respell_steps(&mut lines, source);
     Entry { origin, lines, variants }
 }
 
@@ -119,8 +123,8 @@ fn add_claims(lines: &mut Lines, script: &Script, steps: usize) {
 }
 
 /// Gives the lines of [`add_script`], with which an entry ends, their canonical spelling. They stay as they are if they are
-/// no script for the nodes of `scenario`, in which case the entry differs anyway.
-pub(super) fn respell_steps(lines: &mut Vec<String>, scenario: &Scenario) {
+/// no script for the nodes of `source`, in which case the entry differs anyway.
+pub(super) fn respell_steps(lines: &mut Vec<String>, source: &Source) {
     let mut steps: Vec<String> = Vec::new();
     let mut setup_length = 0;
     for line in lines.iter() {
@@ -136,10 +140,36 @@ pub(super) fn respell_steps(lines: &mut Vec<String>, scenario: &Scenario) {
         }
     }
 
-    let Some(script) = scenario.canonical_script(&steps) else { return };
+    let Some(script) = source.scenario.canonical_script(&steps, receivers(source)) else { return };
     let mut canonical = Lines::default();
     add_script(&mut canonical, &script);
     lines.splice(setup_length.., Vec::from(canonical));
+}
+
+/// Returns, for each recorded step of a script, the node that gets its request under every variant.
+fn receivers(source: &Source) -> Vec<Option<NodeId>> {
+    let Some(script) = source.scenario.script() else { return Vec::new() };
+    let mut traces = Vec::new();
+    for variant in &source.scenario.variants {
+        let Ok(experiment) = source.experiment(variant) else { return Vec::new() };
+        traces.push(experiment.run_with_events(variant.seed, Limits::default(), &AtomicBool::new(false)).1);
+    }
+
+    let steps = script.steps.iter().filter(|step| step.action != StepAction::Show);
+    let shared = steps.map(|step| {
+        let mut nodes = traces.iter().map(|events| first_receiver(events, step));
+        nodes.next()?.filter(|&first| nodes.all(|other| other == Some(first)))
+    });
+    shared.collect()
+}
+
+fn first_receiver(events: &[Event], step: &ScriptStep) -> Option<NodeId> {
+    events.iter().filter(|event| (step.at..step.end).contains(&event.time)).find_map(|event| {
+        match event.what {
+            EventKind::Sent { from: Endpoint::Client(_), to: Endpoint::Node(node), .. } => Some(node),
+            _ => None,
+        }
+    })
 }
 
 fn add_variant(lines: &mut Lines, mut variant: Json) {

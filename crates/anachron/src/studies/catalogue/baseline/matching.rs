@@ -154,7 +154,7 @@ impl Current<'_> {
         let scenario = &self.source.scenario;
         let mut restated = recorded.clone();
         if restated.lines != self.entry.lines {
-            describe::respell_steps(&mut restated.lines, scenario);
+            describe::respell_steps(&mut restated.lines, self.source);
         }
 
         let mut renamings = Vec::new();

@@ -92,3 +92,26 @@ fn order_of_a_result_matters_only_in_a_list() {
         assert_eq!(output.stdout.contains("no differences"), code == 0);
     }
 }
+
+#[test]
+fn request_without_at_reaches_the_node_that_gets_it() {
+    // The receiver is the first leader, the promoted one, or the first node that is up.
+    for (start, receiver, other, last) in [
+        ("A writes Y=1", "n1", "n2", "n3"),
+        ("show\ncrash n1\npromote n3\nrestart n1", "n3", "n2", "n1"),
+        ("strategy leaderless\nnodes 4\ncrash n1", "n2", "n3", "n1 n4"),
+    ] {
+        for (recorded, current, code) in [
+            (format!("reaching {receiver} {other}"), format!("reaching {other}"), 0),
+            ("reaching nobody".to_owned(), format!("reaching {receiver}"), 0),
+            (format!("reaching {other} {last}"), String::new(), 0),
+            (format!("reaching {receiver} {other}"), format!("reaching {receiver}"), 1),
+        ] {
+            let dir = TestDir::new();
+            dir.write("s.steps", format!("{start}\nA writes Z=1\nB writes X=1 {recorded}\n"));
+            dir.anachron("catalogue s.steps --baseline b.txt --update-baseline").run().assert_code(0);
+            dir.write("s.steps", format!("{start}\nA writes Z=1\nB writes X=1 {current}\n"));
+            dir.anachron("catalogue s.steps --baseline b.txt").run().assert_code(code);
+        }
+    }
+}
