@@ -135,6 +135,21 @@ impl Baseline {
         format::write(&entries)
     }
 
+    /// Returns a note for each scenario that keeps the entries of both sides of a merge. Only an update that runs the
+    /// scenario can tell which side is right.
+    fn unresolved_conflicts(&self, unselected: &[&Entry]) -> Vec<Notice> {
+        let mut notices = Vec::new();
+        for (index, entry) in self.entries.iter().enumerate() {
+            let is_repeated = self.entries[..index].iter().any(|other| other.origin == entry.origin);
+            if is_repeated && (!self.is_update || unselected.contains(&entry)) {
+                let text = format!("`{}` still has an entry from each side of a merge", entry.origin.name());
+                let hint = format!("to keep only the right one, select that scenario too, {UPDATE_HINT}");
+                notices.push(Notice::note("unresolved-conflict", text).with_hint(hint));
+            }
+        }
+        notices
+    }
+
     /// Returns whether the file of an entry no longer exists.
     fn is_gone(&self, entry: &Entry) -> bool {
         matches!(&entry.origin, Origin::File(relative) if !paths::resolve(relative, &self.path).is_file())
@@ -175,7 +190,7 @@ impl Evaluator<'_> {
 
         let mut differences: Vec<Difference> =
             missing.iter().map(|entry| Difference::of_missing_scenario(entry, &file)).collect();
-        let mut notices = Vec::new();
+        let mut notices = baseline.unresolved_conflicts(&unselected);
         for current in &current {
             differences.extend(current.differences());
             notices.extend(current.renamings.iter().map(|text| Notice::note("renamed", text)));

@@ -268,3 +268,23 @@ fn fault_that_acts_in_almost_no_run_gets_a_note() {
         assert!(dir.read("b.txt").contains("random fault partition: acted in "));
     }
 }
+
+#[test]
+fn partial_update_keeps_and_names_both_sides_of_a_conflict_elsewhere() {
+    let dir = project();
+    let intact = dir.read(BASELINE);
+    let line = "  step: crash n3\n";
+    let conflict = format!("<<<<<<< ours\n  step: crash n1\n=======\n{line}>>>>>>> theirs\n");
+    dir.write(BASELINE, intact.replace(line, &conflict));
+
+    let note = "`script.steps` still has an entry from each side";
+    let elsewhere = format!("catalogue anomalies/stale.json --baseline {BASELINE}");
+    dir.anachron(&format!("{elsewhere} --update-baseline")).run().assert_code(0).assert_stderr_has(note);
+    assert!(dir.read(BASELINE).contains("step: crash n1") && dir.read(BASELINE).contains(line));
+    dir.anachron(&elsewhere).run().assert_code(0).assert_stderr_has(note);
+    dir.anachron(COMPARE).run().assert_code(1).assert_stdout_has("- step: crash n1").assert_stderr_has(note);
+
+    let repair = dir.anachron(UPDATE).run().assert_code(0).assert_stdout_has("- step: crash n1");
+    assert!(!repair.stderr.contains(note), "{}", repair.stderr);
+    assert_eq!(dir.read(BASELINE), intact);
+}
