@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use super::draw::{CUSTOM, Journey, with_options};
 use super::shell::{Output, Shell, records, standard_executable};
@@ -32,22 +32,73 @@ struct Correction {
     command: &'static [&'static str],
     /// The starts of the [`Difference::path`]s that may differ.
     paths: &'static [&'static str],
+    /// Returns whether the outputs of the release and of this build differ as the correction says.
+    applies: fn(&Output, &Output) -> bool,
     /// What the release got wrong.
     wrong_result: &'static str,
 }
+
+/// The built-in scenarios that did not list an invariant which their bug violates.
+const CORRECTED_SCENARIOS: [&str; 2] = ["paxos-own-value", "raft-half-is-majority"];
 
 const CORRECTIONS: &[Correction] = &[
     Correction {
         command: &["catalogue "],
         paths: &["exit 0 to 6", "exit 1 to 6", "exit 5 to 6", "expectation.", "catalogue."],
-        wrong_result: "A variant with an injected bug or an expected anomaly passed although it violated an unlisted invariant.",
+        applies: |_, current| current.code == 6,
+        wrong_result: "A variant with an injected bug, an expected anomaly or a known failure passed although it violated an unlisted invariant.",
+    },
+    Correction {
+        command: &["; run "],
+        paths: &["exit 6 to 0", "run.troubles"],
+        applies: passes_corrected_scenario,
+        wrong_result: "Two built-in scenarios failed by an invariant that their bug is meant to violate.",
     },
     Correction {
         command: &["--chaos"],
         paths: &["exit 5 to 0", "sweep.coverage.warnings"],
+        applies: notes_what_faults_rule_out,
         wrong_result: "A search got a warning for a situation that the user's own choice of faults ruled out.",
     },
 ];
+
+/// Returns whether a corrected scenario ran by its name, and lost only a violated invariant.
+fn passes_corrected_scenario(released: &Output, current: &Output) -> bool {
+    let is_corrected = |id: &&str| released.command.contains(&format!("run {id} "));
+    let troubles = |output: &Output| -> Vec<Json> {
+        let runs = records(&output.stdout, "run");
+        runs.iter()
+            .filter_map(|run| run["troubles"].as_array())
+            .flatten()
+            .map(|it| it["trouble"].clone())
+            .collect()
+    };
+    CORRECTED_SCENARIOS.iter().any(is_corrected)
+        && troubles(released) == ["broken-invariant"]
+        && troubles(current).is_empty()
+}
+
+/// Returns whether some rows have a note in place of the warning about unreachable situations, and no other warning differs.
+fn notes_what_faults_rule_out(released: &Output, current: &Output) -> bool {
+    let warnings = |row: &Json| -> Vec<Json> {
+        row["coverage"]["warnings"].as_array().into_iter().flatten().map(|it| it["name"].clone()).collect()
+    };
+    let mut is_corrected = false;
+    for (old, new) in records(&released.stdout, "sweep").iter().zip(&records(&current.stdout, "sweep")) {
+        let mut expected = warnings(old);
+        if expected != warnings(new) {
+            expected.retain(|name| name != "unreachable-situations");
+            let mut notices = new["notices"].as_array().into_iter().flatten();
+            if expected != warnings(new) || !notices.any(|notice| notice["code"] == "ruled-out-by-faults") {
+                return false;
+            }
+            is_corrected = true;
+        }
+    }
+    // Any warning that remains still fails `--strict`.
+    let has_warning = records(&current.stdout, "sweep").iter().any(|row| !warnings(row).is_empty());
+    is_corrected && (released.code == current.code || !has_warning)
+}
 
 struct Difference {
     /// `exit 0 to 1`, or the kind of a record followed by its fields, as in `run.verdict`.
@@ -137,11 +188,14 @@ impl<'a> Comparison<'a> {
         let mut corrected = BTreeSet::new();
         let mut totals = self.totals.lock().unwrap();
         totals.compared += 1;
+        let corrections = CORRECTIONS.iter().filter(|correction| {
+            correction.command.iter().all(|word| context.contains(word))
+                && (correction.applies)(&released, &current)
+        });
         for Difference { path, released, current } in compare_outputs(&released, &current) {
-            let correction = CORRECTIONS.iter().find(|correction| {
-                correction.command.iter().all(|word| context.contains(word))
-                    && correction.paths.iter().any(|start| path.starts_with(start))
-            });
+            let correction = corrections
+                .clone()
+                .find(|correction| correction.paths.iter().any(|start| path.starts_with(start)));
             if let Some(correction) = correction {
                 corrected.insert(correction.wrong_result);
             } else {
@@ -238,6 +292,36 @@ fn shipped_scenarios_give_the_results_of_the_last_release() {
         }
     });
     assert!(count > 100 && totals.compared >= 2 * count, "too few scenarios have run");
+}
+
+#[test]
+fn corrected_scenarios_differ_from_the_last_release_only_as_listed() {
+    let Some(program) = released_path(PROGRAM_VAR) else { return };
+    let totals = compare_all(CORRECTED_SCENARIOS.to_vec(), |id, totals| {
+        Comparison::new(&program, "", totals).run(&format!("run {id} --output jsonl"));
+    });
+    assert_eq!(totals.corrected.values().sum::<u64>(), 2);
+}
+
+#[test]
+fn correction_of_chaos_excuses_only_what_faults_rule_out() {
+    let output = |code, warnings: &[&str], note: &str| {
+        let warnings: Vec<Json> = warnings.iter().map(|name| json!({ "name": name })).collect();
+        let row =
+            json!({"v": 1, "kind": "sweep", "coverage": {"warnings": warnings}, "notices": [{"code": note}]});
+        Output { command: String::new(), code, stdout: row.to_string(), stderr: String::new() }
+    };
+    let (unreachable, note) = ("unreachable-situations", "ruled-out-by-faults");
+    for (released, current, is_excused) in [
+        (output(5, &[unreachable], ""), output(0, &[], note), true),
+        (output(5, &[unreachable, "crash"], ""), output(5, &["crash"], note), true),
+        (output(5, &[unreachable], ""), output(0, &[], "another"), false),
+        (output(5, &[unreachable, "crash"], ""), output(0, &[], note), false),
+        (output(5, &[unreachable, "crash"], ""), output(0, &["crash"], note), false),
+        (output(5, &[], ""), output(0, &[], note), false),
+    ] {
+        assert_eq!(notes_what_faults_rule_out(&released, &current), is_excused, "{}", current.stdout);
+    }
 }
 
 #[test]
