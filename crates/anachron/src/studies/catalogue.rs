@@ -409,10 +409,6 @@ impl VariantResult<'_> {
             _ => None,
         })
     }
-
-    fn replay(&self, mismatch: &Mismatch) -> String {
-        self.source.replay_command(self.variant, mismatch.seed, mismatch.fingerprint)
-    }
 }
 
 fn status_of(failure: Option<Failure>) -> Status {

@@ -24,6 +24,7 @@ use super::account::{failure_in_result, subject};
 use crate::output::display_path;
 use crate::scenarios::{Error, check_extension};
 use crate::studies::{Evaluator, Event, Status};
+use difference::Change;
 pub(super) use difference::Difference;
 use matching::Matching;
 
@@ -189,7 +190,7 @@ impl Evaluator<'_> {
         let Matching { current, missing, unselected, unloaded } = Matching::new(baseline, results);
 
         let mut differences: Vec<Difference> =
-            missing.iter().map(|entry| Difference::of_missing_scenario(entry, &file)).collect();
+            missing.iter().map(|entry| Difference::new(Change::Missing, entry, None, &file)).collect();
         let mut notices = baseline.unresolved_conflicts(&unselected);
         for current in &current {
             differences.extend(current.differences());

@@ -16,7 +16,7 @@ use anachron_sim::PANIC_INVARIANT;
 use super::account::{at_field, located};
 use super::{STEPS_FIELD, VariantResult, describe_mismatch};
 use crate::runs::{self, CoverageWarning, Fingerprint};
-use crate::scenarios::strategy_warning;
+use crate::scenarios::{Source, strategy_warning};
 
 const SEEDS_HINT: &str = r#"to test more, set `expect.seeds` in the variant: `"expect": {"verdict": "linearizable", "seeds": {"from": 0, "to": 100}}`"#;
 
@@ -49,7 +49,7 @@ impl VariantResult<'_> {
         };
         let doubts = doubts.iter().filter(|doubt| !is_about_step(doubt));
         let warnings = doubts.map(|doubt| of_coverage(&verification.coverage, doubt, Level::Warning));
-        remarks.extend(warnings.map(|warning| self.general_remark(warning)));
+        remarks.extend(warnings.map(|warning| self.remark(warning, None, None)));
 
         let mut notes: Vec<Notice> =
             rare_faults.into_iter().map(|text| Notice::note("rare-fault", text)).collect();
@@ -63,13 +63,8 @@ impl VariantResult<'_> {
             let text = format!("the expected failure comes with a violation of {}", titles.join(", "));
             notes.push(Notice::note("unlisted-invariant", text).with_hint(self.listing_hint()));
         }
-        remarks.extend(notes.into_iter().map(|note| self.general_remark(note)));
+        remarks.extend(notes.into_iter().map(|note| self.remark(note, None, None)));
         remarks
-    }
-
-    /// Like [`remark`](Self::remark), for a notice about all runs of the variant that no expectation is the cause of.
-    fn general_remark(&self, notice: Notice) -> Remark {
-        self.remark(notice, None, None)
     }
 
     /// Completes a notice with its place in the file and, if it fails the variant, with its replay command.
@@ -95,20 +90,16 @@ impl VariantResult<'_> {
 
     /// Returns a failure for each line of a script whose statement does not hold, and a warning for each doubtful one.
     fn step_remarks(&self) -> Vec<Remark> {
-        let file = &self.source.file;
+        let Source { file, text, .. } = self.source;
         let remarks = self.verification.coverage.step_warnings().map(|step| {
-            let ScenarioError { line, column, .. } =
-                ScenarioError::in_steps(&self.source.text, step.line, String::new());
+            let ScenarioError { line, column, .. } = ScenarioError::in_steps(text, step.line, String::new());
             let mut notice = match step.difference {
                 Some(_) => Notice::failure(Failure::Violation, "unmet-statement", &step.text),
                 None => of_coverage(&self.verification.coverage, &step.describe(), Level::Warning),
             };
             notice.text = format!("{file}:{line}: {}", notice.text);
-            self.remark(
-                located(notice, file, line, column),
-                step.difference.as_ref().map(|_| STEPS_FIELD),
-                None,
-            )
+            let field = step.difference.is_some().then_some(STEPS_FIELD);
+            self.remark(located(notice, file, line, column), field, None)
         });
         remarks.collect()
     }

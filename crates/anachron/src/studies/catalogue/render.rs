@@ -136,7 +136,7 @@ impl Render for VariantResult<'_> {
         let unmet = verification.missed.iter().map(|unmet| {
             json!({
                 "field": unmet.field, "expected": unmet.expected, "found": unmet.found, "undecided": unmet.undecided,
-                "seed": unmet.seed, "replay": self.replay(unmet),
+                "seed": unmet.seed, "replay": self.source.replay_command(self.variant, unmet.seed, unmet.fingerprint),
             })
         });
         let differences = verification.coverage.step_warnings().filter_map(|step| {

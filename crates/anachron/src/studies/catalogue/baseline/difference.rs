@@ -22,21 +22,13 @@ pub(in crate::studies::catalogue) struct Difference {
 }
 
 #[derive(Clone, Copy)]
-enum Change {
+pub(super) enum Change {
     Missing,
     New,
     Edited,
 }
 
 impl Difference {
-    pub(super) fn of_missing_scenario(recorded: &Entry, baseline_file: &str) -> Self {
-        Self::new(Change::Missing, recorded, None, baseline_file)
-    }
-
-    pub(super) fn of_new_scenario(current: &Entry, file: &str) -> Self {
-        Self::new(Change::New, current, None, file)
-    }
-
     /// Returns the differences of a scenario that has run. `file` is its path.
     pub(super) fn between(recorded: &Entry, current: &Entry, file: &str) -> Vec<Self> {
         let mut differences = Vec::new();
@@ -61,7 +53,7 @@ impl Difference {
         differences
     }
 
-    fn new(change: Change, entry: &Entry, variant: Option<&str>, file: &str) -> Self {
+    pub(super) fn new(change: Change, entry: &Entry, variant: Option<&str>, file: &str) -> Self {
         Self {
             scenario: entry.origin.name().to_owned(),
             variant: variant.map(str::to_owned),

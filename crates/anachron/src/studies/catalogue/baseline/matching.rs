@@ -12,7 +12,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Baseline, Difference, Entry, Origin, describe, paths};
+use super::{Baseline, Change, Difference, Entry, Origin, describe, paths};
 use crate::scenarios::Source;
 use crate::studies::catalogue::CatalogueResults;
 
@@ -125,7 +125,7 @@ impl Current<'_> {
     pub(super) fn differences(&self) -> Vec<Difference> {
         let file = &self.source.file;
         if self.recorded.is_empty() {
-            return vec![Difference::of_new_scenario(&self.entry, file)];
+            return vec![Difference::new(Change::New, &self.entry, None, file)];
         }
         self.recorded.iter().flat_map(|recorded| Difference::between(recorded, &self.entry, file)).collect()
     }
