@@ -10,31 +10,24 @@
 
 use anachron_experiment::strategy::{StrategyEntry, built_in_strategies};
 
-use super::scripts::{LECTURE_SCRIPTS, OTHER_SCRIPTS};
+use super::scripts::{self, LECTURE_SCRIPTS, OTHER_SCRIPTS};
 use super::{BuiltIn, CATALOGUE, Error, INJECTED_BUGS, Source};
 
 /// The theme of the scripts that belong to the course.
 pub(crate) const LECTURE_THEME: &str = "The lecture's scripts, in its order";
 
-/// A table of built-in scenarios.
-struct Group {
-    files: &'static [BuiltIn],
-    are_scripts: bool,
-    /// The theme of all its scenarios, unless each has its own.
-    theme: Option<&'static str>,
-}
-
-/// The published experiments are left out. They measure figures, which `reproduce` checks.
-const GROUPS: [Group; 4] = [
-    Group { files: CATALOGUE, are_scripts: false, theme: None },
-    Group { files: LECTURE_SCRIPTS, are_scripts: true, theme: Some(LECTURE_THEME) },
-    Group { files: OTHER_SCRIPTS, are_scripts: true, theme: Some("Other scripts") },
-    Group { files: INJECTED_BUGS, are_scripts: false, theme: Some("Injected bugs") },
+/// The tables of scenarios, each with the theme of all its scenarios unless each has its own. The published experiments are
+/// left out. They measure figures, which `reproduce` checks.
+const GROUPS: [(&[BuiltIn], Option<&str>); 4] = [
+    (CATALOGUE, None),
+    (LECTURE_SCRIPTS, Some(LECTURE_THEME)),
+    (OTHER_SCRIPTS, Some("Other scripts")),
+    (INJECTED_BUGS, Some("Injected bugs")),
 ];
 
 /// Returns the IDs of the [built-in scenarios](built_in_sources), in order.
 pub fn built_in_ids() -> Vec<&'static str> {
-    GROUPS.iter().flat_map(|group| group.files).map(|file| file.id).collect()
+    GROUPS.iter().flat_map(|(files, _)| *files).map(|file| file.id).collect()
 }
 
 /// Returns every built-in scenario, each with a theme: the timed ones, the scripts, and those that expose an injected bug.
@@ -48,10 +41,11 @@ pub fn built_in_sources() -> Result<Vec<Source>, Error> {
 /// Like [`built_in_sources`], but looks up each variant's strategy in `strategies`.
 pub(crate) fn built_in_sources_with(strategies: &'static [StrategyEntry]) -> Result<Vec<Source>, Error> {
     let mut sources = Vec::new();
-    for Group { files, are_scripts, theme } in GROUPS {
+    for (files, theme) in GROUPS {
         for file in files {
             // Loading a script by name would prefer a file in the working directory.
-            let mut source = if are_scripts { Source::of_script(file)? } else { Source::load(file.id)? };
+            let is_script = scripts::all().any(|script| script == file);
+            let mut source = if is_script { Source::of_script(file)? } else { Source::load(file.id)? };
             source.strategies = strategies;
             source.resolve_strategy_names();
             if let Some(theme) = theme {

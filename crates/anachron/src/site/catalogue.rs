@@ -78,38 +78,22 @@ impl<'a> Catalogue<'a> {
                 cards.iter().map(|card| card.render(theme, "")).collect::<String>()
             ));
         }
+        let command = |other: &Source| {
+            format!("<li><code>anachron run {}</code>: {}</li>\n", other.scenario.id, escape(title(other)))
+        };
+        let others: String = self.others.iter().map(command).collect();
         let total: usize = self.themes.iter().map(|(_, cards)| cards.len()).sum();
         let body = format!(
             "<h1>{}</h1>\n<p class=\"intro\">Each scenario shows a failure and how to fix it, with a simulation that you can edit. \
              In the thumbnails, time runs from left to right. The <b class=\"got\">orange</b> operation is the one that goes wrong, \
              and the <b class=\"want\">blue</b> one is what it should have seen.</p>\n{SEARCH}\n\
-             <nav class=\"theme-links\" aria-label=\"Themes\"><ul>{}</ul></nav>\n{}",
+             <nav class=\"theme-links\" aria-label=\"Themes\"><ul>{}</ul></nav>\n{}\
+             <details><summary>Further built-in scenarios</summary><ul>\n{others}</ul></details>\n",
             count(total as u64, "failure scenario"),
             links.concat(),
-            sections.concat() + &self.other_sections()
+            sections.concat()
         );
         Content { title: "Scenarios".to_owned(), body }
-    }
-
-    /// Renders a collapsed list for each theme of the scenarios that have no card.
-    fn other_sections(&self) -> String {
-        let items = self.others.iter().map(|source| {
-            let item = format!(
-                "<li><code>anachron run {}</code>: {}</li>\n",
-                source.scenario.id,
-                escape(title(source))
-            );
-            (source.scenario.theme.as_deref().unwrap_or_default(), item)
-        });
-        let lists = group(items).into_iter().map(|(theme, items)| {
-            format!(
-                "<details><summary>{} ({})</summary><ul>\n{}</ul></details>\n",
-                escape(theme),
-                items.len(),
-                items.concat()
-            )
-        });
-        format!("<h2>Further built-in scenarios</h2>\n{}", lists.collect::<String>())
     }
 
     /// Renders the cards for the home page: every custom scenario, and the first scenario of each theme.

@@ -52,8 +52,8 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
         let grid = results.grid(&output.account());
         output.continue_after(target.write(|file| grid.write(file)))?;
     }
-    if let (Some(path), Some(baseline), Status::Pass) = (updated_path, &baseline, results.status()) {
-        let written = study::save(update, || baseline.updated(&results));
+    if let Some((path, text)) = updated_path.zip(results.updated_baseline()) {
+        let written = study::save(update, || text.to_owned());
         output.continue_after(written.inspect(|()| status(&format!("Wrote {}", display_path(path)))))?;
     }
     let exit = output.finish(Some(Ci { command: "catalogue", junit }))?;

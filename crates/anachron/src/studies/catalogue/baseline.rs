@@ -81,6 +81,8 @@ pub(super) struct Comparison {
     is_update: bool,
     /// Whether the catalogue passes apart from the differences. A failure must not become part of a baseline.
     can_update: bool,
+    /// The text of a baseline that records the results. It keeps the scenarios and variants that were not selected.
+    accepted: String,
 }
 
 impl Baseline {
@@ -125,15 +127,6 @@ impl Baseline {
         }
         let (entries, damage) = if is_new { (Vec::new(), None) } else { format::parse(&text) };
         Ok(Self { path: path.to_owned(), entries, is_update: true, damage })
-    }
-
-    /// Returns the text of a baseline that records `results`. It keeps the scenarios and variants that were not selected.
-    pub fn updated(&self, results: &CatalogueResults<'_>) -> String {
-        let Matching { current, unselected, .. } = Matching::new(self, results);
-        let mut entries: Vec<&Entry> =
-            current.iter().map(|current| &current.entry).chain(unselected).collect();
-        entries.sort_by(|first, second| first.origin.cmp(&second.origin));
-        format::write(&entries)
     }
 
     /// Returns a note for each scenario that keeps the entries of both sides of a merge. Only an update that runs the
@@ -220,12 +213,20 @@ impl Evaluator<'_> {
         for difference in &differences {
             self.emit(Event::Result(difference));
         }
+        let accepted = format::write(current.iter().map(|it| &it.entry).chain(unselected.clone()).collect());
         let (unselected, is_update) = (unselected.len(), baseline.is_update);
         results.comparison =
-            Some(Comparison { file, differences, unselected, unloaded, is_update, can_update });
+            Some(Comparison { file, differences, unselected, unloaded, is_update, can_update, accepted });
         for notice in notices {
             self.add_notice(&mut results.notices, notice);
         }
+    }
+}
+
+impl CatalogueResults<'_> {
+    /// Returns the new text of a baseline that was [read for an update](Baseline::read_for_update), if the catalogue has passed.
+    pub fn updated_baseline(&self) -> Option<&str> {
+        Some(&self.comparison.as_ref().filter(|it| it.is_update && it.can_update)?.accepted)
     }
 }
 

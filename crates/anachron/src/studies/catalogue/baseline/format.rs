@@ -21,19 +21,10 @@ const COMMENT: &str =
     "# `anachron catalogue --update-baseline` writes this file. Review its changes, and commit it.";
 const END: &str = "end";
 
-/// The versions of a file to which a line belongs. Outside a merge conflict, it belongs to both.
-#[derive(Clone, Copy, PartialEq)]
-enum Side {
-    Both,
-    Ours,
-    /// The common ancestor, which Git shows with `merge.conflictStyle=diff3`.
-    Base,
-    Theirs,
-}
-
-/// Git's markers, each with the side of the lines that follow it.
-const CONFLICT_MARKERS: [(&str, Side); 4] =
-    [("<<<<<<<", Side::Ours), ("|||||||", Side::Base), ("=======", Side::Theirs), (">>>>>>>", Side::Both)];
+/// Git's markers, each with whether the lines that follow it belong to our version of the file, and whether to theirs. With
+/// `merge.conflictStyle=diff3`, the second one starts the common ancestor.
+const CONFLICT_MARKERS: [(&str, bool, bool); 4] =
+    [("<<<<<<<", true, false), ("|||||||", false, false), ("=======", false, true), (">>>>>>>", true, true)];
 
 /// The reason why a text is not a valid baseline.
 #[derive(Debug, thiserror::Error)]
@@ -50,7 +41,8 @@ pub(super) enum Problem {
     Truncated,
 }
 
-pub(super) fn write(entries: &[&Entry]) -> String {
+pub(super) fn write(mut entries: Vec<&Entry>) -> String {
+    entries.sort_by(|first, second| first.origin.cmp(&second.origin));
     let mut lines = vec![format!("{HEADER}{VERSION}"), COMMENT.to_owned()];
     for entry in entries {
         lines.push(match &entry.origin {
@@ -77,15 +69,15 @@ pub(super) fn has_header(text: &str) -> bool {
 /// read as a file of its own, and the result has the entries of both.
 pub(super) fn parse(text: &str) -> (Vec<Entry>, Option<Problem>) {
     let (mut ours, mut theirs) = (Vec::new(), Vec::new());
-    let mut side = Side::Both;
+    let (mut is_ours, mut is_theirs) = (true, true);
     let mut conflict = None;
     for (number, line) in (1..).zip(text.lines().map(str::trim)) {
-        if let Some(&(_, next)) = CONFLICT_MARKERS.iter().find(|(marker, _)| line.starts_with(marker)) {
+        if let Some(&marker) = CONFLICT_MARKERS.iter().find(|(marker, ..)| line.starts_with(marker)) {
             conflict.get_or_insert(Problem::Conflict(number));
-            side = next;
+            (_, is_ours, is_theirs) = marker;
         } else if !line.is_empty() && !line.starts_with('#') {
-            ours.extend(matches!(side, Side::Both | Side::Ours).then_some((number, line)));
-            theirs.extend(matches!(side, Side::Both | Side::Theirs).then_some((number, line)));
+            ours.extend(is_ours.then_some((number, line)));
+            theirs.extend(is_theirs.then_some((number, line)));
         }
     }
 
