@@ -264,6 +264,13 @@ impl<'w> Client<'w> {
         self.held_locks.clear();
     }
 
+    /// Makes a client that takes the nodes in turn continue as if it had sent `turn` requests.
+    pub(crate) fn rotate_to(&mut self, turn: usize) {
+        if let Policy::RoundRobin { next, .. } = &mut self.selector.policy {
+            *next = turn;
+        }
+    }
+
     /// Sends all further requests to `node`.
     pub(crate) fn route_to(&mut self, node: NodeId) {
         self.selector.policy = Policy::Fixed(node);

@@ -12,6 +12,8 @@ pub(super) struct StreamPool {
     idle: Vec<ClientId>,
     /// Whether a stream is waiting to call the next operation.
     is_assigned: bool,
+    /// The number of arrivals that have been assigned.
+    turn: usize,
 }
 
 impl Simulation<'_> {
@@ -22,7 +24,7 @@ impl Simulation<'_> {
                 self.clients[stream.index()].pool = Some(self.pools.len());
             }
             idle.reverse();
-            self.pools.push(StreamPool { arrivals, idle, is_assigned: false });
+            self.pools.push(StreamPool { arrivals, idle, is_assigned: false, turn: 0 });
             self.assign_arrival(self.pools.len() - 1);
         }
         for index in 0..self.clients.len() {
@@ -55,6 +57,11 @@ impl Simulation<'_> {
             // The stream's previous operation may have ended just now.
             let call = arrival.max(self.now + VirtualDuration::nanos(1));
             self.clients[stream.index()].assign_call(call);
+            // If each stream rotated by itself, the order of the nodes would depend on how many streams a strategy keeps busy.
+            if self.settings.benchmark {
+                self.clients[stream.index()].rotate_to(pool.turn);
+                pool.turn += 1;
+            }
             self.schedule_wakeup(stream.index(), Some(call));
         }
     }

@@ -185,3 +185,40 @@ fn the_flag_needs_a_random_workload_of_its_own() {
         "no hint suggests a command that is refused"
     );
 }
+
+#[test]
+fn a_client_takes_the_nodes_in_turn_however_many_streams_it_uses() {
+    let dir = TestDir::new();
+    for flags in ["lamport --nodes 3", "abd --nodes 4 --latency 200ms", "lamport --nodes 5 --operations 900"]
+    {
+        let command =
+            format!("sweep --strategy {flags} --faults none --benchmark --clients 1 --seed-count 1");
+        let output = dir
+            .anachron(&format!("{command} --output jsonl"))
+            .arg("--define=first = count where node = n1")
+            .arg("--define=third = count where node = n3")
+            .run();
+        let row = output.json_objects().into_iter().find(|object| object["kind"] == "sweep").unwrap();
+        assert!((0.0..=1.0).contains(&(metric(&row, "first.mean") - metric(&row, "third.mean"))), "{row}");
+    }
+
+    // A read then misses the client's own last write, as it does with one stream.
+    let command = "sweep --strategy lamport --latency 200ms --faults none --benchmark --seed-count 10 --metric stale-reads";
+    let stale =
+        |flags: &str| metric(&records(&dir, &format!("{command} {flags}"), "sweep")[0], "stale-reads");
+    assert!((stale("") - stale("--set clients.c.streams=1")).abs() < 0.04);
+}
+
+#[test]
+fn the_names_of_the_clients_do_not_change_a_benchmark() {
+    let dir = TestDir::new();
+    let stale_reads = |names: [&str; 2]| {
+        let clients = names.map(|name| serde_json::json!({"name": name, "workload": {"operations": 9}}));
+        let scenario =
+            serde_json::json!({"engine": 4, "strategy": "lamport", "duration": "3s", "clients": clients});
+        dir.write("s.json", scenario.to_string());
+        let command = "sweep s.json --benchmark --latency 50ms --seed-count 3 --metric stale-reads";
+        records(&dir, command, "sweep")[0]["measures"].clone()
+    };
+    assert_eq!(stale_reads(["east", "west"]), stale_reads(["site.1", "site.2"]));
+}
