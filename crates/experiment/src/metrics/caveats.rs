@@ -9,7 +9,7 @@ use super::{MetricValue, Sums, built_in_metrics, clients, distortions, is_relate
 use crate::Experiment;
 
 /// Starts the key of a metric that was collected only as context for others. No requested name matches such a key.
-const CONTEXT: char = '#';
+pub(super) const CONTEXT: char = '#';
 
 /// Open-loop load gets a warning if more than one in this many operations are queued or do not succeed.
 const TOLERATED_ONE_IN: u128 = 20;
@@ -55,7 +55,7 @@ pub(super) fn context_for<'a>(
     wanted: &'a [String],
     follows_requests: bool,
 ) -> Vec<Context<'a>> {
-    let mut all = distortions::context_for(experiment, wanted);
+    let mut all = distortions::context_for(wanted);
     let mut add =
         |prefix, name, compute: Compute| all.push(Context { prefix, name, operation: None, compute });
     let wants_all = built_in_metrics().iter().all(|doc| wanted.iter().any(|name| name == doc.name));

@@ -16,19 +16,19 @@ use std::collections::BTreeMap;
 use anachron_sim::{NodeChoice, Workload};
 use anachron_vocabulary::{Operation, Outcome, VirtualDuration};
 
-use super::caveats::Context;
+use super::caveats::{CONTEXT, Context};
 use super::clients::OperationSet;
 use super::observed::MeasuredOperation;
 use super::scope::{split_prefix, split_window};
 use super::table::{Compute, LATENCY, proportion};
-use super::{MetricValue, Sums};
+use super::{MetricValue, Metrics, Sums};
 use crate::Experiment;
 use crate::strategy::description::Routing;
 
 /// The figure whose presence says that `--benchmark` would change the workload. It is a figure because a merge has only the sums.
 const HAS_REMEDY: &str = "has-remedy";
 
-/// The figure of the mean time between a response and the client's next request.
+/// The figure of the mean time between a response and the client's next request, in microseconds.
 const THINK_TIME: &str = "think-time";
 
 /// Two rows have another pace if one's think time exceeds the other's by this many percent.
@@ -146,12 +146,11 @@ const EFFECTS: [Effect; 9] = [
         figure: "late",
         code: "late-responses",
         affects: |name| split_window(name).is_none() && is_one_of(name, &["throughput"]),
-        share: late_successes,
+        share: late_operations,
         tolerated_percent: 5,
         describe: |percent, _| {
             format!(
-                "the throughput omits the {percent}% of responses that came after the measured time; a longer duration \
-                 reduces that share"
+                "the throughput omits the {percent}% of operations that were still pending at the end of the run"
             )
         },
         brief: "throughput omits late responses",
@@ -182,9 +181,11 @@ fn is_latency_of_successes(name: &str) -> bool {
     is_one_of(name, &[LATENCY]) && parts(name).nth(2).is_none_or(|outcome| outcome == "ok")
 }
 
-/// Returns whether a metric depends on how often the clients send requests. The time that something takes hardly does.
-fn depends_on_pace(name: &str) -> bool {
-    !is_one_of(name, &[LATENCY, "election", "leaderless", "idle-messages", "version-bytes"])
+/// Returns whether the results depend on how often the clients send requests. The time that something takes hardly does.
+/// Without a metric, the result is the rate of violations, which does.
+fn depends_on_pace(wanted: &[String]) -> bool {
+    let unaffected = [LATENCY, "election", "leaderless", "idle-messages", "version-bytes"];
+    wanted.is_empty() || !wanted.iter().all(|name| is_one_of(name, &unaffected))
 }
 
 /// Returns each effect that is part of a selected metric, as the figure that measures it.
@@ -203,18 +204,40 @@ fn selected_effects(wanted: &[String]) -> Vec<(&'static Effect, Context<'_>)> {
 }
 
 /// Returns the figures that a run must collect for [`Sums::distortions`].
-pub(super) fn context_for<'a>(experiment: &Experiment, wanted: &'a [String]) -> Vec<Context<'a>> {
-    let mut all: Vec<Context<'a>> =
-        selected_effects(wanted).into_iter().map(|(_, context)| context).collect();
-    if wanted.iter().any(|name| depends_on_pace(name)) {
-        all.push(Context::of_run(THINK_TIME, think_time));
+pub(super) fn context_for(wanted: &[String]) -> Vec<Context<'_>> {
+    selected_effects(wanted).into_iter().map(|(_, context)| context).collect()
+}
+
+/// Returns the figures that are the same in every run of a row. The pace is one only if the rows differ in it.
+pub(super) fn constants(row: &Experiment, has_other_paces: bool, wanted: &[String]) -> Metrics {
+    let own = think_time(row);
+    let compares_pace = has_other_paces && depends_on_pace(wanted);
+
+    let mut figures = Metrics::default();
+    if let Some(think_time) = own.filter(|_| compares_pace) {
+        figures.0.insert(format!("{CONTEXT}{THINK_TIME}"), MetricValue::Ratio { total: think_time, of: 1 });
     }
-    let is_generated =
-        experiment.world.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
-    if !all.is_empty() && is_generated && !experiment.measurement.settings.benchmark {
-        all.push(Context::of_run(HAS_REMEDY, |_| proportion(1, 1)));
+    if own.is_some()
+        && !row.measurement.settings.benchmark
+        && (compares_pace || !context_for(wanted).is_empty())
+    {
+        figures.0.insert(format!("{CONTEXT}{HAS_REMEDY}"), MetricValue::Share { hits: 1, of: 1 });
     }
-    all
+    figures
+}
+
+pub(super) fn have_other_paces(rows: &[&Experiment]) -> bool {
+    rows.windows(2).any(|pair| think_time(pair[0]) != think_time(pair[1]))
+}
+
+/// Returns the longest mean pause of a generated client, in microseconds.
+#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // the mean of a heavy tail saturates
+fn think_time(experiment: &Experiment) -> Option<u64> {
+    let pauses = experiment.world.clients.iter().filter_map(|client| match &client.workload {
+        Workload::Generated(workload) => Some((workload.think_time.mean() / 1e3) as u32),
+        Workload::Script(_) => None,
+    });
+    pauses.max().map(u64::from)
 }
 
 /// A compare-and-set or an acquire that is refused has its result, whereas a read or a write that fails has none.
@@ -230,9 +253,10 @@ fn unsuccessful(set: &OperationSet<'_>) -> Option<MetricValue> {
     proportion(set.count(has_no_result), set.operations.len() as u64)
 }
 
-fn late_successes(set: &OperationSet<'_>) -> Option<MetricValue> {
-    let late = set.count(|operation| operation.is_ok() && operation.end > set.period.end);
-    proportion(late, set.operations.iter().filter(|operation| operation.is_ok()).count() as u64)
+/// The share is the same whether or not another metric has followed the last requests to their end.
+fn late_operations(set: &OperationSet<'_>) -> Option<MetricValue> {
+    let late = set.count(|operation| operation.record.end.is_none() || operation.end > set.period.end);
+    proportion(late + set.unsent(), set.operations.len() as u64 + set.unsent())
 }
 
 fn early_failures(set: &OperationSet<'_>) -> Option<MetricValue> {
@@ -301,33 +325,17 @@ fn forwarding_share(set: &OperationSet<'_>) -> Option<MetricValue> {
     proportion(excess, successes.filter_map(|operation| operation.latency()).sum())
 }
 
-/// Returns the operations of each generated client that waits for a response before it continues.
-fn closed_loops<'a>(set: &OperationSet<'a>) -> Vec<Vec<&'a MeasuredOperation<'a>>> {
-    let clients = &set.run.experiment.world.clients;
-    let mut loops = vec![Vec::new(); clients.len()];
-    for &operation in set.operations.iter().filter(|operation| !operation.is_open_loop) {
-        let index = operation.record.client.index();
-        if clients.get(index).is_some_and(|client| matches!(client.workload, Workload::Generated(_))) {
-            loops[index].push(operation);
+/// Returns the share of the time until `end` that follows the last operation of a generated client without a rate.
+fn idle_share(set: &OperationSet<'_>, end: u64) -> Option<MetricValue> {
+    let mut finishes = BTreeMap::new();
+    for operation in set.operations.iter().filter(|operation| !operation.is_open_loop) {
+        let client = set.run.experiment.world.clients.get(operation.record.client.index());
+        if client.is_some_and(|client| matches!(client.workload, Workload::Generated(_))) {
+            finishes.insert(operation.record.client, operation.end);
         }
     }
-    loops
-}
-
-/// Returns the share of the time until `end` that follows a client's last operation.
-fn idle_share(set: &OperationSet<'_>, end: u64) -> Option<MetricValue> {
-    let finishes: Vec<u64> =
-        closed_loops(set).iter().filter_map(|operations| Some(operations.last()?.end)).collect();
-    let idle = finishes.iter().map(|&finish| end.saturating_sub(finish)).sum();
+    let idle = finishes.values().map(|&finish| end.saturating_sub(finish)).sum();
     proportion(idle, finishes.len() as u64 * end.saturating_sub(set.period.start))
-}
-
-fn think_time(set: &OperationSet<'_>) -> Option<MetricValue> {
-    let loops = closed_loops(set);
-    let pauses = loops.iter().flat_map(|operations| operations.windows(2));
-    let total = pauses.clone().map(|pair| pair[1].arrival.saturating_sub(pair[0].end)).sum();
-    let count = pauses.count() as u64;
-    (count > 0).then_some(MetricValue::Ratio { total, of: count })
 }
 
 impl Sums {
@@ -353,7 +361,7 @@ impl Sums {
         }
 
         if let Some((own, other)) = self.think_time().zip(reference.and_then(Self::think_time))
-            && wanted.iter().any(|name| depends_on_pace(name))
+            && depends_on_pace(wanted)
             && own.0.abs_diff(other.0) > own.0.min(other.0) / 100 * PACE_TOLERANCE_PERCENT
         {
             let text = format!(
@@ -372,11 +380,8 @@ impl Sums {
             .map(|(_, part, whole)| (part, whole))
     }
 
-    /// Returns the mean think time, rounded down to a tenth of a millisecond.
     fn think_time(&self) -> Option<VirtualDuration> {
-        const NANOSECONDS_PER_TENTH: u64 = 100_000;
-        let (total, pauses) = self.figure(THINK_TIME)?;
-        let mean = u64::try_from(total / pauses).ok()?;
-        Some(VirtualDuration(mean - mean % NANOSECONDS_PER_TENTH))
+        let (total, runs) = self.figure(THINK_TIME)?;
+        Some(VirtualDuration(u64::try_from(total / runs).ok()?.saturating_mul(1_000)))
     }
 }

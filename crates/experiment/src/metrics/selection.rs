@@ -11,7 +11,8 @@ use super::observed::{Observed, Requests};
 use super::scope::{Group, Scope, split_prefix};
 use super::table::{Compute, LATENCY};
 use super::{
-    MetricDoc, MetricValue, Metrics, caveats, continuation, custom, is_related, threshold, unshadowed_metrics,
+    MetricDoc, MetricValue, Metrics, caveats, continuation, custom, distortions, is_related, threshold,
+    unshadowed_metrics,
 };
 use crate::{Experiment, RunResult};
 
@@ -22,6 +23,8 @@ pub struct Selection {
     /// The indices of the custom metrics over events.
     over_events: Vec<usize>,
     needs_outcomes: bool,
+    /// The figures that are the same in every run.
+    constants: Metrics,
     /// The default `max_wait` of all the rows that are compared, in nanoseconds.
     shared_max_wait: Option<u64>,
     /// The same for groups, whose sparser requests must not raise the threshold of all clients together.
@@ -90,6 +93,7 @@ impl Selection {
     /// Selects the metrics that `wanted` names, and those that their caveats and plots need.
     pub fn with_context(experiment: &Experiment, wanted: &[String]) -> Self {
         let mut selection = Self::default().with(experiment, wanted);
+        selection.constants = distortions::constants(experiment, false, wanted);
         for context in caveats::context_for(experiment, wanted, selection.needs_outcomes) {
             if let Some(scope) = Scope::find(experiment, context.prefix) {
                 selection.add(
@@ -104,7 +108,11 @@ impl Selection {
 
     /// Like [`with_context`](Self::with_context), for rows that are compared and so must share their thresholds.
     pub fn for_rows(rows: &[&Experiment], wanted: &[String], interrupted: &AtomicBool) -> Vec<Self> {
-        let selections: Vec<Self> = rows.iter().map(|row| Self::with_context(row, wanted)).collect();
+        let has_other_paces = distortions::have_other_paces(rows);
+        let mut selections: Vec<Self> = rows.iter().map(|row| Self::with_context(row, wanted)).collect();
+        for (selection, row) in selections.iter_mut().zip(rows) {
+            selection.constants = distortions::constants(row, has_other_paces, wanted);
+        }
         let with_default = selections.iter().zip(rows).filter(|(_, row)| row.measurement.max_wait.is_none());
         let [shared_max_wait, shared_group_max_wait] = [false, true].map(|is_group| {
             with_default
@@ -157,7 +165,7 @@ impl Selection {
         details: Option<TraceDetails>,
         interrupted: &AtomicBool,
     ) -> Metrics {
-        let mut metrics = Metrics::default();
+        let mut metrics = self.constants.clone();
         if self.groups.is_empty() && self.over_events.is_empty() {
             return metrics;
         }

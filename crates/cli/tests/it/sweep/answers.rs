@@ -35,6 +35,11 @@ fn a_note_depends_on_the_runs_and_on_the_selected_metric() {
         ("--strategy raft --metric stale-reads", &[]),
         ("--strategy lamport --latency 10ms,200ms --metric stale-reads --benchmark", &[]),
         ("--strategy lamport --latency 10ms,200ms --metric stale-reads", &["different-pace"]),
+        ("--strategy lamport --latency 10ms,200ms", &["different-pace"]),
+        ("--strategy lamport --latency 10ms,200ms --metric anomalies", &["different-pace"]),
+        ("--strategy lamport --latency 10ms,200ms --metric latency.write.ok.mean", &[]),
+        ("--strategy lamport --latency 10ms,200ms --benchmark", &[]),
+        ("--strategy lamport --loss 0,10%", &[]),
         ("--strategy lamport --vary cluster.network.latency=10ms,20ms --metric stale-reads", &[]),
         ("--strategy lamport --nodes 3,5 --metric stale-reads", &[]),
         ("--strategy lamport --duration 4s --metric every-1s:throughput", &["idle-clients"]),
@@ -139,14 +144,12 @@ fn a_plot_names_the_rows_whose_fault_had_no_effect() {
 
 #[test]
 fn a_throughput_says_when_it_omits_late_responses() {
-    let has_note = |latency: &str| {
+    let note = |latency: &str, metrics: &str| {
         let flags = format!("--strategy abd --benchmark --faults none --latency {latency} --seed-count 2");
-        TestDir::new()
-            .anachron(&format!("sweep {flags} --metric throughput,completed"))
-            .run()
-            .stdout
-            .contains("throughput omits")
+        let row = summaries(&format!("sweep {flags} --metric {metrics}")).remove(0);
+        row["notices"].as_array().unwrap().iter().find(|notice| notice["code"] == "late-responses").cloned()
     };
-    assert!(has_note("1s"));
-    assert!(!has_note("1ms"));
+    assert!(note("1s", "throughput").is_some());
+    assert_eq!(note("1s", "throughput"), note("1s", "throughput,completed"));
+    assert_eq!(note("1ms", "throughput"), None);
 }
