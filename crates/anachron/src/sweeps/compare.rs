@@ -56,12 +56,10 @@ impl Comparison {
     ];
 
     /// The meaning of the mark in a [`marked_name`](Self::marked_name).
-    #[doc(hidden)]
-    pub const MARK_LEGEND: &str = "a mode that is marked with * has not exercised the whole scenario, so its figures may not be comparable";
+    pub(super) const MARK_LEGEND: &str = "a mode that is marked with * has not exercised the whole scenario, so its figures may not be comparable";
 
     /// Returns the name of a row's mode, with a mark if it has a warning.
-    #[doc(hidden)]
-    pub fn marked_name(row: Row<'_>) -> String {
+    pub(super) fn marked_name(row: Row<'_>) -> String {
         row.variant().to_owned() + if row.coverage().warnings().is_empty() { "" } else { "*" }
     }
 

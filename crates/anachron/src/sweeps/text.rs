@@ -1,5 +1,6 @@
 //! Describes the results of a sweep or a campaign for people.
 
+mod comparison;
 mod counts;
 mod coverage;
 mod headline;
@@ -13,14 +14,14 @@ use anachron_report::text::paragraph;
 
 use super::Results;
 pub use super::records::summary_json;
+pub use comparison::comparison;
 pub use coverage::exercised;
 pub(super) use headline::summary;
 pub use headline::{injected_bugs, verdict};
-pub use metrics::{Table, metrics_table, value};
+pub use metrics::{Table, metrics_table};
 pub(crate) use remarks::describe_anomaly;
 pub use remarks::{describe_group, notes};
-pub use tables::dash;
-pub(super) use tables::{failed, name_rows};
+pub(super) use tables::{dash, failed, name_rows};
 
 /// What [`totals`] prints, and how.
 #[derive(Clone, Copy, Default)]

@@ -1,11 +1,9 @@
 //! `anachron compare`: compares the cost of strategies under the same operations and faults.
 
 use anachron::scenarios::Source;
-use anachron::sweeps::{Comparison, Error, ImageFile, Results, text};
+use anachron::sweeps::{Comparison, Error, ImageFile, text};
+use anachron_report::jsonl;
 use anachron_report::notice::Notice;
-use anachron_report::number::thousands;
-use anachron_report::text::{paragraph, split_table};
-use anachron_report::{Style, jsonl};
 use serde_json::json;
 
 use super::sweep;
@@ -14,20 +12,6 @@ use crate::exit::{CliError, Exit};
 use crate::interrupt::exit_on_signal;
 use crate::output::Output;
 use crate::program::{self, Loaded, Placement, Request};
-
-/// The headings of the table, each with its meaning unless that is obvious.
-const COLUMNS: [(&str, &str); 10] = [
-    ("mode", ""),
-    ("guarantee", ""),
-    ("read", ""),
-    ("write", ""),
-    ("msgs/op", ""),
-    ("success", ""),
-    ("minority", "success rate on the minority side of a partition"),
-    ("stale", "stale reads"),
-    ("violations", "runs that are not linearizable"),
-    ("other failures", "runs with an invariant or liveness failure, or without successful operations"),
-];
 
 pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, CliError> {
     sweep::set_detail(args.verbose, args.tables.full_tables, output);
@@ -51,7 +35,7 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
     for (change, modes) in &comparison.overrides {
         output.json_line(|| jsonl::line("override", json!({ "variants": modes, "text": change })))?;
     }
-    output.text(&render(&comparison, &results, output.layout, output.style))?;
+    output.text(&text::comparison(&comparison, &results, output.layout, output.style))?;
     output.print_notices()?;
     if !results.is_complete() {
         return Ok(Exit::Interrupted);
@@ -90,50 +74,4 @@ fn load(args: &CompareArgs, output: &Output) -> Result<(Source, Vec<String>), Cl
     let source = source.with_flags(&flags, &args.set)?;
     output.notify_all(anachron::programs::Program::clock_notes(&source));
     Ok((source, modes))
-}
-
-/// Returns the headings, and a line for each mode.
-fn cells(comparison: &Comparison, results: &Results, layout: text::Layout, dash: &str) -> Vec<Vec<String>> {
-    let mut lines = vec![COLUMNS.map(|(heading, _)| heading.to_owned()).to_vec()];
-    for (mode, row) in comparison.modes.iter().zip(results.rows()) {
-        let statistics = row.statistics();
-        let mut line = vec![Comparison::marked_name(row), mode.promise.label().to_owned()];
-        for name in Comparison::METRICS {
-            let found = statistics.iter().find(|statistic| statistic.name == name);
-            line.push(found.map_or(dash.to_owned(), |statistic| text::value(statistic, layout)));
-        }
-        line.extend([row.summary().violations, row.failed()].map(thousands));
-        lines.push(line);
-    }
-    lines
-}
-
-fn render(comparison: &Comparison, results: &Results, layout: text::Layout, style: Style) -> String {
-    let dash = sweep::dash(style);
-    let mut lines = cells(comparison, results, layout, dash);
-    let mut legend = Vec::new();
-    for (column, (heading, meaning)) in COLUMNS.into_iter().enumerate().rev() {
-        // A count of zero or a missing value says nothing, whereas a measured zero has a unit. No headline counts the violations.
-        if !layout.is_full
-            && heading != "violations"
-            && lines[1..].iter().all(|line| ["0", dash].contains(&&*line[column]))
-        {
-            for line in &mut lines {
-                line.remove(column);
-            }
-        } else if !meaning.is_empty() {
-            legend.insert(0, format!("; {heading}: {meaning}"));
-        }
-    }
-
-    if !results.is_fully_exercised() {
-        legend.push(format!("; {}", Comparison::MARK_LEGEND));
-    }
-
-    // A table that is too wide continues below, unless it must keep the form that artefacts have.
-    let columns = lines[0].len();
-    let keys = if layout.is_full { columns } else { 1 };
-    let table = split_table(&lines, keys, std::slice::from_ref(&(keys..columns)), style);
-    let legend = format!("(read, write: median latency{})", legend.concat());
-    table + &paragraph("", &legend, style) + &text::notes(results, style)
 }

@@ -22,7 +22,7 @@ use crate::output::Output;
 use crate::output_target::{OutputTarget, display_path};
 use crate::progress::Progress;
 use crate::{source, study};
-pub(super) use anachron::sweeps::text::{dash, exercised};
+pub(super) use anachron::sweeps::text::exercised;
 pub(super) use render::{print_causes, print_results, print_summaries};
 use report::Requested;
 use search::{Examples, Search, Target, View};

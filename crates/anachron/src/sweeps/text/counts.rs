@@ -18,6 +18,7 @@ use super::tables::{dash, decided_runs, failed, format_table, key_columns};
 use crate::sweeps::{Results, Row};
 
 /// A column with a cell for each row of the sweep.
+#[derive(Clone)]
 pub(super) struct Column {
     pub heading: &'static str,
     pub cells: Vec<String>,
@@ -28,17 +29,21 @@ pub(super) struct Column {
 }
 
 impl Column {
-    fn of_text(results: &Results, heading: &'static str, cell: impl Fn(Row<'_>) -> String) -> Self {
+    pub(super) fn of_text(
+        results: &Results,
+        heading: &'static str,
+        cell: impl Fn(Row<'_>) -> String,
+    ) -> Self {
         Self { heading, cells: results.rows().map(cell).collect(), meaning: "", is_unusual: false }
     }
 
     /// Creates a column that counts the runs with some problem.
-    fn of_runs<'a>(results: &'a Results, heading: &'static str, runs: fn(Row<'a>) -> u64) -> Self {
+    pub(super) fn of_runs<'a>(results: &'a Results, heading: &'static str, runs: fn(Row<'a>) -> u64) -> Self {
         let cells = results.rows().map(|row| thousands(runs(row))).collect();
         Self { heading, cells, meaning: "", is_unusual: results.rows().any(|row| runs(row) > 0) }
     }
 
-    fn meaning(self, meaning: &'static str) -> Self {
+    pub(super) fn meaning(self, meaning: &'static str) -> Self {
         Self { meaning, ..self }
     }
 }
@@ -126,7 +131,7 @@ fn guarantee_result(row: Row<'_>) -> String {
 }
 
 /// Appends the columns to the lines of a table.
-pub(super) fn append(cells: &mut [Vec<String>], columns: &[&Column]) {
+pub(super) fn append(cells: &mut [Vec<String>], columns: &[Column]) {
     for column in columns {
         cells[0].push(column.heading.to_owned());
         cells[1..].iter_mut().zip(&column.cells).for_each(|(line, cell)| line.push(cell.clone()));
@@ -141,13 +146,13 @@ pub(super) fn legend(columns: &[Column]) -> Vec<String> {
 
 /// Returns the table with its legend.
 pub(super) fn table(results: &Results, columns: &[Column], layout: Layout, style: Style) -> String {
-    let format = |columns: &[&Column]| {
+    let format = |columns: &[Column]| {
         let mut cells = key_columns(results, if results.shows_modes { "mode" } else { "variant" }, layout);
         let keys = cells[0].len();
         append(&mut cells, columns);
         format_table(&cells, keys, layout, style)
     };
-    let mut shown: Vec<&Column> = columns.iter().collect();
+    let mut shown = columns.to_vec();
     let mut text = format(&shown);
 
     // The headings may take two lines. Any more mean that the table is too wide, so it does without its columns of zeros.

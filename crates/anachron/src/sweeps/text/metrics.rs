@@ -87,15 +87,6 @@ pub(super) fn metrics_text(
     text + &paragraphs(&notes, style)
 }
 
-/// Formats a statistic without its interval, with the digits that the interval supports.
-pub fn value(statistic: &Statistic, layout: Layout) -> String {
-    if layout.is_full {
-        return metrics::format(statistic.unit, statistic.estimate.without_interval(), "");
-    }
-    let [value, _] = metrics::format_rounded(statistic.unit, statistic.estimate, "");
-    value
-}
-
 fn value_with_interval(unit: Unit, estimate: Estimate, layout: Layout, style: Style) -> String {
     if layout.is_full {
         return metrics::format(unit, estimate, dash(style));
@@ -225,7 +216,7 @@ fn wide_table(
         groups.push(start..cells[0].len());
     }
     let start = cells[0].len();
-    counts::append(&mut cells, &Vec::from_iter(counts));
+    counts::append(&mut cells, counts);
     groups.push(start..cells[0].len());
     split_table(&cells, keys, &groups, style)
 }

@@ -64,7 +64,7 @@ pub(in crate::sweeps) fn name_rows(results: &Results, rows: &[Row<'_>]) -> Strin
     names.join(", ")
 }
 
-pub fn dash(style: Style) -> &'static str {
+pub(in crate::sweeps) fn dash(style: Style) -> &'static str {
     if style.ascii { "-" } else { "–" }
 }
 
