@@ -23,7 +23,7 @@ use crate::metrics::observed::{Setup, workload_end};
 use crate::metrics::{self, CustomMetric, TraceMetrics};
 use crate::run_failure::{declares_silence, response_stats, silent_since, unexpected_failures};
 use crate::strategy::{
-    Benchmark, OptionError, Strategy, StrategyEntry, Survives, bind, bind_settings, built_in_strategies,
+    OptionError, Strategy, StrategyEntry, Survives, benchmark, bind, bind_settings, built_in_strategies,
     configure, did_you_mean, names,
 };
 use crate::watch::{InvariantMonitor, InvariantViolation, invariant_title};
@@ -258,9 +258,7 @@ impl Experiment {
         if settings.benchmark {
             let problem = "`simulation.benchmark` needs the modes of a strategy that is in a table";
             let entry = entry.ok_or_else(|| ExperimentError::World(problem.to_owned()))?;
-            let benchmark = Benchmark::new(&entry, declared, scenario, variant);
-            benchmark.adapt_clients(&mut environment.clients);
-            benchmark.adapt_settings(&mut settings);
+            benchmark::adapt(&entry, declared, (scenario, variant), &mut settings, &mut environment.clients);
             strategy =
                 bind_settings(strategy, scenario, settings.clone()).map_err(ExperimentError::Strategy)?;
         }

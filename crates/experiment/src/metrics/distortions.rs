@@ -13,7 +13,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_sim::{NodeChoice, Workload};
+use anachron_sim::{ClientPlan, NodeChoice, Workload};
 use anachron_vocabulary::{Operation, Outcome, VirtualDuration};
 
 use super::caveats::{CONTEXT, Context};
@@ -48,123 +48,93 @@ pub struct Distortion {
     pub hint: &'static str,
 }
 
+/// A cause of distortions: its [`code`](Distortion::code), and its [`brief`](Distortion::brief) description.
+struct Cause(&'static str, &'static str);
+
+const ELECTION: Cause = Cause("first-election", "the first election is included");
+const IDLE: Cause = Cause("idle-clients", "clients finish early");
+
 /// An effect that is measured as a share.
 struct Effect {
     /// The name of the figure in a sweep file.
     figure: &'static str,
-    code: &'static str,
+    cause: Cause,
     /// Returns whether the effect is part of a selected metric.
     affects: fn(&str) -> bool,
     share: Compute,
-    /// The share up to which the effect is negligible.
-    tolerated_percent: u128,
-    /// Describes a share in percent, and the operations that it is about.
-    describe: fn(u128, &str) -> String,
-    brief: &'static str,
+    /// The description, in which `SHARE` stands for the percentage, and `OPERATIONS` for what it is a share of.
+    text: &'static str,
 }
+
+/// The share up to which an effect is negligible, in percent.
+const TOLERATED_PERCENT: u128 = 5;
+
+/// The figures of success rates and of availability. These are compared close to 100%, where one point is a real difference.
+const SENSITIVE_FIGURES: [&str; 2] = ["early-failures", "early-time"];
 
 const EFFECTS: [Effect; 9] = [
     Effect {
         figure: "omitted",
-        code: "omitted-operations",
+        cause: Cause("omitted-operations", "latencies omit unsuccessful operations"),
         affects: is_latency_of_successes,
-        share: unsuccessful,
-        tolerated_percent: 5,
-        describe: |percent, operations| {
-            format!("the latency omits the {percent}% of {operations} that did not succeed")
-        },
-        brief: "latencies omit unsuccessful operations",
+        share: |set| proportion(set.count(has_no_result), set.operations.len() as u64),
+        text: "the latency omits the SHARE of OPERATIONS that did not succeed",
     },
     Effect {
         figure: "redirected",
-        code: "redirects",
+        cause: Cause("redirects", "latencies include redirects"),
         affects: is_latency_of_successes,
-        share: |set| share_of_latency(set, time_in_redirects),
-        tolerated_percent: 5,
-        describe: |percent, operations| {
-            format!("redirects account for {percent}% of the latency of {operations}")
-        },
-        brief: "latencies include redirects",
+        share: |set| share_of_latency(set, time_in_redirects(set)),
+        text: "redirects account for SHARE of the latency of OPERATIONS",
     },
     Effect {
         figure: "forwarded",
-        code: "forwarding",
+        cause: Cause("forwarding", "latencies include forwarding"),
         affects: is_latency_of_successes,
         share: forwarding_share,
-        tolerated_percent: 5,
-        describe: |percent, operations| {
-            format!("forwarding between nodes accounts for {percent}% of the latency of {operations}")
-        },
-        brief: "latencies include forwarding",
+        text: "forwarding between nodes accounts for SHARE of the latency of OPERATIONS",
     },
     Effect {
         figure: "early-wait",
-        code: "first-election",
+        cause: ELECTION,
         affects: is_latency_of_successes,
-        share: |set| share_of_latency(set, time_before_first_leader),
-        tolerated_percent: 5,
-        describe: |percent, operations| {
-            format!("the first election accounts for {percent}% of the latency of {operations}")
-        },
-        brief: "the first election is included",
+        share: |set| share_of_latency(set, time_before_first_leader(set)),
+        text: "the first election accounts for SHARE of the latency of OPERATIONS",
     },
-    // Success rates and availability are compared close to 100%, where one point is a real difference.
     Effect {
         figure: "early-failures",
-        code: "first-election",
+        cause: ELECTION,
         affects: |name| is_one_of(name, &["completed"]),
         share: early_failures,
-        tolerated_percent: 1,
-        describe: |percent, operations| {
-            format!("{percent}% of {operations} failed during the first election")
-        },
-        brief: "the first election is included",
+        text: "SHARE of OPERATIONS failed during the first election",
     },
     Effect {
         figure: "early-time",
-        code: "first-election",
+        cause: ELECTION,
         affects: |name| is_one_of(name, &["available", "outage", "throughput"]),
         share: |set| proportion(set.overlap(&(0..first_leader_at(set))), set.overlap(&set.period)),
-        tolerated_percent: 1,
-        describe: |percent, _| format!("the first election takes {percent}% of the measured time"),
-        brief: "the first election is included",
+        text: "the first election takes SHARE of the measured time",
     },
     Effect {
         figure: "idle-in-period",
-        code: "idle-clients",
+        cause: IDLE,
         affects: |name| split_window(name).is_none() && is_one_of(name, &["throughput"]),
         share: |set| idle_share(set, set.period.end),
-        tolerated_percent: 5,
-        describe: |percent, _| {
-            format!(
-                "clients that have finished their operations are idle for {percent}% of the measured time"
-            )
-        },
-        brief: "clients finish early",
+        text: "clients that have finished their operations are idle for SHARE of the measured time",
     },
     Effect {
         figure: "late",
-        code: "late-responses",
+        cause: Cause("late-responses", "throughput omits late responses"),
         affects: |name| split_window(name).is_none() && is_one_of(name, &["throughput"]),
         share: late_operations,
-        tolerated_percent: 5,
-        describe: |percent, _| {
-            format!(
-                "the throughput omits the {percent}% of operations that were still pending at the end of the run"
-            )
-        },
-        brief: "throughput omits late responses",
+        text: "the throughput omits the SHARE of OPERATIONS that were still pending at the end of the run",
     },
     Effect {
         figure: "idle-in-run",
-        code: "idle-clients",
+        cause: IDLE,
         affects: |name| split_window(name).is_some(),
         share: |set| idle_share(set, set.run.experiment.world.duration.0),
-        tolerated_percent: 5,
-        describe: |percent, _| {
-            format!("clients that have finished their operations are idle for the last {percent}% of the run")
-        },
-        brief: "clients finish early",
+        text: "clients that have finished their operations are idle for the last SHARE of the run",
     },
 ];
 
@@ -249,10 +219,6 @@ fn has_no_result(operation: &MeasuredOperation<'_>) -> bool {
     }
 }
 
-fn unsuccessful(set: &OperationSet<'_>) -> Option<MetricValue> {
-    proportion(set.count(has_no_result), set.operations.len() as u64)
-}
-
 /// The share is the same whether or not another metric has followed the last requests to their end.
 fn late_operations(set: &OperationSet<'_>) -> Option<MetricValue> {
     let late = set.count(|operation| operation.record.end.is_none() || operation.end > set.period.end);
@@ -270,44 +236,47 @@ fn first_leader_at(set: &OperationSet<'_>) -> u64 {
     set.run.details().first_leader_at.map_or(0, |time| time.0)
 }
 
-/// Returns the share of the successful operations' total latency that `part` accounts for.
-fn share_of_latency(
-    set: &OperationSet<'_>,
-    part: fn(&OperationSet<'_>, &MeasuredOperation<'_>) -> u64,
-) -> Option<MetricValue> {
-    let successes = set.operations.iter().filter(|operation| operation.is_ok());
-    let total = successes.clone().filter_map(|operation| operation.latency()).sum();
-    proportion(successes.map(|operation| part(set, operation)).sum::<u64>().min(total), total)
+/// Returns the share of the successful operations' total latency that `time` accounts for.
+fn share_of_latency(set: &OperationSet<'_>, time: u64) -> Option<MetricValue> {
+    let total = successes(set).filter_map(MeasuredOperation::latency).sum();
+    proportion(time.min(total), total)
 }
 
-fn time_before_first_leader(set: &OperationSet<'_>, operation: &MeasuredOperation<'_>) -> u64 {
-    first_leader_at(set).min(operation.end).saturating_sub(operation.arrival)
+fn successes<'a>(set: &OperationSet<'a>) -> impl Iterator<Item = &'a MeasuredOperation<'a>> {
+    set.operations.iter().copied().filter(|operation| operation.is_ok())
+}
+
+fn client_of<'a>(set: &OperationSet<'a>, operation: &MeasuredOperation<'_>) -> Option<&'a ClientPlan> {
+    set.run.experiment.world.clients.get(operation.record.client.index())
+}
+
+fn time_before_first_leader(set: &OperationSet<'_>) -> u64 {
+    let elected = first_leader_at(set);
+    successes(set).map(|operation| elected.min(operation.end).saturating_sub(operation.arrival)).sum()
 }
 
 /// A client that moves to another node before its timeout has been turned away.
-fn time_in_redirects(set: &OperationSet<'_>, operation: &MeasuredOperation<'_>) -> u64 {
-    let Some(client) = set.run.experiment.world.clients.get(operation.record.client.index()) else {
-        return 0;
-    };
-    let moves = set.run.attempts(operation).windows(2).filter(|pair| pair[0].node != pair[1].node);
-    moves.map(|pair| pair[1].sent.0 - pair[0].sent.0).filter(|&wait| wait < client.timeout.0).sum()
+fn time_in_redirects(set: &OperationSet<'_>) -> u64 {
+    let waits = successes(set).flat_map(|operation| {
+        let timeout = client_of(set, operation).map_or(0, |client| client.timeout.0);
+        let moves = set.run.attempts(operation).windows(2).filter(|pair| pair[0].node != pair[1].node);
+        moves.map(|pair| pair[1].sent.0 - pair[0].sent.0).filter(move |&wait| wait < timeout)
+    });
+    waits.sum()
 }
 
 /// Returns the share of the latency that clients which visit every node owe to nodes that pass a request on to a leader.
 ///
 /// The history does not show that, but even the fastest response of such a node is slower than the fastest of all.
 fn forwarding_share(set: &OperationSet<'_>) -> Option<MetricValue> {
-    let experiment = set.run.experiment;
-    if experiment.entry?.routing() != Routing::Leader {
+    if set.run.experiment.entry?.routing() != Routing::Leader {
         return None;
     }
 
     // For each kind of operation and each node, the number of its responses and the time of the fastest.
     let mut served: BTreeMap<_, BTreeMap<_, (u64, u64)>> = BTreeMap::new();
-    let successes = set.operations.iter().filter(|operation| operation.is_ok());
-    for operation in successes.clone() {
-        let client = experiment.world.clients.get(operation.record.client.index());
-        if client.is_some_and(|client| matches!(client.choice, NodeChoice::RoundRobin(_)))
+    for operation in successes(set) {
+        if client_of(set, operation).is_some_and(|client| matches!(client.choice, NodeChoice::RoundRobin(_)))
             && let Some(attempt) = set.run.attempts(operation).last()
         {
             let by_node = served.entry(operation.record.operation.name()).or_default();
@@ -322,15 +291,14 @@ fn forwarding_share(set: &OperationSet<'_>) -> Option<MetricValue> {
         let best = by_node.values().map(|&(_, fastest)| fastest).min()?;
         excess += by_node.values().map(|(count, fastest)| count * (fastest - best)).sum::<u64>();
     }
-    proportion(excess, successes.filter_map(|operation| operation.latency()).sum())
+    share_of_latency(set, excess)
 }
 
 /// Returns the share of the time until `end` that follows the last operation of a generated client without a rate.
 fn idle_share(set: &OperationSet<'_>, end: u64) -> Option<MetricValue> {
     let mut finishes = BTreeMap::new();
     for operation in set.operations.iter().filter(|operation| !operation.is_open_loop) {
-        let client = set.run.experiment.world.clients.get(operation.record.client.index());
-        if client.is_some_and(|client| matches!(client.workload, Workload::Generated(_))) {
+        if client_of(set, operation).is_some_and(|client| matches!(client.workload, Workload::Generated(_))) {
             finishes.insert(operation.record.client, operation.end);
         }
     }
@@ -351,12 +319,14 @@ impl Sums {
         let mut found = Vec::new();
         for (effect, context) in selected_effects(wanted) {
             let Some((part, whole)) = self.figure(&context.name()) else { continue };
-            if part.saturating_mul(100) > whole.saturating_mul(effect.tolerated_percent) {
+            let tolerated = if SENSITIVE_FIGURES.contains(&effect.figure) { 1 } else { TOLERATED_PERCENT };
+            if part.saturating_mul(100) > whole.saturating_mul(tolerated) {
                 let percent = part.saturating_mul(100).saturating_add(whole / 2) / whole;
                 let operations =
                     context.operation.map_or("operations".to_owned(), |name| format!("`{name}` operations"));
-                let text = (effect.describe)(percent, &operations);
-                found.push(Distortion { code: effect.code, text, brief: effect.brief, hint });
+                let text =
+                    effect.text.replace("SHARE", &format!("{percent}%")).replace("OPERATIONS", &operations);
+                found.push(Distortion { code: effect.cause.0, text, brief: effect.cause.1, hint });
             }
         }
 

@@ -16,87 +16,60 @@ use anachron_vocabulary::NodeId;
 
 use super::description::Routing;
 use super::mode::{Cluster, NodePosition, Retries};
-use super::{Declared, Mode, Purpose, StrategyEntry};
+use super::{Declared, Purpose, StrategyEntry};
 
-/// What a benchmark needs to know about a variant.
-pub(crate) struct Benchmark<'a> {
-    scenario: &'a Scenario,
-    mode: Mode,
-    routing: Routing,
-    is_described: bool,
-    /// The node that should lead at time zero.
-    leader: NodeId,
-}
+/// Adapts the settings and the clients of a variant to its strategy.
+pub(crate) fn adapt(
+    entry: &StrategyEntry,
+    declared: Declared,
+    (scenario, variant): (&Scenario, &Variant),
+    settings: &mut SimulationSettings,
+    clients: &mut [ClientPlan],
+) {
+    let mode = entry.mode_of(declared, scenario, variant);
+    let nodes: Vec<NodeId> = scenario.node_ids().collect();
+    let named = declared.value_for(Purpose::InitialLeader, &variant.strategy);
+    let leader =
+        named.and_then(|name| scenario.cluster.nodes.iter().position(|node| name == node)).unwrap_or(0);
+    let redirects = entry.routing() == Routing::Leader;
 
-impl<'a> Benchmark<'a> {
-    pub(crate) fn new(
-        entry: &StrategyEntry,
-        declared: Declared,
-        scenario: &'a Scenario,
-        variant: &Variant,
-    ) -> Self {
-        let named = declared.value_for(Purpose::InitialLeader, &variant.strategy);
-        let leader = named.and_then(|name| scenario.cluster.nodes.iter().position(|node| name == node));
-        Self {
-            scenario,
-            mode: entry.mode_of(declared, scenario, variant),
-            routing: entry.routing(),
-            is_described: declared.protocol.is_some(),
-            leader: NodeId::from_index(leader.unwrap_or(0)),
-        }
-    }
-
-    /// Lets the nodes elect their leader before time zero, and says where reads start.
-    pub(crate) fn adapt_settings(&self, settings: &mut SimulationSettings) {
-        if self.routing != Routing::Leader {
-            return;
-        }
+    if redirects {
         // A warm-up has three stages, each of which may need as long as an election after a fault.
-        let limit = self.scenario.afterwards.settle.saturating_mul(3);
-        let leader = (self.mode.cluster == Cluster::Alike).then_some(self.leader);
-        settings.warm_up = Some(WarmUp { limit, leader });
-
-        let nodes = self.scenario.cluster.nodes.len();
-        settings.first_read_node = match self.mode.asks.read {
+        let limit = scenario.afterwards.settle.saturating_mul(3);
+        let leader_id = (mode.cluster == Cluster::Alike).then_some(nodes[leader]);
+        settings.warm_up = Some(WarmUp { limit, leader: leader_id });
+        settings.first_read_node = match mode.asks.read {
             NodePosition::First => None,
-            NodePosition::Second => Some(NodeId::from_index((self.leader.index() + 1) % nodes)),
-            NodePosition::LastButOne => Some(NodeId::from_index(nodes.saturating_sub(2))),
+            NodePosition::Second => Some(nodes[(leader + 1) % nodes.len()]),
+            NodePosition::LastButOne => Some(nodes[nodes.len().saturating_sub(2)]),
         };
     }
 
-    /// Changes the routing and the retries of the clients that have the default ones.
-    pub(crate) fn adapt_clients(&self, clients: &mut [ClientPlan]) {
-        let default_choice = NodeChoice::Leader(self.scenario.node_ids().collect());
-        for (process, streams) in ClientPlan::group_by_process(clients).into_iter().enumerate() {
-            for stream in streams {
-                let client = &mut clients[stream.index()];
-                if client.choice == default_choice && self.mode.cluster == Cluster::Alike {
-                    client.choice = self.node_choice(process);
-                }
-                if let (AfterTimeout::GiveUp, Some(deadline)) =
-                    (client.retry.after_timeout, client.retry.deadline)
-                {
-                    match self.mode.retries {
-                        Retries::SameRequest => client.retry.after_timeout = AfterTimeout::SameRequest,
-                        Retries::GiveUp => client.timeout = deadline,
-                    }
-                }
+    // A weak strategy without a description may have no leader, and clients that share a node would hide its stale reads.
+    // If it has one, its redirects gather the clients again.
+    let has_leader = redirects && (declared.protocol.is_some() || mode.is_linearizable());
+    let default_choice = NodeChoice::Leader(nodes.clone());
+    for (process, streams) in ClientPlan::group_by_process(clients).into_iter().enumerate() {
+        let mut order = nodes.clone();
+        order.rotate_left(if has_leader { leader } else { process % nodes.len() });
+        let choice = if redirects { NodeChoice::Leader(order) } else { NodeChoice::RoundRobin(order) };
+        for stream in streams {
+            let client = &mut clients[stream.index()];
+            if client.choice == default_choice && mode.cluster == Cluster::Alike {
+                client.choice = choice.clone();
             }
+            outlast_timeouts(client, mode.retries);
         }
     }
+}
 
-    fn node_choice(&self, process: usize) -> NodeChoice {
-        let mut nodes: Vec<NodeId> = self.scenario.node_ids().collect();
-        // A weak strategy without a description may have no leader, and clients that share a node would hide its stale reads.
-        // If it has one, its redirects gather the clients again.
-        let has_leader =
-            self.routing == Routing::Leader && (self.is_described || self.mode.is_linearizable());
-        let first = if has_leader { self.leader.index() } else { process % nodes.len() };
-        nodes.rotate_left(first);
-        if self.routing == Routing::Leader {
-            NodeChoice::Leader(nodes)
-        } else {
-            NodeChoice::RoundRobin(nodes)
+/// Makes a client that would give up after a timeout persist until its deadline.
+fn outlast_timeouts(client: &mut ClientPlan, retries: Retries) {
+    match (client.retry.after_timeout, client.retry.deadline, retries) {
+        (AfterTimeout::GiveUp, Some(_), Retries::SameRequest) => {
+            client.retry.after_timeout = AfterTimeout::SameRequest
         }
+        (AfterTimeout::GiveUp, Some(deadline), Retries::GiveUp) => client.timeout = deadline,
+        _ => {}
     }
 }

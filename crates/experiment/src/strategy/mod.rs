@@ -2,7 +2,7 @@
 //!
 //! The simulator is generic over the replica type. [`Strategy`] erases that type, at the cost of one dynamic call per run.
 
-mod benchmark;
+pub(crate) mod benchmark;
 pub(crate) mod conventions;
 mod declared;
 pub mod description;
@@ -44,7 +44,6 @@ use crate::watch::InvariantMonitor;
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::strategy::*;
-pub(crate) use benchmark::Benchmark;
 pub use declared::Declared;
 pub use description::Description;
 #[doc(hidden)]
