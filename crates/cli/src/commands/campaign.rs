@@ -59,7 +59,7 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         }
     }
     output.layout.omits_exercised = !args.verbose && args.program.bin.is_none();
-    Search { target, options, view, requested, cases, examples: Examples::None, held_fixed: None }.run(output)
+    Search { target, options, view, requested, cases, examples: Examples::None }.run(output)
 }
 
 /// Returns the arguments that describe a scenario, apart from the names, which may be modes.

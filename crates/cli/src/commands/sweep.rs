@@ -10,10 +10,9 @@ mod subject;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf, absolute};
 
-use anachron::scenarios::Source;
 use anachron::sweeps::{Results, Sweep};
 use anachron_report::number::{count, thousands};
-use anachron_report::{Style, jsonl, verdict};
+use anachron_report::{jsonl, verdict};
 
 use crate::args::SweepArgs;
 use crate::exit::{CliError, Exit};
@@ -21,7 +20,7 @@ use crate::interrupt::{INTERRUPTED, request_stop};
 use crate::output::Output;
 use crate::output_target::{OutputTarget, display_path};
 use crate::progress::Progress;
-use crate::{source, study};
+use crate::study;
 pub(super) use anachron::sweeps::text::exercised;
 pub(super) use render::{print_causes, print_results, print_summaries};
 use report::Requested;
@@ -43,7 +42,6 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         }
         None => subject.load(output)?,
     };
-    let held_fixed = if saved.is_none() { held_fixed(&source, args, output.style) } else { None };
     let requested = Requested {
         command: "sweep",
         markdown: None,
@@ -72,7 +70,6 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         requested,
         cases: args.cases.as_deref(),
         examples,
-        held_fixed,
     };
     search.run(output)
 }
@@ -91,22 +88,6 @@ pub(super) fn save_summaries(results: &Results, path: Option<&Path>) -> Result<(
 
 fn is_measurement(args: &SweepArgs) -> bool {
     !args.metrics.is_empty() || !args.define.is_empty() || args.plot.is_some()
-}
-
-/// Returns what a search with a random workload holds fixed, and the command that draws it.
-fn held_fixed(source: &Source, args: &SweepArgs, style: Style) -> Option<(String, String)> {
-    // A measurement or a comparison holds its environment fixed on purpose.
-    let is_varied = !args.vary.is_empty() || !args.flags.lists().is_empty() || !args.extra_nodes.is_empty();
-    if is_measurement(args) || is_varied || args.expect.is_some() {
-        return None;
-    }
-    let source = source.with_changes(&[], &args.overrides.bugs).ok()?;
-    let fixed = source.held_fixed()?;
-    let variants =
-        args.variant.iter().map(|name| format!(" --variant {}", source::quote(name.as_ref(), style)));
-    let command = variants.fold(source.chaos_command(), |command, variant| command + &variant)
-        + source.program_command();
-    Some((fixed, command))
 }
 
 /// Fails if the file for a search's results is also named as another output.

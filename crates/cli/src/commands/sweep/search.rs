@@ -4,12 +4,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Instant;
 
-use anachron::runs::Status;
 use anachron::scenarios::Source;
 use anachron::studies::{self, CampaignOptions, CampaignResults, Evaluator, Severity, StrategyMode};
 use anachron::sweeps::{Options, Results, Row, SmallCase, Storage, Sweep, text};
-use anachron_report::notice::{Notice, Shown};
-use anachron_report::text::paragraph;
+use anachron_report::notice::Notice;
 
 use super::render;
 use super::report::{Reports, Requested};
@@ -75,12 +73,11 @@ pub(crate) struct Search<'a> {
     /// The directory for a shrunk run of each kind of failure.
     pub cases: Option<&'a Path>,
     pub examples: Examples,
-    /// What the search holds fixed, and the command that varies it. They matter only after a pass.
-    pub held_fixed: Option<(String, String)>,
 }
 
 impl Search<'_> {
-    pub(crate) fn run(self, output: &mut Output) -> Result<Exit, CliError> {
+    pub(crate) fn run(mut self, output: &mut Output) -> Result<Exit, CliError> {
+        self.options.notes.clone_from(&output.account().notices);
         let Self { target, options, view, requested, .. } = &self;
         self.cases.map_or(Ok(()), check_directory)?;
         if let (Some(source), Some(_)) = (self.source(), self.cases) {
@@ -199,30 +196,8 @@ impl Search<'_> {
         } else if commands.len() > 1 {
             output.line("Add `-v` for the other failures.")?;
         }
-        let is_plain = results.rows().all(|row| row.broken_guarantees().is_none());
-        if let Some((fixed, command)) =
-            self.held_fixed.as_ref().filter(|_| is_plain && results.status() == Status::Pass)
-        {
-            output.verbatim(&format!(
-                "{}Vary them: {command}\n",
-                paragraph("Held fixed: ", fixed, output.style)
-            ))?;
-            let note = Notice::note("held-fixed", format!("held fixed: {fixed}")).shown(Shown::InResult);
-            output.notify(note.with_hint(format!("vary them: {command}")));
-        }
         output.flush()?;
 
-        if results.rows().any(|row| row.broken_guarantees() > Some(0))
-            && let Some(assumptions) = self.source().map(Source::named_assumptions)
-            && !assumptions.is_empty()
-        {
-            let text = format!(
-                "the guarantees assume tolerable faults, delays and clocks, so your settings may be the cause: {}",
-                assumptions.join(", ")
-            );
-            let hint = "to distinguish that from a bug, sweep without them";
-            output.notify(Notice::note("named-assumptions", text).with_hint(hint));
-        }
         if examples != Examples::Command {
             render::note_harmless_replays(results, output);
         }
