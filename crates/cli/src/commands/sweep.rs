@@ -10,7 +10,8 @@ mod subject;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf, absolute};
 
-use anachron::sweeps::{Results, Sweep};
+use anachron::scenarios::Source;
+use anachron::sweeps::{Options, Results, Sweep};
 use anachron_report::number::{count, thousands};
 use anachron_report::{jsonl, verdict};
 
@@ -27,21 +28,12 @@ use report::Requested;
 use search::{Examples, Search, Target, View};
 pub(crate) use subject::{Subject, accepted_by};
 
+/// Loads the scenario, and hands it to the [stages of a search](Search::run).
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
     set_detail(args.verbose, args.tables.full_tables, output);
-    let subject = Subject::from(args);
-    let mut options = args.to_options();
-    options.accepted_warnings = subject.accepted_warnings();
-    let mut view = View::default();
-    let saved = if subject.is_unspecified() { args.search.saved()? } else { None };
-    let source = match &saved {
-        Some((path, results)) => {
-            options.criterion = results.criterion();
-            view = View::take_from(&mut options);
-            saved::require(path, results, "resume", (&args.program, subject.placement), output)?
-        }
-        None => subject.load(output)?,
-    };
+    let (source, options, view) = load(args, output)?;
+
+    output.layout.omits_exercised = options.chaos && !args.verbose && args.program.bin.is_none();
     let requested = Requested {
         command: "sweep",
         markdown: None,
@@ -52,26 +44,36 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         summaries: args.tables.summaries.as_deref(),
         is_strict: args.strict,
     };
-    output.layout.omits_exercised = options.chaos && !args.verbose && args.program.bin.is_none();
+    let target = Target::Scenario(Box::new(source));
+    let examples = select_examples(args, output);
+    Search { target, options, view, requested, cases: args.cases.as_deref(), examples }.run(output)
+}
+
+/// Returns the scenario that the arguments name, or else that of the file which is resumed.
+fn load(args: &SweepArgs, output: &Output) -> Result<(Source, Options, View), CliError> {
+    let subject = Subject::from(args);
+    let mut options = args.to_options();
+    options.accepted_warnings = subject.accepted_warnings();
+    let saved = if subject.is_unspecified() { args.search.saved()? } else { None };
+    let Some((path, results)) = saved else { return Ok((subject.load(output)?, options, View::default())) };
+
+    options.criterion = results.criterion();
+    let view = View::take_from(&mut options);
+    let source = saved::require(path, &results, "resume", (&args.program, subject.placement), output)?;
+    Ok((source, options, view))
+}
+
+fn select_examples(args: &SweepArgs, output: &Output) -> Examples {
     let has_metrics = !args.metrics.is_empty() || !args.define.is_empty();
-    let examples = if has_metrics && !output.layout.is_full {
+    if has_metrics && !output.layout.is_full {
         Examples::Command
     } else if !args.verbose && args.program.bin.is_none() && args.expect.is_none() {
         Examples::First
-    } else if is_measurement(args) || args.expect.is_some() {
+    } else if has_metrics || args.plot.is_some() || args.expect.is_some() {
         Examples::None
     } else {
         Examples::All
-    };
-    let search = Search {
-        target: Target::Scenario(Box::new(source)),
-        options,
-        view,
-        requested,
-        cases: args.cases.as_deref(),
-        examples,
-    };
-    search.run(output)
+    }
 }
 
 /// Sets how much of the results a command prints.
@@ -84,10 +86,6 @@ pub(super) fn set_detail(is_verbose: bool, has_full_tables: bool, output: &mut O
 pub(super) fn save_summaries(results: &Results, path: Option<&Path>) -> Result<(), CliError> {
     let target = path.map(|path| OutputTarget::open(path, &[])).transpose()?;
     study::save(target, || results.rows().map(|row| row.to_json() + "\n").collect())
-}
-
-fn is_measurement(args: &SweepArgs) -> bool {
-    !args.metrics.is_empty() || !args.define.is_empty() || args.plot.is_some()
 }
 
 /// Fails if the file for a search's results is also named as another output.

@@ -1,6 +1,7 @@
 //! Runs a sweep or a campaign, prints its results and writes its files.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::path::Path;
 use std::time::Instant;
 
@@ -76,23 +77,12 @@ pub(crate) struct Search<'a> {
 }
 
 impl Search<'_> {
+    /// Plans the search, opens its outputs, runs the seeds, prints the account, and saves the cases and the reports.
     pub(crate) fn run(mut self, output: &mut Output) -> Result<Exit, CliError> {
-        self.options.notes.clone_from(&output.account().notices);
-        let Self { target, options, view, requested, .. } = &self;
-        self.cases.map_or(Ok(()), check_directory)?;
-        if let (Some(source), Some(_)) = (self.source(), self.cases) {
-            source.refuse_steps("`--cases`", "shrinking edits times and faults")?;
-        }
-        // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
-        let mut sweep = exit_on_signal(|| match target {
-            Target::Scenario(source) => Sweep::new(source, options).map_err(CliError::from),
-            Target::Modes { evaluator, modes, settings } => {
-                Ok(evaluator.plan_campaign(modes, settings, options)?)
-            }
-        })?;
-        let planned = view.of(sweep.results())?;
+        let mut sweep = self.plan(output)?;
+        let planned = self.view.of(sweep.results())?;
         crate::program::ensure_start_succeeded(planned.criterion(), output.style)?;
-        let mut reports = Reports::open(requested, &planned, sweep.outputs(), output)?;
+        let mut reports = Reports::open(&self.requested, &planned, sweep.outputs(), output)?;
         if reports.needs_seeds() {
             sweep.map_seeds()?;
         }
@@ -101,32 +91,16 @@ impl Search<'_> {
         let start = Instant::now();
         let (all, campaign) = self.run_seeds(&mut sweep, output)?;
         let elapsed = start.elapsed();
-        if let Storage::Create(path) = &options.storage
-            && planned.is_complete()
-        {
-            let text = format!("`{}` already contains this sweep, so no seed was added", display_path(path));
-            output
-                .notify(Notice::note("already-complete", text).with_hint("pass `--replace` to run it again"));
-        }
+        output.notify_all(self.finished_file_note(&planned));
 
-        let results = view.of(&all)?;
+        let results = self.view.of(&all)?;
         reports.add_results(&results, self.source(), output)?;
-        // A campaign of modes has printed records of its own kind.
-        if campaign.is_none() {
-            render::print_summaries(&results, output);
-        }
-        self.print(&results, output)?;
-        if let Some(campaign) = &campaign {
-            output.text(&campaign.details(output.style))?;
-            output.flush()?;
-        }
-        if let Some(directory) = self.cases {
-            self.save_cases(&sweep, &all, campaign.as_ref(), directory, output)?;
-        }
+        self.print(&results, campaign.as_ref(), output)?;
+
+        self.save_cases(&sweep, &all, campaign.as_ref(), output)?;
         if matches!(self.examples, Examples::None | Examples::All) {
             status(&format_throughput(results.runs().saturating_sub(planned.runs()), elapsed));
         }
-
         if let Some(campaign) = campaign {
             if campaign.status() == studies::Status::Interrupted {
                 return Err(study::interrupted_error());
@@ -134,6 +108,31 @@ impl Search<'_> {
             study::save(reports.markdown.take(), || campaign.markdown())?;
         }
         reports.finish(&results, &self.contexts(&results, output), output)
+    }
+
+    /// Validates the options and prepares the rows. No file changes yet.
+    fn plan(&mut self, output: &Output) -> Result<Sweep, CliError> {
+        self.cases.map_or(Ok(()), check_directory)?;
+        if let (Some(source), Some(_)) = (self.source(), self.cases) {
+            source.refuse_steps("`--cases`", "shrinking edits times and faults")?;
+        }
+        self.options.notes.clone_from(&output.account().notices);
+
+        // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
+        exit_on_signal(|| match &self.target {
+            Target::Scenario(source) => Ok(Sweep::new(source, &self.options)?),
+            Target::Modes { evaluator, modes, settings } => {
+                Ok(evaluator.plan_campaign(modes, settings, &self.options)?)
+            }
+        })
+    }
+
+    /// Returns a note if the output file already held the whole sweep.
+    fn finished_file_note(&self, planned: &Results) -> Option<Notice> {
+        let Storage::Create(path) = &self.options.storage else { return None };
+        let text = format!("`{}` already contains this sweep, so no seed was added", display_path(path));
+        let note = Notice::note("already-complete", text).with_hint("pass `--replace` to run it again");
+        planned.is_complete().then_some(note)
     }
 
     fn source(&self) -> Option<&Source> {
@@ -155,10 +154,33 @@ impl Search<'_> {
         Ok((campaign.totals().expect("a planned campaign has totals").clone(), Some(campaign)))
     }
 
-    fn print(&self, results: &Results, output: &mut Output) -> Result<(), CliError> {
+    /// Prints the totals, the notices, and examples of the failures.
+    fn print(
+        &self,
+        results: &Results,
+        campaign: Option<&CampaignResults>,
+        output: &mut Output,
+    ) -> Result<(), CliError> {
+        // A campaign of modes has printed records of its own kind.
+        if campaign.is_none() {
+            render::print_summaries(results, output);
+        }
         let is_whole_text =
             output.format == Format::Human && !results.is_interrupted() && !results.is_shard();
         let examples = if is_whole_text { self.examples } else { Examples::None };
+        self.print_totals(results, examples, output)?;
+        output.print_notices()?;
+
+        self.print_examples(results, examples, output)?;
+        output.flush()?;
+        if examples != Examples::Command {
+            render::note_harmless_replays(results, output);
+        }
+        output.text(&campaign.map(|campaign| campaign.details(output.style)).unwrap_or_default())?;
+        Ok(output.flush()?)
+    }
+
+    fn print_totals(&self, results: &Results, examples: Examples, output: &mut Output) -> io::Result<()> {
         let is_brief = examples == Examples::First && results.severity() >= Severity::Failure;
         let Options { metrics, custom_metrics, default_metrics, baseline, .. } = &self.options;
         let is_unrequested =
@@ -166,42 +188,30 @@ impl Search<'_> {
         let omits_metrics = is_unrequested && results.statistic_names() == default_metrics;
         let layout = text::Layout { is_brief, omits_metrics, ..output.layout };
         let totals = text::totals(results, &output.account(), layout, output.style);
-        output.text(&totals)?;
-        // The example needs a gap after the table of the metrics.
-        if is_brief && !omits_metrics && !results.statistic_names().is_empty() {
-            output.text("\n")?;
-        }
-        output.print_notices()?;
 
-        let limits = self.options.limits;
+        // The example needs a gap after the table of the metrics.
+        let needs_gap = is_brief && !omits_metrics && !results.statistic_names().is_empty();
+        output.text(&(totals + if needs_gap { "\n" } else { "" }))
+    }
+
+    fn print_examples(&self, results: &Results, examples: Examples, output: &mut Output) -> io::Result<()> {
+        let (limits, style) = (self.options.limits, output.style);
         let example = match (examples, self.source()) {
-            (Examples::First, Some(source)) => {
-                results.first_example(source, limits, &INTERRUPTED, output.style)
-            }
-            (Examples::All, Some(source)) => {
-                results.small_examples(source, limits, &INTERRUPTED, output.style)
-            }
+            (Examples::First, Some(source)) => results.first_example(source, limits, &INTERRUPTED, style),
+            (Examples::All, Some(source)) => results.small_examples(source, limits, &INTERRUPTED, style),
             _ => String::new(),
         };
         output.verbatim(&example)?;
-        let commands = results.replay_commands();
-        if examples == Examples::Command {
-            results
-                .first_failing_command()
-                .map_or(Ok(()), |command| output.line(&format!("Replay: {command}")))?;
-        } else if examples != Examples::First || example.is_empty() {
-            for command in commands {
-                output.line(&format!("Replay: {command}"))?;
-            }
-        } else if commands.len() > 1 {
-            output.line("Add `-v` for the other failures.")?;
-        }
-        output.flush()?;
 
-        if examples != Examples::Command {
-            render::note_harmless_replays(results, output);
+        let commands = results.replay_commands();
+        let mut print_replay = |command: &str| output.line(&format!("Replay: {command}"));
+        match examples {
+            Examples::Command => results.first_failing_command().map_or(Ok(()), print_replay),
+            // The example has its own command.
+            Examples::First if !example.is_empty() && commands.len() <= 1 => Ok(()),
+            Examples::First if !example.is_empty() => output.line("Add `-v` for the other failures."),
+            _ => commands.iter().try_for_each(|command| print_replay(command)),
         }
-        Ok(())
     }
 
     /// Saves a shrunk run of each kind of failure. A `campaign` has already shrunk them for its records.
@@ -210,9 +220,9 @@ impl Search<'_> {
         sweep: &Sweep,
         results: &Results,
         campaign: Option<&CampaignResults>,
-        directory: &Path,
         output: &mut Output,
     ) -> Result<(), CliError> {
+        let Some(directory) = self.cases else { return Ok(()) };
         if let Some(campaign) = campaign {
             return campaign
                 .shrunk_scenarios()
