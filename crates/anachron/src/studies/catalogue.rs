@@ -30,6 +30,7 @@ const STEPS_FIELD: &str = "steps";
 pub struct Selection {
     /// Each scenario, with the indices of its selected variants.
     valid: Vec<(Source, Vec<usize>)>,
+    /// The inputs that cannot be run.
     invalid: Vec<UnmetExpectation>,
     scope: Scope,
     is_strict: bool,
@@ -46,22 +47,18 @@ struct Scope {
 
 /// The results of [`Evaluator::verify`].
 pub struct CatalogueResults<'s> {
-    scenarios: usize,
+    selection: &'s Selection,
     /// The results so far, grouped by scenario.
     variants: Vec<VariantResult<'s>>,
     /// The claims that [`Evaluator::verify_claims`] has tested, grouped by scenario.
     claims: Vec<ClaimResult<'s>>,
     /// The hard-coded results in captions that count as errors; see [`Evaluator::check_captions`].
     hard_coded: Vec<HardCodedResult<'s>>,
-    /// The inputs that could not be run.
-    invalid: &'s [UnmetExpectation],
-    scope: &'s Scope,
     /// The notices that concern no single variant, claim or difference.
     notices: Vec<Notice>,
     /// The result of comparing the catalogue with a baseline, if it has one.
     comparison: Option<Comparison>,
     is_complete: bool,
-    is_strict: bool,
 }
 
 /// An expectation that was not met, and its location in the scenario file.
@@ -229,67 +226,62 @@ impl Evaluator<'_> {
         selection: &'s Selection,
         max_seeds: Option<u64>,
     ) -> Result<CatalogueResults<'s>, Error> {
-        let selected: Vec<(&Source, &Variant)> = selection.variants().collect();
         let mut cases = Vec::new();
-        for &(source, variant) in &selected {
+        for (source, variant) in selection.variants() {
             cases.push(Case { variant, experiment: source.experiment(variant)? });
         }
         self.emit(Event::Result(&Header { scenarios: selection.valid.len(), variants: cases.len() }));
+
         let mut notices = Vec::new();
         let hard_coded =
             selection.sources().flat_map(|source| self.check_captions(source, &mut notices)).collect();
+
         let plan = Plan { threads: self.limits.threads, limits: self.limits, most_seeds: max_seeds };
+        let variants = self.run_cases(selection, &cases, plan);
+        let is_complete =
+            variants.len() == cases.len() && variants.iter().all(|it| !it.verification.interrupted);
+        let claims = Vec::new();
+        Ok(CatalogueResults {
+            selection,
+            variants,
+            claims,
+            hard_coded,
+            notices,
+            comparison: None,
+            is_complete,
+        })
+    }
+
+    /// Runs the case of each selected variant, and reports each scenario as soon as its last variant has finished.
+    fn run_cases<'s>(
+        &self,
+        selection: &'s Selection,
+        cases: &[Case<'s>],
+        plan: Plan,
+    ) -> Vec<VariantResult<'s>> {
+        let sources: Vec<&Source> = selection.variants().map(|(source, _)| source).collect();
         let mut results: Vec<VariantResult<'s>> = Vec::new();
         let mut scenario_start = 0;
         let on_verified = &mut |index: usize, verification: &Verification| {
-            let (source, variant) = selected[index];
-            let mut verification = verification.clone();
-            verification.check_responses_with(source.strategies, &source.scenario, &cases[index]);
-            if !verification.is_met()
-                || !verification.warnings.is_empty()
-                || has_step_difference(&verification)
-            {
+            let result =
+                VariantResult::new(selection, sources[index], &cases[index], plan, verification.clone());
+            if result.is_unexpected() {
                 self.emit(Event::Failed);
             }
-            results.push(VariantResult {
-                source,
-                label: selection.label(source),
-                variant,
-                is_one_sample: verification.is_met() && cases[index].samples_one_seed(),
-                verification,
-                remarks: Vec::new(),
-                seed_limit: seed_limit(plan, &cases[index]),
-                campaign_mode: cases[index]
-                    .experiment
-                    .requirements
-                    .map(|requirements| requirements.mode.name),
-                is_strict: selection.is_strict,
-            });
-            if selected.get(index + 1).is_none_or(|&(next, _)| !std::ptr::eq(next, source)) {
+            results.push(result);
+            if sources.get(index + 1).is_none_or(|&next| !std::ptr::eq(next, sources[index])) {
                 self.finish_variants(&mut results[scenario_start..]);
                 self.emit(Event::Result(&ScenarioResult(&results[scenario_start..])));
                 scenario_start = index + 1;
             }
         };
-        self.task("checking scenarios", Some((plan.max_runs(&cases), "seed")), || {
-            verify(&cases, plan, self.interrupted, &|| self.emit(Event::Advanced), on_verified);
+        self.task("checking scenarios", Some((plan.max_runs(cases), "seed")), || {
+            verify(cases, plan, self.interrupted, &|| self.emit(Event::Advanced), on_verified);
         });
+
         // An interrupt may leave a scenario unfinished.
         self.finish_variants(&mut results[scenario_start..]);
-        let is_complete =
-            results.len() == cases.len() && results.iter().all(|result| !result.verification.interrupted);
-        Ok(CatalogueResults {
-            scenarios: selection.valid.len(),
-            variants: results,
-            claims: Vec::new(),
-            hard_coded,
-            invalid: &selection.invalid,
-            scope: &selection.scope,
-            notices,
-            comparison: None,
-            is_complete,
-            is_strict: selection.is_strict,
-        })
+        results
     }
 
     /// Determines the remarks about one scenario's variants, and reports each variant.
@@ -393,7 +385,37 @@ impl<'s> CatalogueResults<'s> {
     }
 }
 
-impl VariantResult<'_> {
+impl<'s> VariantResult<'s> {
+    /// Completes the verification of a case with the check that its clients get responses. It has no remarks yet.
+    fn new(
+        selection: &Selection,
+        source: &'s Source,
+        case: &Case<'s>,
+        plan: Plan,
+        mut verification: Verification,
+    ) -> Self {
+        verification.check_responses_with(source.strategies, &source.scenario, case);
+        Self {
+            source,
+            label: selection.label(source),
+            variant: case.variant,
+            is_one_sample: verification.is_met() && case.samples_one_seed(),
+            verification,
+            remarks: Vec::new(),
+            seed_limit: seed_limit(plan, case),
+            campaign_mode: case.experiment.requirements.map(|requirements| requirements.mode.name),
+            is_strict: selection.is_strict,
+        }
+    }
+
+    /// Returns whether a run has missed an expectation, has failed, or has contradicted what a script states.
+    fn is_unexpected(&self) -> bool {
+        let Verification { warnings, coverage, .. } = &self.verification;
+        !self.verification.is_met()
+            || !warnings.is_empty()
+            || coverage.step_warnings().any(|step| step.difference.is_some())
+    }
+
     fn status(&self) -> Status {
         if self.verification.interrupted && self.verification.missed.is_empty() {
             return Status::Interrupted;
@@ -419,11 +441,6 @@ fn status_of(failure: Option<Failure>) -> Status {
         Some(Failure::Run) => Status::Failure,
         Some(_) => Status::Violation,
     }
-}
-
-/// Returns whether a run has contradicted what a script states.
-fn has_step_difference(verification: &Verification) -> bool {
-    verification.coverage.step_warnings().any(|step| step.difference.is_some())
 }
 
 /// Returns the plan's maximum number of seeds, if that shortens the range of a case.

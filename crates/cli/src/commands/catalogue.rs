@@ -2,11 +2,12 @@
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anachron::programs::{self, Program};
 use anachron::scenarios::{
-    Error, Source, built_in_ids, catalogue_ids, did_you_mean, is_path, quote, scenario_files_with,
+    Error, Source, built_in_ids, catalogue_ids, check_extension, did_you_mean, is_path, quote,
+    scenario_files_with,
 };
 use anachron::studies::{Baseline, CatalogueResults, Render as _, Selection, Status};
 use anachron_report::Style;
@@ -17,86 +18,102 @@ use super::sweep::report;
 use crate::args::CatalogueArgs;
 use crate::exit::{CliError, Exit};
 use crate::output::{Ci, Output, status};
-use crate::output_target::{Outputs, display_path};
+use crate::output_target::{OutputTarget, Outputs, display_path};
 use crate::{source, study};
 
-/// Checks the selected variants, and reports the results to the terminal and to CI.
+/// Selects the scenarios, opens the outputs, verifies the selection, prints its account, and writes the reports.
 pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exit, CliError> {
-    if args.claims && args.program.bin.is_some() {
-        return Err(CliError::usage(
-            "`--claims` cannot be used with `--bin`: claims are about a scenario's own variants",
-        ));
-    }
     let mut inputs = select(args, output)?;
-    let updated_path = args.baseline.as_deref().filter(|_| args.update_baseline);
-    let compared_path = args.baseline.as_deref().filter(|_| !args.update_baseline);
-    let baseline = match updated_path {
-        Some(path) => Some(Baseline::read_for_update(path)?),
-        None => compared_path.and_then(|path| inputs.read_baseline(path, output.style)),
-    };
-    let Inputs { mut selection, rejected, .. } = inputs;
-    selection.set_strict(args.strict);
-    let files = selection.sources().flat_map(Source::input_files).chain(compared_path);
-    let inputs: Vec<&Path> = files.chain(rejected.iter().map(|(path, _)| &**path)).collect();
-    let mut outputs = Outputs::new(&inputs);
-    let update = updated_path.map(|path| outputs.open(path)).transpose()?;
-    let junit = args.junit.as_deref().map(|path| outputs.open(path)).transpose()?;
-    let html = report::open(args.report.as_deref(), &mut outputs.0)?;
+    let baseline = inputs.read_baseline(args, output.style)?;
+    let reports = Reports::open(args, &inputs)?;
 
-    let results = verify(&selection, baseline.as_ref(), args, output)?;
-    if results.status() == Status::Interrupted {
-        output.finish(Some(Ci { command: "catalogue", junit: None }))?;
-        return Ok(Exit::Interrupted);
-    }
-    if let Some(target) = html {
-        let grid = results.grid(&output.account());
-        output.continue_after(target.write(|file| grid.write(file)))?;
-    }
-    if let Some((path, text)) = updated_path.zip(results.updated_baseline()) {
-        let written = study::save(update, || text.to_owned());
-        output.continue_after(written.inspect(|()| status(&format!("Wrote {}", display_path(path)))))?;
-    }
-    let exit = output.finish(Some(Ci { command: "catalogue", junit }))?;
-
-    // An input that cannot be run has the exit code that it has in any other command.
-    Ok(rejected.iter().map(|&(_, exit)| exit).min_by_key(|&exit| exit != Exit::Usage).unwrap_or(exit))
-}
-
-/// Checks the selected variants and prints the results.
-fn verify<'s>(
-    selection: &'s Selection,
-    baseline: Option<&Baseline>,
-    args: &CatalogueArgs,
-    output: &mut Output,
-) -> Result<CatalogueResults<'s>, CliError> {
-    let start = Instant::now();
-    let mut results =
-        study::run(args.budget.limits(), output, |evaluator| evaluator.verify(selection, args.max_seeds))?;
-    let elapsed = start.elapsed();
-    let has_scenarios = selection.sources().next().is_some();
-    if args.claims && has_scenarios {
-        study::run(args.budget.limits(), output, |evaluator| {
-            evaluator.verify_claims(&mut results, args.max_seeds)
-        })?;
-    }
-    if let Some(baseline) = baseline {
-        study::run(args.budget.limits(), output, |evaluator| {
-            evaluator.compare_with_baseline(&mut results, baseline);
-            Ok(())
-        })?;
-    }
+    let (results, elapsed) = verify(&inputs.selection, baseline.as_ref(), args, output)?;
 
     output.add(results.account());
     output.print_notices()?;
     output.json_result(None, || results.json_lines().concat());
     // If no input can be run, their errors say it all.
-    if has_scenarios || baseline.is_some() {
-        let headline = output.account().headline(output.style);
-        output.text(&format!("{headline}\n{}", results.totals()))?;
-        output.flush()?;
-        status(&format_throughput(results.runs(), elapsed));
+    if inputs.selection.sources().next().is_some() || baseline.is_some() {
+        print_totals(&results, elapsed, output)?;
     }
-    Ok(results)
+
+    if results.status() == Status::Interrupted {
+        output.finish(Some(Ci { command: "catalogue", junit: None }))?;
+        return Ok(Exit::Interrupted);
+    }
+    let exit = reports.write(&results, output)?;
+
+    // An input that cannot be run has the exit code that it has in any other command.
+    Ok(inputs.rejected.iter().map(|&(_, exit)| exit).min_by_key(|&exit| exit != Exit::Usage).unwrap_or(exit))
+}
+
+/// Runs the variants, tests the claims, and compares the results with the baseline. Also returns the time that the variants took.
+fn verify<'s>(
+    selection: &'s Selection,
+    baseline: Option<&Baseline>,
+    args: &CatalogueArgs,
+    output: &mut Output,
+) -> Result<(CatalogueResults<'s>, Duration), CliError> {
+    study::run(args.budget.limits(), output, |evaluator| {
+        let start = Instant::now();
+        let mut results = evaluator.verify(selection, args.max_seeds)?;
+        let elapsed = start.elapsed();
+        if args.claims && selection.sources().next().is_some() {
+            evaluator.verify_claims(&mut results, args.max_seeds)?;
+        }
+        if let Some(baseline) = baseline {
+            evaluator.compare_with_baseline(&mut results, baseline);
+        }
+        Ok((results, elapsed))
+    })
+}
+
+fn print_totals(
+    results: &CatalogueResults<'_>,
+    elapsed: Duration,
+    output: &mut Output,
+) -> Result<(), CliError> {
+    let headline = output.account().headline(output.style);
+    output.text(&format!("{headline}\n{}", results.totals()))?;
+    output.flush()?;
+    status(&format_throughput(results.runs(), elapsed));
+    Ok(())
+}
+
+/// The files that the command writes, once they are known to be writable.
+struct Reports<'a> {
+    baseline: Option<(&'a Path, OutputTarget)>,
+    junit: Option<OutputTarget>,
+    html: Option<OutputTarget>,
+}
+
+impl<'a> Reports<'a> {
+    fn open(args: &'a CatalogueArgs, inputs: &Inputs) -> Result<Self, CliError> {
+        let mut files: Vec<&Path> = inputs.selection.sources().flat_map(Source::input_files).collect();
+        files.extend(args.baseline.as_deref().filter(|_| !args.update_baseline));
+        files.extend(inputs.rejected.iter().map(|(path, _)| &**path));
+        let mut outputs = Outputs::new(&files);
+
+        let baseline = match &args.baseline {
+            Some(path) if args.update_baseline => Some((&**path, outputs.open(path)?)),
+            _ => None,
+        };
+        let junit = args.junit.as_deref().map(|path| outputs.open(path)).transpose()?;
+        Ok(Self { baseline, junit, html: report::open(args.report.as_deref(), &mut outputs.0)? })
+    }
+
+    /// Writes the files, and returns the exit code of the command's account.
+    fn write(self, results: &CatalogueResults<'_>, output: &mut Output) -> Result<Exit, CliError> {
+        if let Some(target) = self.html {
+            let grid = results.grid(&output.account());
+            output.continue_after(target.write(|file| grid.write(file)))?;
+        }
+        if let Some(((path, target), text)) = self.baseline.zip(results.updated_baseline()) {
+            let written = study::save(Some(target), || text.to_owned());
+            output.continue_after(written.inspect(|()| status(&format!("Wrote {}", display_path(path)))))?;
+        }
+        output.finish(Some(Ci { command: "catalogue", junit: self.junit }))
+    }
 }
 
 /// The scenarios that the arguments name.
@@ -129,9 +146,28 @@ impl Inputs {
         }
     }
 
-    /// Reads the baseline, or rejects it like a scenario, so that the reports are still written.
-    fn read_baseline(&mut self, path: &Path, style: Style) -> Option<Baseline> {
-        Baseline::read(path).map_err(|error| self.reject(path, error, style)).ok()
+    /// Adds the scenarios of a file or a directory.
+    fn open_path(&mut self, path: &Path, is_strict: bool, output: &Output) {
+        self.selection.push_path(path);
+        let files = match scenario_files_with(path, is_strict, |notice| output.notify(notice)) {
+            Ok(files) => files,
+            Err(error) => return self.reject(path, error, output.style),
+        };
+        for file in &files {
+            match check_extension(file) {
+                Err(error) if path.is_dir() => self.reject(file, error, output.style),
+                _ => self.open(file, output),
+            }
+        }
+    }
+
+    /// Reads the baseline. One that is only compared is rejected like a scenario, so that the reports are still written.
+    fn read_baseline(&mut self, args: &CatalogueArgs, style: Style) -> Result<Option<Baseline>, Error> {
+        Ok(match &args.baseline {
+            Some(path) if args.update_baseline => Some(Baseline::read_for_update(path)?),
+            Some(path) => Baseline::read(path).map_err(|error| self.reject(path, error, style)).ok(),
+            None => None,
+        })
     }
 
     /// Prints an input's error, and records it for the reports.
@@ -153,7 +189,11 @@ impl Inputs {
 /// Selects the scenarios that the arguments name. An existing path is never a filter. A filter that matches no built-in
 /// variant is opened as a scenario name or file path.
 fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Inputs, CliError> {
-    let style = output.style;
+    if args.claims && args.program.bin.is_some() {
+        return Err(CliError::usage(
+            "`--claims` cannot be used with `--bin`: claims are about a scenario's own variants",
+        ));
+    }
     let (paths, filters): (Vec<&OsString>, Vec<&OsString>) =
         args.filter.iter().partition(|argument| is_path(Path::new(argument)));
     let texts: Vec<_> = filters.iter().map(|filter| filter.to_string_lossy()).collect();
@@ -175,19 +215,9 @@ fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Inputs, CliError>
         inputs.open(filter.as_ref(), output);
     }
     for path in paths {
-        inputs.selection.push_path(path.as_ref());
-        match scenario_files_with(path.as_ref(), args.strict, |notice| output.notify(notice)) {
-            Ok(files) => {
-                for file in &files {
-                    match anachron::scenarios::check_extension(file) {
-                        Err(error) if Path::new(path).is_dir() => inputs.reject(file, error, style),
-                        _ => inputs.open(file, output),
-                    }
-                }
-            }
-            Err(error) => inputs.reject(path.as_ref(), error, style),
-        }
+        inputs.open_path(path.as_ref(), args.strict, output);
     }
+    inputs.selection.set_strict(args.strict);
     Ok(inputs)
 }
 

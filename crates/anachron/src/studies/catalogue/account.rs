@@ -18,7 +18,7 @@ const TITLE: &str = "anachron catalogue";
 impl CatalogueResults<'_> {
     /// Returns every subject with its failures, warnings and notes.
     pub fn account(&self) -> Account {
-        let mut subjects: Vec<Subject> = self.invalid.iter().map(invalid_subject).collect();
+        let mut subjects: Vec<Subject> = self.selection.invalid.iter().map(invalid_subject).collect();
         for results in self.by_scenario() {
             subjects.extend(results.iter().map(VariantResult::subject));
             subjects.extend(self.claims_of(results).map(ClaimResult::subject));
@@ -27,7 +27,7 @@ impl CatalogueResults<'_> {
         subjects.extend(self.comparison.iter().flat_map(super::Comparison::subjects));
 
         let mut account = Account::new(TITLE, "", subjects);
-        account.strict = self.is_strict.then_some(Failure::Empty);
+        account.strict = self.selection.is_strict.then_some(Failure::Empty);
         account.notices.clone_from(&self.notices);
         if !self.is_complete {
             account.notices.push(failure_in_result(
@@ -35,7 +35,7 @@ impl CatalogueResults<'_> {
                 "interrupted",
                 "the results are incomplete",
             ));
-        } else if self.variants.is_empty() && self.invalid.is_empty() {
+        } else if self.variants.is_empty() && self.selection.invalid.is_empty() {
             account.notices.push(Notice::failure(
                 Failure::Empty,
                 "nothing-selected",

@@ -24,7 +24,6 @@ use super::account::{failure_in_result, subject};
 use crate::output::display_path;
 use crate::scenarios::{Error, check_extension};
 use crate::studies::{Evaluator, Event, Status};
-use difference::Change;
 pub(super) use difference::Difference;
 use matching::Matching;
 
@@ -129,6 +128,26 @@ impl Baseline {
         Ok(Self { path: path.to_owned(), entries, is_update: true, damage })
     }
 
+    /// Returns the notes on what is no difference: conflicts, new names, entries that were not compared, and damage.
+    fn notes(&self, matching: &Matching<'_>, file: &str) -> Vec<Notice> {
+        let mut notes = self.unresolved_conflicts(&matching.unselected);
+        let renamings = matching.current.iter().flat_map(|current| &current.renamings);
+        notes.extend(renamings.map(|text| Notice::note("renamed", text)));
+        for entry in matching.unselected.iter().filter(|entry| self.is_gone(entry)) {
+            let text =
+                format!("`{}` no longer exists, but keeps its entry in the baseline", entry.origin.name());
+            let hint = "to compare it, name a directory that contained it";
+            notes.push(Notice::note("unselected-entry", text).with_hint(hint));
+        }
+        if let Some(problem) = &self.damage {
+            let text = format!(
+                "invalid baseline `{file}`: {problem}; the comparison uses the entries that can be read"
+            );
+            notes.push(Notice::note("damaged-baseline", text));
+        }
+        notes
+    }
+
     /// Returns a note for each scenario that keeps the entries of both sides of a merge. Only an update that runs the
     /// scenario can tell which side is right.
     fn unresolved_conflicts(&self, unselected: &[&Entry]) -> Vec<Notice> {
@@ -180,41 +199,22 @@ impl Evaluator<'_> {
         }
         let file = display_path(&baseline.path);
         let can_update = results.status() == Status::Pass;
-        let Matching { current, missing, unselected, unloaded } = Matching::new(baseline, results);
+        let is_update = baseline.is_update;
+        let matching = Matching::new(baseline, results);
 
-        let mut differences: Vec<Difference> =
-            missing.iter().map(|entry| Difference::new(Change::Missing, entry, None, &file)).collect();
-        let mut notices = baseline.unresolved_conflicts(&unselected);
-        for current in &current {
-            differences.extend(current.differences());
-            notices.extend(current.renamings.iter().map(|text| Notice::note("renamed", text)));
-        }
-        for entry in unselected.iter().filter(|entry| baseline.is_gone(entry)) {
-            let text =
-                format!("`{}` no longer exists, but keeps its entry in the baseline", entry.origin.name());
-            notices.push(
-                Notice::note("unselected-entry", text)
-                    .with_hint("to compare it, name a directory that contained it"),
-            );
-        }
-        if let Some(problem) = &baseline.damage {
-            let text = format!(
-                "invalid baseline `{file}`: {problem}; the comparison uses the entries that can be read"
-            );
-            notices.push(Notice::note("damaged-baseline", text));
-        }
-        if baseline.is_update && !can_update {
-            notices.push(Notice::note(
-                "not-updated",
-                format!("`{file}` was not written, because the catalogue did not pass"),
-            ));
-        }
-
+        let differences = matching.differences(&file);
         for difference in &differences {
             self.emit(Event::Result(difference));
         }
+        let mut notices = baseline.notes(&matching, &file);
+        if is_update && !can_update {
+            let text = format!("`{file}` was not written, because the catalogue did not pass");
+            notices.push(Notice::note("not-updated", text));
+        }
+
+        let Matching { current, unselected, unloaded, .. } = matching;
         let accepted = format::write(current.iter().map(|it| &it.entry).chain(unselected.clone()).collect());
-        let (unselected, is_update) = (unselected.len(), baseline.is_update);
+        let unselected = unselected.len();
         results.comparison =
             Some(Comparison { file, differences, unselected, unloaded, is_update, can_update, accepted });
         for notice in notices {

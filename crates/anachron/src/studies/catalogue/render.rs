@@ -228,7 +228,7 @@ impl CatalogueResults<'_> {
             self.count_variants(&[Status::Violation, Status::Failure, Status::Empty]),
             &[
                 (self.count_variants(&[Status::Undecided]), "undecided"),
-                (self.invalid.len(), "could not be loaded"),
+                (self.selection.invalid.len(), "could not be loaded"),
                 (self.differences().len(), "not as in the baseline"),
                 (self.failed_claims().count(), "unconfirmed in `claims`"),
                 (self.hard_coded.len(), "hard-coded in a text"),
@@ -241,7 +241,7 @@ impl CatalogueResults<'_> {
         };
         format!(
             "{}, {}: {verdict}",
-            count(self.scenarios as u64, "scenario"),
+            count(self.selection.valid.len() as u64, "scenario"),
             count(self.variants.len() as u64, "variant")
         )
     }
@@ -281,7 +281,7 @@ impl Render for CatalogueResults<'_> {
         let undecided = count_results(&["undecided"]);
         let warnings: usize = self.variants.iter().map(|result| result.verification.warnings.len()).sum();
         let mut fields = json!({
-            "stories": self.scenarios, "variants": self.variants.len(), "met": passed, "missed": failed, "undecided": undecided,
+            "stories": self.selection.valid.len(), "variants": self.variants.len(), "met": passed, "missed": failed, "undecided": undecided,
             "warnings": warnings, "runs": self.runs(),
         });
         if !self.claims.is_empty() {
@@ -289,8 +289,8 @@ impl Render for CatalogueResults<'_> {
             fields["failed_claims"] = self.failed_claims().count().into();
             fields["untested_claims"] = self.count_claims(Status::Undecided, true).into();
         }
-        if !self.invalid.is_empty() {
-            let inputs = self.invalid.iter().map(|input| {
+        if !self.selection.invalid.is_empty() {
+            let inputs = self.selection.invalid.iter().map(|input| {
                 json!({ "file": input.title, "line": input.line, "column": input.column, "text": input.message })
             });
             fields["invalid"] = inputs.collect();

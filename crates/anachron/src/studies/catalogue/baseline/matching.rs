@@ -12,7 +12,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Baseline, Change, Difference, Entry, Origin, describe, paths};
+use super::difference::Change;
+use super::{Baseline, Difference, Entry, Origin, describe, paths};
 use crate::scenarios::Source;
 use crate::studies::catalogue::CatalogueResults;
 
@@ -46,7 +47,7 @@ impl<'r> Matching<'r> {
         let mut matching =
             Self { current: scenarios.collect(), missing: Vec::new(), unselected: Vec::new(), unloaded: 0 };
 
-        let scope = results.scope;
+        let scope = &results.selection.scope;
         let is_selected = |entry: &Entry| match entry.origin {
             Origin::BuiltIn(_) => scope.has_all_built_in,
             Origin::File(_) => baseline.is_under(entry, &scope.paths),
@@ -82,6 +83,12 @@ impl<'r> Matching<'r> {
             }
         }
         matching
+    }
+
+    /// Returns the missing scenarios, followed by the differences of those that have run. `file` is the baseline's path.
+    pub(super) fn differences(&self, file: &str) -> Vec<Difference> {
+        let missing = self.missing.iter().map(|entry| Difference::new(Change::Missing, entry, None, file));
+        missing.chain(self.current.iter().flat_map(Current::differences)).collect()
     }
 
     /// Moves the entries of each scenario from `candidates` to that scenario, and returns them.
@@ -122,7 +129,7 @@ impl Baseline {
 }
 
 impl Current<'_> {
-    pub(super) fn differences(&self) -> Vec<Difference> {
+    fn differences(&self) -> Vec<Difference> {
         let file = &self.source.file;
         if self.recorded.is_empty() {
             return vec![Difference::new(Change::New, &self.entry, None, file)];
