@@ -52,35 +52,21 @@ impl Sweep {
         }
         let source = &*source;
         let rows = prepare_rows(source, &header, resumed.as_ref().or(repeated.as_ref()))?;
+        header.record_origin(source, &rows, options)?;
 
-        let mut notices = Vec::new();
-        for FixedRow { source, variant, .. } in &rows {
-            let entry = source.strategies.iter().find(|entry| entry.name == variant.strategy.name);
-            let warning = entry.and_then(|entry| entry.option_warning(&variant.strategy));
-            notices.extend(warning.map(|text| Notice::note("doubtful-options", text)));
-            let faults = source.scenario.random_faults();
-            header.crashes_all |=
-                faults.max_down.is_none() && faults.recurring().any(|fault| fault.kind.name() == "crash-all");
-        }
-        header.delay_hash = identity::delay_hash(source, &header.cases)?;
-        header.replay = Replay::new(source, &rows);
-        header.criterion = Some(options.criterion);
-        header.note_settings(&rows[0].source, &options.variants);
-        header.build =
-            Some(build_id(options.commit, rows.iter().any(|row| is_linked_in(&row.variant.strategy.name))));
-
+        let notices = option_notes(&rows);
         let mut sweep = Self::from_rows(header, rows, options.limits)?;
-        let metrics = &sweep.results.header.metrics;
-        if let Some((text, hint)) =
-            sweep.fixed_rows().find_map(|row| row.experiment.measurement_warning(metrics))
-        {
-            notices.push(Notice::note("omitted-service-time", text).with_hint(hint));
-        }
-        for notice in notices {
+        for notice in notices.into_iter().chain(sweep.service_time_note()) {
             sweep.results.header.add_note(notice.clone(), When::Always);
             sweep.notify(notice);
         }
         sweep.with_storage(options, resumed, None)
+    }
+
+    fn service_time_note(&self) -> Option<Notice> {
+        let metrics = &self.results.header.metrics;
+        let (text, hint) = self.fixed_rows().find_map(|row| row.experiment.measurement_warning(metrics))?;
+        Some(Notice::note("omitted-service-time", text).with_hint(hint))
     }
 
     /// Plans a campaign, with a row for each mode.
@@ -291,6 +277,36 @@ impl Sweep {
         self.results.header.statistics.clone_from(&stored.header.statistics);
         Ok(stored)
     }
+}
+
+impl Header {
+    /// Records what a merge or a replay needs to know about the rows, and the build that runs them.
+    fn record_origin(&mut self, source: &Source, rows: &[FixedRow], options: &Options) -> Result<(), Error> {
+        for row in rows {
+            let faults = row.source.scenario.random_faults();
+            self.crashes_all |=
+                faults.max_down.is_none() && faults.recurring().any(|fault| fault.kind.name() == "crash-all");
+        }
+        self.delay_hash = identity::delay_hash(source, &self.cases)?;
+        self.replay = Replay::new(source, rows);
+        self.criterion = Some(options.criterion);
+        self.note_settings(&rows[0].source, &options.variants);
+        self.build =
+            Some(build_id(options.commit, rows.iter().any(|row| is_linked_in(&row.variant.strategy.name))));
+        Ok(())
+    }
+}
+
+/// Returns a note for each row whose strategy has doubtful options.
+fn option_notes(rows: &[FixedRow]) -> Vec<Notice> {
+    let warnings = rows.iter().filter_map(|FixedRow { source, variant, .. }| {
+        source
+            .strategies
+            .iter()
+            .find(|entry| entry.name == variant.strategy.name)?
+            .option_warning(&variant.strategy)
+    });
+    warnings.map(|text| Notice::note("doubtful-options", text)).collect()
 }
 
 /// Applies the settings of each case of a header to `source`. `saved` describes the runs so far, if there are any.

@@ -287,52 +287,57 @@ impl Sweep {
         let mut appender =
             file.map(|file| file.append(&self.results.header, self.stored.as_ref())).transpose()?;
 
-        let search = SeedSearch {
-            seeds: self.remaining_seeds(),
-            rows: rows.len(),
-            time,
-            threads: self.limits.threads,
-            interrupted,
-        };
+        let mut save_result = Ok(());
+        self.results.is_out_of_time =
+            self.run_seeds(&rows, time, interrupted, work, &mut |results, entries| {
+                results.add_seed(&rows, entries);
+                let header = &results.header;
+                let records: Vec<_> =
+                    rows.clone().zip(entries).map(|(row, entry)| RunRecord { header, row, entry }).collect();
+                if let Some(map) = &mut results.seed_map {
+                    map.add(&records);
+                }
+                save_result =
+                    appender.as_mut().map_or(Ok(()), |appender| appender.add(&records, &results.progress));
+                observer(&records)?;
+                if results.progress.is_complete || save_result.is_err() {
+                    ControlFlow::Break(())
+                } else {
+                    ControlFlow::Continue(())
+                }
+            });
+        save_result?;
+
+        let Results { header, progress, is_out_of_time, .. } = &mut self.results;
+        progress.is_complete |=
+            progress.next_seed == header.end_seed || *is_out_of_time && header.is_unlimited();
+        appender.map_or(Ok(()), |appender| appender.finish(&self.results))
+    }
+
+    /// Runs the remaining seeds in parallel, and passes the entries of each to `consume`, in seed order. Returns whether the
+    /// time ran out.
+    fn run_seeds(
+        &mut self,
+        rows: &Range<usize>,
+        time: Option<Duration>,
+        interrupted: &AtomicBool,
+        work: Work<'_>,
+        consume: &mut (dyn FnMut(&mut Results, &[Entry]) -> ControlFlow<()> + Send),
+    ) -> bool {
+        let seeds = self.remaining_seeds();
+        let search = SeedSearch { seeds, rows: rows.len(), time, threads: self.limits.threads, interrupted };
         let work = &|offset, seed| work(rows.start + offset, seed);
         let first = self.results.header.first_seed;
         let lookahead = self.lookahead.map(|lookahead| move |seed| lookahead(seed - first));
         let lookahead = lookahead.as_ref().map(|lookahead| lookahead as &(dyn Fn(u64) -> u64 + Sync));
+
+        // Runs that depend on earlier ones need the state that the loaded seeds have left.
         if lookahead.is_some() && !search.seeds.is_empty() {
             let loaded = SeedSearch { seeds: first..search.seeds.start, time: None, ..search };
             loaded.run_dependent(lookahead, work, &mut |_| ControlFlow::Continue(()));
         }
-
-        let Results { header, progress, baselines, seed_map, .. } = &mut self.results;
-        let (header, mut save_result) = (&*header, Ok(()));
-        let is_out_of_time = search.run_dependent(lookahead, work, &mut |entries| {
-            let mut records = Vec::with_capacity(entries.len());
-            for (row, entry) in rows.clone().zip(&entries) {
-                let tally = &mut progress.tallies[row];
-                tally.add(entry, header);
-                if baselines[row] != row && !header.metrics.is_empty() && !header.is_unpaired {
-                    tally.pairs.add(&entry.metrics, &entries[baselines[row]].metrics);
-                }
-                records.push(RunRecord { header, row, entry });
-            }
-            if let Some(map) = seed_map {
-                map.add(&records);
-            }
-            progress.next_seed += 1;
-            progress.is_complete = entries.iter().any(|entry| ends_sweep(entry, header));
-            save_result = appender.as_mut().map_or(Ok(()), |appender| appender.add(&records, progress));
-            observer(&records)?;
-            if progress.is_complete || save_result.is_err() {
-                ControlFlow::Break(())
-            } else {
-                ControlFlow::Continue(())
-            }
-        });
-        save_result?;
-        progress.is_complete |=
-            progress.next_seed == header.end_seed || is_out_of_time && header.is_unlimited();
-        self.results.is_out_of_time = is_out_of_time;
-        appender.map_or(Ok(()), |appender| appender.finish(&self.results))
+        let results = &mut self.results;
+        search.run_dependent(lookahead, work, &mut |entries| consume(results, &entries))
     }
 
     /// Returns a replay command, with its row, for each variant that had a problem. The command reproduces the most severe problem
@@ -357,6 +362,22 @@ impl Sweep {
             }
         }
         Ok(commands)
+    }
+}
+
+impl Results {
+    /// Adds the runs of one seed to the tallies of their `rows`.
+    fn add_seed(&mut self, rows: &Range<usize>, entries: &[Entry]) {
+        let Self { header, progress, baselines, .. } = self;
+        for (row, entry) in rows.clone().zip(entries) {
+            let tally = &mut progress.tallies[row];
+            tally.add(entry, header);
+            if baselines[row] != row && !header.metrics.is_empty() && !header.is_unpaired {
+                tally.pairs.add(&entry.metrics, &entries[baselines[row]].metrics);
+            }
+        }
+        progress.next_seed += 1;
+        progress.is_complete = entries.iter().any(|entry| ends_sweep(entry, header));
     }
 }
 
