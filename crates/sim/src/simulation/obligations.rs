@@ -14,6 +14,7 @@ use super::lease_support::LeaseSupport;
 use super::rules::{
     LEASE_SUPPORT, PROMISE_KEEPING, READ_CONFIRMATION, SUCCESSOR_COMPLETENESS, UPDATE_DURABILITY,
 };
+use super::successors::Successors;
 use super::versions::{MessageAges, Step, VersionAudit};
 use crate::clock::on_fastest_clock;
 use crate::process::AfterSync;
@@ -36,8 +37,7 @@ pub(super) struct Obligations {
     /// For each message handle, the [`Node::heard`] of its sender.
     in_flight: Vec<Vec<u64>>,
     requests: BTreeMap<RequestId, Arrival>,
-    /// The highest commit index, once a node has reported the length of its log.
-    committed: Option<u64>,
+    successors: Successors,
     versions: Option<VersionAudit>,
     /// Present if tombstones are purged.
     message_ages: Option<MessageAges>,
@@ -70,9 +70,6 @@ struct Node {
     quorums_since: u64,
     /// The responses since the last step ended. They are checked after the next, which may change the quorums.
     responses: Vec<Support>,
-    log_length: Option<u64>,
-    /// The nodes that this one would let take over.
-    successors: Vec<NodeId>,
 }
 
 /// The nodes that can have confirmed a read, or synced an update.
@@ -116,7 +113,7 @@ impl Obligations {
             nodes: vec![Node { heard: vec![0; count], ..Node::default() }; count],
             in_flight: Vec::new(),
             requests: BTreeMap::new(),
-            committed: None,
+            successors: Successors::new(count),
             versions: duties.versions.map(VersionAudit::new),
             message_ages: grace.map(|grace| MessageAges::new(on_fastest_clock(grace, env))),
             lease_support: duties.lease.map(|(heartbeat, duration)| {
@@ -148,7 +145,7 @@ impl Obligations {
             ("applied", self.used.applied),
             ("audited_log", self.used.audited_log),
             // Most protocols elect their leaders, so only one that reports `log_length` is expected to name successors.
-            ("may_promote", self.used.may_promote || self.committed.is_none()),
+            ("may_promote", self.used.may_promote || self.successors.committed.is_none()),
         ];
         hooks.into_iter().filter(|&(_, is_used)| !is_used).map(|(name, _)| name).collect()
     }
@@ -179,6 +176,9 @@ impl Obligations {
     pub(super) fn stamp(&mut self, from: NodeId, message: MessageHandle, now: VirtualTime) {
         if let Some(ages) = &mut self.message_ages {
             ages.on_send(message, now);
+        }
+        if let Some(support) = &mut self.lease_support {
+            support.ages.on_send(message, now);
         }
         if !self.has_quorums {
             return;
@@ -237,17 +237,8 @@ impl Simulation<'_> {
 
         match *input {
             Input::Message { from, message } => {
-                // A node that has synced nothing cannot have acknowledged a heartbeat.
-                if let Some(support) = &mut obligations.lease_support
-                    && let Some(replica) = replicas.get(node)
-                    && self.processes[node.index()].synced > Position(0)
-                {
-                    support.on_message(
-                        (from, node),
-                        &replicas.summary(message),
-                        replica.view().term,
-                        self.now,
-                    );
+                if let Some(support) = &mut obligations.lease_support {
+                    support.on_message(replicas, (from, node), message);
                 }
                 let Some(stamp) = obligations.in_flight.get(message.index()) else { return };
                 for (own, &other) in heard.iter_mut().zip(stamp) {
@@ -268,6 +259,9 @@ impl Simulation<'_> {
             }
             Input::Boot { .. } => {
                 obligations.nodes[node.index()].held.clear();
+                if let Some(support) = &mut obligations.lease_support {
+                    support.on_boot(node);
+                }
                 if let Some(versions) = &mut obligations.versions {
                     versions.on_boot(node);
                 }
@@ -386,12 +380,18 @@ impl Simulation<'_> {
         (from, to): (NodeId, NodeId),
         message: MessageHandle,
     ) {
-        let Some(obligations) = &self.obligations else { return };
-        let Some(support) = &obligations.lease_support else { return };
+        let Some(obligations) = &mut self.obligations else { return };
+        let Some(support) = &mut obligations.lease_support else { return };
+
+        // A node whose disk is empty cannot have acknowledged a heartbeat, because it could not tell a restart from its first boot.
+        let process = &self.processes[from.index()];
+        if process.journal.count_up_to(process.synced) > 0 {
+            support.on_send(from, to);
+        }
 
         let mut violations = Vec::new();
         replicas.claims(from, to, message, &mut |claim| {
-            violations.extend(support.violation(from, claim, self.now));
+            violations.extend(support.violation(replicas, from, claim, self.now));
         });
         if let Some(text) = violations.first() {
             self.report_obligation(from, LEASE_SUPPORT, text);
@@ -402,26 +402,22 @@ impl Simulation<'_> {
     pub(super) fn check_successors(&mut self, replicas: &dyn Replicas, node: NodeId) {
         let Some(obligations) = &mut self.obligations else { return };
         let Some(replica) = replicas.get(node) else { return };
-        let state = &mut obligations.nodes[node.index()];
-        state.log_length = replica.log_length();
-        if state.log_length.is_some() {
-            obligations.committed = obligations.committed.max(Some(replica.view().commit));
+        let successors = &mut obligations.successors;
+        let log = replica.log_length().map(|length| (length, replica.view().commit));
+        successors.on_step(
+            node,
+            log,
+            (0..self.env.nodes).map(NodeId).filter(|&other| replica.may_promote(other)),
+        );
+        if successors.committed.is_none() {
+            return;
         }
-        let Some(committed) = obligations.committed else { return };
-        state.successors.clear();
-        state.successors.extend((0..self.env.nodes).map(NodeId).filter(|&other| replica.may_promote(other)));
+        obligations.used.may_promote |= !successors.allowed[node.index()].is_empty();
 
-        obligations.used.may_promote |= !state.successors.is_empty();
-
-        let running = obligations.nodes.iter().zip(&self.processes).filter(|(_, process)| process.is_up);
-        let lagging = running.flat_map(|(state, _)| &state.successors).find_map(|&successor| {
-            let length = obligations.nodes[successor.index()].log_length?;
-            (length < committed).then_some((successor, length))
-        });
-        if let Some((successor, length)) = lagging {
-            let text = format!(
-                "may take over with a log that ends at index {length}, but index {committed} is committed"
-            );
+        for other in (0..self.env.nodes).map(NodeId).filter(|other| !self.processes[other.index()].is_up) {
+            successors.on_crash(other);
+        }
+        if let Some((successor, text)) = successors.violation() {
             self.report_obligation(successor, SUCCESSOR_COMPLETENESS, &text);
         }
     }

@@ -2,6 +2,8 @@
 
 use anachron_trace::Rule;
 
+use crate::Duties;
+
 pub(super) const READ_CONFIRMATION: Rule = Rule {
     name: "Read Confirmation",
     says: "Before a node serves a read, it hears from as many nodes as its read quorum, itself included. Only messages that were \
@@ -16,7 +18,8 @@ pub(super) const UPDATE_DURABILITY: Rule = Rule {
     source: "`Replica::quorums`",
 };
 
-pub(super) const PROMISE_KEEPING: Rule = Rule {
+/// The rule behind [`Replica::upholds`](anachron_node::Replica::upholds).
+pub const PROMISE_KEEPING: Rule = Rule {
     name: "Promise Keeping",
     says: "A node's state keeps supporting each message that promises something, such as a vote or an acknowledgement, also after a \
         restart. A violation at a restart usually means that the state was not written to the disk, not synced before the \
@@ -24,7 +27,8 @@ pub(super) const PROMISE_KEEPING: Rule = Rule {
     source: "`Replica::upholds`",
 };
 
-pub(super) const SUCCESSOR_COMPLETENESS: Rule = Rule {
+/// The rule that [`Successors`](crate::Successors) checks.
+pub const SUCCESSOR_COMPLETENESS: Rule = Rule {
     name: "Successor Completeness",
     says: "A node that may take over without asking others for their logs has every committed entry.",
     source: "`Replica::may_promote` and `Replica::log_length`",
@@ -99,8 +103,8 @@ pub(super) const DELIVERY_ORDER: Rule = Rule {
 
 pub(super) const LEASE_SUPPORT: Rule = Rule {
     name: "Lease Support",
-    says: "After a node has accepted a leader's heartbeat, it does not vote in a later term until the lease has expired, even if it \
-        restarts. A leader that an operator has asked to hand over gives up its lease.",
+    says: "After a node has acknowledged a leader's heartbeat, it does not vote in a later term until the lease has expired, even if \
+        it restarts. The lease starts when the heartbeat is sent, and ends early if its leader crashes, steps down or hands over.",
     source: "Ongaro 2014, section 6.4.1",
 };
 
@@ -127,6 +131,16 @@ pub const OBLIGATION_RULES: [Rule; 16] = [
 
 /// The invariants that are checked only with [`SimulationSettings::check_obligations`](crate::SimulationSettings::check_obligations).
 pub const OBLIGATIONS: &[&str] = &names(OBLIGATION_RULES);
+
+/// Returns those of the [`OBLIGATIONS`] that can apply to a configuration with these duties.
+pub fn obligations_of(duties: &Duties) -> Vec<&'static str> {
+    let applies = |rule: &Rule| match *rule {
+        READ_CONFIRMATION | UPDATE_DURABILITY | PROMISE_KEEPING | SUCCESSOR_COMPLETENESS => true,
+        LEASE_SUPPORT => duties.lease.is_some(),
+        _ => duties.versions.is_some(),
+    };
+    OBLIGATION_RULES.into_iter().filter(applies).map(|rule| rule.name).collect()
+}
 
 const fn names<const N: usize>(rules: [Rule; N]) -> [&'static str; N] {
     let mut names = [""; N];

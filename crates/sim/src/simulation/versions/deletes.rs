@@ -32,6 +32,10 @@ impl MessageAges {
         self.sent[message.index()] = now;
     }
 
+    pub(in crate::simulation) fn sent_at(&self, message: MessageHandle) -> VirtualTime {
+        self.sent[message.index()]
+    }
+
     /// Returns whether a message that is handled now has outlasted the grace period.
     pub(in crate::simulation) fn is_late(&self, message: MessageHandle, now: VirtualTime) -> bool {
         now.since(self.sent[message.index()]) >= self.grace
