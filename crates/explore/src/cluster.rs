@@ -12,18 +12,22 @@
 //! every step. Each client request uses a separate part of that stream, so that IDs generated for different
 //! requests differ.
 
-use std::fmt::{self, Write as _};
+use std::collections::BTreeSet;
+use std::fmt::{self, Debug, Write as _};
 use std::hash::Hash as _;
 use std::rc::Rc;
 
 use anachron_node::machine::{Machine, Output};
 use anachron_node::{Answer, Effect, OperatorCommand, Random, Replica, Request, RequestId};
+use anachron_sim::PROMISE_KEEPING;
 use anachron_trace::FingerprintHasher;
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 use crate::erased::{AnyReplica, DebugFn, ReplicaFactory, TypedFactory};
 use crate::id_map::IdMap;
 use crate::nodes::{Counts, Input, MessageId, NodeSummary, Nodes, StateId, Step};
+use crate::observations::{Observation, Observations, Status};
+use crate::report::Violation;
 
 /// The configuration of a [`Cluster`] and its external inputs.
 #[derive(Clone, Debug)]
@@ -42,6 +46,9 @@ pub struct Setup {
 /// reaches it.
 const MAX_IMMEDIATE_EVENTS: usize = 1_000;
 
+/// A function that receives the outputs of one event, with the node as that event has left it.
+type OnEvent<'a> = &'a mut dyn FnMut(&Machine<AnyReplica>, Vec<Output<u32>>);
+
 /// An implementation of [`Nodes`] that runs real replicas.
 pub struct Cluster {
     factory: Rc<dyn ReplicaFactory>,
@@ -51,6 +58,8 @@ pub struct Cluster {
     states: Vec<StateEntry>,
     /// The sender, receiver and payload ID of each message.
     messages: Vec<(NodeId, NodeId, u32)>,
+    /// The messages that promised something when they were sent.
+    promises: BTreeSet<MessageId>,
     state_ids: IdMap,
     message_ids: IdMap,
     responses: Vec<Answer>,
@@ -84,6 +93,7 @@ impl Cluster {
             clock_offsets: Vec::new(),
             states: Vec::new(),
             messages: Vec::new(),
+            promises: BTreeSet::new(),
             state_ids: IdMap::default(),
             message_ids: IdMap::default(),
             responses: Vec::new(),
@@ -109,27 +119,23 @@ impl Cluster {
             current = previous;
         };
         for input in inputs.into_iter().rev() {
-            self.apply_input(&mut instance, input);
+            self.apply_input(&mut instance, input, &mut |_, _| {});
         }
         instance
     }
 
-    /// Applies `input` to a node, then handles any syncs and timers that are due immediately. Returns the
-    /// outputs of all these events.
-    fn apply_input(&mut self, instance: &mut NodeInstance, input: Input) -> Vec<Output<u32>> {
+    /// Applies `input` to a node, then handles any syncs and timers that are due immediately. Passes the
+    /// outputs of each of these events to `on_event`.
+    fn apply_input(&mut self, instance: &mut NodeInstance, input: Input, on_event: OnEvent<'_>) {
         self.steps += 1;
         let machine = &mut instance.machine;
         instance.boots += u64::from(input == Input::Boot);
         machine.wall_offset = self.clock_offsets.get(machine.node.index()).copied().unwrap_or(0);
         machine.random = Random::new(0, u64::from(machine.node.0) << 32 | instance.boots);
-        let mut outputs = Vec::new();
         let effects = match input {
             Input::Boot => machine.boot(&self.factory),
-            Input::Crash => {
-                machine.crash(0);
-                return outputs;
-            }
-            Input::Sync => complete_sync(machine, &mut outputs),
+            Input::Crash => return machine.crash(0),
+            Input::Sync => complete_sync(machine, on_event),
             Input::Timer => {
                 let next = machine.timers.first().expect("a timer is pending").0;
                 machine.fire(next)
@@ -149,16 +155,16 @@ impl Cluster {
             }
             Input::Wait(index) => {
                 machine.now = machine.now.max(self.times[usize::from(index)]);
-                return outputs;
+                return;
             }
         };
-        apply_effects(machine, effects, &mut outputs);
+        apply_effects(machine, effects, on_event);
         // Syncs during the first boot complete immediately, because no fault can precede the initial state.
         let waits_for_disk = self.setup.slow_disks && !(instance.boots == 1 && input == Input::Boot);
         for _ in 0..MAX_IMMEDIATE_EVENTS {
             sort_by_deadline(&mut machine.timers);
             let effects = if !machine.syncing.is_empty() && !waits_for_disk {
-                complete_sync(machine, &mut outputs)
+                complete_sync(machine, on_event)
             } else if let Some(&(timer, deadline)) = machine.timers.first()
                 && deadline <= machine.now
             {
@@ -166,9 +172,8 @@ impl Cluster {
             } else {
                 break;
             };
-            apply_effects(machine, effects, &mut outputs);
+            apply_effects(machine, effects, on_event);
         }
-        outputs
     }
 
     /// Returns the hash that identifies a node's state. `origin` is the transition that led to it.
@@ -178,9 +183,7 @@ impl Cluster {
         (machine.node, boots, machine.now, machine.replica.is_some()).hash(&mut hasher);
         match machine.replica.as_ref().map(AnyReplica::debug_state) {
             None => {}
-            Some(Some(state)) => {
-                write!(HashWriter(&mut hasher), "{state:?}").expect("hashing cannot fail");
-            }
+            Some(Some(state)) => hash_debug(state, &mut hasher),
             Some(None) => origin.hash(&mut hasher),
         }
         (&machine.timers, &machine.syncing, &machine.waiting).hash(&mut hasher);
@@ -223,19 +226,42 @@ impl Nodes for Cluster {
     }
 
     fn step(&mut self, state: StateId, input: Input) -> Step {
+        self.observed_step(state, input).0
+    }
+
+    fn observed_step(&mut self, state: StateId, input: Input) -> (Step, Observations) {
         let mut instance = self.restore(state);
         let from = instance.machine.node;
-        let outputs = self.apply_input(&mut instance, input);
+        let leading_roles = self.factory.leading_roles();
+        let mut reported = Status::of(&instance.machine, leading_roles);
+        let mut observations = Vec::from_iter((input == Input::Crash).then_some(Observation::Crash));
+        let mut sends = Vec::new();
+        let mut outputs = Vec::new();
+        self.apply_input(&mut instance, input, &mut |machine, new_outputs| {
+            let replica = machine.replica.as_ref().expect("a node that takes a step is up");
+            for (to, message) in new_outputs.iter().flat_map(|output| messages_in(output, machine)) {
+                replica.claims(&message, to, &mut |claim| observations.push(Observation::Claim(claim)));
+                sends.push((to, message, replica.upholds(&message, to).is_some()));
+            }
+            outputs.extend(new_outputs);
+
+            // A lease is checked in every step, because another node may have become the leader since the last one.
+            let status = Status::of(machine, leading_roles);
+            if status != reported || status.iter().flat_map(|status| &status.log).any(|log| log.has_lease) {
+                observations.extend(status.clone().map(Observation::Status));
+                reported = status;
+            }
+        });
+
         let next = self.intern_state(instance, Some((state, input)));
         let mut step = Step { next, sends: Vec::new(), answers: Vec::new(), broken: None };
+        for (to, payload, is_promise) in sends {
+            let message = self.intern_message(from, to, payload);
+            step.sends.push(message);
+            self.promises.extend(is_promise.then_some(message));
+        }
         for output in outputs {
             match output {
-                Output::Send { to, message } => step.sends.push(self.intern_message(from, to, message)),
-                Output::Multicast { message } => {
-                    for to in (0..self.setup.nodes).map(NodeId).filter(|&to| to != from) {
-                        step.sends.push(self.intern_message(from, to, message));
-                    }
-                }
                 Output::Reply { to, answer } => {
                     let existing = self.responses.iter().position(|existing| *existing == answer);
                     let id = existing.unwrap_or_else(|| {
@@ -244,13 +270,25 @@ impl Nodes for Cluster {
                     });
                     step.answers.push((self.request_index(to), to_u16(id)));
                 }
-                Output::Note(_) => {}
+                Output::Send { .. } | Output::Multicast { .. } | Output::Note(_) => {}
                 Output::Broken { invariant, text } => {
                     step.broken.get_or_insert((invariant, text));
                 }
             }
         }
-        step
+        (step, Observations(observations.into_iter().map(|observation| (from, observation)).collect()))
+    }
+
+    fn broken_promise(&mut self, state: StateId, message: MessageId) -> Option<Violation> {
+        if !self.promises.contains(&message) {
+            return None;
+        }
+        let (_, to, payload) = self.messages[message.0 as usize];
+        let instance = self.restore(state);
+        let is_upheld = instance.machine.replica.as_ref().and_then(|replica| replica.upholds(&payload, to));
+        self.states[state.0 as usize].cached = Some(instance);
+        (is_upheld == Some(false))
+            .then(|| Violation::Invariant { name: PROMISE_KEEPING.name, text: String::new() })
     }
 
     fn glance(&self, state: StateId) -> &NodeSummary {
@@ -293,6 +331,21 @@ impl Nodes for Cluster {
     }
 }
 
+/// Returns the receiver and the payload of each message that an output of `sender` stands for.
+fn messages_in(output: &Output<u32>, sender: &Machine<AnyReplica>) -> Vec<(NodeId, u32)> {
+    match *output {
+        Output::Send { to, message } => vec![(to, message)],
+        Output::Multicast { message } => {
+            (0..sender.nodes).map(NodeId).filter(|&to| to != sender.node).map(|to| (to, message)).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+pub(crate) fn hash_debug(value: &dyn Debug, hasher: &mut FingerprintHasher) {
+    write!(HashWriter(hasher), "{value:?}").expect("hashing cannot fail");
+}
+
 /// Hashes `Debug` output without buffering it. The hash depends on how the text is split into pieces, which
 /// is the same for equal values of one type.
 struct HashWriter<'a>(&'a mut FingerprintHasher);
@@ -315,23 +368,16 @@ fn to_u16(number: usize) -> u16 {
 }
 
 /// Completes a node's oldest sync and notifies its replica.
-fn complete_sync(
-    machine: &mut Machine<AnyReplica>,
-    outputs: &mut Vec<Output<u32>>,
-) -> Vec<Effect<AnyReplica>> {
+fn complete_sync(machine: &mut Machine<AnyReplica>, on_event: OnEvent<'_>) -> Vec<Effect<AnyReplica>> {
     let position = *machine.syncing.first().expect("a sync is pending");
-    outputs.extend(machine.complete_sync(position));
+    let released = machine.complete_sync(position);
+    on_event(machine, released);
     machine.step(|replica, cx| replica.on_synced(position, cx))
 }
 
-fn apply_effects(
-    machine: &mut Machine<AnyReplica>,
-    effects: Vec<Effect<AnyReplica>>,
-    outputs: &mut Vec<Output<u32>>,
-) {
-    for effect in effects {
-        outputs.extend(machine.apply_effect(effect));
-    }
+fn apply_effects(machine: &mut Machine<AnyReplica>, effects: Vec<Effect<AnyReplica>>, on_event: OnEvent<'_>) {
+    let outputs = effects.into_iter().filter_map(|effect| machine.apply_effect(effect)).collect();
+    on_event(machine, outputs);
 }
 
 /// Sorts timers by deadline. The sort is stable, so ties fire in the order in which they were set.

@@ -13,8 +13,8 @@ use std::hash::Hash;
 use std::rc::Rc;
 
 use anachron_node::{
-    Applied, AuditedLog, Context, ContextParts, Disk, Effect, OperatorCommand, Position, Replica, Request,
-    View,
+    Applied, AuditedLog, Claim, Context, ContextParts, Disk, Effect, OperatorCommand, Position, Replica,
+    Request, View,
 };
 use anachron_trace::FingerprintHasher;
 use anachron_vocabulary::{Key, NodeId, Value};
@@ -49,6 +49,10 @@ trait DynReplica {
     fn view(&self) -> View;
     fn applied(&self) -> Option<Applied>;
     fn audited_log(&self) -> Option<&dyn AuditedLog>;
+    fn claims(&self, message: u32, to: NodeId, claim: &mut dyn FnMut(Claim));
+    fn upholds(&self, message: u32, to: NodeId) -> Option<bool>;
+    fn may_promote(&self, node: NodeId) -> bool;
+    fn log_length(&self) -> Option<u64>;
 }
 
 /// A type-erased replica type and its configuration.
@@ -108,6 +112,22 @@ impl Replica for AnyReplica {
 
     fn audited_log(&self) -> Option<&dyn AuditedLog> {
         self.0.audited_log()
+    }
+
+    fn claims(&self, message: &u32, to: NodeId, claim: &mut dyn FnMut(Claim)) {
+        self.0.claims(*message, to, claim);
+    }
+
+    fn upholds(&self, message: &u32, to: NodeId) -> Option<bool> {
+        self.0.upholds(*message, to)
+    }
+
+    fn may_promote(&self, node: NodeId) -> bool {
+        self.0.may_promote(node)
+    }
+
+    fn log_length(&self) -> Option<u64> {
+        self.0.log_length()
     }
 }
 
@@ -284,5 +304,21 @@ impl<R: Replica + 'static> DynReplica for TypedReplica<R> {
 
     fn audited_log(&self) -> Option<&dyn AuditedLog> {
         self.replica.audited_log()
+    }
+
+    fn claims(&self, message: u32, to: NodeId, claim: &mut dyn FnMut(Claim)) {
+        self.replica.claims(&self.factory.messages.borrow().values[message as usize], to, claim);
+    }
+
+    fn upholds(&self, message: u32, to: NodeId) -> Option<bool> {
+        self.replica.upholds(&self.factory.messages.borrow().values[message as usize], to)
+    }
+
+    fn may_promote(&self, node: NodeId) -> bool {
+        self.replica.may_promote(node)
+    }
+
+    fn log_length(&self) -> Option<u64> {
+        self.replica.log_length()
     }
 }

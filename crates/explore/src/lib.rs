@@ -14,6 +14,7 @@
 //! 3. Two reductions apply. Dead messages, whose delivery cannot change anything, are dropped
 //!    (`dead_messages.rs`), and only one order of two commuting deliveries is explored (`sleep.rs`).
 //! 4. [`Search`] visits all states breadth first.
+//! 5. `monitors.rs` runs the simulator's checks of invariants along the paths.
 //!
 //! # Limitations
 //! Randomness is not explored: timeouts and nonces are fixed for each incarnation of a node. A crash always
@@ -25,7 +26,9 @@ mod dead_messages;
 mod election;
 mod erased;
 mod id_map;
+mod monitors;
 mod nodes;
+mod observations;
 mod path;
 mod plan;
 mod renamed;
@@ -39,6 +42,7 @@ mod table;
 pub use cluster::{Cluster, Setup};
 pub use erased::DebugFn;
 pub use nodes::{Counts, Input, MessageId, NodeSummary, Nodes, StateId, Step};
+pub use observations::Observations;
 pub use plan::{Bounds, Call, Clocks, Plan, ResponseChecker};
 pub use renamed::root::*;
 pub use report::{Outcome, PathStep, Progress, Reached, Report, Violation};

@@ -10,6 +10,9 @@
 use anachron_node::Answer;
 use anachron_vocabulary::{NodeId, VirtualTime};
 
+use crate::observations::Observations;
+use crate::report::Violation;
+
 /// Identifies a state of one node, including its disk and timers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct StateId(pub u32);
@@ -98,6 +101,17 @@ pub trait Nodes {
 
     /// Applies `input` to a node in `state`.
     fn step(&mut self, state: StateId, input: Input) -> Step;
+
+    /// Like [`step`](Self::step), but also returns what the step shows to the checks of invariants.
+    fn observed_step(&mut self, state: StateId, input: Input) -> (Step, Observations) {
+        (self.step(state, input), Observations::default())
+    }
+
+    /// Returns the violation if a node in `state` does not [uphold](anachron_node::Replica::upholds) a message that it has sent.
+    fn broken_promise(&mut self, state: StateId, message: MessageId) -> Option<Violation> {
+        let _ = (state, message);
+        None
+    }
 
     /// Returns the summary of `state`.
     fn glance(&self, state: StateId) -> &NodeSummary;

@@ -24,27 +24,28 @@ pub(crate) fn reconstruct_path(parents: &[(u32, u32)], last: u32, action: u32) -
 
 /// Replays a path from the first boot, and returns the details of each step and the names of the timers that fire.
 pub(crate) fn replay(space: &mut StateSpace<'_>, path: &[u32]) -> (Vec<PathStep>, Vec<Option<String>>) {
-    let (mut states, _) = space.boot();
+    let (mut header, ..) = space.boot();
     let mut steps = Vec::new();
     let mut timers = Vec::new();
     for &action in path {
         let (node, input) = space.decode_action(action);
         if input == Input::Timer {
-            timers.push(space.steps.nodes.next_timer(StateId(states[node])));
+            timers.push(space.steps.nodes.next_timer(StateId(header[node])));
         }
-        steps.push(take_step(space, &mut states, node, input).0);
+        steps.push(take_step(space, &mut header, node, input).0);
     }
     (steps, timers)
 }
 
-/// Applies one input to the states of the nodes. Also returns whether the replica has reported a violation.
+/// Applies one input to the nodes and the monitor in the header of a state. Also returns whether it violates an invariant.
 pub(crate) fn take_step(
     space: &mut StateSpace<'_>,
-    states: &mut [u32],
+    header: &mut [u32],
     node: usize,
     input: Input,
 ) -> (PathStep, bool) {
     let steps = &mut space.steps;
+    let states = &mut header[..usize::from(space.plan.nodes)];
     if input == Input::Timer && space.plan.clocks == Clocks::Shared {
         let deadline = steps.summary(states[node]).due.expect("a timer is pending");
         let wait = Input::Wait(steps.nodes.moment(deadline));
@@ -71,6 +72,7 @@ pub(crate) fn take_step(
         states[node] = step.next.0;
         let remaining = if input == Input::Crash { 0 } else { syncs - usize::from(input == Input::Sync) };
         path_step.syncs = steps.summary(states[node]).syncs.saturating_sub(remaining);
+        is_broken |= space.advance_monitor(header, id).is_some();
     }
     (path_step, is_broken)
 }

@@ -3,6 +3,7 @@
 use crate::dead_messages::DeadMessages;
 use crate::election::elect;
 use crate::nodes::{Input, MessageId, Nodes};
+use crate::observations::Observation;
 use crate::path::{reconstruct_path, replay};
 use crate::plan::{Plan, ResponseChecker};
 use crate::report::{Outcome, PathStep, Progress, Reached, Report};
@@ -100,6 +101,27 @@ impl<'a> Search<'a> {
         self.space.use_sleep_sets = false;
     }
 
+    /// Also checks that the commit index of a running node never decreases. Call it before any step is taken.
+    pub fn require_monotonic_commits(&mut self) {
+        self.space.steps.monitors.monotonic_commits = true;
+    }
+
+    /// Also checks the promises and the successors that replicas declare. Call it before any step is taken.
+    pub fn require_obligations(&mut self) {
+        self.space.steps.monitors.has_obligations = true;
+    }
+
+    /// Returns whether a message has made a [claim](anachron_node::Claim).
+    pub fn has_claims(&self) -> bool {
+        self.space.steps.monitors.observed().any(|observation| matches!(observation, Observation::Claim(_)))
+    }
+
+    /// Returns whether a node has shown a [log](anachron_node::AuditedLog).
+    pub fn has_log(&self) -> bool {
+        let mut observed = self.space.steps.monitors.observed();
+        observed.any(|observation| matches!(observation, Observation::Status(status) if status.log.is_some()))
+    }
+
     /// Starts from a cluster that has elected a leader without faults, and returns whether there is one. The timers of that
     /// election do not count towards the bound. A counterexample begins with its steps.
     pub fn start_elected(&mut self) -> bool {
@@ -139,7 +161,7 @@ impl<'a> Search<'a> {
         if let Some(dead_messages) = &mut self.space.dead_messages {
             dead_messages.start_pass();
         }
-        let initial = self.space.initial_state();
+        let (initial, violation) = self.space.initial_state();
         let hash = self.space.hash_state(&initial);
         let mut discovered = Discovered::new(hash);
         let mut level = Level {
@@ -148,8 +170,8 @@ impl<'a> Search<'a> {
         };
         let mut terminal = Visited::new();
         let (mut steps, mut depth, mut index, mut expanded_while_valid) = (0, 0, 0_u32, 0);
-        let mut outcome = Outcome::Sound;
-        'levels: while !level.entries.is_empty() {
+        let mut outcome = violation.map_or(Outcome::Sound, |violation| Outcome::Wrong(Vec::new(), violation));
+        'levels: while !level.entries.is_empty() && outcome == Outcome::Sound {
             let mut start = 0;
             for entry in &level.entries {
                 let state = &level.words[start..entry.end];
@@ -176,7 +198,7 @@ impl<'a> Search<'a> {
                     discovered.add_successors(&mut self.space);
                 }
                 if index % PROGRESS_INTERVAL == 0 {
-                    self.best.bytes = discovered.bytes() + level.bytes();
+                    self.best.bytes = discovered.bytes() + level.bytes() + self.space.steps.monitors.bytes();
                     self.best.states = self.best.states.max(discovered.visited.len());
                     if !should_continue(self.best) {
                         outcome = Outcome::Stopped;

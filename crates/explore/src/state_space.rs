@@ -3,10 +3,10 @@
 //! A state is a short list of words: a fixed-size header followed by the messages.
 //!
 //! ```text
-//! [ node states | checker state | event counters | each client's next call | in-flight messages … ]
+//! [ node states | checker state | event counters | each client's next call | monitor | in-flight messages … ]
 //! ```
 //! A client's word holds the number of calls that it has completed, shifted left by one. Bit 0 is set while its
-//! next call is pending.
+//! next call is pending. The [monitor](crate::monitors) is not part of the state's hash.
 //!
 //! Clients have no latency: a request reaches its node when the call is made, and a response reaches the
 //! client when it is sent. This misses no violations. Latency would only lengthen operations, and a
@@ -108,7 +108,7 @@ impl<'a> StateSpace<'a> {
             calls.map(|(index, _)| u16::try_from(index).expect("fewer than 2^16 calls")).collect()
         };
         Self {
-            steps: StepCache::new(nodes),
+            steps: StepCache::new(nodes, plan.nodes.into()),
             checker: CachedChecker::new(checker),
             plan,
             elected: None,
@@ -126,30 +126,42 @@ impl<'a> StateSpace<'a> {
         }
     }
 
-    /// Boots all nodes, and returns their states and the messages that they send.
-    pub(crate) fn boot(&mut self) -> (Vec<u32>, Vec<u32>) {
-        let mut states = Vec::new();
+    /// Boots all nodes, and returns the header of the resulting state and the messages that they send. Also returns any
+    /// violation of an invariant.
+    pub(crate) fn boot(&mut self) -> (Vec<u32>, Vec<u32>, Option<Violation>) {
+        let mut header = vec![0; self.header_len()];
         let mut sent = Vec::new();
+        let mut violation = None;
         for node in 0..self.node_count() {
             let unbooted = self.steps.unbooted_state(node);
             let id = self.steps.step_id(unbooted, Input::Boot);
             let step = self.steps.get(id);
-            states.push(step.next);
+            header[node] = step.next;
             sent.extend_from_slice(self.steps.sends(step));
+            violation = violation.or(self.advance_monitor(&mut header, id));
         }
-        (states, sent)
+        (header, sent, violation)
     }
 
-    /// Returns the initial state, in which all nodes have just booted or have elected a leader.
-    pub(crate) fn initial_state(&mut self) -> Vec<u32> {
-        let (mut state, mut sent) = match &self.elected {
-            Some(elected) => (elected.states.clone(), Vec::new()),
+    /// Shows a step to the monitor in `header`, and returns any violation of an invariant.
+    #[inline]
+    pub(crate) fn advance_monitor(&mut self, header: &mut [u32], step: usize) -> Option<Violation> {
+        if !self.plan.invariants {
+            return None;
+        }
+        let observations = self.steps.get(step).observations;
+        self.steps.monitors.advance(&mut header[self.monitor_index()], observations)
+    }
+
+    /// Returns the initial state, in which all nodes have just booted or have elected a leader, and any violation in it.
+    pub(crate) fn initial_state(&mut self) -> (Vec<u32>, Option<Violation>) {
+        let (mut state, mut sent, violation) = match &self.elected {
+            Some(elected) => (elected.header.clone(), Vec::new(), None),
             None => self.boot(),
         };
-        state.resize(self.header_len(), 0);
         sent.retain(|&message| self.is_live(&state, message));
         state.extend(sent);
-        state
+        (state, violation)
     }
 
     // The layout of a state.
@@ -170,9 +182,13 @@ impl<'a> StateSpace<'a> {
         self.node_count() + 2 + client
     }
 
+    fn monitor_index(&self) -> usize {
+        self.client_index(self.calls_by_client.len())
+    }
+
     /// Returns the number of words before the messages.
     pub(crate) fn header_len(&self) -> usize {
-        self.client_index(self.calls_by_client.len())
+        self.monitor_index() + 1
     }
 
     /// Returns whether `message` must be kept when the nodes are in `states`.
@@ -186,7 +202,7 @@ impl<'a> StateSpace<'a> {
 
     pub(crate) fn hash_state(&mut self, state: &[u32]) -> u64 {
         let (header, messages) = state.split_at(self.header_len());
-        let header = header
+        let header = header[..self.monitor_index()]
             .iter()
             .zip(1..)
             .fold(0_u64, |sum, (&word, position)| sum.wrapping_add(hash_word(position, word)));

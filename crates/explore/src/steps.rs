@@ -4,12 +4,17 @@ use std::collections::BTreeSet;
 
 use anachron_vocabulary::NodeId;
 
+use crate::monitors::Monitors;
 use crate::nodes::{Input, MessageId, NodeSummary, Nodes, StateId, Step};
-use crate::table::PairMap;
+use crate::report::Violation;
+use crate::table::{BitMatrix, PairMap};
 
 /// All node transitions computed so far, by state and input.
 pub(crate) struct StepCache<'a> {
     pub(crate) nodes: &'a mut dyn Nodes,
+    pub(crate) monitors: Monitors,
+    /// The pairs of a node state and a message that it is known to uphold.
+    upheld: BitMatrix,
     ids: PairMap,
     compact: Vec<CompactStep>,
     /// The messages sent by all steps, stored contiguously.
@@ -43,8 +48,10 @@ pub(crate) struct CompactStep {
     pub(crate) is_observable: bool,
     /// Whether the step has no effect apart from any responses to clients.
     pub(crate) only_responds: bool,
-    /// Whether the step changes state that cross-node invariants depend on.
-    pub(crate) affects_invariants: bool,
+    /// The ID of the step's observations in [`Monitors`].
+    pub(crate) observations: u32,
+    /// Whether the step changes the node's committed log.
+    pub(crate) commits: bool,
     /// Whether the step was taken in a global state, rather than only computed speculatively.
     is_taken: bool,
 }
@@ -58,9 +65,11 @@ impl CompactStep {
 }
 
 impl<'a> StepCache<'a> {
-    pub(crate) fn new(nodes: &'a mut dyn Nodes) -> Self {
+    pub(crate) fn new(nodes: &'a mut dyn Nodes, node_count: usize) -> Self {
         Self {
             nodes,
+            monitors: Monitors::new(node_count),
+            upheld: BitMatrix::default(),
             ids: PairMap::default(),
             compact: Vec::new(),
             sends: Vec::new(),
@@ -106,11 +115,9 @@ impl<'a> StepCache<'a> {
 
     #[cold]
     fn compute(&mut self, state: u32, input: Input) -> usize {
-        let step = self.nodes.step(StateId(state), input);
+        let (step, observations) = self.nodes.observed_step(StateId(state), input);
         self.refresh();
         let unchanged = step.next.0 == state;
-        let invariant_inputs =
-            |summary: &NodeSummary| (summary.leads, summary.applied, summary.committed.clone());
         let first = to_u32(self.sends.len());
         self.sends.extend(step.sends.iter().map(|message| message.0));
         self.compact.push(CompactStep {
@@ -118,8 +125,8 @@ impl<'a> StepCache<'a> {
             sends: (first, to_u32(self.sends.len())),
             is_observable: !step.answers.is_empty() || step.broken.is_some(),
             only_responds: unchanged && step.sends.is_empty() && step.broken.is_none(),
-            affects_invariants: !unchanged
-                && invariant_inputs(self.summary(state)) != invariant_inputs(self.summary(step.next.0)),
+            observations: self.monitors.intern(observations),
+            commits: self.summary(state).committed != self.summary(step.next.0).committed,
             is_taken: false,
         });
         self.details.push(step);
@@ -142,6 +149,18 @@ impl<'a> StepCache<'a> {
     /// Returns the full result of a step.
     pub(crate) fn details(&self, id: usize) -> &Step {
         &self.details[id]
+    }
+
+    /// Returns the violation if a node in `state` does not uphold a message that it has sent.
+    pub(crate) fn broken_promise(&mut self, state: u32, message: u32) -> Option<Violation> {
+        if self.upheld.contains(state, message) {
+            return None;
+        }
+        let violation = self.nodes.broken_promise(StateId(state), MessageId(message));
+        if violation.is_none() {
+            self.upheld.insert(state, message);
+        }
+        violation
     }
 
     /// Marks a step as taken. Returns true the first time.

@@ -23,6 +23,13 @@ pub struct Invariant {
     pub(super) check: fn(&ClusterState, &Observation<'_>) -> Option<String>,
 }
 
+impl Invariant {
+    /// Returns whether the invariant is about the claims of earlier messages, which the nodes' current states do not show.
+    pub fn needs_claims(&self) -> bool {
+        self.applies_to.iter().any(|kind| matches!(kind, ObservationKind::Claim | ObservationKind::Term))
+    }
+}
+
 impl fmt::Debug for Invariant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name)

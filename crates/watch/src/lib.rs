@@ -30,6 +30,8 @@ mod shadow_log;
 mod state;
 mod state_machine;
 
+use std::hash::{Hash as _, Hasher};
+
 use anachron_node::Claim;
 use anachron_trace::{Audit, Clue, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, VirtualTime};
@@ -81,6 +83,20 @@ impl InvariantMonitor {
         let applies =
             |violation: &InvariantViolation| monotonic_commits || violation.invariant != COMMIT_MONOTONICITY;
         self.violations.into_iter().filter(applies).collect()
+    }
+
+    /// Returns the name of the first violated invariant. The arguments say whether commit index monotonicity counts, and whether
+    /// the obligations do that assume that no disk loses synced data.
+    pub fn first_violated(&self, monotonic_commits: bool, has_obligations: bool) -> Option<&'static str> {
+        let mut names = self.violations.iter().map(|violation| violation.invariant);
+        names.find(|&name| {
+            (monotonic_commits || name != COMMIT_MONOTONICITY) && (has_obligations || !is_promise(name))
+        })
+    }
+
+    /// Hashes all that later checks depend on. Monitors with equal hashes find the same further violations.
+    pub fn hash_state(&self, hasher: &mut impl Hasher) {
+        self.cluster.hash(hasher);
     }
 
     #[cold]

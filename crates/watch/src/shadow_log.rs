@@ -3,7 +3,7 @@
 use anachron_node::{AuditedLog, LogOutline, Voters};
 
 /// The metadata of a log entry.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct LoggedEntry {
     pub(super) term: u64,
     /// A digest of the entry's command.
@@ -15,7 +15,7 @@ pub(super) struct LoggedEntry {
 }
 
 /// The terms and configurations of a node's log.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Hash, Debug, Default)]
 pub(super) struct ShadowLog {
     /// The last index that the node's snapshot covers, or 0 if there is no snapshot.
     pub(super) base: u64,

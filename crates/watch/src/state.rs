@@ -3,6 +3,7 @@
 //! Each observation is checked against the previous state before it is [recorded](ClusterState::record).
 
 use std::collections::BTreeMap;
+use std::hash::{Hash, Hasher};
 
 use anachron_node::{AuditedBallot, Claim, Voters};
 use anachron_sorted::{SortedMap, SortedSet};
@@ -81,7 +82,7 @@ impl Observation<'_> {
 }
 
 /// The monitor's model of one node.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Hash, Debug, Default)]
 pub(super) struct NodeState {
     pub(super) term: u64,
     /// Whether the node has a leader role in its term.
@@ -108,7 +109,7 @@ pub(super) struct NodeState {
 }
 
 /// The last entry that is known to be committed.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Hash, Debug)]
 pub(super) struct CommittedEntry {
     pub(super) index: u64,
     pub(super) term: u64,
@@ -152,6 +153,20 @@ pub(super) struct ClusterState {
     pub(super) highest_tokens: SortedMap<Key, i64>,
     /// The first node and client to use each lock and fencing token.
     pub(super) token_holders: SortedMap<(Key, i64), (NodeId, ClientId)>,
+}
+
+/// Covers what the checks decide by. It omits what only their texts use, such as the first node to report an entry, so that
+/// the model checker can merge more states.
+impl Hash for ClusterState {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (&self.nodes, &self.leaders, self.latest_leader, &self.votes, self.last_committed).hash(hasher);
+        (&self.promised, &self.proposed, &self.accepted, &self.chosen, &self.commits_by_term).hash(hasher);
+        (&self.highest_tokens, &self.token_holders).hash(hasher);
+        (self.entries.len(), self.applied.len(), self.versions.len()).hash(hasher);
+        self.entries.iter().for_each(|(position, (entry, ..))| (position, entry).hash(hasher));
+        self.applied.iter().for_each(|(count, (digest, _))| (count, digest).hash(hasher));
+        self.versions.iter().for_each(|(version, (digest, _))| (version, digest).hash(hasher));
+    }
 }
 
 impl ClusterState {

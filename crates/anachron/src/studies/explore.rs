@@ -189,7 +189,7 @@ impl Exploration<'_> {
     }
 
     /// Returns what the search has assumed about the network and the clocks, and what it has not checked.
-    fn assumptions(&self) -> impl Iterator<Item = &'static str> {
+    fn assumptions(&self) -> impl Iterator<Item = String> {
         let network = if self.settings.links_keep_order {
             "No message loss, reordering or duplication; omit `--in-order` to allow loss and reordering."
         } else {
@@ -198,11 +198,11 @@ impl Exploration<'_> {
         let clocks = (self.clocks == ClockModel::Shared)
             .then_some("Clocks do not drift; use `--clocks independent` to allow drift.");
         let invariants = if self.settings.only_clients {
-            "Invariants were not checked; omit `--only-clients` to check them."
+            vec!["Invariants were not checked; omit `--only-clients` to check them.".to_owned()]
         } else {
-            "Of the invariants, only Election Safety and State Machine Safety were checked; `run` also checks the others, such as those about durability."
+            self.scope.unchecked_invariants()
         };
-        [Some(network), clocks, Some(invariants)].into_iter().flatten()
+        [Some(network), clocks].into_iter().flatten().map(str::to_owned).chain(invariants)
     }
 
     /// States the result in one line, with the bounds of the search.

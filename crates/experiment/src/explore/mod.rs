@@ -9,6 +9,7 @@
 //! faults are ignored: [`Settings`] bounds the faults instead.
 
 mod checker;
+mod invariants;
 mod panics;
 mod schedule;
 mod scope;
@@ -23,6 +24,7 @@ use anachron_sim::Workload;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{ClientId, NodeId, Operation, OperatorCommand, Reply, Value};
 
+use crate::assess::Promised;
 use crate::campaign::options;
 use crate::check::Limits;
 use crate::run::check_options;
@@ -31,6 +33,7 @@ use crate::strategy::StrategyEntry;
 use crate::strategy::mode::{self, Consistency, Level, Mode};
 use crate::{Experiment, ExperimentError};
 use checker::IncrementalChecker;
+use invariants::InvariantScope;
 use panics::CatchPanics;
 use schedule::{Path, schedule_path};
 use simplify::simplify_scenario;
@@ -38,6 +41,9 @@ use simplify::simplify_scenario;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::explore::*;
 pub use anachron_explore::{Clocks, Outcome, PathStep, Progress, Report, Violation};
+
+/// The number of states after which a search with delayed syncs stops, unless crashes are allowed.
+const DELAYED_SYNC_STATES: usize = 50_000;
 
 /// The bounds and options of a search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -143,6 +149,14 @@ pub struct Scope {
     pub ignored: Vec<&'static str>,
     /// The nodes' clock offsets in each search, in nanoseconds. A counterexample has the last ones.
     pub clock_offsets: Vec<Vec<i64>>,
+    invariants: InvariantScope,
+}
+
+impl Scope {
+    /// Returns sentences that name the invariants which a search with invariants has not checked, or not on every path.
+    pub fn unchecked_invariants(&self) -> Vec<String> {
+        self.invariants.describe()
+    }
 }
 
 /// One operation of a client.
@@ -199,8 +213,12 @@ pub fn explore_with_scope(
     (settings, start): (Settings, Start),
     should_continue: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<(Exploration, Scope), ExploreError> {
-    let mut scope =
-        Scope { incomplete: Vec::new(), ignored: scope::ignored(scenario), clock_offsets: Vec::new() };
+    let mut scope = Scope {
+        incomplete: Vec::new(),
+        ignored: scope::ignored(scenario),
+        clock_offsets: Vec::new(),
+        invariants: InvariantScope { has_slow_disks: settings.crashes > 0, ..InvariantScope::default() },
+    };
     let mut completed = SortedSet::new();
     let mut total: Option<Exploration> = None;
     for offsets in scope::clock_offsets(scenario) {
@@ -210,7 +228,7 @@ pub fn explore_with_scope(
             variant,
             (settings, start),
             &offsets,
-            &mut completed,
+            (&mut completed, &mut scope.invariants),
             should_continue,
         )?;
         scope.clock_offsets.push(offsets);
@@ -230,7 +248,15 @@ pub fn explore_with_scope(
         }
     }
     if scope.incomplete.is_empty() || settings.timeouts.is_some() {
-        return Ok((total.expect("there is at least one search"), scope));
+        let delayed = explore_delayed_syncs(
+            strategies,
+            scenario,
+            variant,
+            (settings, start),
+            &mut scope,
+            should_continue,
+        )?;
+        return Ok((delayed.or(total).expect("there is at least one search"), scope));
     }
     let settings = Settings { timeouts: Some(1), ..settings };
     let (wider, mut wider_scope) =
@@ -241,14 +267,40 @@ pub fn explore_with_scope(
     Ok((wider, wider_scope))
 }
 
-/// Runs one search, and adds the calls that return a result to `completed`.
+/// Repeats the last search that has passed, now with each sync as a step of its own, and returns it if it finds a violation.
+///
+/// An acknowledgement that precedes its sync violates an invariant of logs even without a crash. Delaying syncs multiplies the
+/// states by ten or more, so this search stops after [`DELAYED_SYNC_STATES`], and the scope then says so.
+fn explore_delayed_syncs(
+    strategies: &'static [StrategyEntry],
+    scenario: &Scenario,
+    variant: &Variant,
+    (settings, start): (Settings, Start),
+    scope: &mut Scope,
+    should_continue: &mut dyn FnMut(Progress) -> bool,
+) -> Result<Option<Exploration>, ExploreError> {
+    if settings.only_clients || !scope.invariants.has_log || scope.invariants.has_slow_disks {
+        return Ok(None);
+    }
+    let offsets = scope.clock_offsets.last().expect("there is at least one search");
+    let found = (&mut SortedSet::new(), &mut InvariantScope { has_slow_disks: true, ..scope.invariants });
+    let within_budget =
+        &mut |progress: Progress| progress.states < DELAYED_SYNC_STATES && should_continue(progress);
+    let search =
+        explore_within(strategies, scenario, variant, (settings, start), offsets, found, within_budget)?;
+
+    scope.invariants.has_slow_disks = search.report.outcome == Outcome::Sound;
+    Ok(matches!(search.report.outcome, Outcome::Wrong(..)).then_some(search))
+}
+
+/// Runs one search, and adds the calls that return a result to `completed`. Records in `invariants` how far it checks those.
 fn explore_within(
     strategies: &'static [StrategyEntry],
     scenario: &Scenario,
     variant: &Variant,
     (settings, start): (Settings, Start),
     clock_offsets: &[i64],
-    completed: &mut SortedSet<u16>,
+    (completed, invariants): (&mut SortedSet<u16>, &mut InvariantScope),
     should_continue: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Exploration, ExploreError> {
     let timeouts = settings.timeouts.unwrap_or(0);
@@ -267,7 +319,7 @@ fn explore_within(
         nodes: u16::try_from(scenario.cluster.nodes.len()).expect("a scenario's cluster is small"),
         requests: calls.iter().map(|call| call.request.clone()).collect(),
         commands: commands.iter().map(|(_, command)| command.clone()).collect(),
-        slow_disks: settings.crashes > 0,
+        slow_disks: invariants.has_slow_disks,
     };
     let plan = Plan {
         nodes: setup.nodes,
@@ -289,12 +341,25 @@ fn explore_within(
     if settings.takes_all_steps {
         search.take_all_steps();
     }
+    invariants.duties = strategy.declared().duties;
+    invariants.has_obligations = Promised::includes_obligations(scenario);
+    if invariants.has_obligations {
+        search.require_obligations();
+    }
+    // Options that `--chaos` has drawn may give up what the modes promise about commits.
+    if scenario.checks().is_none()
+        && entry.is_some_and(|entry| entry.modes.iter().any(|mode| mode.keeps_commits))
+    {
+        search.require_monotonic_commits();
+    }
     if start == Start::Elected && !search.start_elected() {
         return Err(ExploreError::NoLeader);
     }
     let mut report = search.run(should_continue);
     let timers = search.fired_timers().to_vec();
     let initial_sends = search.initial_messages();
+    invariants.has_claims |= search.has_claims();
+    invariants.has_log |= search.has_log();
     drop(search);
     if let Some(panic) = nodes.startup_panic.take() {
         report.outcome = Outcome::Wrong(Vec::new(), panic);

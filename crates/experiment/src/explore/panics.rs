@@ -1,6 +1,8 @@
 //! Reports a replica's panic to the model checker as an invariant violation.
 
-use anachron_explore::{Counts, Input, MessageId, NodeSummary, Nodes, StateId, Step, Violation};
+use anachron_explore::{
+    Counts, Input, MessageId, NodeSummary, Nodes, Observations, StateId, Step, Violation,
+};
 use anachron_node::Answer;
 use anachron_sim::{PANIC_INVARIANT, catch_panic};
 use anachron_vocabulary::{NodeId, VirtualTime};
@@ -32,17 +34,23 @@ impl Nodes for CatchPanics {
     }
 
     fn step(&mut self, state: StateId, input: Input) -> Step {
-        catch_panic(|| self.nodes.step(state, input)).unwrap_or_else(|panic| {
+        self.observed_step(state, input).0
+    }
+
+    fn observed_step(&mut self, state: StateId, input: Input) -> (Step, Observations) {
+        catch_panic(|| self.nodes.observed_step(state, input)).unwrap_or_else(|panic| {
             let text = panic.to_string();
             if input == Input::Boot && self.initial_states.contains(&state) {
                 self.startup_panic = Some(Violation::Invariant { name: PANIC_INVARIANT, text: text.clone() });
             }
-            Step {
-                next: state,
-                sends: Vec::new(),
-                answers: Vec::new(),
-                broken: Some((PANIC_INVARIANT, text)),
-            }
+            let broken = Some((PANIC_INVARIANT, text));
+            (Step { next: state, sends: Vec::new(), answers: Vec::new(), broken }, Observations::default())
+        })
+    }
+
+    fn broken_promise(&mut self, state: StateId, message: MessageId) -> Option<Violation> {
+        catch_panic(|| self.nodes.broken_promise(state, message)).unwrap_or_else(|panic| {
+            Some(Violation::Invariant { name: PANIC_INVARIANT, text: panic.to_string() })
         })
     }
 

@@ -4,9 +4,16 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
 use anachron_experiment::Experiment;
-use anachron_experiment::explore::{Exploration, Outcome, Settings, Violation, explore};
-use anachron_experiment::strategy::STRATEGIES;
+use anachron_experiment::assess::{Assessor, Finding, Kind};
+use anachron_experiment::campaign::mode_options;
+use anachron_experiment::explore::{
+    Exploration, Outcome, Scope, Settings, Start, Violation, explore, explore_with_scope,
+};
+use anachron_experiment::strategy::mode::Object;
+use anachron_experiment::strategy::{Mode, STRATEGIES, StrategyEntry};
+use anachron_experiment::watch::invariant_title;
 use anachron_scenario::Scenario;
+use serde_json::json;
 
 /// Model-checks the first variant of a scenario exhaustively.
 fn model_check(scenario: &Scenario, settings: Settings) -> Exploration {
@@ -192,4 +199,138 @@ fn counterexample_replays_as_scenario() {
         model_check(&small_scenario(r#"{ "name": "abd" }"#, READ_TWICE), Settings::default()).report.outcome,
         Outcome::Sound
     );
+}
+
+/// Returns a scenario without faults, in which messages and syncs take random times. It asks for the obligations of replicas.
+fn faultless(entry: &StrategyEntry, mode: &Mode, bugs: &[&str]) -> Scenario {
+    let [write, read] = mode.object.operations();
+    let operation = |name: &str, value: u64| {
+        let mut operation = json!({"at": "30ms", "f": name, "key": "x"});
+        if name == write && mode.object != Object::Lock {
+            operation["arg"] = value.into();
+        }
+        operation
+    };
+    let nodes = mode.cluster.entry_nodes(3);
+    let second = if mode.object == Object::Lock { [write, read] } else { [read, read] };
+    let file = json!({
+        "model": mode.object.model(),
+        "checks": {"against": "expect", "require": ["promises"]},
+        "strategy": {"name": entry.name, "options": mode_options(mode, 3), "weakenings": bugs},
+        "cluster": {
+            "nodes": mode.cluster.names(3),
+            "network": {"latency": {"uniform": {"low": "1ms", "high": "15ms"}}, "fifo": false},
+            "disk": {"sync": {"uniform": {"low": "0ms", "high": "20ms"}}},
+        },
+        "duration": "600ms",
+        "clients": [
+            {"name": "A", "node": {"leader": nodes}, "operations": [operation(write, 1), operation(read, 0)]},
+            {"name": "B", "node": {"round-robin": nodes[1..]}, "operations": second.map(|name| operation(name, 2))},
+        ],
+    });
+    Scenario::parse(&file.to_string()).unwrap_or_else(|errors| panic!("{}: {errors}", mode.name))
+}
+
+/// Model-checks a scenario until it has visited about `budget` states.
+fn explore_up_to(budget: usize, scenario: &Scenario, settings: Settings) -> (Exploration, Scope) {
+    let variant = &scenario.variants[0];
+    explore_with_scope(&STRATEGIES, scenario, variant, (settings, Start::Boot), &mut |progress| {
+        progress.states < budget
+    })
+    .expect("the scenario can be model-checked")
+}
+
+/// Returns a finding of a run with one of a few seeds, whose rule the same seed keeps without the injected bug.
+fn finding_due_to_bug(broken: &Scenario, correct: &Scenario) -> Option<Finding> {
+    let [broken, correct] =
+        [broken, correct].map(|scenario| Experiment::new(scenario, &scenario.variants[0]));
+    let (broken, correct) = (broken.ok()?, correct.unwrap());
+    let assess = |experiment: &Experiment, seed| {
+        Assessor::new(experiment, super::single_threaded(), &AtomicBool::new(false))
+            .run(experiment, seed)
+            .assessment
+    };
+    (0..12).find_map(|seed| {
+        let finding = assess(&broken, seed).cause().filter(|finding| finding.kind != Kind::Empty)?.clone();
+        assess(&correct, seed).find(finding.kind).is_none().then_some(finding)
+    })
+}
+
+#[test]
+fn no_bug_that_fails_without_faults_passes_in_silence() {
+    let mut found = Vec::new();
+    let mut others = Vec::new();
+    for entry in &STRATEGIES {
+        for bug in (entry.weakenings)() {
+            let failing = entry.modes.iter().find_map(|mode| {
+                let scenario = faultless(entry, mode, &[bug.name]);
+                finding_due_to_bug(&scenario, &faultless(entry, mode, &[])).map(|finding| (scenario, finding))
+            });
+            let Some((scenario, finding)) = failing else { continue };
+            let name = match finding.kind {
+                Kind::Liveness => "liveness",
+                Kind::Divergence => "convergence",
+                _ => invariant_title(finding.rule),
+            };
+
+            // A run has timeouts even without faults, so a search that allows too few may rightly pass.
+            let result = (0..=3).find_map(|timeouts| {
+                let settings = Settings { timeouts: Some(timeouts), ..Settings::default() };
+                let (exploration, scope) = explore_up_to(30_000, &scenario, settings);
+                match exploration.report.outcome {
+                    Outcome::Wrong(..) => Some("found"),
+                    Outcome::Stopped => Some("out of budget"),
+                    Outcome::Sound => scope.unchecked_invariants().concat().contains(name).then_some("named"),
+                }
+            });
+            let result =
+                result.unwrap_or_else(|| panic!("{} violates {name}, but passes in silence", bug.name));
+            println!("{}: {name}: {result}", bug.name);
+            if result == "found" { &mut found } else { &mut others }.push(bug.name);
+        }
+    }
+    assert!(found.contains(&"raft-ack-before-fsync"), "{found:?}");
+    assert!(found.len() >= 5 && found.len() + others.len() >= 8, "found {found:?}, but not {others:?}");
+}
+
+#[test]
+fn no_mode_violates_an_invariant() {
+    let mut checked = 0;
+    for entry in &STRATEGIES {
+        for mode in entry.modes {
+            // With one client, few anomalies of a weak mode end the search early. A lock fails once its lease may expire.
+            let mut scenario = faultless(entry, mode, &[]);
+            scenario.clients.truncate(1);
+            let timeouts = Some(u8::from(mode.object != Object::Lock));
+            let (exploration, _) =
+                explore_up_to(3_000, &scenario, Settings { timeouts, crashes: 1, ..Settings::default() });
+            let is_accused =
+                matches!(exploration.report.outcome, Outcome::Wrong(_, Violation::Invariant { .. }));
+            assert!(!is_accused, "{}: {:?} after {:?}", mode.name, exploration.failure, exploration.steps);
+            checked += 1;
+        }
+    }
+    assert!(checked >= 40, "only {checked} modes were checked");
+}
+
+#[test]
+fn declared_invariants_are_checked_and_replayed() {
+    let raft = STRATEGIES.iter().find(|entry| entry.name == "raft").unwrap();
+    for (bug, crashes, invariant) in [
+        ("raft-ack-before-fsync", 0, "Match index is held"),
+        ("raft-vote-not-persisted", 1, "Promise Keeping"),
+    ] {
+        let mut scenario = faultless(raft, &raft.modes[0], &[bug]);
+        scenario.clients.truncate(1);
+        let settings = Settings { timeouts: Some(0), crashes, ..Settings::default() };
+        let (exploration, _) = explore_up_to(200_000, &scenario, settings);
+        let Outcome::Wrong(_, Violation::Invariant { name, .. }) = exploration.report.outcome else {
+            panic!("{bug}: {:?}", exploration.report)
+        };
+        assert_eq!(
+            (name, exploration.failure.and_then(|failure| failure.breaks)),
+            (invariant, Some(invariant)),
+            "{bug}"
+        );
+    }
 }

@@ -16,12 +16,14 @@ impl StateSpace<'_> {
         words.extend_from_slice(state);
         let (header, messages) = state.split_at(self.header_len());
         let new_header = &mut words[start..start + header.len()];
-        if let Some(violation) = self.update_header(new_header, event) {
+        if let Some(violation) =
+            self.update_header(new_header, event).or_else(|| self.check_promises(messages, event))
+        {
             self.violation.get_or_insert((action, violation));
         }
         // The hash is a sum, so only the changed words need to be updated.
         let mut hash = self.current_hash;
-        for (position, (&old, &new)) in (1..).zip(header.iter().zip(&*new_header)) {
+        for (position, (&old, &new)) in (1..).zip(header[..self.monitor_index()].iter().zip(&*new_header)) {
             if old != new {
                 hash = hash.wrapping_sub(hash_word(position, old)).wrapping_add(hash_word(position, new));
             }
@@ -77,9 +79,10 @@ impl StateSpace<'_> {
             self.record_step(header[node], step);
             let compact = self.steps.get(step);
             header[node] = compact.next;
-            if compact.affects_invariants && self.plan.invariants {
-                let name = self.check_invariants(&header[..checker_index], node);
-                violation = name.map(|name| Violation::Invariant { name, text: String::new() });
+            violation = self.advance_monitor(header, step);
+            if compact.commits && self.plan.invariants && self.has_forked_log(&header[..checker_index], node)
+            {
+                violation = Some(Violation::Invariant { name: "State Machine Safety", text: String::new() });
             }
             if compact.is_observable {
                 violation = self.apply_outputs(header, step).or(violation);
@@ -141,22 +144,24 @@ impl StateSpace<'_> {
         state[client_index] += 1;
     }
 
-    /// Checks the cross-node invariants after node `changed` has taken a step. Returns the name of a violated
-    /// invariant, if any.
-    fn check_invariants(&self, nodes: &[u32], changed: usize) -> Option<&'static str> {
-        let summary = self.steps.summary(nodes[changed]);
-        let others = nodes.iter().enumerate().filter(|&(node, _)| node != changed);
-        others.map(|(_, &state)| self.steps.summary(state)).find_map(|other| {
-            if summary.leads.is_some() && summary.leads == other.leads {
-                return Some("Election Safety");
-            }
-            let common_len = summary.committed.len().min(other.committed.len());
-            let logs_differ =
-                common_len > 0 && summary.committed[common_len - 1] != other.committed[common_len - 1];
-            let applied = summary.applied.zip(other.applied);
-            let applied_differ =
-                applied.is_some_and(|(ours, theirs)| ours.0 == theirs.0 && ours.1 != theirs.1);
-            (logs_differ || applied_differ).then_some("State Machine Safety")
+    /// Checks that a node upholds the messages that its step sends, and those of its messages that are in flight.
+    #[inline]
+    fn check_promises(&mut self, in_flight: &[u32], event: &Event) -> Option<Violation> {
+        if !self.plan.invariants || !self.steps.monitors.has_obligations || event.step == LOST {
+            return None;
+        }
+        let step = self.steps.get(event.step);
+        let mut messages = [in_flight, self.steps.sends(step)].concat();
+        messages.retain(|&message| self.steps.endpoints(message).0 == event.node);
+        messages.into_iter().find_map(|message| self.steps.broken_promise(step.next, message))
+    }
+
+    /// Returns whether node `changed` has committed another entry than some other node. The monitor notices that only once both
+    /// have applied an update there, because comparing whole logs would be too slow for a long run.
+    fn has_forked_log(&self, nodes: &[u32], changed: usize) -> bool {
+        let ours = &self.steps.summary(nodes[changed]).committed;
+        nodes.iter().any(|&state| {
+            ours.iter().zip(&self.steps.summary(state).committed).any(|(ours, theirs)| ours != theirs)
         })
     }
 }
