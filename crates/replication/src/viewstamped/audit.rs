@@ -36,10 +36,15 @@ impl Viewstamped {
                 claim(Claim::Holds { term: view.0, up_to: state.log.len() as u64 });
                 claim(commits(*view, state.commit));
             }
-            Message::NewState { view, state, .. }
-            | Message::RecoveryResponse { view, state: Some(state), .. } => {
+            // Only a view's primary is asked for its state, and a backup appends these requests as if it had prepared them.
+            Message::NewState { view, after, state } => {
+                if let Some(request) = state.log.first() {
+                    let (ballot, value) = (self.ballot(*view), digest(request));
+                    claim(Claim::Proposes { ballot, place: *after as u64 + 1, value, acceptors: self.nodes });
+                }
                 claim(commits(*view, state.commit));
             }
+            Message::RecoveryResponse { view, state: Some(state), .. } => claim(commits(*view, state.commit)),
             Message::PrepareOk { view, op } => {
                 claim(Claim::Holds { term: view.0, up_to: *op as u64 });
                 claim(self.participation_claim(*view));
