@@ -34,9 +34,8 @@ const MAX_STARTING_SIZE: usize = 40;
 /// The window stops growing once it has more operations than this. The number of operations that may be added
 /// as dependencies is of the same order.
 const MAX_WINDOW: usize = 200;
-/// The number of latest reads and writes that are tried before all of them are.
+/// The number of latest reads that are tried before all of them are.
 const RECENT_READS: usize = 8;
-const RECENT_WRITES: usize = 12;
 
 /// Builds candidates and submits them to the verifier.
 pub(super) struct Proposer<'a, 'h, 'b> {
@@ -130,9 +129,6 @@ pub(crate) fn from_suspects(
     budget: &mut Budget<'_>,
 ) -> Counterexample {
     let ids = if budget.minimize {
-        if let Some(counterexample) = Proposer::new(subhistory, budget).find_among_few_reads(suspects) {
-            return counterexample;
-        }
         if let Some(counterexample) = minimize_operations(subhistory, suspects, budget) {
             return counterexample;
         }
@@ -269,9 +265,6 @@ fn find_by_proposals(
         return Some(candidate);
     }
     let ids: Vec<OperationId> = known.operations.iter().map(|entry| entry.id).collect();
-    if let Some(candidate) = Proposer::new(subhistory, proposer.budget).find_among_few_reads(&ids) {
-        return Some(candidate);
-    }
     let candidate = if ids.len() <= MAX_STARTING_SIZE { proposer.with_dependencies(&ids) } else { None };
     let candidate = candidate.or_else(|| proposer.grow_window(known))?;
     let reduced = reduce_projected(subhistory, candidate, proposer.budget);
@@ -362,26 +355,6 @@ impl<'a, 'h, 'b> Proposer<'a, 'h, 'b> {
                 .reduce(&candidate, self.budget)?;
             self.accepts(&reduced).then_some(reduced)
         })
-    }
-
-    /// Looks for a counterexample of a multi-register with the last read among many `suspects`, and at most one other.
-    /// Each read brings in the pending writes of its values, whose orders the verifier must try.
-    fn find_among_few_reads(&mut self, suspects: &[OperationId]) -> Option<Counterexample> {
-        if self.subhistory.model != Model::MultiRegister || suspects.len() <= RECENT_WRITES {
-            return None;
-        }
-        let mut latest_first = suspects.to_vec();
-        latest_first.retain(|&id| self.record(id).returned().is_some());
-        anachron_sorted::by_key(&mut latest_first, |&id| std::cmp::Reverse((self.record(id).returned(), id)));
-        let (reads, mut writes): (Vec<_>, Vec<_>) =
-            latest_first.into_iter().partition(|&id| self.record(id).operation.is_read());
-        writes.truncate(RECENT_WRITES);
-        let candidate = reads.iter().take(RECENT_READS).find_map(|&other| {
-            let mut window = [&writes[..], &[reads[0], other]].concat();
-            window.dedup();
-            self.with_dependencies(&window)
-        })?;
-        Some(self.reduce(candidate))
     }
 
     /// Grows a window backwards from the end of `known` until it contains a violation.

@@ -31,9 +31,6 @@ use replay::{Replay, ReplayResult};
 /// The work per transaction, read and version that a replay may take before the constraints are pruned.
 const REPLAY_EFFORT: u64 = 30;
 
-/// If a replay stalls, the number of transactions on each side of that point to check as a subhistory.
-const WINDOW: u32 = 500;
-
 pub(super) fn check(
     observed: &Observed<'_>,
     level: Definition,
@@ -42,27 +39,17 @@ pub(super) fn check(
     let mut events = Events::new(observed, level);
     let return_time = |transaction: u32| observed.transactions[transaction as usize].returned;
     let allowance = REPLAY_EFFORT * observed.size() as u64 + 10_000;
-    let stalled = match effort.within(allowance, |effort| events.solve(return_time, effort)) {
-        Err((Limit::Configurations, transaction)) => transaction,
-        result => return result.map_err(|(limit, _)| limit),
-    };
+    match effort.within(allowance, |effort| events.solve(return_time, effort)) {
+        Err(Limit::Configurations) => {}
+        result => return result,
+    }
     if let Some(result) = relax::check(observed, level, allowance, effort)? {
         return Ok(result);
     }
-    if observed.len() > 8 * WINDOW {
-        // Anomalies are usually local, and a small subhistory can be pruned even if it has no sessions.
-        let window: Vec<u32> =
-            (stalled.saturating_sub(WINDOW)..observed.len().min(stalled + WINDOW)).collect();
-        let local = effort.within(allowance, |effort| check(&observed.restrict(&window), level, effort));
-        if let Ok(CheckResult::Violated(suspects)) = local {
-            return Ok(CheckResult::Violated(suspects.iter().map(|&txn| window[txn as usize]).collect()));
-        }
-    }
-    let result = match events.prune(effort)? {
+    match events.prune(effort)? {
         Some(ranks) => events.solve(|transaction| ranks[transaction as usize], effort),
         None => events.solve(return_time, effort),
-    };
-    result.map_err(|(limit, _)| limit)
+    }
 }
 
 /// The events of a history, and the edges that every valid order of them contains.
@@ -198,24 +185,21 @@ impl<'a, 'h> Events<'a, 'h> {
     }
 
     /// Searches for a valid order, starting from the one that sorts commits by `estimate`.
-    ///
-    /// If a limit is reached, also returns the transaction at which the replay stalled.
     fn solve(
         &self,
         estimate: impl Fn(u32) -> i64,
         effort: &mut Effort<'_, '_>,
-    ) -> Result<CheckResult, (Limit, u32)> {
+    ) -> Result<CheckResult, Limit> {
         let mut commits: Vec<(i64, u32)> =
             (0..self.observed.len()).map(|txn| (estimate(txn), self.commit(txn))).collect();
         commits.sort_unstable();
         let predecessors = self.graph.predecessors();
         let sorted = self.graph.sort(&predecessors, commits.iter().map(|&(_, node)| node), effort);
-        let (nodes, edges) = match sorted.map_err(|limit| (limit, 0))? {
+        let (nodes, edges) = match sorted? {
             Sorted::Cycle(edges) => (Vec::new(), edges),
             Sorted::Order(order) => {
                 let order = self.hoist_reads(&predecessors, order);
-                let mut replay = Replay::new(self, &predecessors, order);
-                match replay.run(effort).map_err(|limit| (limit, replay.last_reached()))? {
+                match Replay::new(self, &predecessors, order).run(effort)? {
                     ReplayResult::Valid(order) => return Ok(CheckResult::Holds(order)),
                     ReplayResult::Impossible { nodes, edges } => (nodes, edges),
                 }

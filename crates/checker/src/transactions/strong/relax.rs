@@ -93,7 +93,7 @@ fn solve_in_real_time(
     events.graph.add_real_time_order(observed, members, |txn| txn * stride, |txn| (txn + 1) * stride - 1);
     events.first_derived_edge = events.graph.edge_count();
 
-    events.solve(|txn| observed.transactions[txn as usize].returned, effort).map_err(|(limit, _)| limit)
+    events.solve(|txn| observed.transactions[txn as usize].returned, effort)
 }
 
 #[cfg(test)]

@@ -98,11 +98,6 @@ impl<'a> Replay<'a> {
         Ok(ReplayResult::Valid(commits.collect()))
     }
 
-    /// Returns the last transaction that the replay has reached.
-    pub(super) fn last_reached(&self) -> u32 {
-        self.executed.iter().rev().find_map(|&node| self.events.transaction(node)).unwrap_or(0)
-    }
-
     /// Returns the versions that an event installs.
     fn written_at(&self, node: u32) -> std::ops::Range<u32> {
         let committed = self.events.transaction(node).filter(|&txn| self.events.commit(txn) == node);
