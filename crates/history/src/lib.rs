@@ -17,6 +17,7 @@
 //! | Reading the notations of lectures as the same records | `format/textbook/` |
 //! | Finding a record's fields from a mapping | `format/naming.rs` |
 //! | Inferring them without a mapping | `format/dialect.rs` and `format/events.rs` |
+//! | Telling a missing key from a timeout | `format/error_texts.rs`, `format/zeros.rs`, `format/guesses/` and `format/rereading.rs` |
 //! | Pairing calls with returns | `format/pairer.rs` |
 //! | The `Reading`, with its assumptions and ignored fields | `format/interpreter.rs` |
 //! | Remembering the layouts of records, so that most skip the general parser | `format/template.rs` |

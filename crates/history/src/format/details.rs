@@ -11,6 +11,7 @@
 //! a field by its name, `screen` handles what one operation can decide, and [`updates`](super::updates) handles
 //! what depends on the entire history. If the name is unfamiliar, [`Survey`] classifies the field by its values.
 
+mod marks;
 mod resemblance;
 mod role;
 mod screen;
@@ -26,6 +27,7 @@ use super::keys::key_name;
 use super::naming::Naming;
 use super::naming::option;
 use super::verb::Verb;
+pub(super) use marks::TimeoutMark;
 pub(super) use resemblance::is_observer;
 pub(super) use role::{
     Flag, ROLES, Role, Side, is_failure_word, is_typical_of_metadata, is_unfamiliar, names_index,

@@ -29,6 +29,7 @@ use super::aliases::{
 };
 use super::details::{self, Details, MAX_NAMES, Role, Side, Survey};
 use super::error::{ParseResult, RawError};
+use super::error_texts::ErrorTexts;
 use super::guesses::Guesses;
 use super::ignored::add_ignored;
 use super::json_fields::{Field, Fields, ReportedOutcome};
@@ -187,6 +188,7 @@ pub(super) struct Dialect {
     /// The number of lines that are not operations.
     pub(super) annotation_count: usize,
     pub(super) guesses: Guesses,
+    pub(super) errors: ErrorTexts,
     /// Whether any put specified an expected version.
     pub(super) has_versions: bool,
     pub(super) second_results: SecondResults,
@@ -386,7 +388,7 @@ impl Dialect {
         notes.extend((!mapped.is_empty()).then_some(Note::Understood(mapped)));
         notes.extend(self.survey.ledger.note(unused, &self.naming));
         add_ignored(&mut notes, self.second_results.note());
-        notes.extend(self.guesses.errors.note());
+        notes.extend(self.errors.note());
         notes.extend((self.has_clients == Some(false)).then_some(Note::NoClients));
         notes.extend((self.annotation_count > 0).then_some(Note::Remarks(self.annotation_count)));
         notes

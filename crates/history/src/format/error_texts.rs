@@ -2,23 +2,22 @@
 //!
 //! ```text
 //! get → "redis: nil"              its words suggest a missing key
-//! get → "E1042"                   so does its pattern, if only reads have it, and one of them had nothing to find
+//! get → "E1042"                   it is opaque: only reads have it, and its words say nothing
 //! get → "connection refused"      an unknown outcome
 //! ```
 //!
 //! Many client libraries report a missing key as an error, and no list of their texts is complete. If such an error counted
-//! only as an unknown outcome, a lost write would pass. It is therefore an [`Ambiguity`]. All other errors are quoted in a note.
+//! only as an unknown outcome, a lost write would pass. It is therefore an [`Ambiguity`]. So is an opaque error that
+//! [occurs where a missing key would](super::rereading). Every error is quoted in a note.
 
 use anachron_sorted::SortedMap;
-use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::Note;
 use super::ambiguity::{Ambiguity, Effect, Interpretation};
-use super::disambiguate::returns_element;
 use super::error_words::{suggests_absence, suggests_trouble};
 use super::naming::{NOT_FOUND, Naming, quote_value};
 use super::node::Node;
-use crate::{History, Record};
+use super::verb::{ResultShape, Verb};
 
 /// The number of distinct errors that are remembered. As many again are admitted if their words suggest a missing key.
 const MAX_ERRORS: usize = 128;
@@ -26,61 +25,42 @@ const MAX_ERRORS: usize = 128;
 /// The number of characters of an error that are examined.
 const MAX_LENGTH: usize = 200;
 
-/// The number of keys for which the first lookup with an error is remembered. Each costs a pass over the history.
-const MAX_KEYS: usize = 64;
-
-/// The kind of an operation that ended with an error.
-#[derive(Clone, Copy)]
-pub(super) enum OperationKind {
-    /// A lookup that returned, with its call time if the reader knows it.
-    Lookup {
-        call: Option<i64>,
-    },
-    /// A delete that returned. Some stores report an error if its key does not exist.
-    Delete,
-    /// An update that does not need its key to exist.
-    Write,
-    Other,
-}
-
 /// What a file has shown about one error.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 #[allow(clippy::struct_excessive_bools)] // each is a separate observation
 struct Evidence {
     /// The name of the field and the text, where the error first appeared.
     field: String,
     text: String,
-    has_words_of_absence: bool,
     /// Whether it was the longest of an operation's texts. The others may only name a class of errors.
     is_message: bool,
-    is_on_write: bool,
-    is_on_delete: bool,
-    /// For each key, the call time of the first lookup that had it.
-    first_lookups: SortedMap<String, Option<i64>>,
+    /// Whether a lookup or a delete has had it. Some stores report an error if the key of a delete does not exist.
+    may_need_key: bool,
+    /// Whether an update that does not need its key to exist may have had it.
+    may_be_on_write: bool,
 }
 
 /// The distinct errors of a file, by their patterns.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct ErrorTexts(SortedMap<String, Evidence>);
 
 impl ErrorTexts {
-    /// Records the errors among the `members` of an operation on `key` that did not succeed. Returns whether it is a lookup
-    /// that found nothing, according to the mapping.
+    /// Records the errors among the `members` of a response that did not succeed. Its `verb` is `None` if it does not name its
+    /// operation. Returns whether it is a lookup that found nothing, according to the mapping.
     pub(super) fn observe(
         &mut self,
         members: &[Node<'_>],
         key: &str,
-        kind: OperationKind,
+        verb: Option<Verb>,
+        has_returned: bool,
         naming: &Naming,
     ) -> bool {
+        let is_delete = verb == Some(Verb::Delete);
+        let may_need_key = has_returned && (is_delete || verb.is_none_or(Verb::is_lookup));
         let mut errors = Vec::new();
         find_errors(members, "", &mut errors);
-        if errors.iter().any(|(_, node)| naming.is_not_found(&node.word())) {
-            match kind {
-                OperationKind::Lookup { .. } => return true,
-                OperationKind::Delete => return false,
-                OperationKind::Write | OperationKind::Other => {}
-            }
+        if may_need_key && errors.iter().any(|(_, node)| naming.is_not_found(&node.word())) {
+            return !is_delete;
         }
 
         errors.retain(|(path, _)| !naming.ignores(path));
@@ -93,10 +73,15 @@ impl ErrorTexts {
                 continue;
             }
 
-            let evidence =
-                self.0.entry(pattern.clone()).or_insert_with(|| Evidence::new(field, &text, &pattern));
+            let evidence = self.0.entry(pattern).or_insert_with(|| Evidence {
+                field,
+                text: text.chars().take(MAX_LENGTH).collect(),
+                ..Evidence::default()
+            });
             evidence.is_message |= Some(text.len()) == longest && describes_error(&evidence.field);
-            evidence.add_operation(key, kind);
+            evidence.may_need_key |= may_need_key;
+            evidence.may_be_on_write |=
+                !is_delete && verb.is_none_or(|verb| verb.result_shape() == ResultShape::Ack);
         }
         false
     }
@@ -114,13 +99,20 @@ impl ErrorTexts {
         (!texts.is_empty()).then_some(Note::UnknownErrors(texts))
     }
 
-    /// Returns the two readings of the errors that may mean a missing key. A stream has no `history`.
-    pub(super) fn ambiguity(&self, history: Option<&History>, naming: &Naming) -> Option<Ambiguity> {
-        let is_suspect = |(pattern, evidence): &(&String, &Evidence)| {
-            let occurs_like_a_miss = || history.is_some_and(|history| evidence.occurs_like_a_miss(history));
-            evidence.reads_like_a_miss() || !suggests_trouble(pattern) && occurs_like_a_miss()
-        };
-        let suspects: Vec<(&String, &Evidence)> = self.0.iter().filter(is_suspect).collect();
+    pub(super) fn are_all_opaque(&self) -> bool {
+        self.0.iter().all(is_opaque)
+    }
+
+    /// Returns the rule that reads the opaque errors as a missing key, unless the words of another error suggest one.
+    pub(super) fn rule_for_opaque(&self) -> Option<String> {
+        let has_other_miss = self.0.iter().any(reads_like_a_miss);
+        Some(self.ambiguity(true, &Naming::default()).filter(|_| !has_other_miss)?.other.rules)
+    }
+
+    /// Returns the two readings of the errors whose words suggest a missing key, or of the opaque ones if they `have_pattern`.
+    pub(super) fn ambiguity(&self, have_pattern: bool, naming: &Naming) -> Option<Ambiguity> {
+        let is_suspect = if have_pattern { is_opaque } else { reads_like_a_miss };
+        let suspects: Vec<(&String, &Evidence)> = self.0.iter().filter(|&error| is_suspect(error)).collect();
         // With `unknown = *`, the user has declared every error.
         let (_, first) = suspects.first().filter(|_| naming.other_outcome().is_none())?;
 
@@ -138,54 +130,14 @@ impl ErrorTexts {
     }
 }
 
-impl Evidence {
-    fn new(field: String, text: &str, pattern: &str) -> Self {
-        Self {
-            field,
-            text: text.chars().take(MAX_LENGTH).collect(),
-            has_words_of_absence: suggests_absence(pattern),
-            ..Self::default()
-        }
-    }
-
-    /// Records that an operation on `key` had the error.
-    fn add_operation(&mut self, key: &str, kind: OperationKind) {
-        match kind {
-            OperationKind::Lookup { call } if self.first_lookups.len() < MAX_KEYS => {
-                self.first_lookups.entry(key.to_owned()).or_insert(call);
-            }
-            OperationKind::Delete => self.is_on_delete = true,
-            OperationKind::Write => self.is_on_write = true,
-            OperationKind::Lookup { .. } | OperationKind::Other => {}
-        }
-    }
-
-    /// Returns whether the words of the error suggest a missing key, and an operation that needs its key had it.
-    fn reads_like_a_miss(&self) -> bool {
-        let needed_key = self.is_on_delete || !self.first_lookups.is_empty();
-        self.has_words_of_absence && needed_key
-    }
-
-    /// Returns whether no write has the error, a lookup with it had nothing to find, and the file has no other way of
-    /// saying so.
-    fn occurs_like_a_miss(&self, history: &History) -> bool {
-        let found_nothing = |record: &Record| record.outcome == Outcome::Ok(Reply::Value(Value::Null));
-        if !self.is_message || self.is_on_write || history.records.iter().any(found_nothing) {
-            return false;
-        }
-        self.first_lookups.iter().any(|(key, call)| call.is_some_and(|call| may_be_empty(history, key, call)))
-    }
+/// Returns whether the words of an error suggest a missing key, and an operation that needs its key had it.
+fn reads_like_a_miss((pattern, evidence): (&String, &Evidence)) -> bool {
+    evidence.may_need_key && suggests_absence(pattern)
 }
 
-/// Returns whether no operation on `key` returned before `time`, or the last one to do so removed a value.
-fn may_be_empty(history: &History, key: &str, time: i64) -> bool {
-    let key = history.keys.find(key);
-    let earlier = history
-        .records
-        .iter()
-        .filter(|record| Some(record.key.0) == key && record.returned().is_some_and(|end| end.0 < time));
-    let previous = earlier.max_by_key(|record| record.end).map(|record| &record.operation);
-    previous.is_none_or(|operation| *operation == Operation::Delete || returns_element(operation))
+/// Returns whether only the places where an error occurs can show what it means.
+fn is_opaque((pattern, evidence): (&String, &Evidence)) -> bool {
+    evidence.is_message && evidence.may_need_key && !evidence.may_be_on_write && !suggests_trouble(pattern)
 }
 
 /// Returns whether a field is named like an error or its message, or lies in one that is.

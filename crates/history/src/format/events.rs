@@ -26,7 +26,7 @@ use super::aliases::{
 };
 use super::details::{Role, Side};
 use super::error::{ParseResult, RawError, quoted};
-use super::error_texts::{ErrorTexts, OperationKind};
+use super::error_texts::ErrorTexts;
 use super::json_argument::find_named_pair;
 use super::json_fields::{Field, ReportedOutcome};
 use super::keys::key_name;
@@ -184,7 +184,7 @@ pub(super) fn parse(source: Source<'_>, options: &ReadOptions) -> ParseResult<Re
     })?;
     reading.parsed.notes.extend(parser.second_results.note().into_iter().chain(notes));
     reading.parsed.notes.extend(parser.errors.note());
-    reading.ambiguities.open.extend(parser.errors.ambiguity(None, &options.names));
+    reading.errors = parser.errors;
     // Jepsen itself has `nil` for no value.
     if !matches!(source.files[0].1, Syntax::Edn(_))
         && options.names.field("value").is_none()
@@ -639,16 +639,11 @@ impl<'n> EventParser<'n> {
         }
         let verb = Verb::from_alias(&f);
         // A completion need not name its operation.
-        let is_lookup = verb.is_none_or(Verb::is_lookup);
-        if (kind == EventType::Info || kind == EventType::Fail && is_lookup) && !is_nemesis && !self.is_edn {
-            let operation_kind =
-                if is_lookup { OperationKind::Lookup { call: None } } else { OperationKind::Other };
-            if self.errors.observe(
-                &row.members,
-                &key.map(Node::word).unwrap_or_default(),
-                operation_kind,
-                self.naming,
-            ) {
+        let has_error =
+            kind == EventType::Info || kind == EventType::Fail && verb.is_none_or(Verb::is_lookup);
+        if has_error && !is_nemesis && !self.is_edn {
+            let key = key.map(Node::word).unwrap_or_default();
+            if self.errors.observe(&row.members, &key, verb, true, self.naming) {
                 (kind, found_nothing) = (EventType::Ok, true);
             }
         }

@@ -21,7 +21,6 @@ use super::aliases::{OutcomeHint, http_outcome, means_not_found, parse_outcome_w
 use super::ambiguity::Interpretation;
 use super::details::{is_zero_value, word};
 use super::error::quoted;
-use super::error_texts::ErrorTexts;
 use super::json_fields::{Field, ReportedOutcome};
 use super::naming::{FalseMeans, quote_path};
 use super::node::Node;
@@ -144,7 +143,6 @@ pub(super) struct Guesses {
     pub(super) has_found_zero: bool,
     /// A status field that has had 0 or -1 before any success of HTTP.
     pub(super) zero_status: Option<String>,
-    pub(super) errors: ErrorTexts,
 }
 
 impl Guesses {

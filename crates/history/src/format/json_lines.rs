@@ -547,6 +547,8 @@ impl Reader {
         }
         reading.parsed.faults = if is_clockless { Vec::new() } else { self.faults };
         reading.parsed.servers = self.servers;
+        reading.timeout_mark = dialect.survey.timeout_mark();
+        reading.errors = dialect.errors;
         reading.inferred = dialect.inferred;
         Ok(reading)
     }

@@ -11,7 +11,6 @@ use super::conditions::Condition;
 use super::details::{Role, is_zero_value, word};
 use super::dialect::{Dialect, Timing};
 use super::error::{ParseResult, RawError, quoted};
-use super::error_texts::OperationKind;
 use super::guesses::Meaning;
 use super::guesses::times::{GREATEST_TIMES, may_name_duration};
 use super::json_argument::parse_operation;
@@ -287,19 +286,12 @@ impl<'r> Completion<'_, 'r> {
 
         let stated = reported.stated;
         let mut outcome = self.outcome(verb, operation, reported, returned, dialect)?;
-        if outcome == Outcome::Unknown || outcome == Outcome::Failed && verb.is_lookup() {
-            let kind = match verb {
-                _ if verb.is_lookup() && returned.is_some() => OperationKind::Lookup { call: Some(*call) },
-                Verb::Delete if returned.is_some() => OperationKind::Delete,
-                _ if verb.result_shape() == ResultShape::Ack && verb != Verb::Delete => OperationKind::Write,
-                _ => OperationKind::Other,
-            };
-            if dialect.observe_errors(row, key, kind) {
-                outcome = Outcome::Ok(Reply::Value(Value::Null));
-                // The fields that describe the error would contradict that success.
-                dialect.details.fields.clear();
-                dialect.details.unfamiliar.clear();
-            }
+        let has_error = outcome == Outcome::Unknown || outcome == Outcome::Failed && verb.is_lookup();
+        if has_error && dialect.observe_errors(row, key, verb, returned.is_some()) {
+            outcome = Outcome::Ok(Reply::Value(Value::Null));
+            // The fields that describe the error would contradict that success.
+            dialect.details.fields.clear();
+            dialect.details.unfamiliar.clear();
         }
         if !matches!(outcome, Outcome::Ok(_))
             && let Some(word) = fields.at(Field::Outcome)

@@ -10,7 +10,7 @@
 //! | Arguments and results get their meaning, which yields a [`Reading`] | `operands`, `interpreter` |
 //!
 //! If an inferred field's meaning depends on the entire file (`guesses`), the file may be read twice. If it remains in doubt, the
-//! reading lists both meanings (`ambiguity`).
+//! reading lists both meanings (`ambiguity`). Errors and the fields that may mark timeouts are weighed last (`rereading`).
 //!
 //! A record that differs from an earlier one only in its values skips the first two stages (`template`).
 //! Jepsen's logs (`jepsen_log`) have templates but no field names, and enter at the third stage. `raw` omits the last one, for custom models.
@@ -79,6 +79,7 @@ mod porcupine_events;
 pub mod raw;
 mod reading;
 mod registers;
+mod rereading;
 mod response;
 mod results;
 mod rewrite;
@@ -493,7 +494,17 @@ fn read_syntaxes(
     if is_etcd && let [(_, Syntax::Json(file))] = &mut *files {
         file.join_lines();
     }
-    let result = read_records(&files, texts, rest, options);
+    let reread = |rules: &str| {
+        let Ok(rules) = rules.parse() else { return Ok(None) };
+        let options = ReadOptions { names: options.names.clone().merge(&rules), ..options.clone() };
+        match read_records(&files, texts, rest, &options) {
+            // Blocks can be read only once. After an error, the caller reads the entire file.
+            Err(error) if rest.is_some() => Err(error),
+            result => Ok(result.ok()),
+        }
+    };
+    let result = read_records(&files, texts, rest, options)
+        .and_then(|reading| rereading::weigh_errors(reading, options, &reread));
     let mut tables = files
         .iter()
         .filter_map(|(_, syntax)| if let Syntax::Table(table) = syntax { Some(table) } else { None });

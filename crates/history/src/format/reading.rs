@@ -2,6 +2,8 @@
 
 use anachron_vocabulary::Value;
 
+use super::details::TimeoutMark;
+use super::error_texts::ErrorTexts;
 use super::naming::{Inferred, Naming, statements};
 use super::{Format, Note, Parsed};
 use crate::{History, Record, Servers, Timestamp};
@@ -30,6 +32,10 @@ pub struct Reading {
     pub ambiguities: super::Ambiguities,
     pub(super) declared: Naming,
     pub(super) inferred: Inferred,
+    /// The errors of the operations that did not succeed.
+    pub(super) errors: ErrorTexts,
+    /// An unread field that may mark timeouts.
+    pub(super) timeout_mark: Option<TimeoutMark>,
     /// The `:index` of each client event, if it differs from the event's time in the history.
     pub(super) event_indices: Vec<i64>,
     /// The history with each register replaced by a counter of its versions, if those look wrong.
@@ -133,6 +139,8 @@ impl From<Parsed> for Reading {
             ambiguities: super::Ambiguities::default(),
             declared: Naming::default(),
             inferred: Inferred::default(),
+            errors: ErrorTexts::default(),
+            timeout_mark: None,
             event_indices: Vec::new(),
             version_counters: Vec::new(),
             may_have_increments: true,

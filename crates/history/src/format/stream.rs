@@ -115,7 +115,8 @@ impl LineReader {
     /// Returns notes on how the lines so far were interpreted.
     pub fn notes(&self) -> Vec<Note> {
         let mut notes = self.dialect.notes();
-        let ambiguities = self.dialect.guesses.decide(None, self.dialect.naming()).open;
+        let mut ambiguities = self.dialect.guesses.decide(None, self.dialect.naming()).open;
+        ambiguities.extend(self.dialect.errors.ambiguity(false, self.dialect.naming()));
         notes.extend(
             ambiguities.iter().filter(|field| field.effect != Effect::Weaker).map(Ambiguity::stream_note),
         );

@@ -16,10 +16,14 @@ use super::updates::map_values;
 use super::{Note, Parsed};
 use crate::Record;
 
+pub(super) fn is_lookup(operation: &Operation) -> bool {
+    matches!(operation, Operation::Read) || returns_element(operation)
+}
+
 /// Returns the value that a read or a removal returned.
-fn lookup_result(record: &Record) -> Option<&Value> {
+pub(super) fn lookup_result(record: &Record) -> Option<&Value> {
     let Outcome::Ok(Reply::Value(value)) = &record.outcome else { return None };
-    (matches!(record.operation, Operation::Read) || returns_element(&record.operation)).then_some(value)
+    is_lookup(&record.operation).then_some(value)
 }
 
 /// Returns whether an operation found nothing, and said so with `null` or with a field such as `found`.
@@ -45,6 +49,14 @@ fn is_empty_text(value: &Value) -> bool {
     matches!(value, Value::Text(text) if text.is_empty())
 }
 
+/// Returns whether the stored values are strings, whose zero value is not 0.
+fn stores_only_text(records: &[Record]) -> bool {
+    let stores_any =
+        |matches: fn(&Value) -> bool| records.iter().any(|record| stores(&record.operation, matches));
+    !stores_any(|value| matches!(value, Value::Integer(_) | Value::Literal(_)))
+        && stores_any(|value| matches!(value, Value::Text(_)))
+}
+
 /// Returns whether an operation makes 0 or `""` a possible result, as a stored value or as a count.
 pub(super) fn explains_zero(operation: &Operation) -> bool {
     match Command::decode(operation) {
@@ -67,8 +79,9 @@ pub(super) fn read_zero_as_absent(parsed: &mut Parsed) {
     // Neither a stored 0 nor a count can be read as `""`.
     let is_any_explained = records.iter().any(|record| explains_zero(&record.operation));
     let is_text_explained = records.iter().any(|record| stores(&record.operation, is_empty_text));
+    let is_zero_a_miss = !is_any_explained && !stores_only_text(records);
     let is_unexplained = |value: &&Value| {
-        if is_empty_text(value) { !is_text_explained } else { is_zero(value) && !is_any_explained }
+        if is_empty_text(value) { !is_text_explained } else { is_zero(value) && is_zero_a_miss }
     };
     let Some(zero) = records.iter().filter_map(lookup_result).find(is_unexplained).cloned() else { return };
 

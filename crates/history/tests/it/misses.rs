@@ -132,3 +132,72 @@ fn a_response_code_that_is_always_zero_is_a_success() {
     let outcomes = outcomes("put k 'value':'a','responseCode':0; get k 'value':'a','responseCode':0");
     assert!(matches!(outcomes[..], [Outcome::Ok(_), Outcome::Ok(_)]), "{outcomes:?}");
 }
+
+#[test]
+fn a_later_occurrence_of_an_error_can_show_its_pattern() {
+    let get = "get k 'value':'','err':ERROR";
+    let start = format!("{LOST_WRITE}; {get}; {get}; get k 'value':'a','err':''");
+    let refused = "get k 'value':'','err':'connection refused'";
+    for (rest, is_doubted) in [
+        (format!("delete k 'err':''; {get}"), true),
+        (format!("{refused}; delete k 'err':''; {get}"), true),
+        (format!("delete k 'err':''; {refused}"), false),
+        (get.to_owned(), false),
+    ] {
+        assert_eq!(doubts_error(&format!("{start}; {rest}"), "E1042"), is_doubted, "{rest}");
+    }
+}
+
+#[test]
+fn events_show_the_pattern_of_an_error_too() {
+    for (first_error, is_doubted) in [("E1042", true), ("timeout", false)] {
+        let operations = [("read", "null", first_error), ("write", "1", ""), ("read", "null", "E1042")];
+        let events = operations.map(|(name, value, error)| {
+            let fields = format!("'process':0,'f':'{name}','value':{value}");
+            format!("{{'event':'invoke',{fields}}}\n{{'event':'return',{fields},'error':'{error}'}}\n")
+        });
+        let reading = read(events.concat().replace('\'', "\"").as_bytes(), &ReadOptions::default()).unwrap();
+        assert_eq!(reading.ambiguities.open.len(), usize::from(is_doubted), "{first_error}");
+    }
+}
+
+#[test]
+fn errors_around_the_first_write_are_no_misses_if_the_file_explains_them() {
+    for (rest, is_doubted) in [
+        ("get k 'value':'a','err':''", false),
+        ("put k 'value':'b','err':''; get k 'value':'b','err':''", true),
+        ("get k 'value':'a','err':''; get k 'value':'','err':ERROR", true),
+        ("get b 'value':'','err':''", false),
+    ] {
+        let operations = format!("get k 'value':'','err':ERROR; {LOST_WRITE}; {rest}");
+        assert_eq!(doubts_error(&operations, "E1042"), is_doubted, "{rest}");
+    }
+}
+
+#[test]
+fn a_code_or_a_message_may_be_the_only_mark_of_a_timeout() {
+    for (field, success, timeout, is_assumed, rule) in [
+        ("code", "0", "4", false, "unknown if code is 4"),
+        ("code", "200", "0", false, "unknown if code is 0"),
+        ("code", "null", "'ETIMEDOUT'", true, "unknown if code is ETIMEDOUT"),
+        ("error_msg", "''", "'timeout'", true, "unknown if error_msg is timeout"),
+        ("message", "'fine'", "'timeout'", false, "unknown if message is timeout"),
+    ] {
+        let operations = format!("put k 'value':'a','{field}':{success}; get k 'value':null,'{field}':MARK");
+        let read_with =
+            |mark| read(flat(&operations.replace("MARK", mark)).as_bytes(), &ReadOptions::default()).unwrap();
+        assert!(read_with(success).ambiguities.open.is_empty(), "{operations}");
+
+        let reading = read_with(timeout);
+        assert_eq!(reading.history().records[1].outcome == Outcome::Unknown, is_assumed, "{operations}");
+        assert!(reading.mapping().contains(rule), "{}", reading.mapping());
+    }
+}
+
+#[test]
+fn zero_is_garbage_in_a_store_of_strings() {
+    for (stored, result) in [("'a'", Value::from(0)), ("1", Value::Null), ("1.5", Value::Null)] {
+        let outcomes = outcomes(&format!("put k 'value':{stored}; delete k 'node':'n1'; get k 'value':0"));
+        assert_eq!(outcomes[2], Outcome::Ok(Reply::Value(result)), "{stored}");
+    }
+}

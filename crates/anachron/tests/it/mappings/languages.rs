@@ -7,7 +7,7 @@ use anachron_checker::{CheckOptions, naive};
 use serde_json::{Value, json};
 
 use super::checker;
-use super::serializers::{Call, Kind, OPAQUE_ERROR, Serializer, UNRELATED_ERRORS, choose};
+use super::serializers::{Call, Kind, OPAQUE_ERROR, Serializer, UNLISTED_ERRORS, UNRELATED_ERRORS, choose};
 use crate::results::stores::Rng;
 
 const SEEDS: u64 = 3_000;
@@ -42,7 +42,7 @@ impl Store {
     }
 }
 
-/// Draws a history of a store that sometimes falls back to an earlier state.
+/// Draws a history of a store that sometimes falls back to an earlier state or returns garbage, and may serve no lookups at first.
 fn draw_calls(rng: &mut Rng, model: Model, kinds: &[Kind], serializer: &Serializer) -> Vec<Call> {
     let mut values = if serializer.zero == 0 {
         vec![json!(1), json!(2), json!(3)]
@@ -53,6 +53,9 @@ fn draw_calls(rng: &mut Rng, model: Model, kinds: &[Kind], serializer: &Serializ
 
     let register = json!((model == Model::Counter).then_some(0));
     let mut states = vec![Store { register, ..Store::default() }];
+    let outage_steps = if serializer.can_time_out() && rng.below(4) == 0 { 2 + rng.below(4) } else { 0 };
+    let outage_error = choose(rng, &UNLISTED_ERRORS);
+    let returns_garbage = serializer.is_untyped() && serializer.zero == "" && rng.below(4) == 0;
     let mut calls = Vec::new();
     for step in 1..=3 + rng.below(22) {
         let kind = choose(rng, kinds);
@@ -72,6 +75,10 @@ fn draw_calls(rng: &mut Rng, model: Model, kinds: &[Kind], serializer: &Serializ
             error: choose(rng, &UNRELATED_ERRORS),
         };
 
+        if step <= outage_steps && call.is_lookup() {
+            (call.timed_out, call.error) = (true, outage_error);
+        }
+
         let is_faulty = rng.below(6) == 0;
         let mut store = if is_faulty { choose(rng, &states) } else { states[states.len() - 1].clone() };
         if !call.timed_out {
@@ -79,10 +86,39 @@ fn draw_calls(rng: &mut Rng, model: Model, kinds: &[Kind], serializer: &Serializ
         } else if rng.below(2) == 0 {
             store.apply(&call);
         }
+        if returns_garbage && call.found() && rng.below(3) == 0 {
+            call.result = json!(0);
+        }
         states.push(store);
         calls.push(call);
     }
     calls
+}
+
+/// Returns whether the lookups that `have_error` all ended before the first one found a value, which was written by then.
+fn is_outage(calls: &[Call], have_error: fn(&Call) -> bool) -> bool {
+    let end = calls.iter().filter(|call| have_error(call)).map(|call| call.end).max().unwrap_or(0);
+    let Some(first) = calls.iter().filter(|call| call.found()).min_by_key(|call| call.end) else {
+        return false;
+    };
+    first.end >= end && calls.iter().any(|call| call.start < end && call.argument == first.result)
+}
+
+/// Returns whether the misses of a history have a pattern: one follows a removal directly, or precedes every success.
+fn misses_have_pattern(calls: &[Call]) -> bool {
+    let has_nothing_to_find = |miss: &Call| {
+        let successes =
+            calls.iter().filter(|call| !call.timed_out && !call.is_miss() && call.result != false);
+        let previous = successes.filter(|call| call.end < miss.start).max_by_key(|call| call.end);
+        previous.is_none_or(|call| matches!(call.kind, Kind::Delete | Kind::Dequeue))
+    };
+    calls.iter().filter(|call| call.is_miss()).any(has_nothing_to_find) && !is_outage(calls, Call::is_miss)
+}
+
+/// Returns whether a history's unlisted errors could be how a store that has lost a write reports a missing key.
+fn outage_resembles_misses(calls: &[Call]) -> bool {
+    let has_error = |call: &Call| UNLISTED_ERRORS.contains(&call.error);
+    calls.iter().any(has_error) && !calls.iter().any(Call::is_miss) && !is_outage(calls, has_error)
 }
 
 fn naive_verdict(calls: &[Call], model: Model) -> Verdict {
@@ -175,8 +211,10 @@ fn no_guess_decides_the_verdict_on_a_serialized_history() {
         let (text, expected) = (serializer.write(&calls), naive_verdict(&calls, model));
 
         let (mut answer, output) = answer(&text, model, expected);
-        let doubts_unrelated_error = serializer.miss.is_none() && output.contains("not-found=");
-        if doubts_unrelated_error {
+        let may_have_miss = serializer.miss.is_some() || outage_resembles_misses(&calls);
+        let doubts_unrelated_error = !may_have_miss && output.contains("not-found=");
+        let overlooks_pattern = answer == Answer::Quoted && misses_have_pattern(&calls);
+        if doubts_unrelated_error || overlooks_pattern {
             answer = Answer::Wrong;
         }
         if answer == Answer::Qualified && !mapping_keeps_doubts(&text) {

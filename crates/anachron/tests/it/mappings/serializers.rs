@@ -62,6 +62,9 @@ pub(super) const UNRELATED_ERRORS: [&str; 14] = [
     "internal error",
 ];
 
+/// Errors of a store that is not serving reads, whose words say nothing.
+pub(super) const UNLISTED_ERRORS: [&str; 3] = ["E77", "read index pending", "ReplicaLaggingException"];
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
     Put,
@@ -96,11 +99,11 @@ impl Call {
         matches!(self.kind, Kind::Get | Kind::Dequeue)
     }
 
-    fn found(&self) -> bool {
+    pub(super) fn found(&self) -> bool {
         self.is_lookup() && !self.result.is_null()
     }
 
-    fn is_miss(&self) -> bool {
+    pub(super) fn is_miss(&self) -> bool {
         self.is_lookup() && !self.timed_out && !self.found()
     }
 
@@ -163,6 +166,10 @@ enum Timeout {
     EmptyError,
     /// The status `error`, and a message in another field.
     Message,
+    /// Only a field `code`, with these values for a response and for a timeout, as JSON.
+    Code(&'static str, &'static str),
+    /// Only a field such as `error_msg`.
+    ErrorMessage,
     /// The HTTP status 0.
     StatusZero,
     /// Only this return time, as JSON.
@@ -221,6 +228,8 @@ impl Serializer {
                     T::Error,
                     T::ErrorWithoutEnd,
                     T::Unknown,
+                    T::Code("0", "4"),
+                    T::ErrorMessage,
                     T::StatusZero,
                     T::ZeroTime,
                     T::End("0"),
@@ -229,21 +238,46 @@ impl Serializer {
             ),
             Language::Python => (
                 &[F::Missing, F::Missing, F::Success],
-                &[T::Unmarked, T::Error, T::Status, T::Result, T::EmptyError, T::Message, T::End("\"inf\"")],
+                &[
+                    T::Unmarked,
+                    T::Error,
+                    T::Status,
+                    T::Result,
+                    T::EmptyError,
+                    T::Message,
+                    T::ErrorMessage,
+                    T::Code("200", "0"),
+                    T::End("\"inf\""),
+                ],
             ),
             Language::Java => (
                 &[F::Missing, F::AnswerOrDone, F::Success],
-                &[T::Unmarked, T::Error, T::Status, T::End("-1"), GREATEST],
+                &[
+                    T::Unmarked,
+                    T::Error,
+                    T::Status,
+                    T::ErrorMessage,
+                    T::Code("0", "-1"),
+                    T::End("-1"),
+                    GREATEST,
+                ],
             ),
             Language::Rust => (&[F::Missing], &[T::Error, T::Error, T::End("18446744073709551615")]),
             Language::JavaScript => (
                 &[F::Missing, F::Success],
-                &[T::Unmarked, T::Error, T::StatusZero, T::End("9007199254740991"), T::End("null")],
+                &[
+                    T::Unmarked,
+                    T::Error,
+                    T::StatusZero,
+                    T::Code("null", "\"ETIMEDOUT\""),
+                    T::End("9007199254740991"),
+                    T::End("null"),
+                ],
             ),
         };
         let timeout = choose(rng, timeouts);
         let has_errors = matches!(timeout, T::Error | T::ErrorWithoutEnd | T::EmptyError | T::Message);
-        let miss = if rng.below(10) == 0 { OPAQUE_ERROR } else { choose(rng, &MISSING_KEY_ERRORS) };
+        let miss = if rng.below(3) == 0 { OPAQUE_ERROR } else { choose(rng, &MISSING_KEY_ERRORS) };
         Self {
             language,
             zero,
@@ -260,6 +294,11 @@ impl Serializer {
 
     pub(super) fn can_time_out(&self) -> bool {
         self.timeout != Timeout::Unmarked || self.flag == Flag::Success
+    }
+
+    /// Returns whether a program can record a number as the result of reading a string.
+    pub(super) fn is_untyped(&self) -> bool {
+        matches!(self.language, Language::Python | Language::JavaScript)
     }
 
     /// Returns whether a stored zero value looks different from no value. Otherwise, no reader could recover the history.
@@ -284,7 +323,7 @@ impl Serializer {
     /// Returns whether timeouts are marked only by what they lack, and no update shows what that is.
     pub(super) fn hides_timeouts(&self, calls: &[Call]) -> bool {
         let is_blank = match self.timeout {
-            Timeout::EmptyError | Timeout::StatusZero => true,
+            Timeout::EmptyError | Timeout::StatusZero | Timeout::Code(..) => true,
             Timeout::Unmarked => self.omits && matches!(self.language, Language::Go | Language::JavaScript),
             _ => false,
         };
@@ -312,6 +351,19 @@ impl Serializer {
             _ if call.is_miss() => self.miss,
             Timeout::EmptyError => call.timed_out.then_some(""),
             _ => call.timed_out.then_some(call.error),
+        }
+    }
+
+    /// Adds the field that is the only mark of a timeout, under the name for a code or the one for a message.
+    fn add_mark(&self, record: &mut Value, call: &Call, [code, message]: [&str; 2]) {
+        match (self.timeout, self.error_of(call)) {
+            (Timeout::Code(answered, timed_out), _) => {
+                record[code] =
+                    serde_json::from_str(if call.timed_out { timed_out } else { answered }).unwrap();
+            }
+            (Timeout::ErrorMessage, None) if self.language == Language::Go => record[message] = json!(""),
+            (Timeout::ErrorMessage, error) => record[message] = json!(error),
+            _ => {}
         }
     }
 
@@ -367,6 +419,7 @@ impl Serializer {
             }
             _ => {}
         }
+        self.add_mark(&mut output, call, ["Code", "ErrMsg"]);
         let Value::Object(mut output) = output else { unreachable!() };
         if self.omits {
             output.retain(|name, value| {
@@ -414,7 +467,7 @@ impl Serializer {
             }
             Timeout::Status => record["status"] = json!(if call.timed_out { "timeout" } else { "ok" }),
             Timeout::Result if call.timed_out => record["result"] = json!("timeout"),
-            _ => {}
+            _ => self.add_mark(&mut record, call, ["code", "error_msg"]),
         }
         record
     }
@@ -440,7 +493,7 @@ impl Serializer {
         match self.timeout {
             Timeout::Error => record["exception"] = json!(self.error_of(call)),
             Timeout::Status => record["status"] = json!(if call.timed_out { "TIMEOUT" } else { "OK" }),
-            _ => {}
+            _ => self.add_mark(&mut record, call, ["code", "errorMessage"]),
         }
         record
     }
@@ -473,7 +526,7 @@ impl Serializer {
         match (self.timeout, self.error_of(call)) {
             (Timeout::Error, Some(error)) => record["error"] = json!({ "name": "Error", "message": error }),
             (Timeout::StatusZero, _) => record["status"] = json!(http_status(call)),
-            _ => {}
+            _ => self.add_mark(&mut record, call, ["code", "errorMessage"]),
         }
         record
     }

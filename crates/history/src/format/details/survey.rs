@@ -18,11 +18,13 @@ use std::ops::{Div, Sub};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
+use super::marks::{Marks, TimeoutMark};
 use super::resemblance::{Occurrence, Resemblance, Suggestion, advice, is_observer};
 use super::role::is_failure_word;
 use super::{Details, is_zero_value, word};
 use crate::format::aliases::{means_not_found, parse_outcome_word};
 use crate::format::error::{ParseResult, RawError, quoted};
+use crate::format::error_texts::describes_error;
 use crate::format::ignored::{Ledger, Usage};
 use crate::format::json_fields::ReportedOutcome;
 use crate::format::naming::option;
@@ -157,6 +159,8 @@ struct Profile {
     /// The fingerprints of the first distinct values that another operation may have stored.
     candidates: BTreeSet<u64>,
     matches: SortedMap<Resemblance, Matches>,
+    /// Its values, if it is named like a status or an error.
+    marks: Option<Marks>,
 }
 
 /// The evidence on a history's unfamiliar fields.
@@ -233,7 +237,9 @@ impl Survey {
                         self.ledger.record(path, Usage::Unread);
                     }
                     let suggestion = Suggestion::from_path(path);
-                    Profile { suggestion, is_typical, ..Profile::default() }
+                    let marks =
+                        (suggestion == Suggestion::Status || describes_error(path)).then(Marks::default);
+                    Profile { suggestion, is_typical, marks, ..Profile::default() }
                 });
                 profile.add(&Occurrence { key, verb, operation, arguments, outcome, value, at });
             }
@@ -243,8 +249,19 @@ impl Survey {
     /// Returns whether the values so far leave no doubt that a field which is named like metadata is metadata.
     pub(in crate::format) fn is_settled(&self, path: &str) -> bool {
         self.profiles.get(path).is_none_or(|profile| {
-            !profile.has_success_word() && (profile.is_on_observer || !profile.total.is_followed())
+            profile.suggestion != Suggestion::Error
+                && !profile.has_success_word()
+                && (profile.is_on_observer || !profile.total.is_followed())
         })
+    }
+
+    /// Returns the field that is most likely to mark timeouts, if any may.
+    pub(in crate::format) fn timeout_mark(&self) -> Option<TimeoutMark> {
+        let marks = self.profiles.iter().filter_map(|(path, profile)| {
+            let has_codes = matches!(profile.suggestion, Suggestion::Error | Suggestion::Status);
+            profile.marks.as_ref()?.find(path, has_codes || !profile.is_typical, self.updates)
+        });
+        marks.max_by_key(|mark| mark.is_likely)
     }
 
     /// Requires every unfamiliar field so far to look like metadata.
@@ -398,6 +415,9 @@ impl Profile {
         let Occurrence { verb, operation, outcome, ref value, at, .. } = *occurrence;
         if *value == Value::Null || word(value) == Some("") || *outcome == Outcome::Failed {
             return;
+        }
+        if let Some(marks) = &mut self.marks {
+            marks.add(occurrence);
         }
         if is_zero_value(value) {
             self.has_zero = true;

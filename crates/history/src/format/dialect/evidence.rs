@@ -6,7 +6,6 @@ use super::{Dialect, ExtraField};
 use crate::format::aliases::ranks;
 use crate::format::details::{Role, is_zero_value};
 use crate::format::error::{ParseResult, RawError, quoted};
-use crate::format::error_texts::OperationKind;
 use crate::format::guesses::times::{NamedUnit, TimeField, may_name_duration};
 use crate::format::guesses::{Look, Meaning, Observation};
 use crate::format::json_fields::{Field, Fields, ReportedOutcome};
@@ -116,10 +115,12 @@ impl Dialect {
         &mut self,
         row: &Row<'_>,
         key: &str,
-        kind: OperationKind,
+        verb: Verb,
+        has_returned: bool,
     ) -> bool {
         // A record with only standard fields has no place for an error.
-        !self.name_info.is_empty() && self.guesses.errors.observe(&row.members, key, kind, &self.naming)
+        !self.name_info.is_empty()
+            && self.errors.observe(&row.members, key, Some(verb), has_returned, &self.naming)
     }
 
     /// Records the look of the current line, which is the response to an operation that has a return time. Returns whether the

@@ -63,7 +63,6 @@ impl Guesses {
         decider.stored_words();
         decider.response_time();
         decider.decisions.open.extend(self.times.ambiguities(history));
-        decider.decisions.open.extend(self.errors.ambiguity(history, naming));
         decider.decisions
     }
 

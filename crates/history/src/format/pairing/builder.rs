@@ -104,7 +104,10 @@ impl HistoryBuilder {
         if self.is_reordered {
             self.out.rewriter.consumers.clear();
         }
-        self.out.finish(notes, is_clockless, options)
+        Ok(Reading {
+            timeout_mark: self.survey.timeout_mark(),
+            ..self.out.finish(notes, is_clockless, options)?
+        })
     }
 
     /// Pairs the events of one test run, with timestamps starting at `start_time`. Returns the start time for
