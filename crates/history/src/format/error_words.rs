@@ -60,13 +60,9 @@ pub(super) fn suggests_absence(pattern: &str) -> bool {
 
     let has_trouble = suggests_trouble(pattern);
     without_urls(pattern).split([':', ';', ',', '=']).map(split_words).any(|clause| {
-        let is_explicit = has_phrase(&clause, EXPLICIT_ABSENCE);
-        let is_vague = has_phrase(&clause, VAGUE_ABSENCE);
-        match find_subject(&clause) {
-            Subject::Key => is_explicit || is_vague,
-            Subject::Component => false,
-            Subject::Unknown => is_explicit || is_vague && !has_trouble,
-        }
+        let subject = find_subject(&clause);
+        let is_vague = has_phrase(&clause, VAGUE_ABSENCE) && (subject.is_some() || !has_trouble);
+        subject.is_none_or(|subject| subject == "key") && (is_vague || has_phrase(&clause, EXPLICIT_ABSENCE))
     })
 }
 
@@ -76,27 +72,14 @@ pub(super) fn suggests_trouble(pattern: &str) -> bool {
     has_phrase(&words, TROUBLE) || has_phrase(&words, COMPONENTS)
 }
 
-/// What a clause is about.
-enum Subject {
-    Key,
-    Component,
-    Unknown,
-}
-
-/// Returns what a clause names first: the leader in "leader for key a not found", and the key in "key not found on leader".
-fn find_subject(clause: &[String]) -> Subject {
-    for (index, word) in clause.iter().enumerate() {
-        let qualifies_key = clause.get(index + 1).is_some_and(|next| next == "key");
-        match word.as_str() {
-            "key" => return Subject::Key,
-            // The rest is a place, as in "not found in region 5".
-            "in" | "on" | "at" => break,
-            // A "primary key" is not a primary.
-            word if COMPONENTS.contains(&word) && !qualifies_key => return Subject::Component,
-            _ => {}
-        }
-    }
-    Subject::Unknown
+/// Returns `key` or the component that a clause names first: the leader in "leader for key a not found", and the key in "key not
+/// found on leader".
+fn find_subject(clause: &[String]) -> Option<&str> {
+    // What follows is a place, as in "not found in region 5".
+    let mut words = clause.iter().map(String::as_str).take_while(|word| !matches!(*word, "in" | "on" | "at"));
+    let subject = words.find(|word| *word == "key" || COMPONENTS.contains(word))?;
+    // A "primary key" is not a primary.
+    Some(if words.next() == Some("key") { "key" } else { subject })
 }
 
 fn without_urls(text: &str) -> String {

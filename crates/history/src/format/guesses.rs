@@ -17,13 +17,14 @@ pub(super) mod times;
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::Value;
 
-use super::aliases::{OutcomeHint, http_outcome, means_not_found, parse_outcome_word, ranks};
+use super::aliases::{means_not_found, parse_outcome_word, ranks};
 use super::ambiguity::Interpretation;
 use super::details::{is_zero_value, word};
 use super::error::quoted;
 use super::json_fields::{Field, ReportedOutcome};
 use super::naming::{FalseMeans, quote_path};
 use super::node::Node;
+use super::results::is_http_success;
 use super::source::Source;
 use super::verb::{ResultShape, Verb};
 
@@ -242,8 +243,8 @@ impl Guesses {
         let mut rows = 0..MAX_SEARCHED_ROWS;
         let has_success = source.find_map(|row| {
             let mut members = row.members.iter().flat_map(|member| member.children().iter().chain([member]));
-            let is_success = members
-                .any(|member| path.rsplit('.').next() == Some(&member.name) && is_http_success(member));
+            let status = members.find(|member| path.rsplit('.').next() == Some(&member.name));
+            let is_success = status.and_then(Node::integer).is_some_and(is_http_success);
             (is_success || rows.next().is_none()).then_some(is_success)
         })?;
         let premise = format!("{} has an HTTP status unless no response came", quoted(path));
@@ -319,10 +320,6 @@ fn flag_signs(observation: &Observation<'_>, is_true: bool) -> impl Iterator<Ite
         (Some(Sign::FlagIsFalse), (is_lookup && has_value).then_some(Sign::ValueBesideFalse))
     };
     sign.into_iter().chain(detail).chain(has_answer_field.then_some(Sign::AnswerField))
-}
-
-pub(super) fn is_http_success(status: &Node<'_>) -> bool {
-    matches!(http_outcome(&status.word()), Some(OutcomeHint::Outcome(ReportedOutcome::Ok)))
 }
 
 /// Returns whether a value is what Go writes for an unset number or string.

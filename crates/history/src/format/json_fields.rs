@@ -1,5 +1,6 @@
 //! Locates the fields of an operation in a record. Non-standard field names are handled by [`Dialect`].
 
+use super::details::is_zero_value;
 use super::dialect::{Dialect, ExtraField};
 use super::error::{ParseResult, RawError};
 use super::guesses::Look;
@@ -150,6 +151,11 @@ impl<'r> Fields<'r> {
     #[inline]
     pub(super) fn set(&mut self, field: Field, node: Option<&'r Node<'r>>) {
         self.nodes[field as usize] = node;
+    }
+
+    /// Returns whether the result is more than a zero value, which shows that a response came.
+    pub(super) fn has_result(&self) -> bool {
+        self.at(Field::Ret).is_some_and(|node| node.value().is_ok_and(|value| !is_zero_value(&value)))
     }
 
     /// Returns whether a member is one of the fields.

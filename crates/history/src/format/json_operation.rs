@@ -332,14 +332,9 @@ impl<'r> Completion<'_, 'r> {
             Some(node) => {
                 // The native format has `null` for an operation without a response.
                 let is_native = node.name == "return" && dialect.aliases.is_empty();
-                let has_result = || {
-                    fields
-                        .at(Field::Ret)
-                        .is_some_and(|ret| ret.value().is_ok_and(|value| !is_zero_value(&value)))
-                };
                 // A result shows that a response came, and would be lost if the operation counted as a timeout.
                 let is_answered =
-                    || stated.is_none_or(|outcome| outcome == ReportedOutcome::Ok) && has_result();
+                    || stated.is_none_or(|outcome| outcome == ReportedOutcome::Ok) && fields.has_result();
                 let time = match dialect
                     .time_format
                     .read(node, "a number, an RFC 3339 date or `null` as the return time")
@@ -359,7 +354,7 @@ impl<'r> Completion<'_, 'r> {
                 // A program may leave the return time of an operation without a response at 0 or -1.
                 let is_unset = time <= 0 && time < *call && !is_native;
                 let is_unsuccessful =
-                    || stated.map_or_else(|| !has_result(), |outcome| outcome != ReportedOutcome::Ok);
+                    || stated.map_or_else(|| !fields.has_result(), |outcome| outcome != ReportedOutcome::Ok);
                 if time < *call && !(is_unset && is_unsuccessful()) {
                     // Decimals and dates are stored in units that do not appear in the file.
                     let is_verbatim = dialect.time_format == TimeFormat::Integers;

@@ -27,7 +27,7 @@ use super::naming::quote_path;
 use super::verb::Verb;
 use super::{Note, Parsed, ReadOptions, Reading, unmodelled};
 use crate::History;
-pub(super) use store::{empty_strings_to_null, implied_zero, map_values};
+pub(super) use store::{empty_strings_to_null, implied_zero, replace_with_null};
 
 /// The conditions and results that are collected while a history is read.
 #[derive(Default)]

@@ -12,7 +12,7 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::disambiguate::returns_element;
 use super::guesses::is_zero;
-use super::updates::map_values;
+use super::updates::replace_with_null;
 use super::{Note, Parsed};
 use crate::Record;
 
@@ -102,12 +102,6 @@ pub(super) fn read_zero_as_absent(parsed: &mut Parsed) {
         *initial_hint = Some(zero);
         return;
     }
-    for record in &mut history.records {
-        map_values(record, |value| {
-            if *value == zero {
-                *value = Value::Null;
-            }
-        });
-    }
+    replace_with_null(&mut history.records, &zero);
     notes.push(Note::ZeroIsAbsent(zero));
 }

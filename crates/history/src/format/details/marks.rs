@@ -14,13 +14,14 @@ use anachron_vocabulary::{Outcome, Reply};
 
 use super::is_zero_value;
 use super::resemblance::{Occurrence, is_observer};
-use crate::format::aliases::{OutcomeHint, http_outcome, parse_outcome_word};
+use crate::format::aliases::parse_outcome_word;
 use crate::format::ambiguity::{Ambiguity, Effect, Interpretation};
 use crate::format::error::quoted;
 use crate::format::error_words::{suggests_absence, suggests_trouble};
 use crate::format::json_fields::ReportedOutcome;
 use crate::format::keys::key_name;
 use crate::format::naming::{quote_path, quote_value};
+use crate::format::results::is_http_success;
 
 /// The number of a field's distinct values that are remembered.
 const MAX_VALUES: usize = 64;
@@ -59,7 +60,7 @@ impl Marks {
     /// `has_codes`, it holds free text, in which only words of trouble count.
     pub(super) fn find(&self, path: &str, has_codes: bool, updates: usize) -> Option<TimeoutMark> {
         // HTTP clients report 0 if no response came, whereas other protocols use it for success.
-        let is_http = self.0.keys().any(|text| http_outcome(text).is_some() && is_success(text));
+        let is_http = self.0.keys().any(|text| text.parse().is_ok_and(is_http_success));
         let (marks, others): (Vec<_>, Vec<_>) = self.0.iter().partition(|(text, sightings)| {
             let is_unset = matches!(text.as_str(), "0" | "false") && !is_http;
             let is_explained = sightings.is_beside_result || is_success(text) || suggests_absence(text);
@@ -97,6 +98,5 @@ impl Marks {
 }
 
 fn is_success(text: &str) -> bool {
-    parse_outcome_word(text) == Some(ReportedOutcome::Ok)
-        || matches!(http_outcome(text), Some(OutcomeHint::Outcome(ReportedOutcome::Ok)))
+    parse_outcome_word(text) == Some(ReportedOutcome::Ok) || text.parse().is_ok_and(is_http_success)
 }

@@ -4,7 +4,7 @@ use anachron_vocabulary::Value;
 
 use super::{Dialect, ExtraField};
 use crate::format::aliases::ranks;
-use crate::format::details::{Role, is_zero_value};
+use crate::format::details::Role;
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::guesses::times::{NamedUnit, TimeField, may_name_duration};
 use crate::format::guesses::{Look, Meaning, Observation};
@@ -133,10 +133,7 @@ impl Dialect {
             return false;
         }
         let has_result = look != Look::Success
-            && (fields
-                .at(Field::Ret)
-                .is_some_and(|node| node.value().is_ok_and(|value| !is_zero_value(&value)))
-                || fields.found.max(self.details.answer(verb)) == Some(true));
+            && (fields.has_result() || fields.found.max(self.details.answer(verb)) == Some(true));
         self.guesses.observe_look(verb, look, path, has_result);
 
         // A stream is read only once, so a declaration applies to it as far as the earlier lines allow.

@@ -9,7 +9,7 @@ use crate::format::aliases::{
 };
 use crate::format::details::{Detail, Flag, Role, Side, as_bool, boolean, is_zero_value, word};
 use crate::format::error::{ParseResult, RawError, quoted};
-use crate::format::guesses::{Look, Meaning, is_http_success};
+use crate::format::guesses::{Look, Meaning};
 use crate::format::json_fields::{Field, Fields, ReportedOutcome};
 use crate::format::naming::option;
 use crate::format::naming::{Form, IF_VERSION, is_inside};
@@ -578,9 +578,10 @@ impl Line<'_, '_> {
             return hint;
         }
 
-        let may_be_timeout = hint.is_none() && matches!(node.integer(), Some(0 | -1)) && !self.has_result();
+        let may_be_timeout =
+            hint.is_none() && matches!(node.integer(), Some(0 | -1)) && !self.fields.has_result();
         let Dialect { guesses, names, .. } = &mut *self.dialect;
-        if is_http_success(node) {
+        if node.integer().is_some_and(results::is_http_success) {
             guesses.assume(Meaning::HttpStatus);
         } else if may_be_timeout {
             if guesses.assumes(&Meaning::HttpStatus) {
@@ -589,24 +590,6 @@ impl Line<'_, '_> {
             guesses.zero_status.get_or_insert_with(|| names.name(name).to_owned());
         }
         hint
-    }
-
-    /// Returns whether a field that may hold the result has more than a zero value, which shows that a response came.
-    fn has_result(&self) -> bool {
-        // In an update, a field such as `value` is the argument.
-        let is_lookup = self.verb.is_some_and(Verb::is_lookup);
-        let candidates = self.extras.iter().filter(|extra| {
-            self.rank(extra, Field::Ret).is_some()
-                && (is_lookup || self.rank(extra, Field::Arg).is_none())
-                && !extra.node.is_map()
-                && !names_status(&extra.node.name)
-        });
-        let mut results =
-            candidates.map(|extra| extra.node).chain(self.fields.at(Field::Ret).filter(|_| is_lookup));
-        results.any(|node| {
-            let reports_timeout = self.dialect.outcome(&node.word()) == Some(ReportedOutcome::Unknown);
-            !reports_timeout && node.value().is_ok_and(|value| !is_zero_value(&value))
-        })
     }
 
     fn record_look(&mut self, index: usize, hint: &OutcomeHint) {
@@ -665,16 +648,9 @@ impl Line<'_, '_> {
             }
             let ExtraField { name, node, .. } = *extra;
             let Some(mut hint) = self.status_hint(index) else { continue };
-            if matches!(hint, OutcomeHint::Outcome(ReportedOutcome::Unknown))
-                && let (Some(verb), Some(word)) = (verb, node.text())
-                && self.dialect.is_not_found(word, verb)
-            {
-                hint = OutcomeHint::Found(false);
-            }
-            // For a delete, an error that is declared to mean "not found" says that the key did not exist.
-            if verb == Some(Verb::Delete)
-                && matches!(hint, OutcomeHint::Outcome(ReportedOutcome::Error))
-                && self.dialect.naming.is_not_found(&node.word())
+            if matches!(hint, OutcomeHint::Outcome(ReportedOutcome::Unknown | ReportedOutcome::Error))
+                && (verb.is_some_and(|verb| self.dialect.is_not_found(&node.word(), verb))
+                    || verb == Some(Verb::Delete) && self.dialect.naming.is_not_found(&node.word()))
             {
                 hint = OutcomeHint::Found(false);
             }

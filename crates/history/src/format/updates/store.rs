@@ -183,7 +183,7 @@ pub(super) fn combine_writes_and_increments(history: &mut History) {
 }
 
 /// Applies `change` to each stored value that a record writes, expects or returns.
-pub(in crate::format) fn map_values(record: &mut Record, change: impl Fn(&mut Value)) {
+fn map_values(record: &mut Record, change: impl Fn(&mut Value)) {
     let mut returns_tag = false;
     if let Some(mut command) = Command::decode(&record.operation) {
         if let Operation::Write(value) = &mut command.base {
@@ -231,12 +231,17 @@ pub(in crate::format) fn empty_strings_to_null(history: &mut History) {
     if records.iter().any(|record| Command::is_encoded_in(&record.operation))
         && records.iter().all(|record| as_command(record).argument() != empty)
     {
-        for record in records {
-            map_values(record, |value| {
-                if *value == empty {
-                    *value = Value::Null;
-                }
-            });
-        }
+        replace_with_null(records, &empty);
+    }
+}
+
+/// Replaces a stored value with `null` wherever a record writes, expects or returns it.
+pub(in crate::format) fn replace_with_null(records: &mut [Record], zero: &Value) {
+    for record in records {
+        map_values(record, |value| {
+            if value == zero {
+                *value = Value::Null;
+            }
+        });
     }
 }
