@@ -19,9 +19,11 @@ mod survey;
 
 use anachron_vocabulary::Value;
 
+use super::aliases::http_outcome;
 use super::conditions::Condition;
 use super::edn::map_entries;
 use super::error::{RawError, quoted};
+use super::error_words::{suggests_absence, suggests_trouble};
 use super::ignored::Usage;
 use super::keys::key_name;
 use super::naming::Naming;
@@ -30,8 +32,8 @@ use super::verb::Verb;
 pub(super) use marks::TimeoutMark;
 pub(super) use resemblance::is_observer;
 pub(super) use role::{
-    Flag, ROLES, Role, Side, is_failure_word, is_typical_of_metadata, is_unfamiliar, names_index,
-    names_origin, words,
+    Flag, ROLES, Role, Side, is_error_detail, is_failure_word, is_typical_of_metadata, is_unfamiliar,
+    names_index, names_origin, words,
 };
 pub(super) use screen::apply_status;
 use survey::Unfamiliar;
@@ -177,6 +179,18 @@ impl Details {
     /// Returns whether a field is declared to hold the value from before or after the operation.
     pub(super) fn has_stored_value(&self, naming: &Naming) -> bool {
         self.fields.iter().any(|detail| naming.role(&detail.path).is_some_and(Role::is_stored_value))
+    }
+
+    /// Returns whether a field such as `Output.Code` or `error_msg` has an error that a success cannot have.
+    pub(super) fn reports_error(&self) -> bool {
+        let has_code = self.fields.iter().any(|Detail { path, value, .. }| {
+            matches!(value, Value::Integer(code) if *code != 0 && http_outcome(&code.to_string()).is_none())
+                && is_error_detail(path, true)
+        });
+        let messages = self.unfamiliar.iter().filter(|field| is_error_detail(&field.path, false));
+        let mut texts = messages.filter_map(|field| word(&field.value));
+        has_code
+            || texts.any(|text| (suggests_trouble(text) || is_failure_word(text)) && !suggests_absence(text))
     }
 
     /// Returns whether a field says that the operation's condition did not hold.

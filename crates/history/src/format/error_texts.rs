@@ -140,11 +140,13 @@ fn is_opaque((pattern, evidence): (&String, &Evidence)) -> bool {
     evidence.is_message && evidence.may_need_key && !evidence.may_be_on_write && !suggests_trouble(pattern)
 }
 
-/// Returns whether a field is named like an error or its message, or lies in one that is.
+/// Returns whether a field is named like an error, its code or its message, or lies in one that is.
 pub(super) fn describes_error(path: &str) -> bool {
     const ENDINGS: [&str; 6] = ["error", "exception", "failure", "message", "msg", "reason"];
     let path = path.to_ascii_lowercase();
-    path.split('.').any(|name| name.starts_with("err") || ENDINGS.iter().any(|ending| name.ends_with(ending)))
+    path.split('.').any(|name| {
+        name == "code" || name.starts_with("err") || ENDINGS.iter().any(|ending| name.ends_with(ending))
+    })
 }
 
 /// Adds the paths and the nodes of the members that may say why an operation did not succeed.

@@ -125,7 +125,7 @@ pub(super) struct Fields<'r> {
     pub(super) is_outcome_implied: bool,
     /// Whether the key or element existed, if a field such as `found` reports it.
     pub(super) found: Option<bool>,
-    /// Whether the response is a nested object without any fields.
+    /// Whether the response is a nested object without any fields, except perhaps for an error.
     pub(super) is_response_empty: bool,
     /// Whether the request is a nested object, as in Porcupine's operations.
     pub(super) has_nested_input: bool,

@@ -51,6 +51,7 @@ impl<'r> Reported<'r> {
             // Another field reports an error.
             _ if self.stated > Some(ReportedOutcome::NotOk) => {}
             Some(flag) if meaning == FalseMeans::Result => self.take_flag_as_result(verb, flag, dialect),
+            Some(_) if meaning != FalseMeans::Unknown && dialect.details.reports_error() => {}
             Some(flag) if !flag.is_true => self.revise_false(meaning),
             None if fields.is_response_empty && meaning == FalseMeans::Unknown => self.revise_false(meaning),
             _ => {}

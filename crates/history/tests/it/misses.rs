@@ -179,8 +179,9 @@ fn a_code_or_a_message_may_be_the_only_mark_of_a_timeout() {
     for (field, success, timeout, is_assumed, rule) in [
         ("code", "0", "4", false, "unknown if code is 4"),
         ("code", "200", "0", false, "unknown if code is 0"),
-        ("code", "null", "'ETIMEDOUT'", true, "unknown if code is ETIMEDOUT"),
-        ("error_msg", "''", "'timeout'", true, "unknown if error_msg is timeout"),
+        ("rc", "0", "-1", false, "unknown if rc is -1"),
+        ("code", "null", "'ECONNRESET'", true, "unknown if code is ECONNRESET"),
+        ("error_msg", "''", "'EOF'", true, "unknown if error_msg is EOF"),
         ("message", "'fine'", "'timeout'", false, "unknown if message is timeout"),
     ] {
         let operations = format!("put k 'value':'a','{field}':{success}; get k 'value':null,'{field}':MARK");
@@ -199,5 +200,31 @@ fn zero_is_garbage_in_a_store_of_strings() {
     for (stored, result) in [("'a'", Value::from(0)), ("1", Value::Null), ("1.5", Value::Null)] {
         let outcomes = outcomes(&format!("put k 'value':{stored}; delete k 'node':'n1'; get k 'value':0"));
         assert_eq!(outcomes[2], Outcome::Ok(Reply::Value(result)), "{stored}");
+    }
+}
+
+#[test]
+fn a_response_that_has_only_an_error_is_not_the_value() {
+    for (response, outcome) in
+        [("{'ErrMsg':'EOF'}", Outcome::Unknown), ("{'Code':0}", Outcome::Ok(Reply::Value(Value::Null)))]
+    {
+        let operations = format!("put k 'value':'a','Output':{{}}; get k 'Output':{response}");
+        assert_eq!(outcomes(&operations)[1], outcome, "{response}");
+    }
+}
+
+#[test]
+fn a_false_flag_beside_an_error_is_no_miss() {
+    let mut options = ReadOptions::default();
+    options.names = "read.false-means=absent".parse().unwrap();
+    for (fields, is_miss) in [
+        ("'value':0,'ok':false,'error_msg':'TimeoutError()'", false),
+        ("'value':0,'ok':false,'error_msg':''", true),
+        ("'Output':{'Value':0,'Ok':false,'Code':4}", false),
+        ("'Output':{'Value':0,'Ok':false,'Code':0}", true),
+    ] {
+        let parsed = parse_with(flat(&format!("get k {fields}")).as_bytes(), &options).unwrap();
+        let expected = if is_miss { Outcome::Ok(Reply::Value(Value::Null)) } else { Outcome::Unknown };
+        assert_eq!(parsed.history.records[0].outcome, expected, "{fields}");
     }
 }

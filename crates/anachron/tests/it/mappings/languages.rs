@@ -116,9 +116,11 @@ fn misses_have_pattern(calls: &[Call]) -> bool {
 }
 
 /// Returns whether a history's unlisted errors could be how a store that has lost a write reports a missing key.
-fn outage_resembles_misses(calls: &[Call]) -> bool {
+fn outage_resembles_misses(calls: &[Call], serializer: &Serializer) -> bool {
     let has_error = |call: &Call| UNLISTED_ERRORS.contains(&call.error);
-    calls.iter().any(has_error) && !calls.iter().any(Call::is_miss) && !is_outage(calls, has_error)
+    // A false flag is not clearly a miss, because it may be a timeout too.
+    let has_clear_miss = calls.iter().any(Call::is_miss) && !serializer.is_flag_an_answer();
+    calls.iter().any(has_error) && !has_clear_miss && !is_outage(calls, has_error)
 }
 
 fn naive_verdict(calls: &[Call], model: Model) -> Verdict {
@@ -211,7 +213,7 @@ fn no_guess_decides_the_verdict_on_a_serialized_history() {
         let (text, expected) = (serializer.write(&calls), naive_verdict(&calls, model));
 
         let (mut answer, output) = answer(&text, model, expected);
-        let may_have_miss = serializer.miss.is_some() || outage_resembles_misses(&calls);
+        let may_have_miss = serializer.miss.is_some() || outage_resembles_misses(&calls, &serializer);
         let doubts_unrelated_error = !may_have_miss && output.contains("not-found=");
         let overlooks_pattern = answer == Answer::Quoted && misses_have_pattern(&calls);
         if doubts_unrelated_error || overlooks_pattern {

@@ -333,7 +333,7 @@ impl Serializer {
             && !calls.iter().any(|call| is_update(call) && !call.timed_out)
     }
 
-    fn is_flag_an_answer(&self) -> bool {
+    pub(super) fn is_flag_an_answer(&self) -> bool {
         matches!(self.flag, Flag::Answer | Flag::AnswerOrDone)
     }
 

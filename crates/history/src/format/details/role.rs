@@ -282,6 +282,12 @@ pub(super) fn names_status(path: &str) -> bool {
         .is_some_and(|word| word == "code" || matches!(result_role(word), Some(Role::Status | Role::Result)))
 }
 
+/// Returns whether a field is named like the code that a call returned, as in `grpc_code`, `returncode` or `rc`.
+pub(super) fn names_code(path: &str) -> bool {
+    let name = last_name(path);
+    names_status(path) || name.ends_with("code") || is_one_of(&name, "rc http")
+}
+
 /// Returns whether a field is named like a part of the test, which words such as `crash` then describe.
 pub(super) fn names_test_part(path: &str) -> bool {
     words(path).last().is_some_and(|word| {
@@ -325,6 +331,11 @@ pub(super) fn names_error(path: &str) -> bool {
         &last_name(path),
         "errno errcode errorcode errmsg errormsg errormessage errortype errorkind failurereason sqlstate",
     )
+}
+
+/// Returns whether a field describes an error, or is a number in `code`.
+pub(in crate::format) fn is_error_detail(path: &str, is_number: bool) -> bool {
+    names_error(path) || is_number && last_name(path) == "code"
 }
 
 /// Returns whether the name of an unfamiliar field suggests stored data, whatever values it holds.

@@ -20,7 +20,7 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::marks::{Marks, TimeoutMark};
 use super::resemblance::{Occurrence, Resemblance, Suggestion, advice, is_observer};
-use super::role::is_failure_word;
+use super::role::{is_failure_word, names_code};
 use super::{Details, is_zero_value, word};
 use crate::format::aliases::{means_not_found, parse_outcome_word};
 use crate::format::error::{ParseResult, RawError, quoted};
@@ -237,8 +237,7 @@ impl Survey {
                         self.ledger.record(path, Usage::Unread);
                     }
                     let suggestion = Suggestion::from_path(path);
-                    let marks =
-                        (suggestion == Suggestion::Status || describes_error(path)).then(Marks::default);
+                    let marks = (names_code(path) || describes_error(path)).then(Marks::default);
                     Profile { suggestion, is_typical, marks, ..Profile::default() }
                 });
                 profile.add(&Occurrence { key, verb, operation, arguments, outcome, value, at });

@@ -5,7 +5,7 @@ mod unused;
 
 use super::{Dialect, ExtraField, Scope, Version};
 use crate::format::aliases::{OutcomeHint, Rank, normalize_name, parse_outcome_word};
-use crate::format::details::{Role, boolean, is_zero_value, word};
+use crate::format::details::{Role, boolean, is_error_detail, is_zero_value, word};
 use crate::format::error::ParseResult;
 use crate::format::guesses::Meaning;
 use crate::format::json_fields::{Field, Fields, ReportedOutcome};
@@ -143,11 +143,13 @@ impl Line<'_, '_> {
             }
             self.fields.has_nested_input |= scope == Scope::Input;
             self.dialect.is_porcupine |= scope == Scope::Input;
-            // Go omits every field of the response to a read that found nothing.
-            let is_empty_response = node.children().is_empty()
-                && scope == Scope::Output
-                && !self.dialect.stores_empty_maps
-                && self.rank(&self.extras[index], Field::Outcome).is_none();
+            // Go omits every field of the response to a read that found nothing, and all but the error if it failed.
+            let is_empty_response =
+                node.children().iter().all(|member| is_error_detail(&member.name, member.is_number()))
+                    && scope == Scope::Output
+                    && !self.dialect.stores_empty_maps
+                    && (node.children().is_empty() || !self.dialect.has_compound_arguments)
+                    && self.rank(&self.extras[index], Field::Outcome).is_none();
             self.fields.is_response_empty |= is_empty_response;
             let is_opened = self.dialect.naming.moved_paths().iter().any(|path| is_inside(path, &parent));
             if !inner.is_empty() || is_empty_response || is_opened {
