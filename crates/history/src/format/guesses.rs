@@ -42,8 +42,6 @@ pub(super) enum Meaning {
     ZeroIsUnset(Verb),
     /// The operation returns 1 and 0 for `true` and `false`, although it also has the flag.
     ZeroIsFalse(Verb),
-    /// The lookup returns a zero value if it finds none.
-    ZeroIsAbsent(Verb),
     /// A lookup without the field for its value found none.
     OmittedIsAbsent,
     /// A response to the operation that has this look is a timeout.

@@ -65,9 +65,7 @@ impl<'r> Reported<'r> {
     fn revise_zero(&mut self, verb: Verb, fields: &Fields<'_>, dialect: &Dialect) {
         let guesses = &dialect.guesses;
         let is_unset = guesses.assumes(&Meaning::ZeroIsUnset(verb));
-        if guesses.assumes(&Meaning::ZeroIsAbsent(verb)) {
-            self.found.get_or_insert(false);
-        } else if dialect.details.answer(verb).is_some() {
+        if dialect.details.answer(verb).is_some() {
             self.result = None;
         } else if let (Some(flag), ResultShape::Bool) = (fields.flag, verb.result_shape()) {
             if is_unset || guesses.is_unset_beside_flag(verb, dialect.result_path()) {

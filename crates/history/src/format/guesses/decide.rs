@@ -17,7 +17,7 @@ use crate::format::json_fields::ReportedOutcome;
 use crate::format::naming::{FalseMeans, FlagRule, Naming, quote_path, quote_value};
 use crate::format::source::Source;
 use crate::format::verb::{ResultShape, Verb};
-use crate::format::zeros::{explains_zero, is_explicit_miss, stores_zero};
+use crate::format::zeros::stores_zero;
 use crate::{History, Record};
 
 /// How strongly a file supports the unusual meaning of a field.
@@ -53,7 +53,6 @@ impl Guesses {
                 (Sign::FlagIsTrue, _) if is_update(verb) && !is_plain_update(verb) => {
                     decider.true_flag_of_update(verb, path, updates_leave_flag_unset);
                 }
-                (Sign::Zero, _) if verb.is_lookup() => decider.zero_of_lookup(verb, path),
                 (Sign::Zero, ResultShape::Bool) => decider.zero_of_condition(verb, path),
                 (Sign::Zero, _) => decider.zero_of_update(verb, path),
                 _ => {}
@@ -295,20 +294,6 @@ impl Decider<'_> {
         };
         let unusual = Interpretation::unset(verb, path).with([Meaning::ZeroIsUnset(verb)]);
         self.add(path, [as_result(verb, path), unusual], Effect::Weaker, support);
-    }
-
-    /// Handles a zero value which nothing stores, in a file that also has another way to say that a lookup found nothing.
-    fn zero_of_lookup(&mut self, verb: Verb, path: &str) {
-        if self.records().any(is_explicit_miss)
-            && !self.records().any(|record| explains_zero(&record.operation))
-        {
-            let premise = format!("a zero value in {} means that `{verb}` found none", quoted(path));
-            let rules = format!("{verb}.zero-is-unset={}", quote_path(path));
-            let unusual = Interpretation::new(premise, rules).with([Meaning::ZeroIsAbsent(verb)]);
-            let premise = format!("a zero value in {} was stored", quoted(path));
-            let usual = Interpretation { premise, ..as_result(verb, path) };
-            self.add(path, [usual, unusual], Effect::Weaker, Support::Possible);
-        }
     }
 
     /// Handles the words for outcomes that lookups have had in a field such as `result`, if the history also stores them.
