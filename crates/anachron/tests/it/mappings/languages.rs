@@ -96,7 +96,7 @@ fn draw_calls(rng: &mut Rng, model: Model, kinds: &[Kind], serializer: &Serializ
 }
 
 /// Returns whether the lookups that `have_error` all ended before the first one found a value, which was written by then.
-fn is_outage(calls: &[Call], have_error: fn(&Call) -> bool) -> bool {
+fn is_outage(calls: &[Call], have_error: impl Fn(&Call) -> bool) -> bool {
     let end = calls.iter().filter(|call| have_error(call)).map(|call| call.end).max().unwrap_or(0);
     let Some(first) = calls.iter().filter(|call| call.found()).min_by_key(|call| call.end) else {
         return false;
@@ -115,9 +115,9 @@ fn misses_have_pattern(calls: &[Call]) -> bool {
     calls.iter().filter(|call| call.is_miss()).any(has_nothing_to_find) && !is_outage(calls, Call::is_miss)
 }
 
-/// Returns whether a history's unlisted errors could be how a store that has lost a write reports a missing key.
+/// Returns whether a history's opaque errors could be how a store that has lost a write reports a missing key.
 fn outage_resembles_misses(calls: &[Call], serializer: &Serializer) -> bool {
-    let has_error = |call: &Call| UNLISTED_ERRORS.contains(&call.error);
+    let has_error = |call: &Call| call.is_lookup() && serializer.has_opaque_error(call);
     // A false flag is not clearly a miss, because it may be a timeout too.
     let has_clear_miss = calls.iter().any(Call::is_miss) && !serializer.is_flag_an_answer();
     calls.iter().any(has_error) && !has_clear_miss && !is_outage(calls, has_error)

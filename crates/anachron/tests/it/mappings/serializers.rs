@@ -296,6 +296,12 @@ impl Serializer {
         self.timeout != Timeout::Unmarked || self.flag == Flag::Success
     }
 
+    /// Returns whether the file's error for a call that timed out has no telling words.
+    pub(super) fn has_opaque_error(&self, call: &Call) -> bool {
+        let has_number = matches!(self.timeout, Timeout::Code("0", _));
+        call.timed_out && (has_number || UNLISTED_ERRORS.contains(&call.error))
+    }
+
     /// Returns whether a program can record a number as the result of reading a string.
     pub(super) fn is_untyped(&self) -> bool {
         matches!(self.language, Language::Python | Language::JavaScript)
