@@ -229,17 +229,7 @@ impl Sweep {
             None => Loaded::of_strategies(stored, header.build.as_deref()),
         };
 
-        // A file must not come to claim an origin or a criterion that its earlier runs did not have.
-        let saved = &stored.header;
-        (header.host, header.scripts) = (saved.host, saved.scripts.clone());
-        header.build = header.build.take().filter(|build| saved.build.as_ref() == Some(build));
-        header.criterion = saved.criterion;
-        header.is_unpaired = saved.is_unpaired;
-        // The command that resumes a sweep need not repeat the arguments that the notes are about.
-        header.notes.clone_from(&saved.notes);
-        if let Some((replay, saved)) = header.replay.as_mut().zip(saved.replay.as_ref()) {
-            replay.keep_origin(saved);
-        }
+        header.keep_origin(&stored.header);
         for notice in self.loaded.as_ref().map(|loaded| loaded.notices.clone()).unwrap_or_default() {
             self.notify(notice);
         }
@@ -280,6 +270,19 @@ impl Sweep {
 }
 
 impl Header {
+    /// Keeps a file from claiming an origin or a criterion that its earlier runs did not have.
+    fn keep_origin(&mut self, saved: &Self) {
+        (self.host, self.scripts) = (saved.host, saved.scripts.clone());
+        self.build = self.build.take().filter(|build| saved.build.as_ref() == Some(build));
+        self.criterion = saved.criterion;
+        self.is_unpaired = saved.is_unpaired;
+        // The command that resumes a sweep need not repeat the arguments that the notes are about.
+        self.notes.clone_from(&saved.notes);
+        if let Some((replay, saved)) = self.replay.as_mut().zip(saved.replay.as_ref()) {
+            replay.keep_origin(saved);
+        }
+    }
+
     /// Records what a merge or a replay needs to know about the rows, and the build that runs them.
     fn record_origin(&mut self, source: &Source, rows: &[FixedRow], options: &Options) -> Result<(), Error> {
         for row in rows {

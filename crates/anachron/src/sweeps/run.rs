@@ -284,27 +284,21 @@ impl Sweep {
             self.results = Results::new(self.results.header.clone(), None)?;
             return Ok(());
         }
-        let mut appender =
-            file.map(|file| file.append(&self.results.header, self.stored.as_ref())).transpose()?;
+        let stored = self.stored.as_ref();
+        let mut appender = file.map(|file| file.append(&self.results.header, stored)).transpose()?;
 
         let mut save_result = Ok(());
         self.results.is_out_of_time =
             self.run_seeds(&rows, time, interrupted, work, &mut |results, entries| {
                 results.add_seed(&rows, entries);
-                let header = &results.header;
-                let records: Vec<_> =
-                    rows.clone().zip(entries).map(|(row, entry)| RunRecord { header, row, entry }).collect();
+                let records = records_of(&results.header, &rows, entries);
                 if let Some(map) = &mut results.seed_map {
                     map.add(&records);
                 }
-                save_result =
-                    appender.as_mut().map_or(Ok(()), |appender| appender.add(&records, &results.progress));
+                save_result = appender.as_mut().map_or(Ok(()), |file| file.add(&records, &results.progress));
                 observer(&records)?;
-                if results.progress.is_complete || save_result.is_err() {
-                    ControlFlow::Break(())
-                } else {
-                    ControlFlow::Continue(())
-                }
+                let has_ended = results.progress.is_complete || save_result.is_err();
+                if has_ended { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
             });
         save_result?;
 
@@ -379,6 +373,10 @@ impl Results {
         progress.next_seed += 1;
         progress.is_complete = entries.iter().any(|entry| ends_sweep(entry, header));
     }
+}
+
+fn records_of<'a>(header: &'a Header, rows: &Range<usize>, entries: &'a [Entry]) -> Vec<RunRecord<'a>> {
+    rows.clone().zip(entries).map(|(row, entry)| RunRecord { header, row, entry }).collect()
 }
 
 fn ends_sweep(entry: &Entry, header: &Header) -> bool {
