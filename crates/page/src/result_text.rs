@@ -14,6 +14,8 @@ const VIOLATION_SIGNS: [&str; 2] = ["✗ ", "X "];
 const CAVEAT_LABELS: [&str; 3] = ["  Unsuccessful: ", "  Nearby: ", "  Run: "];
 /// The phrases that start a wall-clock time, which would make two reports of one run differ.
 const TIMINGS: [&str; 2] = ["checking took ", "computed in "];
+/// [`text::fold`] also leaves this many columns free in the first line that it wraps.
+const HANGING_INDENT: usize = 2;
 
 pub(crate) fn add_result_text(data: &mut Json, coverage: &Coverage) {
     let result = coverage.text.clone() + &coverage.account.all_remarks();
@@ -31,7 +33,8 @@ pub(crate) fn add_result_text(data: &mut Json, coverage: &Coverage) {
         }
         data["status"] = parts.join(" · ").into();
     }
-    data["remarks"] = remarks(coverage).lines().map(|line| text::sanitize(line, Style::default())).collect();
+    data["remarks"] =
+        remarks(coverage, &lines).lines().map(|line| text::sanitize(line, Style::default())).collect();
     let caveats = caveats(&lines);
     if !caveats.is_empty() {
         data["caveats"] = caveats.into();
@@ -40,7 +43,8 @@ pub(crate) fn add_result_text(data: &mut Json, coverage: &Coverage) {
 }
 
 /// Returns the lines of every notice that the headline and the explanation do not state.
-fn remarks(coverage: &Coverage) -> String {
+fn remarks(coverage: &Coverage, lines: &[String]) -> String {
+    let explanation = paragraphs(lines, &VERDICT_SIGNS).next().map(unwrap_lines).unwrap_or_default();
     let mut account = coverage.account.clone();
     for subject in &mut account.subjects {
         // The most important failure comes first, and the headline is about it.
@@ -51,9 +55,9 @@ fn remarks(coverage: &Coverage) -> String {
         {
             subject.notices.remove(0);
         }
-        // The explanation of a script has its notes.
+        // The page of a script shows the verdict's whole paragraph.
         if coverage.script.is_some() {
-            subject.notices.retain(|notice| notice.level != Level::Note || notice.shown != Shown::InResult);
+            subject.notices.retain(|notice| !explanation.contains(&notice.text));
         }
     }
     account.remarks(&[Shown::Always, Shown::IfVerbose, Shown::InResult]).join("\n")
@@ -92,7 +96,7 @@ fn verdict_line(paragraph: &[String], width: usize) -> String {
     // A line continues the verdict after a colon or if its first word did not fit, and otherwise starts the explanation.
     let mut parts = paragraph.chunk_by(|line, next| {
         let word = next.split_whitespace().next().unwrap_or_default();
-        line.ends_with(':') || text::width(line) + text::width(word) >= width
+        line.ends_with(':') || text::width(line) + text::width(word) + HANGING_INDENT >= width
     });
     unwrap_lines(parts.next().unwrap_or_default())
 }

@@ -87,7 +87,9 @@ impl Report<'_> {
     /// Returns a note for each violated invariant that the variant lists, and that therefore does not fail the run.
     fn listed_violations(&self) -> impl Iterator<Item = Notice> {
         let violations = self.run.trial.expected_breaches.iter();
-        violations.map(|violation| Notice::note("expected-violation", &*violation.text))
+        violations.map(|violation| {
+            Notice::note("expected-violation", format!("{violation}, as the scenario expects"))
+        })
     }
 
     /// Says that the run or its trace was cut short.

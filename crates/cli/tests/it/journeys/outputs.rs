@@ -78,10 +78,10 @@ impl Execution {
         let name = arguments.split(' ').next().unwrap();
         let mut arguments = arguments.to_owned();
         for (option, file) in [("junit", "law.xml"), ("report", "law.html")] {
-            // A report shows one history.
+            // A report shows one history, and those of `matrix` and `mutants` are tables in Markdown.
             let has_several_histories = name == "check" && arguments.matches(".jsonl").count() > 1;
             if options_of(name).iter().any(|other| other == option)
-                && !(option == "report" && has_several_histories)
+                && !(option == "report" && (has_several_histories || ["matrix", "mutants"].contains(&name)))
             {
                 arguments = with_options(&arguments, &format!("--{option} {file}"));
             }
@@ -103,7 +103,7 @@ impl Execution {
         if let Some(data) = take("law.html").map(|html| page_data(&html)) {
             files.push(("HTML", all_strings(&data)));
             // The text of a result is folded away, so the list above the timeline must have the remarks too. A script has
-            // its notes in its explanation.
+            // some in its explanation.
             let view = data["open"].as_u64().map(|index| &data["views"][usize::try_from(index).unwrap()]);
             let view = view.filter(|view| view["script"].is_null());
             files.extend(view.map(|view| (PAGE_REMARKS, all_strings(&view["remarks"]))));
@@ -230,6 +230,10 @@ fn compare_saved(shell: &Shell, command: &str, cells: &mut Cells) -> Result<(), 
     let summaries = ["sweep", "campaign"].into_iter().flat_map(|kind| records(&live.output.stdout, kind));
     for notice in summaries.flat_map(|summary| summary["notices"].as_array().unwrap().clone()) {
         let sentence = notice["text"].as_str().unwrap();
+        // This note is about the replay command that a sweep prints for a pass. The files have its counts, and no such command.
+        if notice["code"] == "harmless-replay" {
+            continue;
+        }
         let is_failure = notice["level"] == "failure";
         for (name, contents) in outputs.iter().filter(|(name, _)| !is_failure || *name != "HTML") {
             cells.add(letters(contents).contains(&letters(sentence)), || {
@@ -298,6 +302,7 @@ const PROVOCATIONS: &[&str] = &[
     "check ignored.jsonl",
     "check stale.jsonl --initial 1 --verify",
     "run missing-anomaly.steps",
+    "test -w lin-kv --time-limit 1 --node-count 1 --seed-count 2 --keep-going --no-store --logging-json --bin python3 --arg single.py --arg lin-kv",
     "sweep --strategy abd --chaos --faults none --seed-count 5",
     "sweep --strategy single-leader-manual-failover --seed-count 5",
     "sweep --strategy lamport,raft --seed-count 5 --metric latency",
@@ -368,6 +373,17 @@ fn every_output_of_a_command_says_the_same() {
     println!("{} cells agree, and {} do not", cells.agreeing, cells.wrong.len());
     assert!(cells.wrong.is_empty(), "the messages above name the cells");
     assert!(cells.agreeing > 500, "too few facts were provoked");
+}
+
+#[test]
+fn a_page_has_the_whole_of_a_long_headline() {
+    let shell = Shell::new(standard_executable(), "");
+    shell.dir.write("tie.jsonl", HISTORIES[2].1);
+    shell.dir.anachron("check tie.jsonl --small --report tie.html").run().assert_code(0);
+    assert_eq!(
+        page_data(&shell.dir.read("tie.html"))["views"][0]["status"],
+        "✓ LINEARIZABLE, assuming that a client's operations with equal timestamps may be concurrent"
+    );
 }
 
 #[test]

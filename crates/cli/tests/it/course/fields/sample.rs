@@ -51,6 +51,7 @@ new example
 completions bash
 artefact paper figures.txt --without-binary
 reproduce paper
+catalogue literal.json
 check tie.jsonl
 check unwritten.jsonl
 sweep --strategy abd --loss 0,5% --seed-count 2 --metric available --plot plot.svg --out summaries.csv
@@ -103,6 +104,10 @@ const TIE: &str = r#"{"client":1,"f":"write","arg":1,"call":0,"return":10}
 {"client":1,"f":"write","arg":2,"call":10,"return":20}
 {"client":1,"f":"read","ret":1,"call":20,"return":30}"#;
 
+/// A scenario whose description hard-codes a time.
+const LITERAL: &str = r#"{"engine": 4, "strategy": "abd", "result": "{A#1} takes 3.7 ms.",
+  "clients": [{"name": "A", "operations": [{"at": "1ms", "f": "write", "arg": 1}]}]}"#;
+
 /// What the commands have written.
 #[derive(Default)]
 pub(super) struct Sample {
@@ -120,7 +125,7 @@ impl Sample {
         copy_directory(&root().join("docs"), &dir.path().join("docs"));
         dir.write("figures.txt", "# Figure\nanachron sweep --strategy abd --seeds 0..1\n");
         dir.write("broken.steps", "A jumps").write("wrong.steps", "A writes X=1\nB reads X: returns 2");
-        dir.write("tie.jsonl", TIE).write("unwritten.jsonl", reads(1));
+        dir.write("literal.json", LITERAL).write("tie.jsonl", TIE).write("unwritten.jsonl", reads(1));
 
         let mut sample = Self::default();
         for command in COMMANDS.lines() {
