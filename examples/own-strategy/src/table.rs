@@ -3,7 +3,7 @@
 use anachron::strategy::description::{
     DataType, Description, FeatureDraw, OptionRow, Promises, Range, Subject, ValueType, needs, option_docs,
 };
-use anachron::strategy::{BugDoc, Configured, OptionError, Options, Strategy, StrategyEntry};
+use anachron::strategy::{BugDoc, Configured, Model, OptionError, Options, Strategy, StrategyEntry};
 
 use crate::{Config, PrimaryBackup, Reads};
 
@@ -34,7 +34,8 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
         &[("resend_interval", Range::Millis(5, 15))],
         &[needs::LOST_MEMORY],
     )])
-    .data_type(|_| DataType::Registers);
+    .data_type(|_| DataType::Registers)
+    .omitted_models(&[Model::KeyValue]);
 
 fn promises(subject: Subject<'_>) -> Promises {
     let mut promises = Promises::state_machine(subject.is("reads", "backup"));

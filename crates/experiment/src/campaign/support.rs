@@ -64,13 +64,18 @@ impl Support {
         prepare: Prepare<'_>,
     ) -> Self {
         let mut untested = Vec::new();
-        let subject = declared.subject(&template.scenario, template.variant());
-        let mut operations = if let Some(subject) = subject
-            && declared.built_in_name().is_some()
-        {
-            Some(built_in_operations(subject))
+        let described = declared.subject(&template.scenario, template.variant()).map(described_operations);
+        let mut operations = if declared.built_in_name().is_some() {
+            described
         } else {
-            discover(&template.scenario, subject.is_some(), time_scale, prepare).map(|discovered| {
+            // A description that the trial confirms gives the cases of a built-in strategy. Any other is ignored.
+            let confirmed = described.and_then(|sets| {
+                let discovered = discover(&template.scenario, Candidates::All, time_scale, prepare)?;
+                (discovered.supported == sets).then_some(discovered)
+            });
+            let discovered =
+                confirmed.or_else(|| discover(&template.scenario, Candidates::Related, time_scale, prepare));
+            discovered.map(|discovered| {
                 untested = discovered.untested_models();
                 discovered.supported
             })
@@ -115,8 +120,8 @@ fn all_operations() -> Vec<Operations> {
     [&SINGLE_VALUE[..], &[Of(Model::Set), Of(Model::Mutex)], &TRANSACTIONS].concat()
 }
 
-/// Returns the sets of operations with which a built-in strategy is tested. Changing them changes the case of each seed.
-fn built_in_operations(subject: Subject<'_>) -> Vec<Operations> {
+/// Returns the sets of operations that a description lists. Changing them changes the case of each seed.
+fn described_operations(subject: Subject<'_>) -> Vec<Operations> {
     let omitted = subject.description.omitted_models;
     let data_type = (subject.description.data_type)(&subject.variant.strategy);
     let mut sets = all_operations();
@@ -124,6 +129,14 @@ fn built_in_operations(subject: Subject<'_>) -> Vec<Operations> {
         !omitted.contains(&set.model()) && set.kinds().all(|kind| data_type.supports(kind.name()))
     });
     sets
+}
+
+/// The sets of operations that are tried.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Candidates {
+    All,
+    /// Those that a store of the template's model may have in addition.
+    Related,
 }
 
 /// The results of a custom strategy's trials.
@@ -150,11 +163,9 @@ impl Discovered {
 /// Stores differ in what an operation such as `append` means, and some acknowledge operations that they do not
 /// know. A set therefore counts only if its trial is linearizable, or if its operations have only one meaning
 /// and the strategy does reject unknown ones.
-///
-/// A described strategy is tried with every set, so that an accurate description gives the cases that it gives a built-in one.
 fn discover(
     template: &Scenario,
-    is_described: bool,
+    candidates: Candidates,
     time_scale: u64,
     prepare: Prepare<'_>,
 ) -> Option<Discovered> {
@@ -165,7 +176,7 @@ fn discover(
     };
     let mut control = trial(Of(template.model))?;
     let candidates = match template.model {
-        _ if is_described => all_operations(),
+        _ if candidates == Candidates::All => all_operations(),
         Model::Register | Model::CasRegister | Model::KeyValue => {
             [&SINGLE_VALUE[1..], &[Of(Model::Set)], &TRANSACTIONS].concat()
         }

@@ -197,8 +197,8 @@ impl Description {
         Self { base_mode: Some(base_mode), ..self }
     }
 
-    /// Lists the models of the data type that a generator does not add to a built-in mode's own. Changing them changes the case of
-    /// each seed. For a custom strategy, a trial chooses the models, and this list has no effect.
+    /// Lists the models of the data type that a generator does not add to the mode's own. Changing them changes the case of each
+    /// seed. A custom strategy still gets a model if its trial shows that it supports it.
     #[must_use]
     pub const fn omitted_models(self, omitted_models: &'static [Model]) -> Self {
         Self { omitted_models, ..self }

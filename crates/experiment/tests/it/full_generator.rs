@@ -255,26 +255,32 @@ static DESCRIPTIONS: [Description; 4] = [
     STORE.omitted_models(&[Model::CasRegister, Model::KeyValue]),
 ];
 
-/// Configures the store with one of the [`DESCRIPTIONS`], and with the behaviour that its name selects.
+type Configure = fn(&Options<'_>) -> Result<Box<dyn Strategy>, OptionError>;
+
+const DESCRIBED_STORES: [Configure; 4] =
+    [configure_store::<0>, configure_store::<1>, configure_store::<2>, configure_store::<3>];
+
+/// Configures the store with the behaviour that its name selects.
+fn configure_plain_store(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
+    let behavior = match options.scenario().variants[0].strategy.name.as_str() {
+        "broken-cas" => Behavior::CasAlwaysSucceeds,
+        "broken-delete" => Behavior::IgnoresDelete,
+        "acknowledges-unknown" => Behavior::AcknowledgesUnknown,
+        _ => Behavior::Correct,
+    };
+    if options.nodes() > 1 {
+        return Err(options.error("name", "the store has one node"));
+    }
+    Ok(Box::new(Configured::<Store>(behavior)))
+}
+
 fn configure_store<const INDEX: usize>(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    DESCRIPTIONS[INDEX].configure(options, |options| {
-        let behavior = match options.scenario().variants[0].strategy.name.as_str() {
-            "broken-cas" => Behavior::CasAlwaysSucceeds,
-            "broken-delete" => Behavior::IgnoresDelete,
-            "acknowledges-unknown" => Behavior::AcknowledgesUnknown,
-            _ => Behavior::Correct,
-        };
-        if options.nodes() > 1 {
-            return Err(options.error("name", "the store has one node"));
-        }
-        Ok(Box::new(Configured::<Store>(behavior)))
-    })
+    DESCRIPTIONS[INDEX].configure(options, configure_plain_store)
 }
 
 #[test]
 fn a_description_does_not_change_which_operations_are_searched() {
-    for configure in [configure_store::<0>, configure_store::<1>, configure_store::<2>, configure_store::<3>]
-    {
+    for configure in DESCRIBED_STORES {
         let search_store = |name| {
             let entry = StrategyEntry::new(name, configure);
             search(&Runner::new(&entry, &Mode { name, ..Mode::BASE }, None, Generator::Chaos).unwrap())
@@ -289,6 +295,22 @@ fn a_description_does_not_change_which_operations_are_searched() {
             let result = search_store(name);
             assert!(matches!(result, Err(Cause::Anomaly(_))), "{name}: {result:?}");
         }
+    }
+}
+
+#[test]
+fn an_inaccurate_description_gives_the_operations_of_no_description() {
+    let models = |configure: Configure| {
+        let entry = StrategyEntry::new("correct", configure);
+        let runner =
+            Runner::new(&entry, &Mode { name: "correct", ..Mode::BASE }, None, Generator::Chaos).unwrap();
+        (0..40).map(|seed| runner.generated_case(seed).unwrap().scenario.model).collect::<Vec<_>>()
+    };
+
+    let expected = models(configure_plain_store);
+    assert!(expected.contains(&Model::CasRegister));
+    for configure in DESCRIBED_STORES {
+        assert_eq!(models(configure), expected);
     }
 }
 
