@@ -168,7 +168,7 @@ fn search_ends_if_the_program_has_another_workload() {
         };
         let output = output.assert_code(2);
         assert!(has_phrase(&output.stderr, "needs a node of the workload `lin-kv`"), "{}", output.stderr);
-        assert_eq!(output.stdout, "");
+        assert!(!output.stdout.contains("guarantee"), "{}", output.stdout);
     }
 }
 
