@@ -31,13 +31,13 @@ STRATEGIES = [
 ]
 
 # These files and lines configure or describe a protocol, select an injected bug, or serve another strategy.
-OTHER_FILES = re.compile(r"audit|config|consensus_log|footprint|in_sync|messages|testing|\w+_bugs")
-OTHER_FUNCTIONS = re.compile(r"\w*claim\w*|fmt|quorums|show|state|summary|upholds")
+OTHER_FILES = re.compile(r"audit|config|consensus_log|footprint|in_sync|messages|testing|waits|\w+_bugs")
+OTHER_FUNCTIONS = re.compile(r"\w*claim\w*|fmt|quorums|reasons|show|state|summary|upholds|waits|waits?_of\w*")
 OTHER_LINES = re.compile(
-    r"cx\.(note|fact|version_fact|sometimes|report_violation)|audit_step|config\.check\("
+    r"cx\.(note|fact|reasons|version_fact|sometimes|report_violation)|audit_step|config\.check\("
     r"|^if (self\.has_(extra_)?bug|\S*(weakenings|bugs)\.contains)"
 )
-OTHER_CALLS = re.compile(r"(cx\.(note|fact|version_fact\w*|sometimes|report_violation)|assert\w*!)\(")
+OTHER_CALLS = re.compile(r"(cx\.(note|fact|reasons|version_fact\w*|sometimes|report_violation)|assert\w*!)\(")
 
 # A declaration, a jump or a macro cannot be skipped.
 STATEMENT = re.compile(r"(?!(let|return|break|continue|const|type|use|pub|fn)\b|\w+!)[\w(*].*;")
