@@ -30,7 +30,7 @@ jobs:
     name: Release tier
     needs: metadata
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     env:
       ANACHRON_INSTALL: 1
       ANACHRON_STRICT_SKIPS: 1
