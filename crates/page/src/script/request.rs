@@ -179,11 +179,12 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
         vec![steps_text(&accounts, style) + &run.cause_text(script, coverage.cause.as_ref(), style)];
     let mut remarks = String::new();
     if shown.variant.strategy != original.variant.strategy {
-        let entry = built_in_strategies().iter().find(|entry| entry.name == shown.variant.strategy.name);
-        remarks
-            .extend(entry.map(|entry| paragraph("", &format!("{}: {}.", entry.name, entry.summary), style)));
         let original = (&original.scenario_run(scenario), &original.experiment);
         remarks += &run.comparison_text(&shown.experiment, original, script, style);
+        let entry = built_in_strategies().iter().find(|entry| entry.name == shown.variant.strategy.name);
+        remarks.extend(entry.map(|entry| {
+            paragraph("", &format!("The strategy is now {} ({}).", entry.name, entry.summary), style)
+        }));
     }
     let has_passed = shown.result.verdict_kind() == VerdictKind::Linearizable && coverage.failure.is_none();
     let declared = shown.experiment.strategy.declared();

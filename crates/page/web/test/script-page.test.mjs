@@ -225,7 +225,7 @@ test("the stage marks the named reads, and draws skew, votes and the writes befo
   await settle(page);
   await goToStep(page, 4);
   assert.ok(await page.getByText("Vote: yes", { exact: true }).locator("visible=true").count());
-  assert.deepEqual(await page.locator(".log-table [scope=col]").allTextContents(), ["Index", "1", "2"]);
+  assert.deepEqual(await page.locator(".log-table [scope=col]").allTextContents(), ["Index", "1", "2", "3"]);
   await close();
 });
 

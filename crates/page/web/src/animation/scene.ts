@@ -99,9 +99,21 @@ export class Scene {
         group: svgEl("g"),
         startsInStep: fault.from > step.from && fault.from <= step.to,
       });
+    const skews = [...nodes].flatMap(([node, box]) => {
+      const text = run.view.script?.skews[run.scriptStepAt(step.to)]?.[node] ?? "";
+      return text === "" ? [] : [{ text, box }];
+    });
+    // Labels keep clear of a skewed clock as they do of a barrier.
+    const clocks = skews.map(({ box }) => ({
+      x: box.x,
+      y: box.y - box.height / 2 - 10,
+      dx: 1,
+      dy: 0,
+      halfLength: box.width / 2,
+    }));
     this.labelPositions = placeMessageLabels(
       this.messages,
-      this.barriers.flatMap(({ segments }) => segments),
+      [...this.barriers.flatMap(({ segments }) => segments), ...clocks],
       layout,
       step.to,
     );
@@ -128,10 +140,7 @@ export class Scene {
       ...groups(this.messages.filter(involvesClient)),
       ...this.messages.map(({ labelGroup }) => labelGroup),
       this.nodeCards,
-      ...[...nodes].flatMap(([node, box]) => {
-        const skew = run.view.script?.skews[run.scriptStepAt(step.to)]?.[node] ?? "";
-        return skew === "" ? [] : [drawSkew(skew, box, layout.labelSize * 0.85)];
-      }),
+      ...skews.map(({ text, box }) => drawSkew(text, box, layout.labelSize * 0.85)),
     );
     this.orderElements = this.showsOrders ? drawCandidateOrders(run, narrow) : [];
     // A script's verdict has the history below it, and needs the room of the cards for that and for the cause.

@@ -45,6 +45,7 @@ export function renderNotes(
   const { say, to } = at(run.steps, index);
   const caption = script.captions[index] ?? "";
   const account = at(script.accounts, index)
+    .flatMap((paragraph) => paragraph.split(/(?<=\.) (?=[A-Z])/))
     .filter((sentence) => sentence !== "")
     .map((sentence) => htmlEl("p", {}, ...withCode(sentence)));
   const entries = legend.map(([tone, description]) =>
