@@ -232,6 +232,19 @@ fn reads_of_a_versioned_key_identify_their_put() {
 }
 
 #[test]
+fn a_put_that_may_have_applied_is_one_operation_of_one_client() {
+    let history = timed(&["put [7,0] true 0 1", r#"put [8,1] "maybe" 2 3"#]).replace("put", "put-if-version");
+    let certain = history.replace(r#""maybe""#, "true");
+    let size = |history: &str| {
+        let output = check(history, "--width 200").assert_code(0);
+        let footer = output.stdout.lines().find(|line| line.contains(" object")).expect("a footer");
+        footer.split(" object").next().expect("a part").to_owned()
+    };
+    assert!(size(&history).contains("2 operations"));
+    assert_eq!(size(&history), size(&certain));
+}
+
+#[test]
 fn result_that_looks_like_an_outcome_is_reported() {
     let history = r#"{"client":0,"f":"write","value":"pending","call":0,"return":1}
 {"client":0,"f":"write","value":"shipped","call":2,"return":3}

@@ -7,7 +7,7 @@
 //! The paper's adaptive timeouts (section 3.3) are not implemented. Randomized timeouts are sufficient for
 //! the delays of a simulated network.
 
-use anachron_node::{Answer, Context, Refusal};
+use anachron_node::{Answer, Context, Refusal, StepFact};
 use anachron_vocabulary::NodeId;
 
 use super::commander::LeaderState;
@@ -77,6 +77,7 @@ impl MultiPaxos {
     ) {
         let promised = self.acceptor.promised();
         if ballot < promised {
+            cx.reasons(|_| [StepFact::OutdatedTerm]);
             // This node will reject the sender's proposals, so tell the sender immediately that it has been
             // preempted.
             return cx.send(leader, Message::Preempted { ballot: promised });

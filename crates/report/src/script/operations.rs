@@ -99,16 +99,15 @@ impl<'a> Interval<'a> {
     /// Returns what a node has said at the end of the step about its wait for an operation.
     fn stated_wait(&self, node: NodeId, id: OperationId) -> Option<Wait<'a>> {
         let input = self.latest_input(node)?;
-        let waits = input.facts().filter_map(|fact| match fact {
+        // A retry may have a second place in a log, but the first is committed first.
+        input.facts().find_map(|fact| match fact {
             StepFact::Waits { request, nodes, needed, reason }
                 if self.trace.requests.get(&request) == Some(&id) =>
             {
                 Some(Wait { input, nodes, needed: needed.into(), reason })
             }
             _ => None,
-        });
-        // A retry may have a second place in a log.
-        waits.last()
+        })
     }
 
     /// Follows an operation from the node that has received it to the last node that holds it up.
@@ -147,7 +146,7 @@ impl<'a> Interval<'a> {
 }
 
 /// Returns the reason in a rejection.
-fn refusal<'a>(reply: &Message<'a>) -> Option<&'a str> {
+pub(super) fn refusal<'a>(reply: &Message<'a>) -> Option<&'a str> {
     reply.summary.carries.iter().find_map(|(property, datum)| match (property, datum) {
         (Property::Own("reason"), Datum::Text(reason)) => Some(&**reason),
         _ => None,

@@ -33,6 +33,8 @@ const VARIANTS: [&str; 9] = [
 /// Long enough for a node to resend a lost message, and too short for the nodes to replace one.
 const RESEND: &str = "wait 120ms";
 
+const EARLIER_ATTEMPT: &str = "an earlier attempt succeeds";
+
 /// A script without its comments and stated outcomes.
 #[derive(Clone)]
 struct Case {
@@ -83,8 +85,8 @@ impl Case {
         longer
     }
 
-    /// Continues the script so that the only faults are the `cuts`, and the outage of the node that is `left`.
-    fn repaired(&self, cuts: &[String], left: Option<&str>) -> Self {
+    /// Continues the script so that the only faults are the `cuts`, and the outages of the nodes that are `left`.
+    fn repaired(&self, cuts: &[String], left: &[&str]) -> Self {
         let mut repairs = BTreeMap::new();
         for (verb, name) in self.steps.iter().filter_map(|step| step.split_once(' ')) {
             match verb {
@@ -94,7 +96,7 @@ impl Case {
                 _ => {}
             }
         }
-        repairs.retain(|&name, _| Some(name) != left);
+        repairs.retain(|name, _| !left.contains(name));
 
         let mut repaired = self.and(&["heal"]);
         repaired.steps.extend(cuts.iter().cloned().chain(repairs.into_values()));
@@ -106,8 +108,12 @@ impl Case {
         self.accounts().expect("the script has run before").swap_remove(index).result
     }
 
+    /// Returns whether a node answers the operation of a step, or a retry of it.
     fn completes(&self, index: usize) -> bool {
-        self.result(index) != "stays open"
+        let accounts = self.accounts().expect("the script has run before");
+        // The refusal of one attempt leaves the outcome of the earlier ones open.
+        accounts[index].result != "stays open"
+            || accounts[index + 1..].iter().any(|later| later.result == "is refused")
     }
 
     fn succeeds(&self, index: usize) -> bool {
@@ -121,23 +127,19 @@ fn replay(case: &Case, obstacle: &str) -> Result<&'static str, String> {
     let index = case.steps.len() - 1;
     let client = case.steps[index].split(' ').next().expect("a client");
     let (node, predicate) = obstacle.split_once(' ').expect("a sentence");
-    let healthy = case.repaired(&[], None);
+    let healthy = case.repaired(&[], &[]);
     let retry = format!("{client} retries");
 
     let (control, treatment) = if let Some((awaited, _)) =
         predicate.strip_prefix("waits for ").and_then(|rest| rest.split_once(", as "))
     {
-        let cuts = cuts_that_block(node, awaited);
-        let control = case.repaired(&cuts, None);
-        return replay_wait(&control, &case.repaired(&cuts[1..], None), index, &retry);
+        return replay_wait(case, node, awaited, &retry);
     } else if predicate == "is down" || predicate == "is paused" {
         let retry = format!("{retry} at {node}");
-        (case.repaired(&[], Some(node)), healthy.and(&["wait 2s", &retry, "wait 2s"]))
+        (case.repaired(&[], &[node]), healthy.and(&["wait 2s", &retry, "wait 2s"]))
     } else if predicate == "has replied" {
         (case.clone(), case.and(&[&format!("deliver {node} to {client}")]))
-    } else if obstacle.starts_with("the partition separates")
-        || predicate == "has replied, but the reply is lost"
-    {
+    } else if obstacle.starts_with("the partition separates") || predicate.starts_with("has replied") {
         (case.clone(), healthy.and(&["wait 2s", &retry, "wait 2s"]))
     } else if predicate.starts_with("waits, as ") {
         // Only time ends a worker's work, or the lease of a client that has crashed.
@@ -162,19 +164,32 @@ fn replay(case: &Case, obstacle: &str) -> Result<&'static str, String> {
     }
 }
 
-/// Returns as few `cut` steps as leave a node without enough of the `awaited`, such as `2 of n2, n3 (down) and n4`.
-fn cuts_that_block(node: &str, awaited: &str) -> Vec<String> {
+/// Returns as few nodes as leave too few of the `awaited`, such as `2 of n2, n3 (down) and n4`.
+fn blocking_nodes(awaited: &str) -> Vec<String> {
     let awaited = awaited.replace(" (down)", "").replace(" (paused)", "");
     let (count, list) = awaited.split_once(" of ").unwrap_or(("", &awaited));
     let names: Vec<&str> = list.split([' ', ',']).filter(|word| !["", "and", "or"].contains(word)).collect();
     let needed = count.parse().unwrap_or(if list.contains(" or ") { 1 } else { names.len() });
-    names[needed - 1..].iter().map(|name| format!("cut {node} {name}")).collect()
+    names[needed - 1..].iter().map(|&name| name.to_owned()).collect()
 }
 
-fn replay_wait(control: &Case, treatment: &Case, index: usize, retry: &str) -> Result<&'static str, String> {
+fn replay_wait(case: &Case, node: &str, awaited: &str, retry: &str) -> Result<&'static str, String> {
+    let index = case.steps.len() - 1;
+    let blocking = blocking_nodes(awaited);
+    let cuts: Vec<String> = blocking.iter().map(|other| format!("cut {node} {other}")).collect();
+    let treatment = case.repaired(&cuts[1..], &[]);
     let is_immediate = treatment.completes(index);
-    let control = if is_immediate { control.clone() } else { control.and(&[RESEND]) };
+
+    // A cut does not stop the messages that a paused node has already queued.
+    let mut paused: Vec<&str> = blocking.iter().map(String::as_str).collect();
+    paused.retain(|other| awaited.contains(&format!("{other} (paused)")));
+    let control = case.repaired(&cuts, &paused);
+    let control = if is_immediate { control } else { control.and(&[RESEND]) };
     if control.succeeds(index) {
+        // The reason is about one attempt, and another node may still be working on an earlier one.
+        if case.steps[index].starts_with(retry) {
+            return Ok(EARLIER_ATTEMPT);
+        }
         return Err(format!("it succeeds despite the obstacle:\n{}", control.text()));
     }
 
@@ -188,9 +203,22 @@ fn replay_wait(control: &Case, treatment: &Case, index: usize, retry: &str) -> R
         Ok("one link and a longer wait")
     } else if retried.completes(index) {
         Ok("one link and a retry")
+    } else if has_moved_on(case, &treatment.and(&["wait 2s", retry]))
+        && case.repaired(&[], &[]).and(&["wait 2s", retry]).completes(index)
+    {
+        Ok("one link, and those of the next phase")
     } else {
         Err(format!("it stays open without the obstacle:\n{}", retried.text()))
     }
+}
+
+/// Returns whether the last steps of two scripts both wait, but for different reasons.
+fn has_moved_on(before: &Case, after: &Case) -> bool {
+    let [before, after] = [before, after].map(|case| {
+        let obstacle = case.accounts()?.pop()?.obstacle?;
+        Some(obstacle.split_once(", as ")?.1.to_owned())
+    });
+    after.is_some() && before != after
 }
 
 /// Lets the cluster recover before a refused step, and sends its request to the leader.
@@ -200,11 +228,16 @@ fn replay_at_leader(case: &Case) -> Result<&'static str, String> {
     let operation = [" at ", " reaching ", " without "]
         .iter()
         .fold(&*step, |rest, clause| rest.split(clause).next().expect("a part"));
-    let treatment = earlier.repaired(&[], None).and(&["wait 2s", operation, "wait 2s"]);
+    let treatment = earlier.repaired(&[], &[]).and(&["wait 2s", operation, "wait 2s"]);
 
     let account =
         treatment.accounts().expect("the script has run before").swap_remove(treatment.steps.len() - 2);
     if account.obstacle.is_some_and(|obstacle| obstacle.ends_with("it is not the leader")) {
+        // Viewstamped Replication never recovers once a majority has lost its memory.
+        let last = treatment.and(&["expect nobody leads"]).accounts().and_then(|mut accounts| accounts.pop());
+        if last.is_some_and(|last| last.clauses.iter().any(|clause| clause.ends_with("nobody leads"))) {
+            return Ok("no leader is left to ask");
+        }
         return Err(format!("the leader refuses it too:\n{}", treatment.text()));
     }
     Ok("asking the leader")
@@ -257,6 +290,9 @@ fn removing_a_named_obstacle_lets_the_step_complete() {
     println!("{tally:#?}");
     assert!(failures.is_empty(), "{} reasons are refuted:\n\n{}", failures.len(), failures.join("\n\n"));
     assert!(tally["one link"] >= 100 && tally["asking the leader"] >= 30, "{tally:#?}");
+    let untested =
+        [EARLIER_ATTEMPT, "no leader is left to ask", "not replayed"].map(|key| tally.get(key).unwrap_or(&0));
+    assert!(5 * untested.into_iter().sum::<usize>() < tally["one link"], "{tally:#?}");
 }
 
 #[test]

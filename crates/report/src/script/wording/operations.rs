@@ -4,6 +4,7 @@ use anachron_history::Record;
 use anachron_vocabulary::{Operation, Outcome, Reply};
 
 use crate::phrases::list;
+use crate::script::operations::refusal;
 use crate::script::statement::{Attempt, Holders, Obstacle, Spread, Stage, Wait};
 use crate::script::{Interval, StepAccount, states};
 use crate::text::sanitize;
@@ -54,7 +55,10 @@ impl Interval<'_> {
                 format!("the partition separates the client from {}", self.phrases.endpoint(request.to))
             }
             Obstacle::Response(response) => {
-                let predicate = if !self.contains(response.ended()) {
+                let is_in_flight = !self.contains(response.ended());
+                let predicate = if is_in_flight && refusal(response).is_some() {
+                    "has replied with a refusal"
+                } else if is_in_flight {
                     "has replied"
                 } else if response.arrived().is_some() {
                     "cannot tell the outcome"
