@@ -29,7 +29,7 @@ pub use assessor::{AssessedRun, Assessor, Explain, Observed, Recording, Variants
 pub use driver::{Retry, SeedSearch, Subject, assess_with_retry};
 pub use evidence::Evidence;
 pub use policy::{Policy, UNANSWERED};
-pub(crate) use promised::{Backlog, Review, choose_drill, may_lose_synced_data};
+pub(crate) use promised::{Backlog, Review, SeparateTests, failed_drill, may_lose_synced_data};
 pub use promised::{DRILL, Promised};
 pub use requirements::Requirements;
 pub(crate) use simulation::Checked;

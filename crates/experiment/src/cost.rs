@@ -14,6 +14,7 @@ use serde_json::json;
 use crate::campaign::{options, with_value};
 #[cfg(feature = "simulation")]
 pub use crate::renamed::cost::*;
+use crate::run::with_storm_limit;
 use crate::strategy::mode::Cluster;
 use crate::strategy::{Mode, StrategyEntry};
 use crate::{Experiment, ExperimentError};
@@ -99,7 +100,7 @@ pub fn measure(entry: &StrategyEntry, mode: &Mode, nodes: u16) -> Result<Costs, 
         .map_err(|errors| ExperimentError::World(errors.to_string()))?;
     let experiment =
         Experiment::with_strategies(std::slice::from_ref(entry), &scenario, &scenario.variants[0])?;
-    let (_, events) = experiment.strategy.run_observed(&experiment.environment(1));
+    let (_, events) = experiment.strategy.run_observed(&with_storm_limit(&experiment.environment(1)));
     let costs = operation_costs(&events);
     if costs.len() != 2 * (SAMPLES + 1) {
         return Err(ExperimentError::World(format!(

@@ -136,6 +136,15 @@ impl<'a> ScenarioRun<'a> {
                 Some(Evidence::Stuck | Evidence::LockedOut(_) | Evidence::StepLimit) => {
                     Failure::liveness(None, text)
                 }
+                None if finding.rule == DRILL && finding.at > VirtualTime::ZERO => {
+                    let open = run.history.iter().find(|(_, record)| {
+                        record.end.is_none() && record.call.0.unsigned_abs() < finding.at.0
+                    });
+                    match open {
+                        Some((request, _)) => Failure::liveness(Some(request), text),
+                        None => Failure::missed_deadline(Vec::new(), finding.at, text),
+                    }
+                }
                 None if finding.kind == Kind::Liveness && finding.rule != DRILL => {
                     let is_shown = |(_, record): &(_, &Record)| record.call.0.unsigned_abs() == finding.at.0;
                     match unsuccessful().find(is_shown).filter(|_| finding.nodes.is_empty()) {

@@ -4,11 +4,14 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use anachron_experiment::assess::DRILL;
 use anachron_report::Style;
 use anachron_report::number::count;
 use anachron_report::text::paragraph;
+use anachron_vocabulary::VirtualTime;
 
-use super::{Reduction, Report, Runner, ShrinkOptions, Status};
+use super::{Layout, Reduction, Report, Runner, ShrinkOptions, Status};
+use crate::check::analysis::Wording;
 use crate::check::{Limits, VerdictKind};
 use crate::scenarios::{Source, quote};
 
@@ -52,6 +55,9 @@ impl Report<'_> {
 
     /// Like [`example`](Self::example), for a run that is called `label`.
     pub(crate) fn labelled_example(&self, label: &str, style: Style) -> Example {
+        if let Some(example) = self.drill_example(style) {
+            return example;
+        }
         let is_violation = self.run.verdict() == VerdictKind::NotLinearizable;
         let has_failed = is_violation || self.status() == Status::Failure && !self.run.failures().is_empty();
         if !has_failed
@@ -70,6 +76,20 @@ impl Report<'_> {
             None if is_violation => Example::unfinished(&self.runner.shrink_command(style)),
             None => Example::default(),
         }
+    }
+
+    /// Shows the run of a failed drill, unless this run is that one.
+    fn drill_example(&self, style: Style) -> Option<Example> {
+        self.assessment.cause().filter(|cause| cause.rule == DRILL && cause.at == VirtualTime::ZERO)?;
+        let shrunk = self.runner.shrink(Some(1), self.interrupt, &|_| {}).ok()?;
+        let mut source = Source::new(shrunk.scenario, String::new());
+        source.strategies = self.source().strategies;
+        let report = Runner::new(&source, &source.scenario.variants[0]).ok()?.run(self.interrupt).ok()?;
+        report.assessment.cause().filter(|cause| cause.at > VirtualTime::ZERO)?;
+
+        let text = report.text(Layout::default(), Wording { style, ..Wording::default() });
+        let command = format!("Save: {}\n", self.runner.shrink_command(style));
+        Some(Example { description: format!("The drill's own run:\n{text}"), command })
     }
 
     fn shrunk_example(&self, label: &str, style: Style) -> Option<Example> {

@@ -145,7 +145,9 @@ const OF_RUNS: &[Rule] = &[
     Rule {
         name: "drill",
         says: "A feature does its job in a short test, which runs on a new cluster with the seed's options and only the faults that \
-            its steps name. For example, a promoted node leads, and a sloppy quorum completes on fallback replicas.",
+            its steps name. For example, a promoted node leads, and a sloppy quorum completes on fallback replicas. Two such \
+            tests apply to the built-in strategies: a node that was asked gives some answer after healing, and an operation \
+            without faults keeps to the number of message delays that its mode declares.",
         source: "`Description::drills`",
     },
 ];

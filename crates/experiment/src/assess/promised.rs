@@ -16,7 +16,7 @@ use crate::strategy::mode::{Consistency, Convergence, Level, Retries, Violation}
 use crate::strategy::{Declared, Mode, Promises, Purpose};
 pub(crate) use background::Backlog;
 pub use drills::DRILL;
-pub(crate) use drills::choose_drill;
+pub(crate) use drills::{SeparateTests, failed_drill};
 pub(crate) use history::may_lose_synced_data;
 pub(crate) use review::Review;
 

@@ -57,7 +57,10 @@ const fn describe(entry: StrategyEntry) -> Description {
 }
 
 fn promises(_: Subject<'_>) -> Promises {
-    Promises::state_machine(true)
+    let mut promises = Promises::state_machine(true);
+    // Only the tail reports a success, so a change of the tail may leave a committed update to its client's retry.
+    promises.answers_every_request = false;
+    promises
 }
 
 const SITUATIONS: &[Situation] = &[Situation::new("chain reconfigured")];

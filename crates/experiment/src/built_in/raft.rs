@@ -156,6 +156,8 @@ fn promises(subject: Subject<'_>) -> Promises {
 
     let mut promises = Promises::state_machine(!has_stale_reads).with_elections(voters, checks_quorum);
     promises.reads_only_replicas = voters + list_length(subject, "learners") >= subject.nodes();
+    // A follower asks the leader for a read index only once.
+    promises.answers_every_request = !subject.is("reads", "follower-read-index");
     promises
 }
 

@@ -89,6 +89,8 @@ fn promises(subject: Subject<'_>) -> Promises {
     let log = Promises::state_machine(ordered_updates && subject.is("snapshots", "latest"));
 
     let mut promises = log.with_elections(subject.nodes(), true);
+    // A deposed leader forgets the transactions that it has proposed.
+    promises.answers_every_request = false;
     promises.ordered_updates = ordered_updates;
     promises
 }

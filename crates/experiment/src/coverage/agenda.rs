@@ -14,7 +14,7 @@ use anachron_scenario::{Check, Scenario};
 use serde::{Deserialize, Serialize};
 
 use super::{Coverage, SearchNote};
-use crate::assess::choose_drill;
+use crate::assess::SeparateTests;
 use crate::strategy::{Declared, Promises, Survives};
 
 // The names of the notes on what the options rule out.
@@ -115,7 +115,8 @@ impl Agenda {
             agenda.checks.insert("retention and delivery order of versions".to_owned(), status);
         }
         if subject.description.drills.is_some() && subject.variant.strategy.weakenings.is_empty() {
-            let has_drill = promises.recovers && choose_drill(declared, scenario, subject.variant).is_some();
+            let has_drill = promises.recovers
+                && SeparateTests::choose(declared, scenario, subject.variant).drill.is_some();
             agenda.checks.insert("drills".to_owned(), if has_drill { Status::On } else { Status::Idle });
         }
         Some(agenda)

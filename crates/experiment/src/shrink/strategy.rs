@@ -12,7 +12,9 @@ use super::{
     REDUCED_SUFFIX, Scope, ShrinkError, Shrinker, Shrunk, Size, describe, explicit, passes, require_failure,
     shortcuts,
 };
-use crate::assess::{AssessedRun, Assessment, Assessor, Checked, Kind, Requirements, Severity};
+use crate::assess::{
+    AssessedRun, Assessment, Assessor, Checked, DRILL, Kind, Requirements, Severity, failed_drill,
+};
 use crate::campaign::with_stated_checks;
 use crate::check::Limits;
 use crate::rerun::STEPS_PER_OPERATION;
@@ -228,6 +230,12 @@ impl Shrinker<'_> {
         require_shrinkable(&original, &result.run)?;
         let scenario = &with_needed_checks(scenario, requirements.is_some());
         let start = explicit::from_run(scenario, variant, &experiment, seed, &result.run);
+        if original.cause().is_some_and(|cause| cause.rule == DRILL)
+            && let Some(drill) = failed_drill(&experiment, scenario, variant, seed)
+            && let Some(shrunk) = self.drill_as_result(drill, &start, &original)
+        {
+            return Ok(shrunk);
+        }
         let rejects_final_reads =
             constraints.has_same_cause.is_some() && !needs_final_read(&original, scenario);
         let mut oracle = Oracle {
@@ -287,6 +295,34 @@ impl Shrinker<'_> {
             let fixed = oracle.caused_by_bug.then(|| describe::fixed_variant(&shrunk.variants[0]));
             shrunk.variants.extend(fixed);
             shrunk
+        })
+    }
+
+    /// Returns the scenario of a failed drill as the shrunk form of `start`, if it fails in the same way. The seed's own operations
+    /// and faults play no part in that failure.
+    fn drill_as_result(self, mut drill: Scenario, start: &Scenario, original: &Assessment) -> Option<Shrunk> {
+        super::relabel_faults(&mut drill);
+        let seed = drill.variants[0].seed;
+        let experiment = (self.prepare)(&drill, &drill.variants[0]).ok()?;
+        let run = Assessor::new(&experiment, self.settings.limits, self.interrupted).run(&experiment, seed);
+        run.assessment.cause().filter(|cause| cause.rule == DRILL)?;
+
+        let failure = super::Failure::from_symptoms(original);
+        let scenario = Scenario {
+            id: format!("{}{REDUCED_SUFFIX}", start.id.trim_end_matches(REDUCED_SUFFIX)),
+            engine: Some(drill.engine_version()),
+            title: failure.title(),
+            story: format!("The drill of `{}`, seed {seed}.", start.id),
+            notice: failure.description(),
+            ..drill
+        };
+        Some(Shrunk {
+            before: Size::of(start),
+            after: Size::of(&scenario),
+            scenario,
+            failure,
+            runs: 1,
+            is_cut_short: false,
         })
     }
 

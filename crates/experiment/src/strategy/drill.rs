@@ -31,6 +31,10 @@ pub(crate) enum DrillStep {
     Promote(NodeId),
     Command(OperatorCommand),
     Submit(NodeId, i64),
+    /// Loses half of the messages between nodes, until the drill heals.
+    LoseMessages,
+    /// Sends a write and a read to each node once.
+    AskEveryNode,
     Wait,
     ExpectWrite(NodeId, i64),
     ExpectRead(NodeId, Option<i64>),
@@ -42,8 +46,11 @@ pub(crate) enum DrillStep {
 impl DrillStep {
     /// Returns whether the step takes almost no time and checks nothing.
     pub(crate) fn is_action(&self) -> bool {
-        use DrillStep::{Command, Heal, Isolate, Promote, Restart, StallDisk, Submit};
-        matches!(self, Isolate(_) | StallDisk(_) | Heal | Restart(_) | Promote(_) | Command(_) | Submit(..))
+        use DrillStep::{ExpectLeader, ExpectRead, ExpectResponse, ExpectVoters, ExpectWrite, Wait};
+        !matches!(
+            self,
+            Wait | ExpectWrite(..) | ExpectRead(..) | ExpectResponse | ExpectLeader(_) | ExpectVoters(_)
+        )
     }
 }
 

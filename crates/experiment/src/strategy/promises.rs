@@ -43,6 +43,9 @@ pub struct Promises {
     pub reads_only_replicas: bool,
     /// The timeouts let an election end, and the heartbeats reach the nodes in time. Otherwise, no progress is promised.
     pub(crate) has_workable_timing: bool,
+    /// A node leaves no request for its client to retry: after healing, each gets some response. Only built-in strategies are
+    /// held to this.
+    pub answers_every_request: bool,
 }
 
 /// The faults that an acknowledged write survives, unless another write supersedes it.
@@ -81,6 +84,7 @@ impl Promises {
         tolerates_disk_loss: false,
         reads_only_replicas: true,
         has_workable_timing: true,
+        answers_every_request: true,
     };
 
     /// Returns the promises of a durable replicated state machine.

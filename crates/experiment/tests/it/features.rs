@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::Experiment;
-use anachron_experiment::assess::{Assessor, Recording};
+use anachron_experiment::assess::{Assessor, Kind, Recording};
+use anachron_experiment::campaign::builtin_scenario_text;
 use anachron_experiment::check::Limits;
+use anachron_experiment::shrink::{self, Shrinker};
 use anachron_experiment::strategy::Configured;
 use anachron_node::{Context, Disk, OperatorCommand, Replica, Request, View};
-use anachron_scenario::Scenario;
-use anachron_vocabulary::{Key, NodeId, Value};
+use anachron_scenario::{Scenario, Variant};
+use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
 use serde_json::{Value as Json, json};
 
 const SEEDS: u64 = 12;
@@ -124,10 +126,107 @@ fn no_node_may_vote_during_a_lease() {
     assert_caught(&file, &json!({"reads": "read-index"}), "Lease Support");
 }
 
+/// Returns a scenario in which n3 stands for election at 400 ms if it ignores the lease of n1. After 200 ms, only n3 hears from n1,
+/// which sends it an entry at `write_at`.
+fn lone_supporter(write_at: &str, further_fault: &Json) -> Json {
+    let mut file = scenario("raft-lease", &json!({"initial_leader": "n1"}));
+    file["cluster"] = json!({"nodes": 3, "network": {"latency": "1ms"}});
+    file["clients"] =
+        json!([{"name": "A", "node": "n1", "operations": [{"at": write_at, "f": "write", "arg": 1}]}]);
+    file["operator"] = json!([{"at": "400ms", "promote": "n3"}]);
+    file["faults"] =
+        json!([{"at": "200ms", "until": "700ms", "partition": [["n2"], ["n1", "n3"]]}, further_fault]);
+    file
+}
+
+#[test]
+fn a_vote_is_harmless_unless_the_leader_can_rely_on_its_lease() {
+    let is_accused = |write_at, fault: Json| {
+        violated_rules(&lone_supporter(write_at, &fault), &json!({"reads": "read-index"}))
+            .contains("Lease Support")
+    };
+    let crash = |at, until| json!({"at": at, "until": until, "crash": "n1"});
+    assert!(is_accused("370ms", crash("600ms", "700ms")));
+
+    // The leader has crashed since, and is down or has restarted as a follower.
+    assert!(!is_accused("370ms", crash("390ms", "700ms")));
+    assert!(!is_accused("370ms", crash("390ms", "395ms")));
+
+    // The entry arrives at about 380 ms in both runs. In the second, it was sent more than a lease before the vote.
+    let delay = |at, until, extra| json!({"at": at, "until": until, "slow-link": {"from": "n1", "to": "n3", "extra": extra}});
+    assert!(is_accused("300ms", delay("295ms", "310ms", "80ms")));
+    assert!(!is_accused("240ms", delay("235ms", "700ms", "140ms")));
+}
+
+#[test]
+fn a_heartbeat_that_a_crash_has_undone_supports_no_lease() {
+    let scenario = Scenario::parse(&builtin_scenario_text("full-raft-lease-2097").unwrap()).unwrap();
+    let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
+    let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 2097);
+    assert_eq!(run.assessment.find(Kind::Invariant), None);
+}
+
 #[test]
 fn a_promotion_must_take_effect() {
     // Under leases, a node ignores a promotion while it has a leader.
     assert_caught(&scenario("raft-read-index", &json!({})), &json!({"reads": "lease"}), "drill");
+}
+
+#[test]
+fn a_node_that_was_asked_must_answer_after_healing() {
+    // Neither strategy lists a drill. A node that never resends leaves a lost request open.
+    for mode in ["total-order-raft", "abd"] {
+        let mut file = scenario(mode, &json!({}));
+        file["faults"] = json!([]);
+        let actual = json!({"resend_interval": "1h", "suspicion_timeout": "2h"});
+        let actual = if mode == "abd" { json!({"resend_interval": "1h"}) } else { actual };
+        assert_caught(&file, &actual, "drill");
+    }
+}
+
+#[test]
+fn a_failed_drill_shrinks_to_its_own_run() {
+    // The nodes use leases, and so ignore a promotion.
+    let prepare = |scenario: &Scenario, variant: &Variant| {
+        let mut experiment = Experiment::new(scenario, variant)?;
+        let mut actual = variant.clone();
+        actual.strategy.options.insert("reads".to_owned(), "lease".into());
+        let nodes = experiment.strategy.declared().attach(Experiment::new(scenario, &actual)?.strategy);
+        experiment.strategy = Experiment::with_strategy(nodes, scenario, variant)?.strategy;
+        Ok(experiment)
+    };
+    let interrupted = AtomicBool::new(false);
+    let drill_of = |scenario: &Scenario, variant: &Variant| {
+        let experiment: Experiment = prepare(scenario, variant).unwrap();
+        let run = Assessor::new(&experiment, Limits::default(), &interrupted).run(&experiment, variant.seed);
+        (run.assessment.cause().filter(|cause| cause.rule == "drill").cloned(), experiment.requirements)
+    };
+
+    let original = Scenario::parse(&scenario("raft-read-index", &json!({})).to_string()).unwrap();
+    let mut checked = 0;
+    for seed in 0..SEEDS {
+        let variant = Variant { seed, ..original.variants[0].clone() };
+        let (Some(finding), requirements) = drill_of(&original, &variant) else { continue };
+        assert!(finding.text.ends_with("does not lead") && finding.at == VirtualTime::ZERO, "{finding:?}");
+
+        let settings = shrink::Settings::default();
+        let shrinker = Shrinker {
+            prepare: &prepare,
+            is_slow: false,
+            settings,
+            interrupted: &interrupted,
+            observe: &|_, _| {},
+        };
+        let shrunk = shrinker.shrink_case(&original, &variant, seed, requirements).unwrap();
+        let saved = Scenario::parse(&shrunk.scenario.to_json().unwrap()).unwrap();
+        assert_eq!(saved.operator.last().unwrap().command, OperatorCommand::Promote);
+
+        // A time shows that the saved run has the fingerprint of the drill's.
+        let replayed = drill_of(&saved, &saved.variants[0]).0.unwrap();
+        assert_eq!((replayed.text, replayed.at), (finding.text, VirtualTime::ZERO + saved.duration));
+        checked += 1;
+    }
+    assert!(checked > 0, "no drill has failed");
 }
 
 #[test]
@@ -181,9 +280,5 @@ fn a_panic_in_a_drill_is_reported() {
 
     let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 0);
     let drill = run.assessment.findings().iter().find(|finding| finding.rule == "drill").unwrap();
-    assert!(
-        drill.text.contains("last step: promote n") && drill.text.ends_with("no commands"),
-        "{}",
-        drill.text
-    );
+    assert!(drill.text.contains("fails: promote n") && drill.text.ends_with("no commands"), "{}", drill.text);
 }

@@ -1,16 +1,17 @@
 //! Chooses a run's [`Drill`], simulates it, and reports the first check that fails.
 //!
 //! ```text
-//! a drill on a new cluster with these options fails at its last step: isolate n1; isolate n2; a write of 2 at n3 succeeds
+//! a drill on a new cluster with these options fails: isolate n1; isolate n2; then a write of 2 at n3 does not succeed
 //! ```
 
 mod environment;
+mod general;
 
 use std::sync::atomic::AtomicBool;
 
 use anachron_history::{History, Record};
 use anachron_scenario::{Against, Scenario, Variant};
-use anachron_sim::PANIC_INVARIANT;
+use anachron_sim::{Environment, PANIC_INVARIANT, Run};
 use anachron_trace::{Audit, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, Outcome, Reply, VirtualDuration, VirtualTime};
 
@@ -19,11 +20,11 @@ use crate::Experiment;
 use crate::assess::Finding;
 use crate::run::with_storm_limit;
 use crate::strategy::Declared;
+use crate::strategy::description::Subject;
 use crate::strategy::drill::{Drill, DrillStep};
 use crate::swarm::{Rng, Stream};
-use environment::{append_step, idle_cluster};
 
-/// The rule of a finding about a drill. The trace of the seed's own run says nothing about it.
+/// The rule of a finding about a drill. Its time is zero, unless the run that has it is the drill's own.
 #[doc(hidden)]
 pub const DRILL: &str = "drill";
 
@@ -33,49 +34,101 @@ const PATIENCE: u64 = 10;
 /// A longer period would take too many heartbeats to simulate.
 const MAX_PERIOD: VirtualDuration = VirtualDuration::secs(30);
 
-/// Returns the drill that a variant's seed selects, if its scenario is checked against its options.
-pub(crate) fn choose_drill(declared: Declared, scenario: &Scenario, variant: &Variant) -> Option<Drill> {
-    let subject = declared.subject(scenario, variant)?;
-    if scenario.checked_against() != Against::Options || scenario.has_steps() {
-        return None;
-    }
-    // A drill that fails whatever happens in the run would hide the failure that an injected bug is meant to show.
-    if !variant.strategy.weakenings.is_empty() {
-        return None;
-    }
+/// The share of seeds that test the answers of a built-in strategy, instead of running one of its own drills.
+const ANSWERS_PERCENT: u64 = 25;
 
-    let mut rng = Rng::unscaled(variant.seed, Stream::Drill);
-    let mut nodes: Vec<NodeId> = scenario.node_ids().collect();
-    rng.shuffle(&mut nodes);
-    let mut drills = subject.description.drills?(subject, &nodes);
-    drills.retain(|drill| drill.period <= MAX_PERIOD);
-    (!drills.is_empty()).then(|| rng.pick(&drills))
+/// The tests that accompany the run of a seed, each on a new cluster.
+#[derive(Clone, Default)]
+pub(crate) struct SeparateTests {
+    pub(crate) drill: Option<Drill>,
+    /// Whether the rules in [`general`] apply.
+    has_general_rules: bool,
 }
 
-/// Returns the failure of an experiment's drill.
-pub(super) fn check(experiment: &Experiment, seed: u64) -> Option<Finding> {
-    let drill = experiment.review.drill.as_ref()?;
+impl SeparateTests {
+    /// Returns the tests that a variant's seed selects. There are none unless its scenario is checked against its options.
+    pub(crate) fn choose(declared: Declared, scenario: &Scenario, variant: &Variant) -> Self {
+        // A drill that fails whatever happens in the run would hide the failure that an injected bug is meant to show.
+        let applies = variant.strategy.weakenings.is_empty()
+            && scenario.checked_against() == Against::Options
+            && !scenario.has_steps();
+        let Some(subject) = declared.subject(scenario, variant).filter(|_| applies) else {
+            return Self::default();
+        };
 
-    // Only a drill that fails is repeated with more time, and only the second failure counts.
-    first_failure(experiment, seed, &drill.steps, drill.period)?;
-    let failure = first_failure(experiment, seed, &drill.steps, drill.period.saturating_mul(PATIENCE))?;
+        // Another protocol may rightly leave a lost request to its client's retry, and its modes may have only the default costs.
+        let has_general_rules = declared.built_in_name().is_some();
+        Self { drill: choose_drill(subject, has_general_rules), has_general_rules }
+    }
+}
 
-    let names = &experiment.nodes;
-    let steps: Vec<String> = drill.steps[..=failure.step].iter().map(|step| describe(step, names)).collect();
-    let panic = failure.panic.map(|panic| format!(", because {} {}", names[panic.node.index()], panic.value));
-    let text = format!(
-        "a drill on a new cluster with these options fails at its last step: {}{}",
-        steps.join("; "),
-        panic.unwrap_or_default()
-    );
-    Some(finding(DRILL, VirtualTime::ZERO, text))
+fn choose_drill(subject: Subject<'_>, has_general_rules: bool) -> Option<Drill> {
+    let mut rng = Rng::unscaled(subject.variant.seed, Stream::Drill);
+    let mut nodes: Vec<NodeId> = subject.scenario.node_ids().collect();
+    rng.shuffle(&mut nodes);
+    let mut drills = subject.description.drills.map_or_else(Vec::new, |list| list(subject, &nodes));
+    drills.retain(|drill| drill.period <= MAX_PERIOD);
+    let own = (!drills.is_empty()).then(|| rng.pick(&drills));
+
+    if has_general_rules && rng.percent(ANSWERS_PERCENT) {
+        let answers = general::answers_after_healing(subject, &nodes, &mut rng);
+        if answers.period <= MAX_PERIOD && subject.promises().answers_every_request {
+            return Some(answers);
+        }
+    }
+    own
+}
+
+/// Returns the failure of the tests that accompany a run.
+pub(super) fn check(experiment: &Experiment, seed: u64, run: &Run) -> Option<Finding> {
+    let Some(failure) = confirmed_failure(experiment, seed) else {
+        return if experiment.review.tests.has_general_rules {
+            general::check_delays(experiment, seed)
+        } else {
+            None
+        };
+    };
+    let text = format!("a drill on a new cluster with these options fails: {}", failure.text);
+
+    // The run of a saved failure is the drill's own, so its trace shows what went wrong.
+    let is_own_run = simulate(experiment, &failure.environment).0.fingerprint == run.fingerprint;
+    let at = if is_own_run { VirtualTime::ZERO + failure.environment.duration } else { VirtualTime::ZERO };
+    Some(finding(DRILL, at, text))
+}
+
+/// Returns a variant's scenario with the run of its failing drill in place of its own. `experiment` runs that variant.
+pub(crate) fn failed_drill(
+    experiment: &Experiment,
+    scenario: &Scenario,
+    variant: &Variant,
+    seed: u64,
+) -> Option<Scenario> {
+    let failure = confirmed_failure(experiment, seed)?;
+    Some(environment::to_scenario(failure.environment, scenario, variant))
 }
 
 struct Failure {
-    /// The index of the step.
-    step: usize,
-    /// The panic that has ended the simulation in that step.
-    panic: Option<Change<String>>,
+    /// The steps before the one that failed, and what did not happen in that one.
+    text: String,
+    /// The environment of the drill, up to the end of that step.
+    environment: Environment,
+}
+
+fn confirmed_failure(experiment: &Experiment, seed: u64) -> Option<Failure> {
+    let drill = experiment.review.tests.drill.as_ref()?;
+
+    // Only a drill that fails is repeated with more time, and only the second failure counts. If the first is the same, it is
+    // easier to read.
+    let first = first_failure(experiment, seed, &drill.steps, drill.period)?;
+    let second = first_failure(experiment, seed, &drill.steps, drill.period.saturating_mul(PATIENCE))?;
+    Some(if first.text == second.text { first } else { second })
+}
+
+fn simulate(experiment: &Experiment, environment: &Environment) -> (Run, NodeLog) {
+    let mut nodes = NodeLog::default();
+    let run =
+        experiment.strategy.run_until(&with_storm_limit(environment), &mut nodes, &AtomicBool::new(false));
+    (run, nodes)
 }
 
 /// Simulates the steps, and returns the first that fails.
@@ -85,21 +138,23 @@ fn first_failure(
     steps: &[DrillStep],
     period: VirtualDuration,
 ) -> Option<Failure> {
-    let mut environment = idle_cluster(&experiment.world, seed, period);
-    let mut ends = Vec::new();
-    for step in steps {
-        append_step(&mut environment, step, period);
-        ends.push(VirtualTime::ZERO + environment.duration);
-    }
+    let (environment, ends) = environment::of_steps(&experiment.world, seed, steps, period);
+    let (run, mut nodes) = simulate(experiment, &environment);
 
-    let mut nodes = NodeLog::default();
-    let run =
-        experiment.strategy.run_until(&with_storm_limit(&environment), &mut nodes, &AtomicBool::new(false));
+    let names = &experiment.nodes;
     for (index, (step, end)) in steps.iter().zip(ends).enumerate() {
-        let panic = nodes.panic.take_if(|panic| panic.at < end);
-        if panic.is_some() || !holds(step, end, &run.history, &nodes) {
-            return Some(Failure { step: index, panic });
-        }
+        let (done, outcome) = match nodes.panic.take_if(|panic| panic.at < end) {
+            Some(panic) => (
+                index + usize::from(step.is_action()),
+                format!("{} {}", names[panic.node.index()], panic.value),
+            ),
+            None if holds(step, end, &run.history, &nodes) => continue,
+            None => (index, describe(step, names, false)),
+        };
+        let mut parts: Vec<String> = steps[..done].iter().map(|step| describe(step, names, true)).collect();
+        parts.push(if parts.is_empty() { outcome } else { format!("then {outcome}") });
+        let (environment, _) = environment::of_steps(&experiment.world, seed, &steps[..=index], period);
+        return Some(Failure { text: parts.join("; "), environment });
     }
     None
 }
@@ -128,7 +183,9 @@ fn outcome_by(record: &Record, time: VirtualTime) -> Option<&Outcome> {
     (record.end?.0.unsigned_abs() < time.0).then_some(&record.outcome)
 }
 
-fn describe(step: &DrillStep, names: &[String]) -> String {
+/// Says what a step has done, or else what its check has missed.
+fn describe(step: &DrillStep, names: &[String], has_passed: bool) -> String {
+    let verb = |verb: &str| if has_passed { format!("{verb}s") } else { format!("does not {verb}") };
     let name = |node: &NodeId| names[node.index()].as_str();
     let list = |nodes: &[NodeId]| nodes.iter().map(name).collect::<Vec<_>>().join(", ");
     match step {
@@ -139,13 +196,26 @@ fn describe(step: &DrillStep, names: &[String]) -> String {
         DrillStep::Promote(node) => format!("promote {}", name(node)),
         DrillStep::Command(command) => command.describe(&list(command.nodes())),
         DrillStep::Submit(node, value) => format!("send a write of {value} to {}", name(node)),
+        DrillStep::LoseMessages => "lose half of the messages".to_owned(),
+        DrillStep::AskEveryNode => "send a write and a read to each node".to_owned(),
         DrillStep::Wait => "wait".to_owned(),
-        DrillStep::ExpectWrite(node, value) => format!("a write of {value} at {} succeeds", name(node)),
-        DrillStep::ExpectRead(node, None) => format!("a read at {} succeeds", name(node)),
-        DrillStep::ExpectRead(node, Some(value)) => format!("a read at {} returns {value}", name(node)),
-        DrillStep::ExpectResponse => "each write has a response".to_owned(),
-        DrillStep::ExpectLeader(node) => format!("{} leads", name(node)),
-        DrillStep::ExpectVoters(voters) => format!("the voters, of which one leads, are {}", list(voters)),
+        DrillStep::ExpectWrite(node, value) => {
+            format!("a write of {value} at {} {}", name(node), verb("succeed"))
+        }
+        DrillStep::ExpectRead(node, None) => format!("a read at {} {}", name(node), verb("succeed")),
+        DrillStep::ExpectRead(node, Some(value)) => {
+            format!("a read at {} {} {value}", name(node), verb("return"))
+        }
+        DrillStep::ExpectResponse if has_passed => "each request has a response".to_owned(),
+        DrillStep::ExpectResponse => "a request gets no response".to_owned(),
+        DrillStep::ExpectLeader(node) => format!("{} {}", name(node), verb("lead")),
+        DrillStep::ExpectVoters(voters) => {
+            format!(
+                "{} of {} leads with exactly these voters",
+                if has_passed { "one" } else { "none" },
+                list(voters)
+            )
+        }
     }
 }
 

@@ -36,7 +36,7 @@ impl Promised {
             if !is_backlog_done {
                 findings.extend(background::unfinished_work(experiment, environment, run));
             }
-            findings.extend(drills::check(experiment, environment.seed));
+            findings.extend(drills::check(experiment, environment.seed, run));
         }
         findings
     }

@@ -7,12 +7,11 @@ use anachron_scenario::{Check, Checks, Scenario, Variant};
 use anachron_sim::{Environment, Run};
 use anachron_trace::NoopObserver;
 
-use super::{Promised, background, choose_drill};
+use super::{Promised, SeparateTests, background};
 use crate::assess::{Assessment, Evidence, Finding, Kind};
 use crate::campaign::{incomplete_after_healing, with_longer_deadlines};
 use crate::coverage::{Agenda, Coverage, FaultClasses, SearchNote};
 use crate::strategy::Declared;
-use crate::strategy::drill::Drill;
 use crate::watch::{InvariantMonitor, InvariantViolation};
 use crate::{Experiment, RunResult};
 
@@ -29,7 +28,7 @@ pub(crate) struct Review {
     accepts_excess: bool,
     /// Whether the options allow operations to stall for good.
     may_stall: bool,
-    pub(super) drill: Option<Drill>,
+    pub(super) tests: SeparateTests,
     /// Whether a search has drawn the scenario.
     pub(crate) is_drawn: bool,
     /// The notes on the search that the run belongs to.
@@ -48,8 +47,8 @@ impl Review {
         let may_stall = checks.is_some()
             && declared.promises(scenario, variant).is_some_and(|promises| !promises.recovers);
         let includes_obligations = Promised::includes_obligations(scenario);
-        let drill = choose_drill(declared, scenario, variant);
-        Self { checks, includes_obligations, accepts_excess, may_stall, drill, ..Self::default() }
+        let tests = SeparateTests::choose(declared, scenario, variant);
+        Self { checks, includes_obligations, accepts_excess, may_stall, tests, ..Self::default() }
     }
 
     /// Returns the violations that count in this scenario.
@@ -116,6 +115,12 @@ impl Review {
             }
         }
 
+        // An option that does nothing breaks no guarantee, and a drill or a rule covers only a few.
+        let entry = experiment.entry.as_ref().or(declared.protocol.map(|description| &description.entry));
+        if self.is_drawn && !declared.is_program && entry.is_some_and(|entry| !entry.options.is_empty()) {
+            let text = "not checked: whether each option has the effect that its help describes";
+            coverage.add_note(&SearchNote::new("option-effects", text, ""));
+        }
         for note in background::unchecked_notes(declared, environment) {
             coverage.add_note(&note);
         }

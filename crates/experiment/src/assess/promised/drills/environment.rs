@@ -1,10 +1,13 @@
 //! Turns the steps of a drill into the faults, commands and clients of a simulation.
 
+use anachron_scenario::{Checks, Model, Recovery, Regions, Scenario, Variant};
 use anachron_sim::{
     AfterTimeout, ClientPlan, DiskSettings, Distribution, Environment, Fault, Link, NodeChoice,
     OperatorAction, Retry, ScheduledFault, ScriptedOperation, UnsyncedTail, Workload,
 };
-use anachron_vocabulary::{Endpoint, Key, NodeId, Operation, OperatorCommand, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{
+    Endpoint, Key, NodeId, Operation, OperatorCommand, Ratio, Value, VirtualDuration, VirtualTime,
+};
 
 use crate::strategy::drill::DrillStep;
 
@@ -20,8 +23,61 @@ const FOREVER: VirtualDuration = VirtualDuration::secs(1_000_000);
 /// The number of attempts that a client spreads over a period.
 const ATTEMPTS: u32 = 20;
 
+/// Returns the environment in which the nodes of `original` take these steps, and the time at which each step ends.
+pub(super) fn of_steps(
+    original: &Environment,
+    seed: u64,
+    steps: &[DrillStep],
+    period: VirtualDuration,
+) -> (Environment, Vec<VirtualTime>) {
+    let mut environment = idle_cluster(original, seed, period);
+    let mut ends = Vec::new();
+    for step in steps {
+        append_step(&mut environment, step, period);
+        ends.push(VirtualTime::ZERO + environment.duration);
+    }
+
+    // A scenario needs a client, so a drill without one ends with a read that no check looks at.
+    if environment.clients.is_empty() {
+        add_client(&mut environment, NodeId(0), Operation::Read, period);
+        environment.duration = environment.duration + ACTION_TIME;
+    }
+    (environment, ends)
+}
+
+/// Returns a scenario whose only run is `environment`. It keeps the nodes, options and seed that select the drill, so it fails
+/// for as long as the drill does.
+pub(super) fn to_scenario(environment: Environment, original: &Scenario, variant: &Variant) -> Scenario {
+    let Environment { seed, network, client_network, disks, clients, faults, operator, duration, .. } =
+        environment;
+    let mut scenario = Scenario {
+        model: Model::Register,
+        initial: Value::Null,
+        own_initial: [].into(),
+        keys: original.keys[..1].to_vec(),
+        clients,
+        faults,
+        fault_plan: None,
+        operator,
+        duration,
+        afterwards: Recovery { heal: false, ..Recovery::default() },
+        variants: vec![Variant { seed, node_choices: Vec::new(), operator: None, ..variant.clone() }],
+        ..original.clone()
+    };
+    scenario.cluster.network.between_nodes = network;
+    scenario.cluster.network.with_clients = client_network;
+    scenario.cluster.network.exceptions.clear();
+    scenario.cluster.network.regions = Regions::default();
+    scenario.cluster.clocks.fill(anachron_sim::ClockSettings { offset: 0, drift_ppm: 0 });
+    scenario.cluster.disks = disks;
+    scenario.set_checks(
+        original.checks().map(|checks| Checks::new(&checks.mode, VirtualTime::ZERO + duration, Vec::new())),
+    );
+    scenario
+}
+
 /// Returns an environment in which the nodes of `original` only start.
-pub(super) fn idle_cluster(original: &Environment, seed: u64, period: VirtualDuration) -> Environment {
+fn idle_cluster(original: &Environment, seed: u64, period: VirtualDuration) -> Environment {
     let disk = DiskSettings { write: Distribution::ZERO, sync: LATENCY };
     Environment {
         seed,
@@ -42,7 +98,7 @@ pub(super) fn idle_cluster(original: &Environment, seed: u64, period: VirtualDur
 }
 
 /// Starts a step at the end of an environment, and lengthens the environment by the step's time.
-pub(super) fn append_step(environment: &mut Environment, step: &DrillStep, period: VirtualDuration) {
+fn append_step(environment: &mut Environment, step: &DrillStep, period: VirtualDuration) {
     let at = VirtualTime::ZERO + environment.duration;
     let nodes = (0..environment.nodes).map(NodeId);
     let mut add_fault =
@@ -52,6 +108,20 @@ pub(super) fn append_step(environment: &mut Environment, step: &DrillStep, perio
         DrillStep::Isolate(node) => {
             let others = nodes.filter(|&other| other != node).map(Endpoint::Node).collect();
             add_fault(Fault::Partition { groups: vec![vec![Endpoint::Node(node)], others] }, None);
+        }
+        DrillStep::LoseMessages => {
+            let from: Vec<Endpoint> = nodes.map(Endpoint::Node).collect();
+            let drop = Ratio::new(1, 2).expect("a half is a probability");
+            add_fault(Fault::Lossy { to: from.clone(), from, drop }, None);
+        }
+        DrillStep::AskEveryNode => {
+            for node in nodes {
+                let value =
+                    i64::try_from(environment.clients.len()).expect("a drill has few clients") / 2 + 1;
+                for operation in [Operation::Write(value.into()), Operation::Read] {
+                    add_client(environment, node, operation, period).retry.attempts = 1;
+                }
+            }
         }
         DrillStep::StallDisk(node) => {
             add_fault(Fault::SlowDisk { node, extra: Distribution::Constant(FOREVER) }, None);
