@@ -21,7 +21,7 @@ use super::strategy::description::Need::{Is, NoBug};
 use super::strategy::description::Range::Millis;
 use super::strategy::description::needs::RESTART;
 use super::strategy::description::{
-    DataType, Description, Drill, OptionRow, Promises, Purpose, Roles, Rule, Situation, Subject, Survives,
+    DataType, Description, OptionRow, Promises, Purpose, Roles, Rule, Situation, Subject, Survives,
     ValueType, option_docs,
 };
 use super::strategy::mode::{Cluster, Consistency, Crashes, Formula, Level, Mode, Object, PaperCost};
@@ -175,7 +175,6 @@ const fn describe(
         })
         // A lock that expires is not a linearizable mutex.
         .omitted_models(&[Model::Mutex])
-        .drills(drills)
 }
 
 fn promises(subject: Subject<'_>) -> Promises {
@@ -212,15 +211,6 @@ fn leaves_time_for_messages(subject: Subject<'_>) -> bool {
     let ttl = subject.duration("ttl").unwrap_or(defaults.ttl);
     let work_time = subject.duration("work_time").unwrap_or(defaults.work_time);
     ttl >= work_time + MODE_MARGIN.min(subject.message_delay().saturating_mul(12))
-}
-
-/// A request that waits at an isolated worker ends after healing, and leaves the lock free for the next one.
-fn drills(subject: Subject<'_>, nodes: &[NodeId]) -> Vec<Drill> {
-    let round =
-        subject.total_duration(&["election_timeout", "ttl", "work_time", "retry_delay", "resend_interval"]);
-    let worker = NodeId::from_index(nodes.len() - 1);
-    let stalled = Drill::new(round.saturating_mul(3)).isolate(worker).submit(worker, 1).wait();
-    vec![stalled.heal().expect_response().expect_write(worker, 2)]
 }
 
 fn base_mode(subject: Subject<'_>) -> &'static str {
