@@ -44,7 +44,7 @@ fn catalogue_verifies_the_shipped_scripts() {
         .arg(SCRIPTS)
         .run()
         .assert_code(0)
-        .assert_stdout_has("16 scenarios, 16 variants: all passed");
+        .assert_stdout_has("18 scenarios, 18 variants: all passed");
 
     let dir = TestDir::new();
     dir.write("wrong.steps", format!("{FAILOVER}expect linearizable"))
@@ -101,7 +101,11 @@ fn lecture_scripts_give_the_lectures_results() {
         ),
     ] {
         let script = shipped(&format!("lecture-{name}"));
-        assert!(script.lines().filter(|line| !line.starts_with("expect ")).count() <= 10, "{name}");
+        assert!(
+            script.lines().filter(|line| !line.starts_with("expect ") && !line.starts_with('#')).count()
+                <= 10,
+            "{name}"
+        );
 
         let output = run(script, "--width 80").assert_code(code);
         for phrase in phrases {
