@@ -78,7 +78,6 @@
 //!
 //! | Topic | Location |
 //! |---|---|
-//! | The phases of a check, and inferring its model | `check/pipeline.rs` and `check/inference.rs` |
 //! | Totals, shards, and confirming saved runs | `sweeps/run.rs` and `sweeps/saved.rs` |
 //! | The text summary of a sweep | `sweeps/text/` |
 //! | Adding a node program to the strategies, and fitting it to a scenario | `programs/table.rs` and `programs/timing.rs` |
@@ -90,7 +89,13 @@
 #[doc = include_str!("../README.md")]
 struct Readme;
 
+/// Compiles the code in the manual, some of which runs the simulator.
+#[cfg(all(doctest, feature = "simulation"))]
+#[doc = include_str!("../../../docs/rust.md")]
+struct Guide;
+
 /// Includes a text file, given its path from the top of the repository (see `build.rs`).
+#[cfg(feature = "simulation")]
 macro_rules! embedded {
     ($path:expr) => {
         include_str!(concat!(env!("ANACHRON_EMBEDDED"), "/", $path))
@@ -99,14 +104,12 @@ macro_rules! embedded {
 
 #[cfg(feature = "simulation")]
 pub mod artefact;
-pub mod check;
 #[cfg(feature = "clusters")]
 pub mod cluster;
 #[cfg(feature = "simulation")]
 pub mod output;
 #[cfg(feature = "programs")]
 pub mod programs;
-pub mod record;
 #[cfg(feature = "simulation")]
 mod released;
 #[cfg(feature = "simulation")]
@@ -121,7 +124,6 @@ mod simulation;
 pub mod site;
 #[cfg(feature = "simulation")]
 pub mod strategy;
-pub mod stream;
 #[cfg(feature = "simulation")]
 pub mod studies;
 #[cfg(feature = "simulation")]
@@ -131,6 +133,8 @@ pub mod sweeps;
 pub mod text_file;
 pub mod types;
 
+#[doc(inline)]
+pub use anachron_check::{check, record, stream};
 #[cfg(feature = "simulation")]
 pub use anachron_experiment::strategy::mode::Consistency;
 #[cfg(feature = "html")]
@@ -155,12 +159,5 @@ pub use renamed::root::*;
 #[cfg(feature = "simulation")]
 pub use simulation::*;
 
-/// The memory available to this process, for command-line tools that derive their limits from it.
 #[doc(hidden)]
-pub mod memory {
-    pub use anachron_experiment::memory::{ARENA_MAX_VAR, memory_allowance, should_share_arena};
-
-    pub use crate::stream::memory::{
-        Fit, can_check_history, can_parse_file, estimate_check_fit, estimate_fit, may_be_json_lines,
-    };
-}
+pub use anachron_check::memory;

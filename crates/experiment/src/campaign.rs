@@ -36,7 +36,6 @@ pub use crate::Coverage;
 pub use crate::coverage::NamedSubjects;
 pub use crate::released::campaign::*;
 pub use crate::released::tally::*;
-#[cfg(feature = "simulation")]
 pub use crate::renamed::campaign::*;
 pub use chaos::{CHAOS_VERSION, WITHOUT_STANDBY};
 pub(crate) use check::is_probe_client;

@@ -12,7 +12,6 @@ use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use serde_json::json;
 
 use crate::campaign::{options, with_value};
-#[cfg(feature = "simulation")]
 pub use crate::renamed::cost::*;
 use crate::run::with_storm_limit;
 use crate::strategy::mode::Cluster;

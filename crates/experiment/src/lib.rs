@@ -10,7 +10,6 @@
 //! | The released result types, which are built from an assessment | `released.rs` |
 //! | Retries, the order of seeds and the time budget | `assess/driver.rs` |
 //! | What runs have exercised | `coverage.rs` |
-//! | Checking independent objects in parallel | `check.rs` |
 //! | Random fault schedules | `swarm.rs` |
 //! | Turning a seed into a scenario | `campaign.rs` |
 //! | Generating a scenario by name, and the checks that the ID of an older file implies | `campaign/id.rs` |
@@ -24,80 +23,45 @@
 //! | The replays that test a cause | `rerun.rs` |
 //! | What `catalogue` needs in a shrunk scenario | `shrink/declare.rs` |
 
-#[cfg(feature = "simulation")]
 #[doc(hidden)]
 pub mod assess;
-#[cfg(feature = "simulation")]
 mod built_in;
-#[cfg(feature = "simulation")]
 pub mod campaign;
-#[cfg(feature = "simulation")]
 pub mod catalogue;
-pub mod check;
-#[doc(hidden)]
-pub mod clock;
-#[cfg(feature = "simulation")]
 pub mod cost;
-#[cfg(feature = "simulation")]
 mod coverage;
-#[cfg(feature = "simulation")]
 pub mod determinism;
-#[cfg(feature = "simulation")]
 pub mod explore;
-pub mod large_file;
-#[cfg(feature = "simulation")]
 pub mod matrix;
-pub mod memory;
-#[cfg(feature = "simulation")]
 pub mod metrics;
-#[cfg(feature = "simulation")]
 pub mod mutants;
-#[cfg(feature = "simulation")]
 mod released;
-#[cfg(feature = "simulation")]
 mod renamed;
-#[cfg(feature = "simulation")]
 pub mod reproduce;
-#[cfg(feature = "simulation")]
 mod rerun;
-#[cfg(feature = "simulation")]
 mod run;
-#[cfg(feature = "simulation")]
 pub mod run_failure;
-#[cfg(feature = "simulation")]
 pub mod shrink;
-#[cfg(feature = "simulation")]
 pub mod strategy;
-#[cfg(feature = "simulation")]
 pub mod strategy_overview;
-#[cfg(feature = "simulation")]
 pub mod swarm;
-#[cfg(feature = "simulation")]
 pub mod sweep;
 
-#[cfg(feature = "simulation")]
+#[doc(hidden)]
+pub use anachron_check_runner::clock;
+pub use anachron_check_runner::{check, large_file, memory};
 pub use anachron_replication::leaderless::footprint;
-#[cfg(feature = "simulation")]
 pub use anachron_sim::{ENGINE, Ending, LATEST_ENGINE, PANIC_INVARIANT};
-#[cfg(feature = "simulation")]
 pub use anachron_watch as watch;
-#[cfg(feature = "simulation")]
 #[doc(hidden)]
 pub use coverage::intern;
-#[cfg(feature = "simulation")]
 #[doc(hidden)]
 pub use coverage::{CUT_SHORT, Miss, Request};
-#[cfg(feature = "simulation")]
 pub use coverage::{Coverage, CoverageWarning};
-#[cfg(feature = "simulation")]
 pub use released::run_result::RunResult;
-#[cfg(feature = "simulation")]
 #[doc(hidden)]
 pub use renamed::lower;
-#[cfg(feature = "simulation")]
 pub use renamed::root::*;
-#[cfg(feature = "simulation")]
 #[doc(hidden)]
 pub use run::find_anomaly;
-#[cfg(feature = "simulation")]
 pub use run::{Experiment, ExperimentError};

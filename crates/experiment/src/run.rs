@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
-use anachron_checker::explain::{AnomalyKind, Explanation, Subject, explain_within};
-use anachron_checker::{Budget, CheckOptions, Counterexample, Model, partition};
+use anachron_check_runner::runs::CheckedRuns;
+use anachron_checker::explain::{AnomalyKind, Explanation, explain_within};
+use anachron_checker::{Budget, CheckOptions, HistoryVerdict, Model, partition};
 use anachron_history::History;
 use anachron_scenario::{Bounds, Endpoint, Expectation, Recovery, Scenario, Variant};
 use anachron_sim::plan::{FaultPlan, PlanSupplement, RandomSchedule, Topology};
@@ -697,24 +698,21 @@ impl Experiment {
         explain_within(&subject, counterexample, budget)
     }
 
-    pub(crate) fn first_violation<'r>(
-        &self,
-        result: &'r RunResult,
-    ) -> Option<(Subject<'r>, &'r Counterexample)> {
-        let (subhistory, counterexample) = result.verdict().first_violation(&result.run.history)?;
-        let subject = Subject::new(
-            &result.run.history,
-            subhistory.key,
-            self.options.model,
-            self.options.initial_of(subhistory.key).clone(),
-        );
-        Some((subject, counterexample))
-    }
-
     /// Like [`explain`](Self::explain), but adds the number of anomalous results and the interval in which
     /// they occurred.
     pub fn explain_with_extent(&self, result: &RunResult) -> Option<Explanation> {
         let explanation = self.explain(result)?;
         Some(explanation.with_extent(&result.run.history, &self.options, result.verdict()))
+    }
+}
+
+impl CheckedRuns for Experiment {
+    type Run = RunResult;
+
+    fn checked_history<'a>(
+        &'a self,
+        run: &'a RunResult,
+    ) -> (&'a History, &'a CheckOptions, &'a HistoryVerdict) {
+        (&run.run.history, &self.options, run.verdict())
     }
 }

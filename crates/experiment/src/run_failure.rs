@@ -16,7 +16,6 @@ use anachron_vocabulary::{Outcome, Value, VirtualDuration, VirtualTime};
 use crate::Experiment;
 use crate::assess::{Evidence, Finding};
 pub use crate::released::run_failure::*;
-#[cfg(feature = "simulation")]
 pub use crate::renamed::run_failure::*;
 use crate::shrink::Prepare;
 use crate::watch::InvariantViolation;

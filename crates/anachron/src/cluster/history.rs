@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use anachron_check::parts;
 use anachron_cluster::UPTIME;
 use anachron_cluster::description::{ClientModel, ClusterFile, Initial};
 use anachron_history::format::Note;
@@ -34,6 +35,7 @@ const SYNTAX: Syntax = Syntax::new(|setting, value| {
         (Setting::FailedCas, choice) => format!("anachron check --failed-cas {choice}"),
         (Setting::Certify, file) => format!("anachron check --certificate {file}"),
         (Setting::Lag, lines) => format!("anachron check --lag {lines}"),
+        _ => "anachron check --help".to_owned(),
     };
     text.trim_end().to_owned()
 });
@@ -88,9 +90,11 @@ pub(super) fn check(
         Input::parse(text.as_bytes(), checker.input_options())
     };
     let mut input = input.map_err(invalid)?;
-    align_timestamps(&mut input.0.parsed.history, file.times.epoch, workload);
+    align_timestamps(&mut parts::parsed_mut(&mut input).history, file.times.epoch, workload);
     if declared.is_some() {
-        input.0.parsed.notes.retain(|note| !matches!(note, Note::NotRead(_) | Note::Understood(_)));
+        parts::parsed_mut(&mut input)
+            .notes
+            .retain(|note| !matches!(note, Note::NotRead(_) | Note::Understood(_)));
     }
     checker = match &file.workload.initial {
         Some(Initial::Value(value)) => checker.initial(value.clone()),
@@ -105,7 +109,7 @@ pub(super) fn check(
         Some(model) => model,
         None if input.is_bank() => ClientModel::Bank,
         None if RawModel::of(input.history()) == Some(RawModel::Watch) => ClientModel::Watch,
-        None => ClientModel::Object(checker.resolve_model(&input.0.parsed).map_err(invalid)?),
+        None => ClientModel::Object(parts::model(&checker, &input).map_err(invalid)?),
     };
     expectation.validate(model)?;
     checker.expect(expectation.guarantee).check_input(input).map_err(invalid)

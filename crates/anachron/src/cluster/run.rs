@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use anachron_check::parts;
 use anachron_cluster::description::{ClusterFile, Plan};
 use anachron_cluster::{Command, Effect, HostSpec, Options, Outcome, Termination, simulate_with};
 use anachron_experiment::assess::{self, Assessment, Evidence, Kind};
@@ -257,7 +258,9 @@ impl ClusterRun {
     pub(super) fn assess(&self) -> Assessment {
         let of_history = match self.verdict() {
             Verdict::Violation => self.violation().filter(|_| !self.known.has_violation),
-            Verdict::Undecided => Some(assess::Finding::undecided("Consistency")),
+            verdict if !matches!(verdict, Verdict::Pass | Verdict::Empty) => {
+                Some(assess::Finding::undecided("Consistency"))
+            }
             // A known failure may end the run before its first write.
             _ if self.known.has_ended_run => None,
             _ if self.has_missed_every_fault() && self.run_failures().is_empty() => {
@@ -265,16 +268,14 @@ impl ClusterRun {
             }
             Verdict::Empty if self.needs_no_history() => None,
             Verdict::Empty => Some(assess::Finding::empty()),
-            Verdict::Pass => {
-                (self.run_failures().is_empty() && self.all_writes_failed()).then(assess::Finding::empty)
-            }
+            _ => (self.run_failures().is_empty() && self.all_writes_failed()).then(assess::Finding::empty),
         };
         self.run_failures().into_iter().chain(of_history).collect()
     }
 
     /// Returns the history's violation, even if it is a known failure.
     pub(super) fn violation(&self) -> Option<assess::Finding> {
-        let rule = self.report.guarantee().map_or("Consistency", |(title, _)| title);
+        let rule = parts::guarantee_title(&self.report).unwrap_or("Consistency");
         let finding = assess::Finding::new(Kind::Consistency, rule, "the history is not consistent");
         (self.verdict() == Verdict::Violation).then(|| {
             let operations = self.report.counterexample().unwrap_or_default();

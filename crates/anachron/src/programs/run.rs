@@ -294,7 +294,7 @@ impl<'a> TestRun<'a> {
                 self.not_linearizable = Some(assess::Finding::not_linearizable(history, &checked, anomaly));
                 Verdict::ConsistencyViolation(None)
             }
-            check::Verdict::Undecided | check::Verdict::Empty => Verdict::Undecided,
+            _ => Verdict::Undecided,
         }
     }
 

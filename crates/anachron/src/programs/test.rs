@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use anachron_check::assertion::save_report;
 use anachron_program::{Test as TestGenerator, from_file_form, variant};
 use anachron_scenario::Scenario;
 use anachron_vocabulary::VirtualDuration;
@@ -15,7 +16,6 @@ use super::{
     ConsistencyModel, Error, Generator, Nemesis, Program, Progress, Ratio, TestRun, Topology, Workload,
 };
 use crate::check::analysis::Wording;
-use crate::check::assertion::save_report;
 use crate::check::{IsolationLevel, Limits};
 use crate::runs::Status;
 use crate::scenarios::PROGRAM_STRATEGY;

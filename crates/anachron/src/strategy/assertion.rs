@@ -6,6 +6,7 @@ use std::sync::mpsc;
 use std::time::Duration;
 use std::{env, fs, thread};
 
+use anachron_check::assertion::{report_path, save_report};
 use anachron_experiment::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements};
 use anachron_experiment::shrink::{Settings, Shrinker, Shrunk, declare_failure};
 use anachron_experiment::{Experiment, RunResult};
@@ -17,7 +18,6 @@ use anachron_trace::{MAX_EVENTS, TraceLimits};
 
 use super::campaign::Plan;
 use super::{Campaign, Failure, FailureKind, Findings, Generator, Scenario};
-use crate::check::assertion::{report_path, save_report};
 
 /// The environment variable that selects a single seed.
 const SEED_VARIABLE: &str = "ANACHRON_SEED";

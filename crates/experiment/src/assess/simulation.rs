@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
+use anachron_check_runner::runs::CheckedRuns as _;
 use anachron_checker::explain::{AnomalyKind, classify};
 use anachron_checker::levels::{Level, State};
 use anachron_checker::{Budget, CheckOptions, Guarantee, HistoryVerdict, VerdictKind};

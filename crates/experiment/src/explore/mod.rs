@@ -38,7 +38,6 @@ use panics::CatchPanics;
 use schedule::{Path, schedule_path};
 use simplify::simplify_scenario;
 
-#[cfg(feature = "simulation")]
 pub use crate::renamed::explore::*;
 pub use anachron_explore::{Clocks, Outcome, PathStep, Progress, Report, Violation};
 

@@ -49,7 +49,6 @@ pub use table::{METRICS, MetricDoc, built_in_metrics};
 use clients::OUTCOMES;
 use scope::{Group, Scope, split_prefix};
 
-#[cfg(feature = "simulation")]
 pub use crate::renamed::metrics::*;
 use crate::{Experiment, RunResult};
 

@@ -43,7 +43,6 @@ pub use strategy::Constraints;
 
 use crate::assess::{Assessment, LINEARIZABILITY, Severity};
 use crate::check::Limits;
-#[cfg(feature = "simulation")]
 pub use crate::renamed::shrink::*;
 use crate::strategy::{StrategyEntry, built_in_strategies};
 use crate::{Experiment, ExperimentError};

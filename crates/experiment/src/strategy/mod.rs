@@ -42,7 +42,6 @@ use anachron_trace::{Event, EventKind, Observer, Recorder, TraceLevel};
 use crate::built_in::ENTRIES;
 use crate::watch::InvariantMonitor;
 
-#[cfg(feature = "simulation")]
 pub use crate::renamed::strategy::*;
 pub use declared::Declared;
 pub use description::Description;

@@ -22,7 +22,8 @@ fn main() -> std::process::ExitCode {
 ";
 
 /// The packages that run for every seed of a search.
-const HOT_PACKAGES: [&str; 17] = [
+const HOT_PACKAGES: [&str; 18] = [
+    "anachron-check-runner",
     "anachron-checker",
     "anachron-experiment",
     "anachron-history",
